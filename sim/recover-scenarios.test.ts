@@ -1,6 +1,9 @@
 import { expect, test } from "vitest";
 import { adminOf } from "../src/admin/admin.ts";
+import { diagnose } from "../src/admin/doctor/diagnose.ts";
+import { surveyCluster } from "../src/admin/health/survey.ts";
 import { abortTransaction, planAbort } from "../src/admin/transactions.ts";
+import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
 import { transactionalProducer } from "./kafka/transaction-clients.ts";
 import { copyDisk, restoreDisk } from "./operators/disk-copy.ts";
 import { play } from "./operators/play.ts";
@@ -172,3 +175,38 @@ test("repairs that wait for a lost broker go on", () =>
     await site.write(ORDERS);
     await site.healAndCheck();
   }));
+
+test.each([[[2, 1]], [[1, 2]]])(
+  "a short replica of two goes on by the command that the doctor names (failures: %j)",
+  (order) =>
+    play(1, async (site) => {
+      const { cluster, world } = site;
+      await site.createTopic("pair", [[2, 1]], { "min.insync.replicas": "1" });
+      await site.write("pair");
+      const { content } = cluster.node(1).disk.files.file(`${LOG_DIRECTORY}/pair-0/${"0".repeat(20)}.log`);
+      const flushedBytes = content.size;
+      await doomed(site, () => site.write("pair"));
+      await site.run(6000);
+      for (const id of order) {
+        await site.stop(id, "kill");
+        await site.run(5000);
+      }
+      content.resize(flushedBytes);
+      loseDisks(site, [cluster.node(2)]);
+      await site.start(1);
+      await site.run(10_000);
+      const target = { bootstrap: [{ host: cluster.node(3).name, port: 9092 }] };
+      const facts = await world.settle(surveyCluster(site.admin.host, target, { timeoutMs: 2000, thorough: true }));
+      const findings = diagnose({ nodes: [], cluster: facts }).flatMap((check) => check.findings);
+      expect(findings.filter(({ fix }) => fix.includes('"odradek recover --lost 2"'))).toMatchObject([
+        {
+          code: order[0] === 2 ? "unserved-partitions" : "offline-partitions",
+          message: expect.stringMatching(/: pair-0.$/),
+        },
+      ]);
+      expect(site.logLines.map(({ fields }) => String(fields["action"])).join()).toContain("odradek recover --lost");
+      await recover(site, { on: [cluster.node(1)], lost: [2] });
+      await site.write("pair");
+      await site.healAndCheck();
+    }),
+);

@@ -47,3 +47,12 @@ export function portFix({ host, port }: Address, code: string, ifRefused: string
     return `Correct the address, or stop the program that holds the port. On ${host}, "ss -ltnp sport = :${port}" names it.`;
   return `Check that ${host} is the right address and is up, and allow TCP port ${port} in its firewall and security group.`;
 }
+
+/** What to do about a port that accepts connections and never responds. */
+export function hungFix({ host, port }: Address): string {
+  return (
+    `On ${host}, "ss -ltnp sport = :${port}" names the process, and "ps -L -o stat,wchan -p PID" shows whether it ` +
+    'waits for a disk (D) or is suspended (T). Check the disks and the memory with "dmesg" and "iostat -x 1". ' +
+    "Restart it, unless its log shows that it is still starting."
+  );
+}

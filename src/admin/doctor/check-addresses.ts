@@ -1,8 +1,8 @@
 import { formatAddress, isLoopback, sameAddress } from "../../lib/address.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
-import { portFix, problem, warning, type Finding } from "../finding.ts";
+import { hungFix, portFix, problem, warning, type Finding } from "../finding.ts";
 import type { ClusterFacts } from "../health/facts.ts";
-import { portErrorText } from "../health/wording.ts";
+import { HUNG_TEXT, portErrorText } from "../health/wording.ts";
 import { isDemoted } from "./check-broker-faults.ts";
 import type { Facts, NodeFacts } from "./facts.ts";
 
@@ -19,6 +19,10 @@ function checkMember({ member }: NodeFacts): Finding[] {
     return [problem("foreign-listener", message, `Correct or remove clientPortAddress in ${member.file}.`)];
   }
   if (member.settings.state?.kind !== "silent") return [];
+  if (member.settings.state.isHung)
+    return [
+      problem("port-taken", `A process holds the member's client port ${client.port}: ${HUNG_TEXT}.`, hungFix(client)),
+    ];
   const message = `The member's client port ${client.port} is open, but no member responds on it.`;
   return [problem("port-taken", message, portFix(client, "ERR_NOT_A_MEMBER", ""))];
 }
@@ -66,13 +70,15 @@ function checkListeners({ broker, member }: NodeFacts, cluster: ClusterFacts | u
         ),
       );
   }
-  for (const { address, error } of isDemoted(cluster, id) ? [] : (cluster?.bootstrap ?? [])) {
+  for (const { address, error, isHung } of isDemoted(cluster, id) ? [] : (cluster?.bootstrap ?? [])) {
     if (error === "ERR_NOT_A_BROKER" && listeners.some((own) => sameAddress(own.address, address)))
       findings.push(
         problem(
           "port-taken",
-          `The broker's port ${address.port} is open, but no broker responds on it.`,
-          `A broker that is starting waits for the controller. Otherwise: ${portFix(address, error, "")}`,
+          isHung === true
+            ? `A process holds the broker's port ${address.port}: ${HUNG_TEXT}.`
+            : `The broker's port ${address.port} is open, but no broker responds on it.`,
+          `A broker that is starting waits for the controller. Otherwise: ${isHung === true ? hungFix(address) : portFix(address, error, "")}`,
         ),
       );
   }

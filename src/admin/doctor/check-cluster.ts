@@ -1,7 +1,7 @@
 import { formatAddress, sameAddress } from "../../lib/address.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { counted, someOf } from "../../lib/wording.ts";
-import { portFix, problem, warning, type Finding } from "../finding.ts";
+import { hungFix, portFix, problem, warning, type Finding } from "../finding.ts";
 import { buildLines, isMixed, serviceBuilds } from "../health/builds.ts";
 import {
   isFull,
@@ -12,15 +12,8 @@ import {
   type MemberFacts,
   type TopicFacts,
 } from "../health/facts.ts";
-import {
-  isUnderMinIsr,
-  neededBrokers,
-  isOffline,
-  isUnderReplicated,
-  partitionsWhere,
-  type PartitionState,
-} from "../health/predicates.ts";
-import { memberText, portErrorText } from "../health/wording.ts";
+import { isUnderMinIsr, neededBrokers, isOffline, isUnderReplicated, partitionsWhere } from "../health/predicates.ts";
+import { HUNG_TEXT, memberText, portErrorText, portText } from "../health/wording.ts";
 import { checkHealthReports, checkUnregistered, isDemoted } from "./check-broker-faults.ts";
 import { checkProtocol, checkQuorum } from "./check-apache.ts";
 import { checkMemberProblem, IF_MOST_ARE_LOST } from "./check-member-problem.ts";
@@ -64,9 +57,13 @@ function checkBuilds(cluster: ClusterFacts): Finding[] {
 }
 
 function notRunning(facts: Facts, { bootstrap, members }: ClusterFacts): Finding[] {
-  if (facts.nodes.length === 0) {
+  const [hung] = [
+    ...members.filter(({ state }) => "isHung" in state),
+    ...bootstrap.filter(({ isHung }) => isHung === true),
+  ];
+  if (facts.nodes.length === 0 || hung !== undefined) {
     const tried = [
-      ...bootstrap.map(({ address, error = "" }) => `${formatAddress(address)}: ${portErrorText(error)}`),
+      ...bootstrap.map((port) => `${formatAddress(port.address)}: ${portText(port)}`),
       ...members.map(({ address, state }) => `${formatAddress(address)}: ${memberText(state)}`),
     ];
     const codes = [
@@ -76,7 +73,13 @@ function notRunning(facts: Facts, { bootstrap, members }: ClusterFacts): Finding
     const fix = codes.some((code) => /^ERR_TLS_|AUTHENTICATION|SASL/.test(code || ""))
       ? "Check the protocol, the certificates and the login in the file of --command-config."
       : "Check the address, that the cluster runs, and that no firewall blocks the port.";
-    return [problem("unreachable", `The cluster cannot be reached (${tried.join("; ")}).`, fix)];
+    return [
+      problem(
+        "unreachable",
+        `The cluster cannot be reached (${tried.join("; ")}).`,
+        hung === undefined ? fix : hungFix(hung.address),
+      ),
+    ];
   }
   const units = servicesOf(facts).flatMap((service) => service.units?.slice(0, 1) ?? []);
   const message = "No member and no broker responds, so only the files were checked.";
@@ -106,7 +109,10 @@ function checkMember({ id, address, state }: MemberFacts): Finding[] {
       ),
     ];
   const start = `Start it: "systemctl start zookeeper" on ${address.host}. If it runs, compare its clientPort with this address.`;
-  const fix = portFix(address, state.kind === "silent" ? "ERR_NOT_A_MEMBER" : state.code, start);
+  const fix =
+    "isHung" in state
+      ? hungFix(address)
+      : portFix(address, state.kind === "silent" ? "ERR_NOT_A_MEMBER" : state.code, start);
   return [problem("member-down", `${name} is down: ${memberText(state)}.`, fix)];
 }
 
@@ -200,6 +206,12 @@ function checkBroker(
     if (port?.error === undefined) return [];
     const { address, error } = port;
     if (error === "ERR_NOT_A_BROKER" && isDemoted(cluster, id)) return [];
+    if (port.isHung === true)
+      return problem(
+        "advertised-unreachable",
+        `Broker ${id} at ${formatAddress(address)} is down: ${HUNG_TEXT}.`,
+        hungFix(address),
+      );
     // The check of the node's own addresses reports these.
     const isReported = own?.settings?.advertised.some(
       (at) => at.error !== undefined && sameAddress(at.address, address),
@@ -231,7 +243,8 @@ function checkController({ nodes }: Facts, { brokers, topics, controllerId, regi
 
 export function checkPartitions({ cluster }: Facts): Finding[] {
   const topics = cluster?.topics ?? [];
-  type Test = (partition: PartitionState, topic: TopicFacts) => boolean;
+  type Test = (partition: TopicFacts["partitions"][number], topic: TopicFacts) => boolean;
+  const isUnserved: Test = ({ index }, { unserved = [] }) => unserved.includes(index);
   const isBelowMinimum: Test = (partition, { minInsyncReplicas }) =>
     !isOffline(partition) && isUnderReplicated(partition) && isUnderMinIsr(partition, minInsyncReplicas);
   const report = (code: string, what: string, holds: Test): Finding[] => {
@@ -251,12 +264,17 @@ export function checkPartitions({ cluster }: Facts): Finding[] {
       (full.length > 0 ? `Free disk space on ${named(full)}. ` : "") +
       (stopped.length > 0 ? `Start ${named(stopped)}. ` : `Wait for ${named(running)}, which can be reached. `) +
       "A broker that has just started, or receives a partition, needs time to catch up; if it does not, run the doctor on its server.";
-    const canRecover = holds === isOffline && stopped.length > 0 && !cluster?.kraft;
+    const canRecover = (holds === isOffline || holds === isUnserved) && stopped.length > 0 && !cluster?.kraft;
     const ifLost = canRecover ? ` If the data is lost for good, run "odradek recover --lost ${stopped.join()}".` : "";
     return [problem(code, `${counted(names.length, "partition")} ${what}: ${someOf(names)}.`, fix + ifLost)];
   };
   return [
     ...report("offline-partitions", "without a leader", isOffline),
+    ...report(
+      "unserved-partitions",
+      "whose leader refuses to serve, as it does while it waits for records that it has lost",
+      isUnserved,
+    ),
     ...report("below-min-isr", "below min.insync.replicas, where writes with acks=all fail", isBelowMinimum),
     ...report(
       "under-replicated",

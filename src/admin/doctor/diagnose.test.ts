@@ -121,7 +121,23 @@ const stop: Change = ({ cluster, zk }) => {
   Object.assign(cluster, { topics: undefined, registry: undefined, brokers: [] });
 };
 
+function setTicks({ zk, cluster }, tickTime: number, syncLimit: number) {
+  zk.ticks = { tickTime, syncLimit };
+  for (const { state } of cluster.members) state.build = "0.6.0";
+}
+
 test.each<[string, Change]>([
+  ["the shipped syncLimit", (s) => setTicks(s, 2000, 2)],
+  ["many short ticks", (s) => setTicks(s, 500, 8)],
+  ["the syncLimit of Apache's members", (s) => (s.zk.ticks = { tickTime: 2000, syncLimit: 5 })],
+  [
+    "a standalone member's syncLimit",
+    (s) => {
+      setTicks(s, 2000, 5);
+      s.zk.servers = [];
+      s.cluster.ensemble = [];
+    },
+  ],
   ["a healthy server", () => undefined],
   ["a large disk that is nearly full", (s) => (s.broker.directories[0]!.space!.totalBytes = 10_000 * GIB)],
   [
@@ -161,6 +177,12 @@ test.each<[string, string, Change]>([
     "warning advertised-unreachable",
     "port 9093",
     (s) => s.cluster.brokers[1]!.otherListeners.push({ ...open(2, 9093), error: "ETIMEDOUT" }),
+  ],
+  ["warning long-sync-limit", "syncLimit=2", (s) => setTicks(s, 2000, 5)],
+  [
+    "problem port-taken",
+    "waits for a disk",
+    (s) => Object.assign(s.cluster.bootstrap[0]!, { error: "ERR_NOT_A_BROKER", isHung: true }),
   ],
   ["problem port-taken", "ss -ltnp", (s) => (s.cluster.bootstrap[0]!.error = "ERR_NOT_A_BROKER")],
   ["problem separate-clusters", "odradek recover", (s) => (s.cluster.bootstrap[0]!.error = "ERR_OTHER_CLUSTER")],

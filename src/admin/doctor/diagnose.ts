@@ -8,6 +8,7 @@ import { checkMemory } from "./check-memory.ts";
 import { checkReplication } from "./check-replication.ts";
 import { checkSecurity } from "./check-security.ts";
 import { checkSaturation, checkSharedMachines } from "./check-shared-machines.ts";
+import { checkSyncLimit } from "./check-sync-limit.ts";
 import { servicesOf, type Facts } from "./facts.ts";
 
 interface Check {
@@ -31,7 +32,12 @@ function needsBroker({ cluster }: Facts): string | undefined {
 }
 
 const CHECKS: readonly Check[] = [
-  { name: "files", title: "Config files", skip: needsFiles, run: checkFiles },
+  {
+    name: "files",
+    title: "Config files",
+    skip: needsFiles,
+    run: (facts) => [...checkFiles(facts), ...checkSyncLimit(facts)],
+  },
   { name: "ids", title: "Ids", skip: needsSettings, run: checkIds },
   { name: "addresses", title: "Addresses", skip: needsSettings, run: checkAddresses },
   { name: "disks", title: "Data directories", skip: needsSettings, run: checkDisks },

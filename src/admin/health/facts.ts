@@ -34,6 +34,8 @@ export interface PortFacts {
   readonly address: Address;
   /** The code of the error that a connection ended with, such as ECONNREFUSED; undefined if the port is open. */
   readonly error: string | undefined;
+  /** With ERR_NOT_A_BROKER: the connection stayed open without a response. */
+  readonly isHung?: boolean | undefined;
 }
 
 export const REPLICATION_KEYS = [
@@ -125,6 +127,8 @@ export interface TopicFacts {
   /** Only in a thorough survey. */
   readonly minInsyncReplicas: number | undefined;
   readonly partitions: readonly PartitionDescription[];
+  /** Only in a thorough survey: the under-replicated partitions whose leader refuses to serve them. */
+  readonly unserved?: readonly number[];
 }
 
 export function isUp({ registered, advertised }: BrokerFacts): boolean {

@@ -1,4 +1,5 @@
 import type { Host } from "../../host/host.ts";
+import { NoResponse } from "../../host/no-response.ts";
 import { ClusterAdmin, type DescribedConfig } from "../../kafka/client/cluster-admin.ts";
 import { KafkaClient, type ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { fullDirectoriesOf } from "../../kafka/client/log-dirs.ts";
@@ -18,6 +19,7 @@ import {
 } from "./facts.ts";
 import { QUORUM_REQUEST, quorumOf } from "./quorum.ts";
 import { takeSnapshot } from "./snapshot.ts";
+import { unservedPartitions } from "./survey-unserved.ts";
 
 /** Opens a connection and closes it again. Never rejects. */
 export async function probePort(host: Host, at: Address, timeoutMs: number): Promise<PortFacts> {
@@ -81,16 +83,18 @@ export class BrokerProbes {
     );
   }
 
-  topics(at: Address, { withConfigs }: { readonly withConfigs: boolean }): Promise<TopicFacts[] | undefined> {
+  topics(at: Address, { thorough }: { readonly thorough: boolean }): Promise<TopicFacts[] | undefined> {
     return this.#with(at, async (client) => {
       const { topics } = await takeSnapshot(client);
-      const resources = withConfigs ? topics.map(({ name }) => ({ type: "topic" as const, name })) : [];
+      const resources = thorough ? topics.map(({ name }) => ({ type: "topic" as const, name })) : [];
       const admin = new ClusterAdmin(client);
       const configs = await admin.describeConfigs(resources, { synonyms: false }).catch(ignoreOperational);
+      const unserved = thorough ? await unservedPartitions(client, topics) : undefined;
       return topics.map(({ name, partitions }, index) => ({
         name,
         minInsyncReplicas: replicationSettings(configs?.[index]?.entries ?? [])["min.insync.replicas"],
         partitions,
+        unserved: unserved?.get(name) ?? [],
       }));
     });
   }
@@ -117,13 +121,15 @@ export class BrokerProbes {
     const port = await probePort(this.#host, at, this.#timeoutMs);
     if (port.error !== undefined) return { ...port, metadata: undefined };
     let error = "ERR_NOT_A_BROKER";
+    let isHung = false;
     const metadata = await this.#with(at, (client) =>
       client.metadata([]).catch((thrown: unknown) => {
         if (isSecurityError(thrown)) error = errorCode(thrown) ?? error;
+        else isHung = thrown instanceof NoResponse;
         return undefined;
       }),
     );
-    return { ...port, metadata, error: metadata === undefined ? error : undefined };
+    return { ...port, metadata, error: metadata === undefined ? error : undefined, isHung };
   }
 
   async #with<T>(at: Address, work: (client: KafkaClient) => Promise<T>): Promise<T | undefined> {

@@ -54,7 +54,7 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     informed(await askBrokers(given?.brokers.flatMap((one) => usableAddress(one, probes)) ?? []), given);
   const metadata = source?.metadata;
   const [topics, ofBrokers, kraft] = await Promise.all([
-    source && probes.topics(source.address, { withConfigs: thorough }),
+    source && probes.topics(source.address, { thorough }),
     brokersConnect(probes, metadata),
     source && probes.kraft(source.address),
   ]);
@@ -112,8 +112,12 @@ function informed(responses: readonly BrokerResponse[], znodes: Znodes | undefin
 
 type KnownCluster = { readonly clusterId: string | null | undefined } | undefined;
 
-function portOf({ address, error, metadata }: BrokerResponse, known: KnownCluster): PortFacts {
-  return { address, error: metadata !== undefined && isOtherCluster(metadata, known) ? "ERR_OTHER_CLUSTER" : error };
+function portOf({ address, error, isHung, metadata }: BrokerResponse, known: KnownCluster): PortFacts {
+  return {
+    address,
+    error: metadata !== undefined && isOtherCluster(metadata, known) ? "ERR_OTHER_CLUSTER" : error,
+    isHung,
+  };
 }
 
 function isOtherCluster({ clusterId }: ClusterMetadata, known: KnownCluster): boolean {

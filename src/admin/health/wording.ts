@@ -1,4 +1,7 @@
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
+import type { PortFacts } from "./facts.ts";
+
+export const HUNG_TEXT = "it accepts connections but does not respond, so it probably hangs";
 
 const ERROR_TEXTS: Readonly<Record<string, string>> = {
   ECONNREFUSED: "connection refused",
@@ -24,9 +27,13 @@ export function portErrorText(code: string): string {
   return ERROR_TEXTS[code] ?? code;
 }
 
+export function portText({ error = "", isHung }: PortFacts): string {
+  return isHung === true ? HUNG_TEXT : portErrorText(error);
+}
+
 export function memberText(state: MemberState): string {
   if (state.kind === "serving") return state.mode;
   if (state.kind === "unreachable") return portErrorText(state.code);
-  if (state.kind === "silent") return "the port is open, but no member responds";
+  if (state.kind === "silent") return state.isHung ? HUNG_TEXT : "the port is open, but no member responds";
   return `running without a quorum${state.problem === undefined ? "" : `: ${state.problem.reason}`}`;
 }

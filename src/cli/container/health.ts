@@ -40,7 +40,7 @@ export function groupCheck(
       must(bootstrap[0], "the broker's address"),
     ];
     const brokers = (await probes.ask(own)).metadata?.brokers.length ?? replicas;
-    const topics = brokers < replicas ? await probes.topics(own, { withConfigs: false }) : undefined;
+    const topics = brokers < replicas ? await probes.topics(own, { thorough: false }) : undefined;
     if (topics === undefined || topics.some(({ name }) => name === GROUP_METADATA_TOPIC)) return undefined;
     return `groups need ${replicas} brokers, and the cluster has ${brokers}: start the others, or set KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=${brokers}`;
   };

@@ -60,7 +60,7 @@ export async function waitUntilSpare(
     const stopping = await session.run(joinStopping(id));
     const facts = await surveyCluster(quietHost, target, { timeoutMs: REQUEST_MS_MAX, thorough: false });
     const probes = new BrokerProbes(host, REQUEST_MS_MAX, security);
-    const topics = await probes.topics(must(bootstrap[0], "the broker's address"), { withConfigs: true });
+    const topics = await probes.topics(must(bootstrap[0], "the broker's address"), { thorough: true });
     if (topics === undefined || facts.registry === undefined) return undefined;
     return {
       cost: costOfStopping({ ...facts, topics }, id, stopping),

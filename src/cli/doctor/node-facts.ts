@@ -109,6 +109,7 @@ async function memberSettings(config: MemberConfig, { host, timeoutMs, absolute 
       serverLinesOf(config).map(async (line) => ({ ...line, isOwn: await isOwnAddress(host, line.host) })),
     ),
     listensOnAll: config.quorumListenOnAllIPs,
+    ticks: { tickTime: config.tickTime, syncLimit: config.syncLimit },
     client,
     // A store that can't be used is among the security facts.
     state: client && (await ownMemberState(host, config, localAddress(client), timeoutMs).catch(ignoreOperational)),

@@ -9,7 +9,7 @@ import {
 import { isOffline, isUnderReplicated, partitionsWhere } from "../../admin/health/predicates.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import { memberText, portErrorText } from "../../admin/health/wording.ts";
+import { memberText, portErrorText, portText } from "../../admin/health/wording.ts";
 import { existingCluster } from "../../cluster/cluster-directory.ts";
 import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.ts";
 import { adminAccess } from "../../cluster/security.ts";
@@ -146,15 +146,15 @@ function buildCell(build: string | null | undefined): string {
 }
 
 function brokerError({ registered, advertised }: BrokerFacts, { kraft }: ClusterFacts): string | null {
-  if (advertised?.error !== undefined) return portErrorText(advertised.error);
+  if (advertised?.error !== undefined) return portText(advertised);
   return registered ? null : `not registered ${kraft ? "with the controllers" : "in ZooKeeper"}`;
 }
 
 function hints({ bootstrap, topics, controllerId }: ClusterFacts): string[] {
-  const failed = bootstrap.flatMap(({ address, error }) =>
-    error === undefined || (topics !== undefined && error !== "ERR_OTHER_CLUSTER")
+  const failed = bootstrap.flatMap((port) =>
+    port.error === undefined || (topics !== undefined && port.error !== "ERR_OTHER_CLUSTER")
       ? []
-      : `${formatAddress(address)}: ${portErrorText(error)}`,
+      : `${formatAddress(port.address)}: ${portText(port)}`,
   );
   return [
     ...failed,

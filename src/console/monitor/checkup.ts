@@ -51,7 +51,7 @@ export class Checkup {
     const cluster = await surveyCluster(this.#host, target, { timeoutMs: TIMEOUT_MS, thorough: false });
     const source = cluster.brokers.find(isUp)?.advertised?.address;
     const topics =
-      source && (await new BrokerProbes(this.#host, TIMEOUT_MS, target.security).topics(source, { withConfigs: true }));
+      source && (await new BrokerProbes(this.#host, TIMEOUT_MS, target.security).topics(source, { thorough: true }));
     const findings = diagnose({ nodes: [], cluster: { ...cluster, topics: topics ?? cluster.topics } })
       .flatMap((check) => check.findings)
       .toSorted((a, b) => a.severity.localeCompare(b.severity));

@@ -1,3 +1,4 @@
+import { NoResponse } from "../no-response.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 
 const ADVICE = {
@@ -26,7 +27,7 @@ export function isTlsError(error: unknown): boolean {
 }
 
 export function handshakeTimeout(peer: string, timeoutMs: number): OperationalError {
-  return new OperationalError("ETIMEDOUT", `TLS handshake with ${peer} timed out after ${timeoutMs} ms`);
+  return new NoResponse("ETIMEDOUT", `TLS handshake with ${peer} timed out after ${timeoutMs} ms`);
 }
 
 /** A plaintext server closes the connection like this, but so does a server that is stopping or is full. */

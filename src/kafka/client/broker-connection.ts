@@ -2,6 +2,7 @@ import { Reader } from "../../codec/reader.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
+import { NoResponse } from "../../host/no-response.ts";
 import type { Connection } from "../../host/net.ts";
 import { beginsTlsRecord, isTlsError } from "../../host/tls/errors.ts";
 import { formatAddress } from "../../lib/address.ts";
@@ -191,8 +192,9 @@ export class BrokerConnection {
         }
         // Reset the connection so that a timed-out request, which may be retried, is not delivered late.
         this.#connection.reset();
+        const Timeout = this.#hasReceived ? OperationalError : NoResponse;
         this.#end(
-          new OperationalError(
+          new Timeout(
             "REQUEST_TIMED_OUT",
             `${formatAddress(this.#options)} did not respond to ${api.name} within ${timeoutMs} ms`,
           ),

@@ -1,4 +1,5 @@
 import type { Host } from "../../host/host.ts";
+import { NoResponse } from "../../host/no-response.ts";
 import { parsePressure, type MemoryPressure } from "../../host/memory-pressure.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { validBuild } from "../../lib/build.ts";
@@ -23,7 +24,11 @@ export async function fourLetterWord(
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let bytes = 0;
-    const timer = host.timers.after(timeoutMs, () => connection.destroy());
+    const unanswered = `no response to ${word} from ${formatAddress(at)}`;
+    const timer = host.timers.after(timeoutMs, () => {
+      if (bytes === 0) reject(new NoResponse("ERR_NO_ANSWER", unanswered));
+      connection.destroy();
+    });
     connection.start({
       data: (chunk) => {
         chunks.push(chunk);
@@ -33,7 +38,7 @@ export async function fourLetterWord(
       close: (error) => {
         timer.cancel();
         if (error === undefined && chunks.length > 0) resolve(Buffer.concat(chunks).toString("utf8"));
-        else reject(error ?? new OperationalError("ERR_NO_ANSWER", `no response to ${word} from ${formatAddress(at)}`));
+        else reject(error ?? new OperationalError("ERR_NO_ANSWER", unanswered));
       },
     });
     connection.write(Buffer.from(word, "latin1"));
@@ -53,8 +58,8 @@ export type MemberState =
     }
   /** It runs, but is not part of a quorum. */
   | { readonly kind: "waiting"; readonly isReadOnly?: true; readonly problem?: MemberProblem }
-  /** The port is open, but no member responds on it. */
-  | { readonly kind: "silent" }
+  /** The port is open, but no member responds on it. `isHung`: nothing else does either, and the connection stays open. */
+  | { readonly kind: "silent"; readonly isHung?: true }
   | { readonly kind: "unreachable"; readonly code: string };
 
 /** Odradek's build in a response to `srvr`. Apache's members have none, and those of 0.1.0 give only that number. */
@@ -80,6 +85,7 @@ export async function memberState(
     if (/^Mode: read-only$/m.test(response)) return { kind: "waiting", isReadOnly: true, ...reported };
     return response.includes("not currently serving") ? { kind: "waiting", ...reported } : { kind: "silent" };
   } catch (error) {
+    if (error instanceof NoResponse) return { kind: "silent", isHung: true };
     const code = errorCode(error) ?? "EIO";
     return ["ERR_NO_ANSWER", "ECONNRESET", "EPIPE"].includes(code) ? { kind: "silent" } : { kind: "unreachable", code };
   }

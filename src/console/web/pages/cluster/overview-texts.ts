@@ -148,6 +148,7 @@ export const useOverviewText = messages({
       "no-controller": "集群没有控制器",
       "mixed-versions": "各节点运行的构建版本不一致",
       "offline-partitions": "分区没有 leader",
+      "unserved-partitions": "分区的 Leader 拒绝提供服务",
       "below-min-isr": "同步副本少于 min.insync.replicas",
       "under-replicated": "分区副本不足",
       "heap-almost-full": "堆内存即将耗尽",
