@@ -38,6 +38,7 @@ export interface Scenario {
     | "ensemble-scenarios"
     | "failover-scenarios"
     | "full-disk-scenarios"
+    | "hand-over-scenarios"
     | "kafka-incidents"
     | "outage-scenarios"
     | "reassignment-scenarios"

@@ -1,4 +1,5 @@
 const scenario = (title: string) => ({ file: "outage-scenarios", title }) as const;
+const handOver = (title: string) => ({ file: "hand-over-scenarios", title }) as const;
 
 /** The deliberate faults of demotion, which are part of `MUTATIONS`. */
 export const OUTAGE_MUTATIONS = [
@@ -57,5 +58,26 @@ export const OUTAGE_MUTATIONS = [
     find: "demotions.isUnregistered(broker)",
     replace: "false",
     by: scenario("a follower that was evicted"),
+  },
+  {
+    name: "demotion moves the partitions that their leader keeps",
+    file: "kafka/controller/leader-election.ts",
+    find: "id === leader && hasPartition(keeps, named)",
+    replace: "false",
+    by: handOver("a leader that is cut from all"),
+  },
+  {
+    name: "demotion leaves a leader without a way to shrink its ISR",
+    file: "kafka/broker/startup/health.ts",
+    find: "directIsr.writePending()",
+    replace: "return",
+    by: handOver("two brokers that are cut"),
+  },
+  {
+    name: "demotion takes one full log directory for the whole broker",
+    file: "kafka/broker/startup/health.ts",
+    find: "full.length === online.length",
+    replace: "true",
+    by: handOver("a full log directory"),
   },
 ] as const;

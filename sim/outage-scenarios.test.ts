@@ -172,3 +172,13 @@ test.each(["pauses", "allDisksSlow", "zooKeeperDown"] as const)("nothing moves w
     expect(await findings(trial)).toEqual([]);
   }),
 );
+
+test("without ZooKeeper and new connections, leaders whose followers still fetch take writes", () =>
+  Trial.play({}, async (trial) => {
+    const { world, cluster } = trial.scenario;
+    const fromMs = world.nowMs;
+    for (const broker of cluster.brokers) world.net.dropNew(cluster.brokers, broker, BROKER_PORT);
+    for (const member of cluster.members) member.kill();
+    await trial.scenario.run(10_000);
+    expect(trial.outageMs(fromMs)).toBeLessThan(1000);
+  }));

@@ -1,4 +1,4 @@
-import { brokersWithFaults, mayHandOver } from "../znodes/demotion-policy.ts";
+import { brokersWithFaults } from "../znodes/demotion-policy.ts";
 import type { Step } from "../znodes/requests.ts";
 import { elections } from "./leader-election.ts";
 import { changePartitionStates } from "./partition-states.ts";
@@ -10,7 +10,7 @@ import type { ControllerState } from "./state.ts";
  */
 export function* handOverFromDemoted(state: ControllerState): Step<void> {
   const { context } = state;
-  const brokers = brokersWithFaults(context.faults).filter((id) => mayHandOver(context.faults, id));
+  const brokers = brokersWithFaults(context.faults);
   if (!state.active || brokers.length === 0) return;
   const partitions = context.partitionsWhere(
     (partition) =>

@@ -1,4 +1,5 @@
-import { cannotReach, faultOf, isFitToLead, successorOf } from "../znodes/demotion-policy.ts";
+import { TRANSACTION_STATE_TOPIC } from "../protocol/internal-topics.ts";
+import { cannotReach, cutCount, faultOf, isFitToLead, successorOf } from "../znodes/demotion-policy.ts";
 import { hasPartition } from "../znodes/partition-set.ts";
 import type { LeaderAndIsr } from "../znodes/topic.ts";
 import type { ControllerContext, Partition } from "./context.ts";
@@ -58,12 +59,17 @@ function replacementOf(
 ): number | undefined {
   const { faults } = context;
   const named = { topic: partition.topic, partition: partition.index };
-  if (faultOf(faults, leader, named) === undefined) return undefined;
-  if (faults.reports.some(({ id, keeps }) => id === leader && hasPartition(keeps, named))) return undefined;
   const followers = partition.assignment.replicas.filter(
     (replica) => replica !== leader && isr.includes(replica) && context.isOnline(partition, replica),
   );
-  return successorOf(faults, named, leader, followers);
+  if (faultOf(faults, leader, named) !== undefined) {
+    const isKept = faults.reports.some(({ id, keeps }) => id === leader && hasPartition(keeps, named));
+    return isKept ? undefined : successorOf(faults, named, leader, followers);
+  }
+  // Like the controller, a transaction coordinator must reach every broker. Its writes use acks=all, so none is lost.
+  if (partition.topic === TRANSACTION_STATE_TOPIC && faults.demoted.includes(leader))
+    return followers.find((id) => cutCount(faults.links, id) === 0 && isFitToLead(faults, id, named));
+  return undefined;
 }
 
 /** Source: PartitionStateMachine.scala (PartitionLeaderElectionAlgorithms), Election.scala. */
