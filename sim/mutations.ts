@@ -1,4 +1,5 @@
 import { BACKUP_MUTATIONS } from "./backup-mutations.ts";
+import { LATE_REQUEST_MUTATIONS } from "./late-request-mutations.ts";
 import { CONSUMER_GROUP_MUTATIONS } from "./consumer-group-mutations.ts";
 import { ZOOKEEPER_OUTAGE_MUTATIONS } from "./zookeeper-outage-mutations.ts";
 import { OUTAGE_MUTATIONS } from "./outage-mutations.ts";
@@ -40,6 +41,7 @@ export interface Scenario {
     | "full-disk-scenarios"
     | "hand-over-scenarios"
     | "kafka-incidents"
+    | "late-request-scenarios"
     | "outage-scenarios"
     | "reassignment-scenarios"
     | "reconfig-scenarios"
@@ -78,6 +80,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...CONSUMER_GROUP_MUTATIONS,
   ...FULL_DISK_MUTATIONS,
   ...BACKUP_MUTATIONS,
+  ...LATE_REQUEST_MUTATIONS,
   // Reconfiguration
   {
     name: "a reconfig commits without a quorum of the new config",

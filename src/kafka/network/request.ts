@@ -15,7 +15,7 @@ export interface RequestContext extends AuthorizationContext {
   readonly apiVersion: number;
   /** Identifies the connection in logs: local address, remote address and connection number. */
   readonly connectionId: string;
-  /** Increases with each connection that the listener accepts. */
+  /** Increases with each connection that the broker accepts, on any listener. */
   readonly connectionNumber: number;
   /** A handler passes every loop over the request's items, or over what the cluster holds, through this. */
   readonly pace: Pace;

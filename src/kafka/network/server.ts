@@ -44,6 +44,8 @@ export interface ServerOptions {
   readonly unsent?: UnsentResponses;
   /** queued.max.requests, shared by all listeners. Without it there is no limit. */
   readonly queueLimit?: RequestQueueLimit;
+  /** Shared by all listeners, so that the numbers go on when one is replaced. Without it the listener counts alone. */
+  readonly nextConnectionNumber?: () => number;
   /** max.connections */
   readonly connectionsMax: number;
   /** Whether it is set apart for the brokers. Clients then cannot lock those out by filling the memory. */
@@ -190,7 +192,7 @@ export class Server {
   #serve(connection: Connection, principal: Principal): void {
     const { quotas } = this.#options;
     const { remoteHost } = connection;
-    const number = this.#connectionCount++;
+    const number = this.#options.nextConnectionNumber?.() ?? this.#connectionCount++;
     const id = `${connection.localHost}:${connection.localPort}-${connection.remoteHost}:${connection.remotePort}-${number}`;
     const served = new ServerConnection({
       host: this.#host,

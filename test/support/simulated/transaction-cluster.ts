@@ -2,6 +2,7 @@ import type { Memory } from "../../../src/host/memory.ts";
 import { SimulatedBrokers } from "./simulated-brokers.ts";
 import type { Decoded, Input } from "../../../src/codec/schema.ts";
 import { must } from "../../../src/lib/assert.ts";
+import type { BrokerConnection } from "../../../src/kafka/client/broker-connection.ts";
 import { readFetched } from "../../../src/kafka/client/fetched-batches.ts";
 import type { Producer } from "../../../src/kafka/coordinators/transaction/types.ts";
 import type { Api } from "../../../src/kafka/protocol/api.ts";
@@ -24,9 +25,12 @@ export interface TestProducer extends Producer {
  */
 export class TransactionCluster {
   readonly brokers: SimulatedBrokers;
+  readonly #connection: BrokerConnection | undefined;
 
-  constructor(brokers: SimulatedBrokers) {
+  /** Without `connection`, each request opens a new one. */
+  constructor(brokers: SimulatedBrokers, connection?: BrokerConnection) {
     this.brokers = brokers;
+    this.#connection = connection;
   }
 
   static async start(count: number, settings: readonly string[] = [], memory?: Memory): Promise<TransactionCluster> {
@@ -103,6 +107,7 @@ export class TransactionCluster {
     version: number,
     request: Input<A["request"]>,
   ): Promise<Decoded<A["response"]>> {
+    if (this.#connection !== undefined) return this.brokers.world.settle(this.#connection.send(api, version, request));
     return this.brokers.send(this.leaderId(topic), api, version, request);
   }
 

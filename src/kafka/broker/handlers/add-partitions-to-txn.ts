@@ -71,7 +71,7 @@ export function addPartitionsToTxnRoute(transactions: TransactionCoordinator, me
   }
 }
 
-function onlyTransaction(request: Request): Transaction {
+export function onlyTransaction(request: Request): Transaction {
   return {
     transactionalId: request.v3AndBelowTransactionalId,
     producerId: request.v3AndBelowProducerId,

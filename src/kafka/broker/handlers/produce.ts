@@ -24,6 +24,7 @@ import {
   batchBaseSequence,
   batchIsTransactional,
   batchMagic,
+  batchProducerEpoch,
   batchProducerId,
   NO_PRODUCER_ID,
 } from "../../records/batch.ts";
@@ -38,7 +39,7 @@ import {
 } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
-import type { PartitionVerifier } from "../producers/partition-verifier.ts";
+import type { PartitionVerifier, TransactionalProducer } from "../producers/partition-verifier.ts";
 import { TransactionalProduce } from "../producers/transactional-produce.ts";
 
 export interface ProduceServices {
@@ -341,4 +342,17 @@ function producerActions({ transactionalId, topicData }: Request, apiVersion: nu
     }
   }
   return isIdempotent ? [onCluster("IdempotentWrite")] : [];
+}
+
+/** Undefined unless `producerActions` requires the right to write to the request's transactional id. */
+export function transactionalProducerOf({ transactionalId, topicData }: Request): TransactionalProducer | undefined {
+  if (transactionalId === null) return undefined;
+  for (const { partitionData } of topicData) {
+    for (const { records } of partitionData) {
+      const batch = records?.[0] ?? NO_BATCH;
+      if (hasBatchHeader(batch) && batchIsTransactional(batch, 0))
+        return { transactionalId, producerId: batchProducerId(batch, 0), producerEpoch: batchProducerEpoch(batch, 0) };
+    }
+  }
+  return undefined;
 }

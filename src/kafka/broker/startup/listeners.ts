@@ -21,8 +21,10 @@ export interface Listeners {
   readonly unsent: UnsentResponses;
 }
 
-/** The limits that hold for all listeners together. */
-type SharedLimits = Required<Pick<ServerOptions, "quotas" | "rates" | "meters" | "budget" | "unsent" | "queueLimit">>;
+/** What all listeners have in common. */
+type SharedOptions = Required<
+  Pick<ServerOptions, "quotas" | "rates" | "meters" | "budget" | "unsent" | "queueLimit" | "nextConnectionNumber">
+>;
 
 /** Binds every listener. The caller starts them. */
 export async function bindListeners(
@@ -33,7 +35,9 @@ export async function bindListeners(
 ): Promise<Listeners> {
   const { host, config, settings } = context;
   const requests = new RequestMetrics();
-  const shared: SharedLimits = {
+  let connectionCount = 0;
+  const shared: SharedOptions = {
+    nextConnectionNumber: () => connectionCount++,
     quotas: new ConnectionQuotas(
       (address) => settings.config.maxConnectionsPerIpOverrides.get(address) ?? settings.config.maxConnectionsPerIp,
       host,
@@ -61,7 +65,7 @@ export async function bindListeners(
 function serverOptions(
   { host, settings, authorizer, tls, sasl }: StartupContext,
   endpoint: Endpoint,
-  shared: SharedLimits,
+  shared: SharedOptions,
 ): ServerOptions {
   const { config } = settings;
   const isLeftOpen = endpoint.securityProtocol === "PLAINTEXT" && config.interBrokerSecurityProtocol.endsWith("SSL");

@@ -45,6 +45,7 @@ import { heartbeatRoute } from "../handlers/heartbeat.ts";
 import { incrementalAlterConfigsRoute } from "../handlers/incremental-alter-configs.ts";
 import { initProducerIdRoute } from "../handlers/init-producer-id.ts";
 import { joinGroupRoute } from "../handlers/join-group.ts";
+import { refuseLateRequests } from "../handlers/late-requests.ts";
 import { leaveGroupRoute } from "../handlers/leave-group.ts";
 import { listConfigResourcesRoute } from "../handlers/list-config-resources.ts";
 import { listGroupsRoute } from "../handlers/list-groups.ts";
@@ -116,12 +117,12 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     log: context.log,
   });
   const gate = gateUntilMetadata(
-    [
+    refuseLateRequests(host, [
       ...dataRoutes(context, services, topicIds),
       ...adminRoutes(context, services, topicIds),
       ...groupRoutes(context, services),
       ...transactionRoutes(context, services),
-    ],
+    ]),
     {
       metadata,
       timers: host.timers,
