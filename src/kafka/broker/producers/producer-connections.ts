@@ -1,5 +1,5 @@
 /** An estimate for a map entry and its key, without the key's characters. */
-const ENTRY_BYTES = 120;
+const ENTRY_BYTES = 280;
 
 /**
  * The newest connection on which each key was seen. It keeps two generations of keys, and drops the older one when the
