@@ -110,6 +110,7 @@ export const SUITES = [
     vitest: { maxWorkers: 2, testTimeout: 300_000 },
     minutes: 150,
     packages: [...PEERS, ...OTHER_CLIENTS, "git", "curl"],
+    conda: ["go go-nocgo"],
     setup: ["find_node24", "find_chromium"],
     gate: ["suite interop test/interop/{kafka-protocol,mixed-smoke,transactions-smoke}.test.ts"],
   },

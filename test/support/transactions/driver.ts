@@ -1,12 +1,14 @@
-import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
+import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import { mavenClassPath } from "../apache/apache-kafka.ts";
 import { JVM } from "../client-matrix/drivers/java.ts";
 import { PYTHON } from "../client-matrix/drivers/python.ts";
 import { jvm } from "../apache/jvm.ts";
-import { childEnvironment } from "../harness/processes.ts";
+import { CACHE } from "../harness/cache.ts";
+import { childEnvironment, run } from "../harness/processes.ts";
+import { reportSkipped } from "../harness/skipped.ts";
 
 /** The partition count of every topic that a driver uses. */
 export const PARTITIONS = 3;
@@ -38,6 +40,19 @@ export function javaClient(version: string, classPath: string): TransactionalCli
     command: ["java", ...jvm(classPath, join(import.meta.dirname, "Driver.java"), JVM)],
     fenced: /ProducerFencedException|InvalidProducerEpochException/,
   };
+}
+
+/** Builds the driver. Undefined where this machine has no Go. */
+export async function franzGoClient(): Promise<TransactionalClient | undefined> {
+  if (spawnSync("go", ["version"]).status !== 0) {
+    reportSkipped("what needs franz-go: no go on the PATH");
+    return undefined;
+  }
+  const program = resolve(CACHE, "franz-go-driver");
+  const options = { cwd: join(import.meta.dirname, "franz-go"), timeoutMs: 600_000 };
+  const { code, stderr } = await run("go", ["build", "-buildvcs=false", "-o", program], options);
+  if (code !== 0) throw new Error(`Failed to build franz-go's driver:\n${stderr}`);
+  return { name: "franz-go", command: [program], fenced: /PRODUCER_FENCED/ };
 }
 
 /** Kafka Streams and the Java client of a release. Undefined where this machine cannot fetch them. */
