@@ -42,6 +42,8 @@ export interface KafkajsOptions {
 export interface ClientFiles {
   /** Properties for Java clients, Kafka's scripts and `--command-config`. */
   readonly java: string;
+  /** Properties for Java producers and consumers, with short timeouts that follow a failover sooner. */
+  readonly javaApplication: string;
   /** Properties for librdkafka and `kcat -F`. */
   readonly librdkafka: string;
   /** JSON for `new Kafka(…)`. */

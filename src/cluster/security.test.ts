@@ -31,6 +31,7 @@ test("only the owner can read a file with a key or a password, and the config fi
   expect(Object.fromEntries(secret.map((name) => [name, fs.statSync(join(directory, name)).mode & 0o777]))).toEqual({
     "odradek.secrets.json": 0o600,
     "clients/admin.properties": 0o600,
+    "clients/admin.application.properties": 0o600,
     "clients/admin.librdkafka.properties": 0o600,
     "clients/admin.kafkajs.json": 0o600,
     "clients/admin.zookeeper.pem": 0o600,

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { jvm } from "../support/apache/jvm.ts";
 import { freePlace, up } from "../support/clusters/local-cluster.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
 
 const classPath = await apacheKafkaClassPath("2.7.1");
@@ -34,7 +35,10 @@ test.runIf(classPath !== undefined)(
     await producer.connect();
     await producer.send({ topic: "orders", messages: [{ value: "kafkajs" }] });
     await producer.disconnect();
-    expect(await kcat("-P -t orders", "kcat\n")).toMatchObject({ code: 0 });
+    expect(await kcat("-P -t orders", "kcat\n")).toMatchObject({
+      code: 0,
+      stderr: expect.not.stringContaining("WARN"),
+    });
     const produce = [
       "--bootstrap-server",
       ready.kafka[0]!,
@@ -47,6 +51,19 @@ test.runIf(classPath !== undefined)(
     expect(await run("java", java("kafka.tools.ConsoleProducer", produce), { input: "java\n" })).toMatchObject({
       code: 0,
     });
+
+    const consume = `--bootstrap-server ${ready.kafka[0]} --topic orders --from-beginning --max-messages 3 --consumer.config`;
+    for (const consumed of await Promise.all([
+      run("java", java("kafka.tools.ConsoleConsumer", [...consume.split(" "), files.javaApplication])),
+      kcat("-G readers -o beginning -c 3 orders"),
+    ])) {
+      expect(consumed.stdout).toBe("kafkajs\nkcat\njava\n");
+      expect(consumed.stderr).not.toMatch(/CONFWARN|\.ms' was supplied/);
+    }
+    for (const file of [files.javaApplication, files.librdkafka]) {
+      const args = ["--bootstrap-server", ready.kafka[0]!, "--list", "--command-config", file];
+      expect(await run(`${packageRoot}/bin/kafka-topics.sh`, args)).toMatchObject({ code: 0, stderr: "" });
+    }
 
     await cluster.stop("SIGTERM");
     const config = `${place.directory}/node-1/config`;

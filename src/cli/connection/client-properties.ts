@@ -20,6 +20,7 @@ import {
   type Properties,
   type Property,
 } from "../../lib/properties.ts";
+import { FAILOVER_SETTINGS } from "../../lib/client-settings.ts";
 import { zookeeperTlsKeys } from "../../zookeeper/client/tls-keys.ts";
 import { readUserFile } from "../options/user-file.ts";
 
@@ -162,10 +163,15 @@ export class ClientConfig {
   }
 }
 
+/** The client files that Odradek writes have these settings for other clients. */
+function isGenerated({ key, value }: Property): boolean {
+  return Object.values<Readonly<Record<string, string>>>(FAILOVER_SETTINGS).some((settings) => settings[key] === value);
+}
+
 function noEffectNotices(properties: Properties, known: ReadonlySet<string>): string[] {
   const keys = [...properties.keys()];
   return [...properties.values()].flatMap((property, index) => {
-    if (known.has(property.key) || isProviderKey(property.key)) return [];
+    if (known.has(property.key) || isProviderKey(property.key) || isGenerated(property)) return [];
     return [`${placeOf(property)}: ${quoteKey(property, keys.slice(0, index))} has no effect`];
   });
 }

@@ -322,9 +322,10 @@ function printReady(ready: ReadyReport, { json, dir, faults }: UpOptions, io: Co
   const where = `--dir ${shellWord(dir)}`;
   if (faults === true) io.out(`faults are enabled: odradek fault list ${where}`);
   if (ready.clientFiles === undefined) return;
-  const { java, librdkafka, kafkajs, ca } = ready.clientFiles;
+  const { java, javaApplication, librdkafka, kafkajs, ca } = ready.clientFiles;
   io.out("secure: clients need TLS and a login. These files log in as admin, who may do everything:");
   io.out(`  Java, Kafka's scripts  ${java}`);
+  io.out(`  Java applications      ${javaApplication}`);
   io.out(`  librdkafka, kcat -F    ${librdkafka}`);
   io.out(`  kafkajs                ${kafkajs}`);
   io.out(`other users log in with SCRAM-SHA-512, trust ${ca}, and may do only what ACLs allow:`);

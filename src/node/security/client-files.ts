@@ -1,5 +1,6 @@
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
 import { formatProperties } from "../../lib/properties.ts";
+import { FAILOVER_SETTINGS } from "../../lib/client-settings.ts";
 import { usersOf, type ClusterSecrets } from "./credentials.ts";
 import {
   AUTHORITY_FILE,
@@ -14,6 +15,7 @@ import {
 
 const NAMES = {
   java: "admin.properties",
+  javaApplication: "admin.application.properties",
   librdkafka: "admin.librdkafka.properties",
   kafkajs: "admin.kafkajs.json",
   ca: AUTHORITY_FILE,
@@ -25,6 +27,7 @@ export function clientPaths(directory: string): Record<keyof typeof NAMES, strin
   const path = (name: string): string => `${directory}/${name}`;
   return {
     java: path(NAMES.java),
+    javaApplication: path(NAMES.javaApplication),
     librdkafka: path(NAMES.librdkafka),
     kafkajs: path(NAMES.kafkajs),
     ca: path(NAMES.ca),
@@ -48,12 +51,14 @@ export function clientFiles(setup: ClientSetup, identity: KeyAndCertificate): Se
     ...javaProperties(setup),
     ...zookeeperClientSettings(`${directory}/${ZOOKEEPER_IDENTITY_FILE}`, `${directory}/${AUTHORITY_FILE}`),
   ];
+  const application = [...javaProperties(setup), ...Object.entries(FAILOVER_SETTINGS.java)];
   // librdkafka's format has no escapes.
   const librdkafka = Object.entries(librdkafkaOptions(setup)).map(([key, value]) => `${key}=${value}\n`);
   return [
     authorityFile(secrets, setup.formerAuthorities),
     identityFile(ZOOKEEPER_IDENTITY_FILE, identity),
     { name: NAMES.java, text: formatProperties(java, ""), mode: 0o600 },
+    { name: NAMES.javaApplication, text: formatProperties(application, ""), mode: 0o600 },
     { name: NAMES.librdkafka, text: librdkafka.join(""), mode: 0o600 },
     { name: NAMES.kafkajs, text: `${JSON.stringify(kafkajsOptions(setup), undefined, 2)}\n`, mode: 0o600 },
   ];
@@ -80,6 +85,7 @@ export function librdkafkaOptions({ secrets, directory, brokers }: ClientSetup):
     "ssl.ca.location": `${directory}/${AUTHORITY_FILE}`,
     // Off by default before librdkafka 2.0.
     "ssl.endpoint.identification.algorithm": "https",
+    ...FAILOVER_SETTINGS.librdkafka,
   };
 }
 
