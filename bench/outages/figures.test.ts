@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { changesOf, outageOf } from "./figures.ts";
+import { changesOf, longestWait, outageOf } from "./figures.ts";
 
 /** One probe a second: x fails, and . succeeds in half a second. */
 const probes = (pattern) =>
@@ -14,6 +14,16 @@ test.each([
   [".....xx", null, 1],
 ])("the outage of %s ends after %s s, with writes stopped for %s s", (pattern, seconds, stoppedSeconds) => {
   expect(outageOf(probes(pattern), 0)).toEqual({ seconds, stoppedSeconds });
+});
+
+test.each([
+  ["ended before the fault", { sent: 0, write: 9000 }, 0, false],
+  ["began before the fault", { sent: 9000, write: 16_000 }, 6, false],
+  ["began later", { sent: 20_000, write: 25_000 }, 5, false],
+  ["never ended", { sent: 20_000, read: 21_000 }, 50, true],
+  ["has only just begun", { sent: 69_900 }, 0.1, false],
+])("an application's wait that %s", (_, record, seconds, isUnfinished) => {
+  expect(longestWait([{ sent: 0, write: 1 }, record], "write", 10_000, 70_000)).toEqual({ seconds, isUnfinished });
 });
 
 const view = (id, isrNodes) => ({

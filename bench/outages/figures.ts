@@ -1,4 +1,6 @@
 import type { ClusterMetadata } from "../../src/kafka/client/kafka-client.ts";
+import type { RecordTimes } from "../../test/support/outages/application.ts";
+import type { Step } from "../../test/support/outages/client-process.ts";
 import type { Probe } from "../../test/support/outages/writers.ts";
 import { quantile } from "../statistics.ts";
 
@@ -28,6 +30,21 @@ export function outageOf(probes: readonly Pick<Probe, "startMs" | "doneMs">[], f
   if (failedMs !== undefined) stoppedMs += Math.max(0, endMs - failedMs);
   const isStable = failedMs === undefined && endMs - resumedMs >= STABLE_MS;
   return { seconds: isStable ? (resumedMs - faultMs) / 1000 : null, stoppedSeconds: stoppedMs / 1000 };
+}
+
+export interface Wait {
+  readonly seconds: number;
+  /** Whether a record was still overdue at the end, so that `seconds` is only a lower bound. */
+  readonly isUnfinished: boolean;
+}
+
+/** The longest time after the fault for which one record waited to be acknowledged, or to be consumed. */
+export function longestWait(records: readonly RecordTimes[], step: Step, faultMs: number, endMs: number): Wait {
+  const waitMs = (record: RecordTimes): number => (record[step] ?? endMs) - Math.max(record.sent, faultMs);
+  return {
+    seconds: Math.max(0, ...records.map(waitMs)) / 1000,
+    isUnfinished: records.some((record) => record[step] === undefined && waitMs(record) > STABLE_MS),
+  };
 }
 
 export interface Changes {

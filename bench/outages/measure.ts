@@ -4,17 +4,21 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { must } from "../../src/lib/assert.ts";
 import { toError } from "../../src/lib/error.ts";
+import { Application, APPLICATIONS } from "../../test/support/outages/application.ts";
+import { ClientProcess, LIBRARIES, type Library, type Step } from "../../test/support/outages/client-process.ts";
 import type { Engine } from "../../test/support/outages/engines.ts";
 import { ThreeServers } from "../../test/support/outages/three-servers.ts";
 import { Writers, type Probe } from "../../test/support/outages/writers.ts";
 import { eventually } from "../../test/support/harness/processes.ts";
-import { changesOf, outageOf, STABLE_MS, type Changes, type Outage } from "./figures.ts";
+import { changesOf, longestWait, outageOf, STABLE_MS, type Changes, type Outage, type Wait } from "./figures.ts";
 import type { Row } from "./rows.ts";
 
 export interface Measured extends Outage, Changes {
   readonly watchedSeconds: number;
   /** Whether a broker still named a replaced leader at the end. */
   readonly endsStale: boolean;
+  /** By the id of the application. Only a fault has applications. */
+  readonly waits: Readonly<Record<string, Record<Step, Wait>>>;
   readonly acknowledged: number;
   readonly missing: number;
 }
@@ -50,15 +54,27 @@ export async function measureTogether(
     (error: unknown): undefined =>
       void rounds.set(row, { failure: toError(error).message });
   const waiting = rows.values();
+  const processes = new Map<Library, ClientProcess>();
+  const applications = new Map<Row, Application[]>();
+  const joining: Promise<unknown>[] = [];
   const start = async (): Promise<void> => {
-    for (const row of waiting)
-      await ThreeServers.start(engine, { logs: logsOf(row), signal: options.signal }).then(
-        (servers) => clusters.set(row, servers),
+    for (const row of waiting) {
+      const servers = await ThreeServers.start(engine, { logs: logsOf(row), signal: options.signal }).catch(
         failed(row),
       );
+      if (servers === undefined) continue;
+      clusters.set(row, servers);
+      if (row.inject !== undefined)
+        joining.push(startApplications(row, servers, processes).then((all) => applications.set(row, all), failed(row)));
+    }
   };
   try {
+    if (rows.some(({ inject }) => inject !== undefined))
+      for (const library of LIBRARIES)
+        processes.set(library, await ClientProcess.start(library, options.logs && `${options.logs}-${library}.log`));
     await phase(`${engine}: started ${rows.length} clusters`, Array.from({ length: STARTS_AT_ONCE }, start));
+    await Promise.all(joining);
+    for (const application of [...applications.values()].flat()) application.sendSteadily();
     const writers = new Map(Array.from(clusters, ([row, servers]) => [row, new Writers(servers)]));
     const forEach = (
       name: string,
@@ -76,16 +92,41 @@ export async function measureTogether(
     const watched = new Map<Row, Watched>();
     await forEach("measured", async (row, servers, writer, index) => {
       await sleep(index * STAGGER_MS, undefined, { signal: options.signal });
-      watched.set(row, await watch(row, servers, writer, { ...options, logs: logsOf(row) }));
+      watched.set(
+        row,
+        await watch(row, servers, writer, applications.get(row) ?? [], { ...options, logs: logsOf(row) }),
+      );
     });
     await forEach("read back", async (row, servers, writer) => {
       await servers.heal();
-      rounds.set(row, { ...must(watched.get(row), "the figures"), ...(await writer.readBack()) });
+      const counts = await Promise.all([writer, ...(applications.get(row) ?? [])].map((each) => each.readBack()));
+      rounds.set(row, {
+        ...must(watched.get(row), "the figures"),
+        acknowledged: counts.reduce((sum, { acknowledged }) => sum + acknowledged, 0),
+        missing: counts.reduce((sum, { missing }) => sum + missing, 0),
+      });
     });
     return rounds;
   } finally {
+    // First, so that no client calls an address whose network is gone.
+    await Promise.all(Array.from(processes.values(), (each) => each.stop()));
     await Promise.all(Array.from(clusters.values(), (servers) => servers.remove()));
   }
+}
+
+/** The server that will fail coordinates their groups, which is the worst case. */
+async function startApplications(
+  row: Row,
+  servers: ThreeServers,
+  processes: ReadonlyMap<Library, ClientProcess>,
+): Promise<Application[]> {
+  const { controller, plain } = await servers.roles();
+  const failing = row.hitsController === true ? controller : plain;
+  return Promise.all(
+    APPLICATIONS.map((kind) =>
+      Application.start(kind, must(processes.get(kind.library), "the process"), servers, failing),
+    ),
+  );
 }
 
 /** Prints the machine's load, which shows whether the clusters got in each other's way. */
@@ -113,6 +154,7 @@ async function watch(
   row: Row,
   servers: ThreeServers,
   writers: Writers,
+  applications: readonly Application[],
   { seconds, logs, signal }: Options,
 ): Promise<Watched> {
   const watchedSeconds = Math.min(seconds, row.aloneSeconds ?? seconds);
@@ -120,6 +162,7 @@ async function watch(
   const before = await writers.probe();
   await row.inject?.(servers, roles);
   const faultMs = performance.now();
+  for (const application of applications) application.sendToAll();
   const heading = `${row.id} at ${new Date().toISOString()}: controller ${roles.controller}, plain server ${roles.plain}, brokers ${servers.bootstrap}`;
   console.log(`  ${heading}`);
   const probe = async (): Promise<Probe[]> => {
@@ -140,7 +183,12 @@ async function watch(
   if (logs !== undefined)
     writeFileSync(join(logs, "probes.log"), [heading, ...probes.map((each) => describe(each, faultMs)), ""].join("\n"));
   const endsStale = probes.slice(-5).every(({ hasStaleView }) => hasStaleView);
-  return { watchedSeconds, endsStale, ...outageOf(probes, faultMs), ...changesOf([before, ...probes]) };
+  const wait = (application: Application, step: Step): Wait =>
+    longestWait(application.records(), step, faultMs, performance.now());
+  const waits = Object.fromEntries(
+    applications.map((each) => [each.id, { write: wait(each, "write"), read: wait(each, "read") }]),
+  );
+  return { watchedSeconds, endsStale, waits, ...outageOf(probes, faultMs), ...changesOf([before, ...probes]) };
 }
 
 /** With each broker's view: the controller, then LEADER:ISR of each partition. */

@@ -9,6 +9,7 @@ export interface Row {
   readonly title: string;
   /** Resolves when the fault is in place, which starts the clock. */
   readonly inject?: Fault["inject"];
+  readonly hitsController?: boolean;
   /** Runs beside the probes. Such a row counts failovers, for Odradek only. */
   readonly disturb?: (servers: ThreeServers, roles: Roles, seconds: number) => Promise<unknown>;
   /** Needs the whole machine, for at most so many seconds. */

@@ -14,15 +14,16 @@ import { measureTogether } from "./measure.ts";
 import { ROWS, type Row } from "./rows.ts";
 import { incomplete, tables, writeDocs, type Results } from "./tables.ts";
 
-const SAVED = join(packageRoot, ".cache/bench/outages.json");
-const SECONDS = 60;
+const SAVED = join(packageRoot, ".cache/bench/outage-rounds.json");
+/** Longer than librdkafka's default timeout of 60 s. */
+const SECONDS = 65;
 const IDS = ROWS.map(({ id }) => id);
 
 /** bench/README.md describes them. */
 const OPTIONS = {
   engines: { type: "string", default: ENGINES.join() },
   rows: { type: "string", default: IDS.join() },
-  rounds: { type: "string", default: "1" },
+  rounds: { type: "string", default: "3" },
   seconds: { type: "string", default: String(SECONDS) },
   clusters: { type: "string", default: String(ROWS.length) },
   logs: { type: "string" },
@@ -31,19 +32,20 @@ const OPTIONS = {
 
 async function main(signal: AbortSignal): Promise<number> {
   const { values } = parseArgs({ options: OPTIONS });
-  const [engines, ids] = [choices("engines", values.engines, ENGINES), choices("rows", values.rows, IDS)];
+  const [engines, ids] = [choices("engines", values.engines, [...ENGINES, "guide"]), choices("rows", values.rows, IDS)];
   const rounds = integer("rounds", values.rounds, 0, 100);
   const seconds = integer("seconds", values.seconds, 5, 3600);
   const clusters = integer("clusters", values.clusters, 1, ROWS.length);
   if (values.docs && seconds !== SECONDS) throw new Error("--docs cannot be combined with --seconds");
   const unavailable = await ThreeServers.unavailableReason();
   if (unavailable !== undefined) throw new Error(`Cannot create the servers: ${unavailable}`);
-  if (ids.includes("load") && engines.includes("odradek")) await built("replay");
+  if (rounds > 0 && ids.includes("load") && engines.includes("odradek")) await built("replay");
   const node = await shippedNode();
   Object.assign(process.env, node.env);
   const about = await aboutThisRun(node.version);
   const saved = existsSync(SAVED) ? (JSON.parse(readFileSync(SAVED, "utf8")) as Results) : {};
   mkdirSync(dirname(SAVED), { recursive: true });
+  if (values.logs !== undefined) mkdirSync(values.logs, { recursive: true });
 
   const results: Results = {};
   let code = 0;
@@ -63,7 +65,7 @@ async function main(signal: AbortSignal): Promise<number> {
         if (seconds === SECONDS) writeFileSync(SAVED, JSON.stringify(Object.assign(saved, results), undefined, 2));
       }
     }
-  if (rounds > 0) console.log(`\n${tables(results)}\nThe run took ${Math.round(process.uptime())} s.`);
+  if (rounds > 0) console.log(`\n${tables(results, engines)}\nThe run took ${Math.round(process.uptime())} s.`);
   if (values.docs) {
     const lacking = incomplete(saved);
     if (lacking.length > 0) throw new Error(`The docs are unchanged. First measure: ${lacking.join(", ")}`);

@@ -1,7 +1,10 @@
+import { APPLICATIONS } from "../../test/support/outages/application.ts";
+import type { Step } from "../../test/support/outages/client-process.ts";
 import { ENGINES, type Engine } from "../../test/support/outages/engines.ts";
 import { writeGenerated } from "../docs/generated.ts";
 import { markdownTable } from "../report.ts";
 import { versions } from "../settings.ts";
+import type { Wait } from "./figures.ts";
 import type { Measured, Round } from "./measure.ts";
 import { ROWS } from "./rows.ts";
 
@@ -14,7 +17,13 @@ export interface Cell {
 /** By engine and row id. */
 export type Results = Record<`${Engine} ${string}`, Cell>;
 
-const HEADINGS = ["Odradek", `Apache Kafka ${versions.apache}`, `Apache Kafka ${versions.kraft}`];
+const HEADINGS: Readonly<Record<Engine, string>> = {
+  odradek: "Odradek",
+  apache: `Apache Kafka ${versions.apache}`,
+  "apache-tuned": `${versions.apache} with Odradek's timeouts`,
+  kraft: `Apache Kafka ${versions.kraft}`,
+  guide: "Odradek with the guide's files",
+};
 
 /** The rows of the READMEs, with their Chinese titles. */
 const HEADLINES: Readonly<Record<string, string>> = {
@@ -25,8 +34,18 @@ const HEADLINES: Readonly<Record<string, string>> = {
   "cut-controller": "是 controller，且与其他 broker 断开",
 };
 
-export function tables(results: Results): string {
-  const cells = Object.values(results);
+/** The rest of the READMEs' tables. */
+const CHINESE = {
+  "How long new connections cannot write when one server": "一台服务器故障时新连接无法写入的时长",
+  "How long a running producer waits when one server loses power": "一台服务器断电时运行中的生产者等待的时长",
+  " with Odradek's timeouts": "（使用 Odradek 的超时设置）",
+  ", defaults": "，默认设置",
+  ", recommended": "，推荐设置",
+  over: "超过",
+};
+
+export function tables(results: Results, engines: readonly Engine[]): string {
+  const cells = engines.flatMap((engine) => ROWS.flatMap(({ id }) => results[`${engine} ${id}`] ?? []));
   const distinct = (read: (cell: Cell) => string | number): string => [...new Set(cells.map(read))].join(" or ");
   const total = (key: "acknowledged" | "missing"): string =>
     cells
@@ -34,11 +53,11 @@ export function tables(results: Results): string {
       .reduce((sum, round) => sum + round[key], 0)
       .toLocaleString("en");
   const faults = ROWS.filter(
-    ({ id, inject }) => inject !== undefined && ENGINES.some((engine) => `${engine} ${id}` in results),
+    ({ id, inject }) => inject !== undefined && engines.some((engine) => `${engine} ${id}` in results),
   );
   const quiet = ROWS.filter(({ disturb }) => disturb !== undefined).flatMap(({ id, title }) => {
     const rounds = measured(results[`odradek ${id}`]);
-    const most = (key: Exclude<keyof Measured, "seconds" | "endsStale">): number =>
+    const most = (key: Exclude<keyof Measured, "seconds" | "endsStale" | "waits">): number =>
       Math.max(...rounds.map((round) => round[key]));
     return rounds.length === 0
       ? []
@@ -47,8 +66,17 @@ export function tables(results: Results): string {
   return [
     `Commit ${distinct((cell) => cell.commit)}, on ${distinct((cell) => cell.machine)}.\nRounds for each figure: ${distinct((cell) => cell.rounds.length)}. Of ${total("acknowledged")} acknowledged records, ${total("missing")} were lost.\n`,
     markdownTable(
-      ["One server", ...HEADINGS],
-      faults.map(({ id, title }) => [title, ...ENGINES.map((engine) => outage(results[`${engine} ${id}`]).join(" "))]),
+      ["New connections, when one server", ...engines.map((engine) => HEADINGS[engine])],
+      faults.map(({ id, title }) => [title, ...engines.map((engine) => outage(results[`${engine} ${id}`]).join(" "))]),
+    ),
+    ...engines.map((engine) =>
+      markdownTable(
+        [`Applications on ${HEADINGS[engine]} (write / read)`, ...APPLICATIONS.map(({ title }) => title)],
+        faults.map(({ id, title }) => [
+          title,
+          ...APPLICATIONS.map((application) => writeAndRead(results[`${engine} ${id}`], application.id)),
+        ]),
+      ),
     ),
     markdownTable(["Odradek under stress", "For", "Controller changes", "Leader changes", "ISR changes"], quiet),
   ]
@@ -68,22 +96,48 @@ export function incomplete(results: Results): string[] {
 export function writeDocs(results: Results): void {
   const headlines = ROWS.filter(({ id }) => id in HEADLINES);
   const medians = (id: string): string[] => ENGINES.map((engine) => outage(results[`${engine} ${id}`])[0] ?? "");
+  const headings = ENGINES.map((engine) => HEADINGS[engine]);
+  const readme = (titles: Readonly<Record<string, string>>): string =>
+    [
+      markdownTable(
+        ["How long new connections cannot write when one server", ...headings],
+        headlines.map(({ id, title }) => [titles[id] ?? title, ...medians(id)]),
+      ),
+      markdownTable(
+        ["How long a running producer waits when one server loses power", ...headings],
+        APPLICATIONS.map(({ id, title }) => [
+          title,
+          ...ENGINES.map((engine) => wait(results[`${engine} power`], id, "write")[0] ?? ""),
+        ]),
+      ),
+    ].join("\n");
   const pages = {
-    "docs/reference/benchmarks.md": tables(results),
-    "README.md": markdownTable(
-      ["How long writes stop when one server", ...HEADINGS],
-      headlines.map(({ id, title }) => [title, ...medians(id)]),
-    ),
-    "README.zh.md": markdownTable(
-      ["一台服务器故障时写入中断的时长", ...HEADINGS],
-      headlines.map(({ id }) => [HEADLINES[id] ?? "", ...medians(id)]),
-    ).replaceAll("over", "超过"),
+    "docs/reference/benchmarks.md": tables(results, ENGINES),
+    "README.md": readme({}),
+    "README.zh.md": Object.entries(CHINESE).reduce((text, [from, to]) => text.replaceAll(from, to), readme(HEADLINES)),
   };
   writeGenerated(Object.fromEntries(Object.entries(pages).map(([path, outages]) => [path, { outages }])));
 }
 
 function measured(cell: Cell | undefined): Measured[] {
   return cell?.rounds.flatMap((round) => ("failure" in round ? [] : round)) ?? [];
+}
+
+function writeAndRead(cell: Cell | undefined, application: string): string {
+  return `${wait(cell, application, "write").join(" ")} / ${wait(cell, application, "read").join(" ")}`;
+}
+
+/** The median round, and then the worst if it took over a second longer. */
+function wait(cell: Cell | undefined, application: string, step: Step): string[] {
+  const rounds = measured(cell)
+    .flatMap(({ waits }) => waits[application]?.[step] ?? [])
+    .toSorted((a, b) => Number(a.isUnfinished) - Number(b.isUnfinished) || a.seconds - b.seconds);
+  const [median, worst] = [rounds[rounds.length >> 1], rounds.at(-1)];
+  if (median === undefined || worst === undefined) return ["**failed**"];
+  const text = ({ seconds, isUnfinished }: Wait): string =>
+    isUnfinished ? `over ${Math.floor(seconds)} s` : `${Number(seconds.toFixed(1))} s`;
+  const differs = !median.isUnfinished && (worst.isUnfinished || worst.seconds - median.seconds > 1);
+  return differs ? [text(median), `(worst: ${text(worst)})`] : [text(median)];
 }
 
 /** The median round, then notes. Of two middle rounds it is the worse, since one without an end has no mean. */

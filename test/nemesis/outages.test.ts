@@ -1,4 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
+import { measureTogether } from "../../bench/outages/measure.ts";
+import { ROWS } from "../../bench/outages/rows.ts";
 import { FAULTS } from "../support/outages/faults.ts";
 import { ThreeServers } from "../support/outages/three-servers.ts";
 import { Writers } from "../support/outages/writers.ts";
@@ -27,5 +29,20 @@ test.runIf(unavailable === undefined).each(["power-controller", "frozen-controll
     await servers.inSync();
     await eventually("every partition takes a write after the fault", isWritable);
     expect(await writers.readBack()).toMatchObject({ missing: 0 });
+  },
+);
+
+test.runIf(unavailable === undefined)(
+  "the guide's cluster serves running applications through every fault, and keeps every acknowledged record",
+  async ({ signal }) => {
+    const rows = ROWS.filter(({ inject }) => inject !== undefined);
+    const rounds = await measureTogether("guide", rows, { seconds: 45, logs: undefined, signal });
+    const resumed = { write: { isUnfinished: false }, read: { isUnfinished: false } };
+    for (const row of rows)
+      expect.soft(rounds.get(row), `${row.id}: ${JSON.stringify(rounds.get(row))}`).toMatchObject({
+        missing: 0,
+        seconds: expect.any(Number),
+        waits: { "java-recommended": resumed, "librdkafka-recommended": resumed },
+      });
   },
 );

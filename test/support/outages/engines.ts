@@ -12,8 +12,10 @@ import { jvm } from "../apache/jvm.ts";
 import { NEWEST_KAFKA, writeProperties } from "../apache/newest-kafka.ts";
 import { packageRoot } from "../harness/package-root.ts";
 
-export const ENGINES = ["odradek", "apache", "kraft"] as const;
-export type Engine = (typeof ENGINES)[number];
+/** Those that the docs compare. `apache-tuned` is 2.7.1 with Odradek's timeouts. */
+export const ENGINES = ["odradek", "apache", "apache-tuned", "kraft"] as const;
+/** `guide` is Odradek with the guide's own files. */
+export type Engine = (typeof ENGINES)[number] | "guide";
 
 export const PORTS = { broker: 9092, member: 2181, controller: 9093 } as const;
 
@@ -30,33 +32,61 @@ export interface Commands {
   readonly member?: readonly string[];
 }
 
-/** Writes a server's files with the settings that the engine ships. */
-export async function install(engine: Engine, server: Server): Promise<Commands> {
-  return { odradek: installOdradek, apache: installApache, kraft: installKraft }[engine](server);
+/** One for each broker. With the default of 50, a dozen clusters would compete for the machine in a failover. */
+const OFFSETS_PARTITIONS = 3;
+const FEW_OFFSETS_PARTITIONS = `offsets.topic.num.partitions=${OFFSETS_PARTITIONS}\n`;
+
+/** The texts of the two properties files. */
+interface Files {
+  readonly member: string;
+  readonly broker: string;
 }
 
-function installOdradek(server: Server): Commands {
+/** Writes a server's files. */
+export async function install(engine: Engine, server: Server): Promise<Commands> {
+  if (engine === "kraft") return installKraft(server);
+  if (engine === "odradek") return installOdradek(server, deployedFiles(server));
+  const files = guideFiles(server);
+  if (engine === "guide") return installOdradek(server, files);
+  return installApache(server, engine === "apache" ? files : withOurTimeouts(files));
+}
+
+function deployedFiles(server: Server): Files {
   const spec = parseClusterFile(JSON.stringify({ hosts: server.addresses }), "cluster.yaml");
   const node = must(spec.nodes[server.id - 1], "the node");
-  const [member, broker] = writeFiles(
-    server,
-    settingsText("deployed", memberSettings(spec, node, spec.nodes)),
-    settingsText("deployed", brokerSettings(spec, node, spec.nodes)),
-  );
+  return {
+    member: settingsText("deployed", memberSettings(spec, node, spec.nodes)),
+    broker: settingsText("deployed", brokerSettings(spec, node, spec.nodes)) + FEW_OFFSETS_PARTITIONS,
+  };
+}
+
+function installOdradek(server: Server, files: Files): Commands {
+  const [member, broker] = writeFiles(server, files.member, files.broker);
   return {
     member: [join(packageRoot, "bin/zookeeper-server-start.sh"), member],
     broker: [join(packageRoot, "bin/kafka-server-start.sh"), broker],
   };
 }
 
-async function installApache(server: Server): Promise<Commands> {
-  const { id, addresses } = server;
+function guideFiles({ id, addresses }: Server): Files {
   const adapt = (text: string): string =>
     text
       .replace("broker.id=1", `broker.id=${id}`)
       .replace(/(?<=PLAINTEXT:\/\/)[\d.]+/, `${addresses[id - 1]}`)
       .replaceAll(/172\.31\.57\.(\d+)/g, (_, octet: string) => `${addresses[Number(octet) - 62]}`);
-  const [member, broker] = writeFiles(server, adapt(ZOOKEEPER_PROPERTIES), adapt(SERVER_PROPERTIES));
+  return { member: adapt(ZOOKEEPER_PROPERTIES), broker: adapt(SERVER_PROPERTIES) };
+}
+
+/** The wait for the first connection would shrink with the session, and is kept for a start on a busy machine. */
+function withOurTimeouts({ member, broker }: Files): Files {
+  return {
+    member: member.replace("syncLimit=5", "syncLimit=2"),
+    broker: `${broker}zookeeper.session.timeout.ms=6000\nzookeeper.connection.timeout.ms=18000\n`,
+  };
+}
+
+async function installApache(server: Server, files: Files): Promise<Commands> {
+  const [member, broker] = writeFiles(server, files.member, files.broker + FEW_OFFSETS_PARTITIONS);
   return {
     member: await java("2.7.1", "org.apache.zookeeper.server.quorum.QuorumPeerMain", member),
     broker: await java("2.7.1", "kafka.Kafka", broker),
@@ -72,6 +102,7 @@ async function installKraft({ id, addresses, root }: Server): Promise<Commands> 
     "controller.listener.names": "CONTROLLER",
     "controller.quorum.voters": addresses.map((address, index) => `${index + 1}@${address}:${PORTS.controller}`).join(),
     "log.dirs": logs,
+    "offsets.topic.num.partitions": OFFSETS_PARTITIONS,
   });
   // Formatting takes a JVM, and its result does not depend on the addresses.
   const formatted = join(CACHE, `kafka-${NEWEST_KAFKA}`, `formatted-${id}`);

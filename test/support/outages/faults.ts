@@ -4,6 +4,8 @@ import { SERVERS, type Roles, type ThreeServers } from "./three-servers.ts";
 export interface Fault {
   /** Follows "One server". */
   readonly title: string;
+  /** Otherwise it hits the plain server. */
+  readonly hitsController?: boolean;
   readonly inject: (servers: ThreeServers, roles: Roles) => Promise<unknown>;
 }
 
@@ -12,11 +14,13 @@ export const FAULTS = {
   power: { title: "loses power", inject: (servers, { plain }) => cutPower(servers, plain) },
   "power-controller": {
     title: "loses power, as controller and quorum leader",
+    hitsController: true,
     inject: (servers, { controller }) => cutPower(servers, controller),
   },
   frozen: { title: "has a frozen disk", inject: (servers, { plain }) => servers.disk(plain).freeze() },
   "frozen-controller": {
     title: "has a frozen disk, as controller and quorum leader",
+    hitsController: true,
     inject: (servers, { controller }) => servers.disk(controller).freeze(),
   },
   slow: {
@@ -26,6 +30,7 @@ export const FAULTS = {
   },
   "cut-controller": {
     title: "is the controller, and is cut from the other brokers",
+    hitsController: true,
     inject: (servers, { controller, plain, other }) =>
       Promise.all([cut(servers, [controller], [plain, other]), cut(servers, [plain, other], [controller])]),
   },

@@ -157,7 +157,7 @@ export class ThreeServers {
   }
 
   quorumLeader(): Promise<number> {
-    return this.#until("the quorum has a leader", async () => {
+    return this.until("the quorum has a leader", async () => {
       if (this.engine === "kraft")
         return this.visit(
           1,
@@ -212,7 +212,7 @@ export class ThreeServers {
       for (const member of this.#members.values()) member.start();
       const first = await this.quorumLeader();
       this.broker(first).start();
-      await this.#until("the first broker is the controller", () =>
+      await this.until("the first broker is the controller", () =>
         this.visit(first, ({ controllerId }) => controllerId === first),
       );
     }
@@ -223,10 +223,11 @@ export class ThreeServers {
   }
 
   async #untilAllReport(what: string, holds: (view: ClusterMetadata) => boolean): Promise<void> {
-    for (const id of SERVERS) await this.#until(`broker ${id} reports ${what}`, () => this.visit(id, holds));
+    for (const id of SERVERS) await this.until(`broker ${id} reports ${what}`, () => this.visit(id, holds));
   }
 
-  #until<T>(what: string, condition: () => Promise<T | false | undefined>): Promise<T> {
+  /** Like `eventually`, but fails early if a process keeps failing. */
+  until<T>(what: string, condition: () => Promise<T | false | undefined>): Promise<T> {
     return eventually(
       what,
       async () => {

@@ -1,17 +1,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Decoded, Input } from "../../../src/codec/schema.ts";
-import { fetchOnce } from "../../../src/kafka/client/fetch-once.ts";
 import type { ClusterMetadata } from "../../../src/kafka/client/kafka-client.ts";
 import { produce } from "../../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../../../src/kafka/records/build.ts";
 import { ignoreOperational } from "../../../src/lib/error.ts";
+import { readBack, type ReadBack } from "./read-back.ts";
 import { PARTITIONS, REQUEST_MS_MAX, SERVERS, TOPIC, type ThreeServers } from "./three-servers.ts";
 
 /** The newest that Kafka 2.7.1 serves. */
 const PRODUCE_VERSION = 8;
 const STEADY_PAUSE_MS = 1000;
-const READ_MS_MAX = 60_000;
-const READ_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Times are those of `performance.now()`. */
 export interface Probe {
@@ -63,26 +61,10 @@ export class Writers {
     return { startMs, doneMs, hasStaleView, views };
   }
 
-  /** Stops writing, and reads the topic. It retries, since a new leader's high watermark may be behind. */
-  async readBack(): Promise<{ readonly acknowledged: number; readonly missing: number }> {
+  /** Stops writing, and looks for every acknowledged record in the topic. */
+  readBack(): Promise<ReadBack> {
     this.#stopped = true;
-    const { client, signal } = this.#servers;
-    const wanted = PARTITIONS.map((partition) => ({ topic: TOPIC, partition, offset: 0, bytesMax: READ_BYTES_MAX }));
-    const deadline = performance.now() + READ_MS_MAX;
-    for (;;) {
-      const missing = new Set(this.#acknowledged);
-      const acknowledged = missing.size;
-      await client.metadata([TOPIC]).catch(ignoreOperational);
-      const results = await fetchOnce(client, wanted, { readCommitted: false, responseBytesMax: READ_BYTES_MAX });
-      for (const { partition, value } of results.flatMap(({ records }) => records))
-        missing.delete(`${partition} ${String(value)}`);
-      if (missing.size === 0 || performance.now() > deadline) {
-        const problem = results.find((result) => result.problem !== undefined)?.problem;
-        if (problem !== undefined) throw new Error(`Failed to read the records back: ${problem}`);
-        return { acknowledged, missing: missing.size };
-      }
-      await sleep(500, undefined, { signal });
-    }
+    return readBack(this.#servers, TOPIC, () => this.#acknowledged);
   }
 
   async #writeSteadily(partition: number): Promise<void> {
