@@ -81,7 +81,11 @@ export const SUITES = [
     isolated: ["sim/windows-scenarios.test.ts"],
     vitest: { maxWorkers: "100%", testTimeout: 600_000 },
     minutes: 300,
-    gate: [`suite_except sim ${LONG_SIMULATIONS.join(" ")}`, `${SWEEP} --sweep 2`],
+    gate: [
+      `suite_except sim ${LONG_SIMULATIONS.join(" ")}`,
+      `${SWEEP} --sweep 2`,
+      `${SWEEP} --world twins --seed 2..3`,
+    ],
     full: [
       `${SWEEP} --seed 3..120`,
       `${SWEEP} --world operators --sweep 60`,
@@ -89,6 +93,7 @@ export const SUITES = [
       `${SWEEP} --windows --world operators --sweep 20`,
       `${SWEEP} --windows --world backups --sweep 10`,
       `${SWEEP} --world outages --sweep 200`,
+      `${SWEEP} --world twins --sweep 100`,
       "node dist/sim/main.js --mutations",
     ],
   },
@@ -185,7 +190,7 @@ export const SUITES = [
       "on_node24 suite unit src/{host,lib,codec,cli,node,cluster} src/kafka/{records,protocol,client}",
       "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
       "on_node24 suite install test/install/{tooling,install}.test.ts",
-      "compare_hashes nodes cluster groups ensemble operators outages",
+      "compare_hashes nodes cluster groups ensemble operators outages twins",
     ],
   },
 ];

@@ -28,6 +28,8 @@ export interface ClusterShape {
   readonly brokers: number;
   /** The number of log directories of each broker, by default one. */
   readonly logDirectories?: number;
+  /** The size of every broker's tail cache. By default they differ. */
+  readonly tailBytesMax?: number | undefined;
   /** Whether each machine runs a member and a broker in one process. `members` must then equal `brokers`. */
   readonly combined?: boolean;
   readonly clients: number;
@@ -401,7 +403,7 @@ export class ClusterWorld {
       host: instrumented,
       config,
       layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
-      tailBytesMax: TAILS_BYTES_MAX[id % TAILS_BYTES_MAX.length],
+      tailBytesMax: this.shape.tailBytesMax ?? TAILS_BYTES_MAX[id % TAILS_BYTES_MAX.length],
     })
       .then(
         (broker) => this.#running.set(node, { life, broker }),

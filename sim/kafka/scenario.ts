@@ -23,6 +23,7 @@ export interface ScenarioOptions {
   readonly logDirectories?: number;
   /** The broker that starts before the others, and so becomes the controller. */
   readonly controller?: number;
+  readonly tailBytesMax?: number;
   /** Lines of server.properties, which override the defaults below. */
   readonly settings?: readonly string[];
   /** Topics that allow unclean leader election. */
@@ -82,6 +83,7 @@ export class Scenario {
     members = 1,
     brokers = 3,
     logDirectories = 1,
+    tailBytesMax,
     settings = [],
     unclean = [],
     unsynced = false,
@@ -98,6 +100,7 @@ export class Scenario {
       members,
       brokers,
       logDirectories,
+      tailBytesMax,
       clients: 1,
       chroot: "",
       memberSettings: [

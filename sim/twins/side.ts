@@ -38,6 +38,8 @@ const FAULTS_FROM_MS = 5000;
 const AFTERMATH_MS = 8000;
 const DIRECTORY_FAILED = "Log directory failed; its logs are offline until the broker restarts";
 const RESERVE_BYTES = 4_000_000;
+/** A follower that keeps up never needs its leader's disk, which would be a matter of chance. One that lags does. */
+const TAIL_BYTES_MAX = 30_000;
 
 export async function playSide(options: SideOptions): Promise<Side> {
   let side: Side | undefined;
@@ -56,6 +58,7 @@ function scenarioOptions(options: SideOptions): ScenarioOptions {
     ...shape,
     seed,
     shipped: true,
+    tailBytesMax: TAIL_BYTES_MAX,
     settings: [
       `odradek.fast.failover.enable=${hasSafeguards}`,
       `odradek.disk.reserve.bytes=${reserveBytesOf(options)}`,
