@@ -11,13 +11,13 @@ import { ThreeServers } from "../../test/support/outages/three-servers.ts";
 import { Writers, type Probe } from "../../test/support/outages/writers.ts";
 import { eventually } from "../../test/support/harness/processes.ts";
 import { changesOf, longestWait, outageOf, STABLE_MS, type Changes, type Outage, type Wait } from "./figures.ts";
-import type { Row } from "./rows.ts";
+import { hasApplications, type Row } from "./rows.ts";
 
 export interface Measured extends Outage, Changes {
   readonly watchedSeconds: number;
   /** Whether a broker still named a replaced leader at the end. */
   readonly endsStale: boolean;
-  /** By the id of the application. Only a fault has applications. */
+  /** By the id of the application, if the row has any. */
   readonly waits: Readonly<Record<string, Record<Step, Wait>>>;
   readonly acknowledged: number;
   readonly missing: number;
@@ -64,12 +64,12 @@ export async function measureTogether(
       );
       if (servers === undefined) continue;
       clusters.set(row, servers);
-      if (row.inject !== undefined)
+      if (hasApplications(engine, row))
         joining.push(startApplications(row, servers, processes).then((all) => applications.set(row, all), failed(row)));
     }
   };
   try {
-    if (rows.some(({ inject }) => inject !== undefined))
+    if (rows.some((row) => hasApplications(engine, row)))
       for (const library of LIBRARIES)
         processes.set(library, await ClientProcess.start(library, options.logs && `${options.logs}-${library}.log`));
     await phase(`${engine}: started ${rows.length} clusters`, Array.from({ length: STARTS_AT_ONCE }, start));

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Engine } from "../../test/support/outages/engines.ts";
 import { FAULTS, type Fault } from "../../test/support/outages/faults.ts";
 import { SERVERS, type Roles, type ThreeServers } from "../../test/support/outages/three-servers.ts";
 import { eventually } from "../../test/support/harness/processes.ts";
@@ -14,6 +15,12 @@ export interface Row {
   readonly disturb?: (servers: ThreeServers, roles: Roles, seconds: number) => Promise<unknown>;
   /** Needs the whole machine, for at most so many seconds. */
   readonly aloneSeconds?: number;
+}
+
+/** Applications on every cluster of cold JVMs would overload the machine, so Apache has them only in a power loss. */
+export function hasApplications(engine: Engine, { id, inject }: Row): boolean {
+  const isOurs = engine === "odradek" || engine === "guide";
+  return isOurs ? inject !== undefined : id === "power" || id === "power-controller";
 }
 
 /** Of 1 KB each, which leaves room on the disks. */

@@ -6,7 +6,7 @@ import { markdownTable } from "../report.ts";
 import { versions } from "../settings.ts";
 import type { Wait } from "./figures.ts";
 import type { Measured, Round } from "./measure.ts";
-import { ROWS } from "./rows.ts";
+import { hasApplications, ROWS } from "./rows.ts";
 
 export interface Cell {
   readonly commit: string;
@@ -72,10 +72,12 @@ export function tables(results: Results, engines: readonly Engine[]): string {
     ...engines.map((engine) =>
       markdownTable(
         [`Applications on ${HEADINGS[engine]} (write / read)`, ...APPLICATIONS.map(({ title }) => title)],
-        faults.map(({ id, title }) => [
-          title,
-          ...APPLICATIONS.map((application) => writeAndRead(results[`${engine} ${id}`], application.id)),
-        ]),
+        faults
+          .filter((row) => hasApplications(engine, row))
+          .map(({ id, title }) => [
+            title,
+            ...APPLICATIONS.map((application) => writeAndRead(results[`${engine} ${id}`], application.id)),
+          ]),
       ),
     ),
     markdownTable(["Odradek under stress", "For", "Controller changes", "Leader changes", "ISR changes"], quiet),
