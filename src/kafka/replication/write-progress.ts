@@ -38,6 +38,10 @@ export class WriteProgress {
     this.#verifyingMs = nowMs;
   }
 
+  isStuck(nowMs: number): boolean {
+    return this.#unwritten > 0 && nowMs - this.#waitingSinceMs >= PAUSE_MS;
+  }
+
   status(highWatermark: number, nowMs: number): WriteStatus {
     return {
       leaderOnlyEnd: this.leaderOnlyEnd > highWatermark ? this.leaderOnlyEnd : -1,
@@ -48,7 +52,7 @@ export class WriteProgress {
   }
 
   #progress(nowMs: number): WriteStatus["progress"] {
-    if (this.#unwritten > 0 && nowMs - this.#waitingSinceMs >= PAUSE_MS) return "stuck";
+    if (this.isStuck(nowMs)) return "stuck";
     const isWriting = nowMs - this.#writtenMs < PAUSE_MS;
     return isWriting && nowMs - this.#steadySinceMs >= 2 * PAUSE_MS ? "steady" : "unknown";
   }

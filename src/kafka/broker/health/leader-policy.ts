@@ -5,6 +5,9 @@ import { faultOf, isCutBetween, successorOf, type Faults } from "../../znodes/de
 
 /** What a leader does about the reported faults, for one partition. See docs/internals/failover.md. */
 
+/** As a multiple of `lagMsMax`. It is longer than a follower takes to back off and reconnect. */
+const STARVED_LAGS = 3;
+
 export interface LeaderRules {
   /** The partition's min.insync.replicas. */
   readonly inSyncMin: number;
@@ -32,10 +35,12 @@ export function shouldHandOver(faults: Faults, status: LeaderStatus, rules: Lead
       // The leader takes no more records, so a successor that lags will catch up.
       return losesNothing;
     case "stalled": {
-      const starvesFollowers = status.awaitsFollowers && inSync.every(({ lagMs }) => lagMs > rules.lagMsMax);
-      if (status.progress === "stuck" || starvesFollowers) return losesLittle;
+      if (status.progress === "stuck") return losesLittle;
+      if (!successorCanCommit) return false;
+      const servesNoReads = inSync.every(({ lagMs }) => lagMs > STARVED_LAGS * rules.lagMsMax);
+      if (servesNoReads && status.awaitsFollowers) return losesLittle;
       // A disk may hang in its syncs alone, or in another log directory.
-      return status.progress !== "steady" && losesNothing && successorCanCommit;
+      return status.progress !== "steady" && losesNothing;
     }
     case "cutOff": {
       if (!successorCanCommit) return false;

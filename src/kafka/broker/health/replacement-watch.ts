@@ -32,8 +32,8 @@ export class ReplacementWatch {
   #sessionId = 0n;
   #stored: StoredLeaders | undefined;
   #peers: PeerLeaders | undefined;
-  /** While the disk is stalled, the number of partitions that this broker led at the last tick. */
-  #led = 0;
+  /** The number of partitions that this broker no longer leads, and whose writes were stuck at the last tick. */
+  #abandoned = 0;
   #isIsolated = false;
 
   constructor(options: ReplacementWatchOptions) {
@@ -66,12 +66,9 @@ export class ReplacementWatch {
   }
 
   tick(elapsedMs: number, disk: DiskState): void {
-    const { brokerId, zookeeper, replicas, tasks } = this.#options;
+    const { brokerId, zookeeper, tasks } = this.#options;
     this.#stored?.refresh();
-    // Requests that wait for the disk cannot be answered, and they hold up all later ones on their connections.
-    const led = disk === "stalled" ? replicas.partitions.filter(({ isLeader }) => isLeader).length : 0;
-    if (disk === "stalled" && led < this.#led) this.#options.closeConnections();
-    this.#led = led;
+    this.#releaseStuckClients(disk);
     if (zookeeper.client.state !== "connected" || zookeeper.sessionId !== this.#sessionId) return this.#ask(elapsedMs);
     // If the registration exists after all, the other broker was out of date. A new one undoes what was learned from it.
     if (this.#peers?.isDropped === true)
@@ -83,6 +80,16 @@ export class ReplacementWatch {
     this.#outside.close();
     this.setDemoted(false);
     this.#stopAsking();
+  }
+
+  /** Writes that wait for the disk cannot be answered, and they hold up all later requests on their connections. */
+  #releaseStuckClients(disk: DiskState): void {
+    const { host, replicas } = this.#options;
+    const nowMs = host.clock.monotonicMs();
+    const partitions = disk === "stalled" ? replicas.partitions : [];
+    const abandoned = partitions.filter(({ isLeader, writes }) => !isLeader && writes.isStuck(nowMs)).length;
+    if (abandoned > this.#abandoned) this.#options.closeConnections();
+    this.#abandoned = abandoned;
   }
 
   #ask(elapsedMs: number): void {
