@@ -111,13 +111,14 @@ class Writer(threading.Thread):
             "acks": acks,
             "max.in.flight": 1,
             "request.timeout.ms": 2000,
-            "message.timeout.ms": 5000,
             "retry.backoff.ms": 500,
         })
 
     def run(self):
         while not self.stopping.wait(1 / self.rate):
-            produce(self.client, {"id": next(writer_ids), "topic": self.topic, "key": "key"}, self.delivered)
+            # A stuck topic builds up no backlog, which would delay its recovery.
+            if len(self.client) < self.rate:
+                produce(self.client, {"id": next(writer_ids), "topic": self.topic, "key": "key"}, self.delivered)
             self.client.poll(0)
         self.client.flush(TIMEOUT_S)
 
