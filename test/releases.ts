@@ -24,4 +24,13 @@ export const RELEASES = [
     },
     upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
   },
+  {
+    commit: "0613c27",
+    format: 4,
+    fixtures: {
+      "volumes-0613c27.tgz": "system/released-volumes.test.ts",
+      "shared-host-0613c27.json": "../src/deploy/node-files/further-brokers.test.ts",
+    },
+    upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
+  },
 ];

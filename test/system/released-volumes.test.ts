@@ -1,7 +1,10 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { describe, expect, onTestFinished, test } from "vitest";
+import { realDisk } from "../../src/host/real/disk.ts";
+import { SideFiles } from "../../src/kafka/log/files/side-files.ts";
+import { RELEASES } from "../releases.ts";
 import { installConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
@@ -15,12 +18,20 @@ import { NODES, VolumeCluster } from "./volume-cluster.ts";
  * - diverged: broker 2 has set two records aside after an unclean election
  * - _schemas: two versions of a schema
  *
+ * From format 4 on, also with:
+ * - segmented: several segments, which odradek-segments lists
+ * - what `odradek recover` leaves after it has rebuilt ZooKeeper's data, and after it has elected the leader of "orphan"
+ * - a subject in the context .staging
+ * - in the fixture, ballast files, which are cut short as after a full disk
+ *
  * WRITE_FIXTURE=COMMIT stores them as fixtures/volumes-COMMIT.tgz. Never write an existing fixture again.
  */
-const COMMITS = ["bc76ada"];
+const COMMITS = ["bc76ada", "0613c27"];
+const hasFormat4 = (commit: string) => RELEASES.some((one) => one.commit === commit && one.format >= 4);
 const fixtureOf = (commit: string) => join(packageRoot, `test/fixtures/volumes-${commit}.tgz`);
 
 const ORDERS = ["o1", "o2", "o3"];
+const SEGMENTED = ["s1", "s2", "s3"];
 const WAIT = { timeout: 60_000, interval: 300 };
 
 const hasNamespaces = (await run("sh", ["-c", "unshare -rn ip link set lo up"])).code === 0;
@@ -55,19 +66,48 @@ async function groupOf(cluster: VolumeCluster) {
 }
 
 /** What a backup holds too. */
-async function contentOf(cluster: VolumeCluster) {
+async function contentOf(cluster: VolumeCluster, commit: string) {
   await expect.poll(() => cluster.json("schemas show order"), WAIT).toMatchObject({ version: 2 });
   return {
     orders: await recordsOf(cluster, "orders", ORDERS.length),
     diverged: await recordsOf(cluster, "diverged", 2),
     committed: (await groupOf(cluster)).committed,
     schemas: [await cluster.json("schemas show order 1"), await cluster.json("schemas show order 2")],
+    ...(hasFormat4(commit) && {
+      segmented: await recordsOf(cluster, "segmented", SEGMENTED.length),
+      orphan: await recordsOf(cluster, "orphan", 1),
+      staged: await cluster.json("schemas show :.staging:order"),
+    }),
   };
 }
 
-/** Returns what the release prints about its data, and the values that the running consumer has read. */
-async function populate(cluster: VolumeCluster) {
+async function rebuildZooKeeper(cluster: VolumeCluster): Promise<void> {
+  for (const node of NODES.toReversed()) await cluster.stop(node);
+  const data = join(cluster.path, "volume-1/zookeeper/version-2");
+  for (const name of readdirSync(data)) if (name.startsWith("log.")) rmSync(join(data, name));
+  for (const node of NODES)
+    writeFileSync(join(cluster.path, `${node}.json`), await cluster.odradek(`recover --dir run-${node} --report`));
+  for (const node of NODES) await cluster.odradek(`recover --dir run-${node} --yes --with 1.json 2.json 3.json`);
   await cluster.start(...NODES);
+  await cluster.inSync();
+}
+
+async function loseFourthBroker(cluster: VolumeCluster): Promise<void> {
+  await cluster.start(4);
+  await cluster.odradek("topics create orphan --replica-assignment 4 --config min.insync.replicas=1");
+  await cluster.stop(4);
+  await cluster.odradek("recover --dir run-1 --lost 4 --yes");
+  await cluster.odradek("produce orphan", "adopted\n");
+}
+
+/** Returns what the release prints about its data, and the values that the running consumer has read. */
+async function populate(cluster: VolumeCluster, commit: string) {
+  await cluster.start(...NODES);
+  if (hasFormat4(commit)) {
+    await cluster.odradek("topics create segmented --partitions 1 --replication-factor 3 --config segment.bytes=100");
+    for (const value of SEGMENTED) await cluster.odradek("produce segmented", value);
+    await rebuildZooKeeper(cluster);
+  }
   const unclean = "--config unclean.leader.election.enable=true --config min.insync.replicas=1";
   await cluster.odradek(`topics create diverged --replica-assignment 2:3 ${unclean}`);
   await cluster.odradek("produce diverged", "kept\n");
@@ -85,13 +125,22 @@ async function populate(cluster: VolumeCluster) {
   await register(cluster);
   await register(cluster, "note");
   await expect.poll(() => groupOf(cluster), WAIT).toEqual({ type: "consumer", committed: [3] });
+  if (hasFormat4(commit)) {
+    await cluster.odradek("schemas register :.staging:order order.avsc");
+    await loseFourthBroker(cluster);
+  }
   await cluster.odradek("backup backup");
-  return { content: await contentOf(cluster), received };
+  return { content: await contentOf(cluster, commit), received };
 }
 
 /** The old data is all there, and each kind of it can be used. */
-async function expectUsable(cluster: VolumeCluster, content: unknown, received: () => string[]): Promise<void> {
-  expect(await contentOf(cluster)).toEqual(content);
+async function expectUsable(
+  cluster: VolumeCluster,
+  commit: string,
+  content: unknown,
+  received: () => string[],
+): Promise<void> {
+  expect(await contentOf(cluster, commit)).toEqual(content);
   const before = received().length;
   await cluster.odradek("produce orders", "new\n");
   await expect.poll(() => groupOf(cluster), WAIT).toEqual({ type: "consumer", committed: [4] });
@@ -117,7 +166,7 @@ async function unpack(cluster: VolumeCluster, commit: string, ...names: string[]
 describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", { timeout: 600_000 }, (commit) => {
   test("are replaced one at a time, under a consumer", async () => {
     const cluster = clusterOf(await earlierRelease(commit));
-    const { content, received } = await populate(cluster);
+    const { content, received } = await populate(cluster, commit);
     const membersOf = async () =>
       (await cluster.json("groups describe readers"))[0].members.map(({ consumerId }) => consumerId);
     const members = await membersOf();
@@ -128,17 +177,26 @@ describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", {
       await cluster.start(node);
       await cluster.inSync();
     }
-    await expectUsable(cluster, content, received);
+    await expectUsable(cluster, commit, content, received);
     expect(await membersOf()).toEqual(members);
   });
 
   test("wrote volumes that open", async () => {
     const cluster = clusterOf(packageRoot);
     const content = await unpack(cluster, commit);
+    if (hasFormat4(commit)) {
+      const path = join(cluster.path, "volume-2/kafka/segmented-0");
+      // A broker would ignore side files that it cannot read.
+      expect(await SideFiles.load(realDisk, { path })).toMatchObject({
+        unreadable: [],
+        state: { identity: expect.anything() },
+        manifest: { segments: { length: SEGMENTED.length } },
+      });
+    }
     await cluster.start(...NODES);
     await cluster.inSync();
     expect(await groupOf(cluster)).toEqual({ type: "consumer", committed: [3] });
-    await expectUsable(cluster, content, cluster.startConsumer(confluentKafka));
+    await expectUsable(cluster, commit, content, cluster.startConsumer(confluentKafka));
   });
 
   test("wrote a backup that is restored", async () => {
@@ -146,18 +204,27 @@ describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", {
     const content = await unpack(cluster, commit, "backup", "expected.json");
     await cluster.start(...NODES);
     await cluster.odradek("restore backup");
-    expect(await contentOf(cluster)).toEqual(content);
+    expect(await contentOf(cluster, commit)).toEqual(content);
   });
 });
 
 const written = process.env["WRITE_FIXTURE"];
 test.runIf(written)("writes a fixture", { timeout: 600_000 }, async () => {
   const cluster = clusterOf(await earlierRelease(written));
-  const { content } = await populate(cluster);
+  const { content } = await populate(cluster, written);
   writeFileSync(join(cluster.path, "expected.json"), JSON.stringify(content));
+  const ballasts = () =>
+    readdirSync(cluster.path, { recursive: true, encoding: "utf8" }).filter((path) =>
+      path.endsWith(".odradek-ballast"),
+    );
+  // A server writes its ballast after a minute, on a disk with less than 512 GiB free.
+  await expect
+    .poll(() => existsSync(join(cluster.path, "volume-1/kafka/.odradek-ballast")), { timeout: 90_000 })
+    .toBe(true);
   await cluster.stop("consumer", "SIGKILL");
   await cluster.stop(3, "SIGKILL");
   for (const node of [2, 1]) await cluster.stop(node);
+  for (const path of ballasts()) truncateSync(join(cluster.path, path), 512);
   for (const volume of NODES.map((node) => join(cluster.path, `volume-${node}`))) {
     const session = join(volume, "kafka/.zookeeper-session");
     writeFileSync(session, readFileSync(session, "utf8").replace(volume, "/var/lib/odradek"));

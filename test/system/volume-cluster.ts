@@ -98,7 +98,7 @@ export class VolumeCluster {
   /** Returns the standard output. Throws if the command fails. */
   async odradek(line: string, input = ""): Promise<string> {
     const address = line.startsWith("schemas") ? ["--registry", "http://localhost:8081"] : ["--bootstrap", BOOTSTRAP];
-    const args = [...line.split(" "), ...(line.startsWith("set-aside list") ? [] : address)];
+    const args = [...line.split(" "), ...(/^(set-aside list|recover)/.test(line) ? [] : address)];
     const command = this.#inside(process.execPath, join(this.release, "bin/odradek"), ...args);
     const { code, stdout, stderr } = await run(...command, { cwd: this.path, input, timeoutMs: 60_000 });
     if (code !== 0) throw new Error(`odradek ${line} exited with ${code}:\n${stdout}${stderr}`);

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { RELEASE, specOf, surveyOf, UNITS } from "../../../test/support/deploy/surveys.ts";
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
@@ -8,6 +9,7 @@ import { withMemoryShares } from "../plan/shared-hosts.ts";
 import { updatesOf } from "../plan/steps.ts";
 import { secretFiles } from "../security/secret-files.ts";
 import { newVault } from "../security/vault.ts";
+import { fileChanges } from "./changes.ts";
 import { nodeFiles } from "./files.ts";
 
 const APACHE = "engine: apache\ntarball: k.tgz\n";
@@ -17,6 +19,16 @@ const settingsOf = (spec, name: string, host = 0) =>
   Object.fromEntries([...parseProperties(fileOf(spec, name, host), name)].map(([key, { value }]) => [key, value]));
 const withRacks = (...racks: string[]) =>
   `hosts: [${racks.map((rack, index) => `{ address: h${index}, rack: ${rack}, brokers: 2 }`).join()}]`;
+
+test("the brokers that release 0613c27 set up on one host keep their files, ids, ports, racks and data", () => {
+  const fixture = new URL("../../../test/fixtures/shared-host-0613c27.json", import.meta.url);
+  const { clusterFile, files } = JSON.parse(readFileSync(fixture, "utf8"));
+  const spec = parseClusterFile(clusterFile, "cluster.yaml");
+  const known = nodeFiles(spec, spec.nodes[0], UNITS).filter(({ path }) => path in files);
+  expect(known.map(({ path }) => path).toSorted()).toEqual(Object.keys(files).toSorted());
+  const changes = known.flatMap((file) => fileChanges(file, Buffer.from(files[file.path])));
+  expect(changes.filter(({ key, losesData }) => losesData || /listeners|rack/.test(key))).toEqual([]);
+});
 
 test("a further broker has its own id, ports, directories and unit", () => {
   const spec = specOf("7=a*3 2=b 3=c", "ports: { metrics: 9404 }\npaths: { logDirs: [/d1/k, /d2/k] }");
