@@ -30,6 +30,8 @@ export interface ClusterShape {
   readonly logDirectories?: number;
   /** The size of every broker's tail cache. By default they differ. */
   readonly tailBytesMax?: number | undefined;
+  /** Otherwise, half of the seeds give the brokers very few file descriptors. */
+  readonly keepsFilesOpen?: boolean;
   /** Whether each machine runs a member and a broker in one process. `members` must then equal `brokers`. */
   readonly combined?: boolean;
   readonly clients: number;
@@ -396,7 +398,8 @@ export class ClusterWorld {
       this.onLine({ broker: id, message, fields: fields ?? {} }),
     );
     const tapped = this.#tap?.wrap(host, `${node.name}/${life}`) ?? host;
-    const descriptors = this.world.prng("descriptors").pick(FILE_DESCRIPTORS_MAX);
+    const descriptors =
+      this.shape.keepsFilesOpen === true ? undefined : this.world.prng("descriptors").pick(FILE_DESCRIPTORS_MAX);
     const disk = descriptors === undefined ? tapped.disk : new FileCache(descriptors).over(tapped.disk);
     const instrumented: Host = { ...tapped, disk, log };
     Broker.start({

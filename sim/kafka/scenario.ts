@@ -24,6 +24,7 @@ export interface ScenarioOptions {
   /** The broker that starts before the others, and so becomes the controller. */
   readonly controller?: number;
   readonly tailBytesMax?: number;
+  readonly keepsFilesOpen?: boolean;
   /** Lines of server.properties, which override the defaults below. */
   readonly settings?: readonly string[];
   /** Topics that allow unclean leader election. */
@@ -83,6 +84,7 @@ export class Scenario {
     members = 1,
     brokers = 3,
     logDirectories = 1,
+    keepsFilesOpen = false,
     tailBytesMax,
     settings = [],
     unclean = [],
@@ -100,6 +102,7 @@ export class Scenario {
       members,
       brokers,
       logDirectories,
+      keepsFilesOpen,
       tailBytesMax,
       clients: 1,
       chroot: "",

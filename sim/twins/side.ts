@@ -58,6 +58,8 @@ function scenarioOptions(options: SideOptions): ScenarioOptions {
     ...shape,
     seed,
     shipped: true,
+    // Chance would decide which files a hung disk has to open again.
+    keepsFilesOpen: true,
     tailBytesMax: TAIL_BYTES_MAX,
     settings: [
       `odradek.fast.failover.enable=${hasSafeguards}`,
