@@ -93,3 +93,13 @@ test("a transaction goes on when its coordinator is cut from its partition's lea
   await cluster.until(() => cluster.state() === "CompleteCommit");
   expect([cluster.leaderId("t"), await cluster.read("t")]).toEqual([leader, ["a"]]);
 });
+
+test("a leader that is cut from all brokers does not shrink below the minimum, so that it can be replaced", () =>
+  Scenario.play({ shipped: true, settings: ["replica.lag.time.max.ms=2000"], topics: ["t"] }, async (s) => {
+    await s.topic("t", { settings: MIN_2 });
+    cut(s, 1, [2, 3]);
+    await writeFor(s, 12_000, ["t"]);
+    expect([s.leader("t"), s.isr("t")]).toEqual([1, [1, 2, 3]]);
+    s.kill(1);
+    await s.until("a follower leads", () => s.leader("t") === 2, 8000);
+  }));

@@ -50,7 +50,10 @@ export function readZnodes(
 ): ZnodeHistory {
   const replay = new ZnodeReplay(options.mayBeUnclean);
   for (const { header, body } of transactions) {
-    for (const single of body.type === OpCode.multi ? body.record.txns : [body]) {
+    const singles = body.type === OpCode.multi ? body.record.txns : [body];
+    // A failed multi is logged with the operations before its error, but none of them is applied.
+    if (singles.some(({ type }) => type === OpCode.error)) continue;
+    for (const single of singles) {
       const change = changeOf(single);
       if (change === undefined || !change.path.startsWith(`${options.chroot}/`)) continue;
       try {

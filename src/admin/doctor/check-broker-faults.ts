@@ -26,8 +26,12 @@ export function checkHealthReports({ reports = [] }: ClusterFacts): Finding[] {
 }
 
 function outlookOf({ cutOff, stalled, demoted }: Faults, id: number): string {
-  if (cutOff.includes(id) || stalled.includes(id))
-    return "The other brokers take over what it cannot serve, and it rejoins by itself.";
+  if (cutOff.includes(id))
+    return (
+      "It rejoins by itself. Stop it only as a last resort: it may have the only copy of " +
+      "recent records in the partitions that it still leads."
+    );
+  if (stalled.includes(id)) return "The other brokers take over what it cannot serve, and it rejoins by itself.";
   if (demoted.includes(id)) return "It keeps its partitions, and leaders go on without the followers behind the cut.";
   return "It keeps its roles, because too few brokers are healthy.";
 }

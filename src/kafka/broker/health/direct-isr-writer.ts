@@ -4,6 +4,8 @@ import type { TaskGroup } from "../../../lib/task-group.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { IsrUpdates, PendingIsr } from "../../replication/isr-updates.ts";
 import type { IsrResult } from "../../replication/ports.ts";
+import type { InSyncMin } from "../../replication/produce.ts";
+import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { ISR_CHANGES_MAX, isSameTerm, writeIsrChanges, type IsrChange } from "../../znodes/isr-changes.ts";
 import type { LeaderAndIsr } from "../../znodes/topic.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -14,6 +16,8 @@ export interface DirectIsrWriterOptions {
   readonly tasks: TaskGroup;
   readonly zookeeper: ZooKeeperSession;
   readonly updates: Pick<IsrUpdates, "pending" | "decide">;
+  readonly replicas: Pick<ReplicaManager, "find">;
+  readonly inSyncMin: InSyncMin;
 }
 
 /**
@@ -34,7 +38,7 @@ export class DirectIsrWriter {
     if (this.#isWriting) return;
     this.#isWriting = true;
     tasks.run(async () => {
-      const { pending } = updates;
+      const pending = updates.pending.filter((item) => this.#keepsMinimum(item));
       try {
         for (let at = 0; at < pending.length; at += ISR_CHANGES_MAX)
           await this.#write(pending.slice(at, at + ISR_CHANGES_MAX));
@@ -44,6 +48,14 @@ export class DirectIsrWriter {
       }
       this.#isWriting = false;
     });
+  }
+
+  /** A smaller ISR would take no acks=all writes either, and no follower could replace this broker if it stopped. */
+  #keepsMinimum({ subject, proposal }: PendingIsr): boolean {
+    const { replicas, inSyncMin } = this.#options;
+    const partition = replicas.find(subject.topic, subject.partition);
+    if (typeof partition === "number") return false;
+    return proposal.isr.length >= Math.min(inSyncMin(partition), partition.inSyncCount);
   }
 
   async #write(items: readonly PendingIsr[]): Promise<void> {

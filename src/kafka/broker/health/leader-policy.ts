@@ -36,11 +36,10 @@ export function shouldHandOver(faults: Faults, status: LeaderStatus, rules: Lead
       return losesNothing;
     case "stalled": {
       if (status.progress === "stuck") return losesLittle;
-      if (!successorCanCommit) return false;
-      const servesNoReads = inSync.every(({ lagMs }) => lagMs > STARVED_LAGS * rules.lagMsMax);
-      if (servesNoReads && status.awaitsFollowers) return losesLittle;
       // A disk may hang in its syncs alone, or in another log directory.
-      return status.progress !== "steady" && losesNothing;
+      const servesReads = inSync.some(({ lagMs }) => lagMs <= STARVED_LAGS * rules.lagMsMax);
+      const works = status.progress === "steady" && servesReads;
+      return !works && losesNothing && successorCanCommit;
     }
     case "cutOff": {
       if (!successorCanCommit) return false;
@@ -51,7 +50,7 @@ export function shouldHandOver(faults: Faults, status: LeaderStatus, rules: Lead
       const replicates = canCommit && remaining > 1;
       if (replicates && !needsOtherBrokers) return false;
       if (losesNothing) return true;
-      const blocksWrites = !canCommit && status.awaitsFollowers;
+      const blocksWrites = !canCommit && (status.awaitsFollowers || status.hasTransactions);
       return blocksWrites && losesLittle;
     }
     default:
@@ -63,7 +62,8 @@ export function shouldHandOver(faults: Faults, status: LeaderStatus, rules: Lead
 export function followersToDrop(faults: Faults, status: LeaderStatus, rules: LeaderRules): number[] {
   // The lag may be due to the leader's own disk, and it will need a successor.
   const ownFault = faultOf(faults, status.leader, status);
-  if (ownFault === "stalled" || ownFault === "full") return [];
+  if (ownFault === "full") return [];
+  if (ownFault === "stalled" && status.progress !== "steady") return [];
   const behind = status.followers.filter(({ endOffset }) => endOffset < status.endOffset);
   return idsOf(behind.filter((follower) => isLost(follower, faults, status, rules)));
 }

@@ -34,7 +34,7 @@ export interface Health {
 export function createHealth(context: StartupContext, inputs: HealthInputs): Health {
   const { host, log, brokerId, config, metadata, zookeeper, zookeeperTasks } = context;
   const { membership, replication, listeners, diskWatch } = inputs;
-  const { replicas, leaders } = replication;
+  const { replicas, leaders, inSyncMin } = replication;
   const timing = healthTiming(config.zookeeperSessionTimeoutMs);
   const shared = {
     ...context,
@@ -52,7 +52,7 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
       for (const { server } of listeners.bound) server.closeConnections();
     },
   });
-  const directIsr = new DirectIsrWriter({ ...shared, updates: replication.isr });
+  const directIsr = new DirectIsrWriter({ ...shared, replicas, inSyncMin, updates: replication.isr });
   const evict = (): void => {
     const { faults, controller } = membership;
     if (!hasFaults(faults)) return;
