@@ -103,3 +103,14 @@ test("a leader that is cut from all brokers does not shrink below the minimum, s
     s.kill(1);
     await s.until("a follower leads", () => s.leader("t") === 2, 8000);
   }));
+
+test("a follower whose removal has not reached the controller does not take over from a leader with acks=1 records", () =>
+  Scenario.play({ shipped: true, controller: 3, topics: ["t"] }, async (s) => {
+    await s.topic("t", { settings: MIN_2 });
+    cut(s, 1, [2]);
+    const acknowledged = await writeFor(s, 4500, ["t"]);
+    cut(s, 1, [3]);
+    await s.run(8000);
+    expect(s.leader("t")).toBe(3);
+    expect(await s.finish()).toEqual(acknowledged);
+  }));

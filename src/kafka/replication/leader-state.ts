@@ -256,7 +256,7 @@ export class LeaderState {
   followers(nowMs: number): FollowerStatus[] {
     return [...this.#followers].map(([id, follower]) => ({
       id,
-      isInSync: !this.mayJoin(id),
+      isInSync: this.#isr.includes(id),
       endOffset: follower.logEndOffset,
       lagMs: nowMs - caughtUpOf(follower),
       silentMs: nowMs - follower.clock.ms,

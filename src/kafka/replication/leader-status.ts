@@ -2,7 +2,7 @@ import type { TopicPartition } from "../protocol/topic-partition.ts";
 
 export interface FollowerStatus {
   readonly id: number;
-  /** In the ISR, and not about to be removed from it. */
+  /** In the committed ISR, from which the controller would elect it. */
   readonly isInSync: boolean;
   /** -1 until its first fetch from this leader. */
   readonly endOffset: number;
