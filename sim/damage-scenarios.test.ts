@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { apis } from "../src/kafka/protocol/apis.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { must } from "../src/lib/assert.ts";
 import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
@@ -252,6 +253,20 @@ test("one of two replicas waits for the other if a power cut left a hole in its 
     s.cluster.node(1).disk.files.file(SEGMENT).content.zero(512, 1024);
     s.start(1);
     await s.run(20_000);
+    expect(s.leader("t")).toBeUndefined();
+    expect((await s.finish()).get("t-0")).toEqual(VALUES);
+  });
+});
+
+test("a replica that a reassignment is adding makes no majority with a short one", async () => {
+  await Scenario.play({ topics: ["t"], unsynced: true }, async (s) => {
+    await cutPowerOf(s, 2);
+    await s.world.settle(s.client.describe(3, []));
+    const topics = [{ name: "t", partitions: [{ partitionIndex: 0, replicas: [2, 1, 3] }] }];
+    s.start(1);
+    await s.world.settle(s.client.send(3, apis.alterPartitionReassignments, 0, { timeoutMs: 2000, topics }));
+    await s.run(15_000);
+    expect(s.replica(3, "t")).toBeDefined();
     expect(s.leader("t")).toBeUndefined();
     expect((await s.finish()).get("t-0")).toEqual(VALUES);
   });

@@ -200,7 +200,8 @@ test("a busy broker behind a rejecting firewall keeps its registration, also whe
     s.start(other);
     await stall(s, [leader], 6000);
     await s.run(1000);
-    expectUndisturbed(s);
+    // The controller's role may move, since it is at one end of a cut link.
+    expect([s.logLines(REMOVED), s.logLines("ZooKeeper session expired")]).toEqual([[], []]);
     expect((await s.finish()).get("t-0")).toEqual(["before"]);
   });
 });

@@ -114,3 +114,37 @@ test("a follower whose removal has not reached the controller does not take over
     expect(s.leader("t")).toBe(3);
     expect(await s.finish()).toEqual(acknowledged);
   }));
+
+test("a leader with acks=1 records keeps them although it pauses while the others report it", () =>
+  Scenario.play({ shipped: true, topics: ["t"] }, async (s) => {
+    await s.topic("t");
+    cut(s, 1, [2, 3]);
+    const acknowledged = await writeFor(s, 3500, ["t"]);
+    s.cluster.node(1).pause();
+    await s.run(3500);
+    expect(await s.finish()).toEqual(acknowledged);
+  }));
+
+test("a successor leads although the controller cannot tell it", () =>
+  Scenario.play({ shipped: true, controller: 3, topics: ["t"] }, async (s) => {
+    await s.topic("t");
+    cut(s, 1, [2, 3]);
+    await s.run(2000);
+    cut(s, 2, [3]);
+    await s.run(7000);
+    expect(await s.write(2, "t", ["a"])).toBe(NONE);
+    const { topics } = await s.world.settle(s.client.describe(2, ["t"]));
+    expect(topics[0]?.partitions[0]?.leaderId).toBe(2);
+    expect((await s.finish()).get("t-0")).toEqual(["a"]);
+  }));
+
+test("both ends of a cut link go on when the third broker dies", () =>
+  Scenario.play({ shipped: true, topics: ["one", "two"] }, async (s) => {
+    await s.topic("one", { assignments: [[1, 3]] });
+    await s.topic("two", { assignments: [[2, 3]] });
+    cut(s, 1, [2]);
+    await s.run(7000);
+    s.kill(3);
+    await s.run(2000);
+    expect([await s.write(1, "one", ["a"]), await s.write(2, "two", ["a"])]).toEqual([NONE, NONE]);
+  }));

@@ -4,7 +4,6 @@ import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { formatAddress } from "../../lib/address.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import type { RegistryListener } from "../../registry/listener.ts";
-import { FAILOVER_SETTINGS } from "../../lib/client-settings.ts";
 import { clientPaths, kafkajsOptions, librdkafkaOptions, type ClientSetup } from "../../node/security/client-files.ts";
 import type { Cluster } from "../cluster.ts";
 import type { ConsumeOptions, Injection, InjectOptions, LocalCluster } from "../local-cluster.ts";
@@ -69,10 +68,7 @@ export class RunningCluster {
       bootstrapServers: brokers.join(","),
       zookeeperConnect: cluster.nodes.map(({ zookeeper }) => formatAddress(zookeeper)).join(","),
       kafkajs: clients === undefined ? { brokers: [...brokers] } : kafkajsOptions(clients),
-      librdkafka:
-        clients === undefined
-          ? { "bootstrap.servers": brokers.join(","), ...FAILOVER_SETTINGS.librdkafka }
-          : librdkafkaOptions(clients),
+      librdkafka: clients === undefined ? { "bootstrap.servers": brokers.join(",") } : librdkafkaOptions(clients),
       clientFiles: clients && clientPaths(clients.directory),
       registryUrl: this.#registry?.url,
       createTopic: async (topic, options = {}) => {

@@ -115,6 +115,7 @@ function afterWrite(
   const { writes } = partition;
   if (options.acks !== -1) {
     writes.leaderOnlyEnd = Math.max(writes.leaderOnlyEnd, requiredOffset);
+    if (partition.replicaCount > 1) partition.traffic.broker.hasLeaderOnlyWrites = true;
     return done;
   }
   writes.awaitedEnd = Math.max(writes.awaitedEnd, requiredOffset);

@@ -15,8 +15,9 @@ import type { SetAsideReason } from "../log/set-aside/entry.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { leaderAndIsrRequest, leaderAndIsrResponse } from "../protocol/messages/leader-and-isr.ts";
 import type { stopReplicaRequest, stopReplicaResponse } from "../protocol/messages/stop-replica.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FollowerSessions } from "./follower-sessions.ts";
-import { Partition, type Demotions } from "./partition.ts";
+import { Partition, type Demotions, type Leadership } from "./partition.ts";
 import type { Followers, IsrPort } from "./ports.ts";
 import type { RepairCluster, RepairConfig } from "./repair/context.ts";
 import { Repairs } from "./repair/repairs.ts";
@@ -218,6 +219,33 @@ export class ReplicaManager {
     this.#stopPartition(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER);
   }
 
+  /** Whether this state makes a running replica here the leader of a new epoch. */
+  isElected({ topic, partition: index, leader, leaderEpoch }: TopicPartition & Omit<Leadership, "replicas">): boolean {
+    if (leader !== this.#options.brokerId) return false;
+    const partition = this.find(topic, index);
+    return typeof partition !== "number" && partition.isRunning && partition.leaderEpoch < leaderEpoch;
+  }
+
+  /** Starts the leaderships that the controller has written to ZooKeeper, without waiting for LeaderAndIsr. */
+  takeOver(leaderships: readonly (TopicPartition & Leadership)[]): Promise<void> {
+    return this.#serialized(async () => {
+      const items = leaderships
+        .filter((state) => this.isElected(state))
+        .map((state) => ({
+          topic: state.topic,
+          name: partitionName(state.topic, state.partition),
+          state,
+          error: ErrorCode.NONE,
+        }));
+      for (const { name, state } of items)
+        this.#log.info("Taking over as leader, as ZooKeeper shows", {
+          partition: name,
+          leaderEpoch: state.leaderEpoch,
+        });
+      await this.#changeRoles(items);
+    });
+  }
+
   // ---- LeaderAndIsr
 
   /** Returns an error code per partition, or a top-level error code. */
@@ -229,19 +257,23 @@ export class ReplicaManager {
       this.#brokerEpoch = request.brokerEpoch;
       this.#hasReplicaList = true;
       for (const item of items) item.error = this.#mayBecome(item);
-      const changing = items.filter((item) => item.error === ErrorCode.NONE);
-      await this.#options.followers.unfollow(changing.map((item) => item.name));
-      for (let at = 0; at < changing.length; at += ROLES_PER_TURN) {
-        if (at > 0) await nextTurn(this.#options.host.timers);
-        this.#becomeAll(changing.slice(at, at + ROLES_PER_TURN));
-      }
-      this.#options.followers.closeIdle();
+      await this.#changeRoles(items.filter((item) => item.error === ErrorCode.NONE));
       return items.map(({ topic, state, error }) => ({
         topicName: topic,
         partitionIndex: state.partitionIndex,
         errorCode: error,
       }));
     });
+  }
+
+  async #changeRoles(changing: readonly Item<Leadership>[]): Promise<void> {
+    const { followers, host } = this.#options;
+    await followers.unfollow(changing.map((item) => item.name));
+    for (let at = 0; at < changing.length; at += ROLES_PER_TURN) {
+      if (at > 0) await nextTurn(host.timers);
+      this.#becomeAll(changing.slice(at, at + ROLES_PER_TURN));
+    }
+    followers.closeIdle();
   }
 
   /** Gives each assigned partition its own topic's log. `wasAway`: the broker has registered since the last request. */
@@ -349,11 +381,11 @@ export class ReplicaManager {
     };
   }
 
-  #isAssigned({ state }: Item<PartitionState>): boolean {
+  #isAssigned({ state }: Item<Leadership>): boolean {
     return state.replicas.some((replica) => replica === this.#options.brokerId);
   }
 
-  #mayBecome(item: Item<PartitionState>): ErrorCode {
+  #mayBecome(item: Item<Leadership>): ErrorCode {
     // The log may be closing too.
     if (this.#phase === "closed") return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     const known = this.#partitions.get(item.name);
@@ -363,7 +395,7 @@ export class ReplicaManager {
   }
 
   /** The partitions must have no work in progress from their previous roles. */
-  #becomeAll(changing: readonly Item<PartitionState>[]): void {
+  #becomeAll(changing: readonly Item<Leadership>[]): void {
     const { brokerId, followers } = this.#options;
     const followed = new Map<number, { replica: Partition; leaderEpoch: number }[]>();
     for (const item of changing) {
@@ -398,7 +430,7 @@ export class ReplicaManager {
   }
 
   /** A replica that has probably lost a segment should not join the ISR before it has asked the others. */
-  #followLater(replica: Partition, { leader, leaderEpoch }: PartitionState): void {
+  #followLater(replica: Partition, { leader, leaderEpoch }: Leadership): void {
     this.#tasks.run(async () => {
       await replica.log.gapCheck;
       void this.#serialized(() => {

@@ -53,7 +53,9 @@ export function clientFiles(setup: ClientSetup, identity: KeyAndCertificate): Se
   ];
   const application = [...javaProperties(setup), ...Object.entries(FAILOVER_SETTINGS.java)];
   // librdkafka's format has no escapes.
-  const librdkafka = Object.entries(librdkafkaOptions(setup)).map(([key, value]) => `${key}=${value}\n`);
+  const librdkafka = Object.entries({ ...librdkafkaOptions(setup), ...FAILOVER_SETTINGS.librdkafka }).map(
+    ([key, value]) => `${key}=${value}\n`,
+  );
   return [
     authorityFile(secrets, setup.formerAuthorities),
     identityFile(ZOOKEEPER_IDENTITY_FILE, identity),
@@ -85,7 +87,6 @@ export function librdkafkaOptions({ secrets, directory, brokers }: ClientSetup):
     "ssl.ca.location": `${directory}/${AUTHORITY_FILE}`,
     // Off by default before librdkafka 2.0.
     "ssl.endpoint.identification.algorithm": "https",
-    ...FAILOVER_SETTINGS.librdkafka,
   };
 }
 

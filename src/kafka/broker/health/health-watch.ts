@@ -8,11 +8,9 @@ import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { PeerLink } from "../../client/peer-link.ts";
 import {
   brokersWithFaults,
-  cutCount,
   describeFaults,
   findFaults,
   hasFaults,
-  mayHandOver,
   NO_FAULTS,
   type Faults,
 } from "../../znodes/demotion-policy.ts";
@@ -24,7 +22,7 @@ import {
   type HealthReport,
   type Observations,
 } from "../../znodes/health.ts";
-import { NO_PARTITIONS, type PartitionSet } from "../../znodes/partition-set.ts";
+import type { PartitionSet } from "../../znodes/partition-set.ts";
 import { brokerOfPath, incarnationOfPath, paths } from "../../znodes/paths.ts";
 import type { Incarnation, ProbedBroker } from "../../znodes/probes.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -65,7 +63,6 @@ export class HealthWatch {
   #faults = NO_FAULTS;
   #hadFaults = false;
   #observed: Pick<Observations, "disk" | "full" | "unreachable"> | undefined;
-  #keepsAllUntilMs = -Infinity;
   #mustRead = false;
   #isReading = false;
   #isWriting = false;
@@ -127,20 +124,7 @@ export class HealthWatch {
     const own = { ...this.#observed, isDemoted: this.#faults.demoted.includes(brokerId) };
     // The report that shows a fault must already say what this broker keeps.
     const faults = findFaults(this.#reports.map((report) => (report.id === brokerId ? { ...report, ...own } : report)));
-    this.#write(encodeObservations({ ...own, keeps: this.#keeps(faults) }));
-  }
-
-  /**
-   * The controller may see a fault a little sooner or longer than this broker does. So the broker keeps everything from
-   * its first cut link on, and for a moment after a fault has ended.
-   */
-  #keeps(faults: Faults): PartitionSet {
-    const { host, brokerId, timing } = this.#options;
-    const nowMs = host.clock.monotonicMs();
-    const hasFault = mayHandOver(faults, brokerId);
-    if (hasFault || cutCount(faults.links, brokerId) > 0) this.#keepsAllUntilMs = nowMs + 2 * timing.settleMs;
-    if (hasFault) return this.#options.kept(faults);
-    return nowMs < this.#keepsAllUntilMs ? "all" : NO_PARTITIONS;
+    this.#write(encodeObservations({ ...own, keeps: this.#options.kept(faults) }));
   }
 
   /** The next tick repeats a write or a read that has failed. */

@@ -2,7 +2,6 @@ import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
-import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { DiskState } from "../../znodes/health.ts";
 import { removeRegistration } from "../lifecycle/registration.ts";
 import type { LeaderNews } from "../metadata/metadata-cache.ts";
@@ -13,7 +12,6 @@ import type { HealthTiming } from "./timing.ts";
 export interface ReplacementWatchOptions extends Omit<PeerLeadersOptions & StoredLeadersOptions, "learn"> {
   readonly host: Pick<Host, "clock" | "timers">;
   readonly log: Logger;
-  readonly replicas: ReplicaManager;
   readonly timing: HealthTiming;
   /** replica.fetch.wait.max.ms */
   readonly fetchWaitMs: number;
@@ -52,8 +50,9 @@ export class ReplacementWatch {
     this.#stopAsking();
   }
 
-  setDemoted(isDemoted: boolean): void {
-    if (isDemoted) {
+  /** For as long as the controller may be unable to tell this broker who leads. */
+  followZooKeeper(isNeeded: boolean): void {
+    if (isNeeded) {
       this.#stored ??= new StoredLeaders({
         ...this.#options,
         learn: (news) => this.#learn(news, this.#options.controllerId()),
@@ -78,7 +77,7 @@ export class ReplacementWatch {
 
   close(): void {
     this.#outside.close();
-    this.setDemoted(false);
+    this.followZooKeeper(false);
     this.#stopAsking();
   }
 

@@ -2,22 +2,24 @@ import { must } from "../../../lib/assert.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
+import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { paths } from "../../znodes/paths.ts";
 import { getData, sendAfterSync } from "../../znodes/requests.ts";
-import { decodePartitionState } from "../../znodes/topic.ts";
+import { decodePartitionState, decodeTopic, isBeingReassigned, type LeaderAndIsr } from "../../znodes/topic.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { LeaderNews, MetadataCache } from "../metadata/metadata-cache.ts";
 
 const READS_AT_ONCE = 1000;
 
 export interface StoredLeadersOptions {
+  readonly replicas: ReplicaManager;
   readonly zookeeper: ZooKeeperSession;
   readonly metadata: MetadataCache;
   readonly tasks: TaskGroup;
   learn(news: readonly LeaderNews[]): void;
 }
 
-/** Follows the partitions' states in ZooKeeper, for a demoted broker, which may not hear from the controller. */
+/** Follows the partitions' states in ZooKeeper, for a broker that may not hear from the controller. */
 export class StoredLeaders {
   readonly #options: StoredLeadersOptions;
   /** Both by the path of the state. */
@@ -71,12 +73,39 @@ export class StoredLeaders {
     const replies = await zookeeper.run(sendAfterSync(batch.map((path) => getData(path, true))));
     // A name may now be another topic's. The next refresh reads everything again.
     if (this.#isClosed || metadata.topicsVersion !== topicsVersion) return;
-    this.#options.learn(
-      batch.flatMap((path, index) => {
+    const states = batch.flatMap((path, index) => {
+      const { data, stat } = must(replies[index], "reply");
+      const { topic, partition } = must(this.#known.get(path), "partition");
+      return stat === undefined ? [] : [{ topic, partition, ...decodePartitionState(path, data, stat.version) }];
+    });
+    this.#options.learn(states);
+    await this.#takeOver(states.filter((state) => this.#options.replicas.isElected(state)));
+  }
+
+  /** The former leader has stepped down on reading the same state, so nobody else serves these partitions. */
+  async #takeOver(elected: readonly (TopicPartition & LeaderAndIsr)[]): Promise<void> {
+    const { zookeeper, metadata, replicas } = this.#options;
+    if (elected.length === 0) return;
+    const { topicsVersion } = metadata;
+    const names = [...new Set(elected.map(({ topic }) => topic))];
+    const replies = await zookeeper.run(sendAfterSync(names.map((name) => getData(paths.topic(name)))));
+    if (this.#isClosed || metadata.topicsVersion !== topicsVersion) return;
+    const topics = new Map(
+      names.map((name, index) => {
         const { data, stat } = must(replies[index], "reply");
-        const { topic, partition } = must(this.#known.get(path), "partition");
-        return stat === undefined ? [] : [{ topic, partition, ...decodePartitionState(path, data, stat.version) }];
+        return [name, stat === undefined ? undefined : decodeTopic(name, data)];
       }),
     );
+    const leaderships = elected.flatMap((state) => {
+      const assignment = topics.get(state.topic)?.partitions.get(state.partition);
+      // During a reassignment, only the controller knows which replicas belong to this epoch.
+      if (assignment === undefined || isBeingReassigned(assignment)) return [];
+      return state.isr.every((id) => assignment.replicas.includes(id))
+        ? [{ ...state, replicas: assignment.replicas }]
+        : [];
+    });
+    metadata.learn(leaderships, -1);
+    // It may wait for a stalled disk, which must not keep this broker from reading on.
+    this.#options.tasks.run(() => replicas.takeOver(leaderships));
   }
 }

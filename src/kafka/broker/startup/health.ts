@@ -3,7 +3,7 @@ import type { DiskWatch } from "../../../host/disk-watch.ts";
 import type { Address } from "../../../lib/address.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
-import { cannotReach, hasFaults } from "../../znodes/demotion-policy.ts";
+import { cannotReach, hasFaults, mayHandOver, type Faults } from "../../znodes/demotion-policy.ts";
 import { isEmpty, NO_PARTITIONS, partitionSetOf, type PartitionSet } from "../../znodes/partition-set.ts";
 import { DirectIsrWriter } from "../health/direct-isr-writer.ts";
 import { FullBroker, type FullBrokerView } from "../health/full-broker.ts";
@@ -64,15 +64,16 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
   const health = new HealthWatch({
     ...shared,
     pings: config.fastFailoverEnable,
-    kept: (faults) =>
-      partitionSetOf(
-        replicas.partitions.filter((partition) => partition.replicaCount > 1 && !leaders.handsOver(partition, faults)),
-      ),
+    kept: (faults) => keptPartitions(replication, brokerId, faults),
     onFaults: (faults, reported) => {
       membership.faults = faults;
       membership.reportedFaults = reported;
       membership.controller?.setFaults(faults);
-      replacement.setDemoted(faults.cutOff.includes(brokerId) || faults.stalled.includes(brokerId));
+      // Any broker that is not demoted may be the controller.
+      const isUnreachable = faults.links.some(({ from, to }) => to === brokerId && !faults.demoted.includes(from));
+      replacement.followZooKeeper(
+        isUnreachable || faults.cutOff.includes(brokerId) || faults.stalled.includes(brokerId),
+      );
       evict();
     },
   });
@@ -122,6 +123,13 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
       replacement.close();
     },
   };
+}
+
+function keptPartitions({ replicas, leaders }: Replication, brokerId: number, faults: Faults): PartitionSet {
+  // This report stands if the broker is too slow to write another when a fault comes.
+  if (!mayHandOver(faults, brokerId)) return replicas.traffic.hasLeaderOnlyWrites ? "all" : NO_PARTITIONS;
+  const replicated = replicas.partitions.filter(({ replicaCount }) => replicaCount > 1);
+  return partitionSetOf(replicated.filter((partition) => !leaders.handsOver(partition, faults)));
 }
 
 function fullReplicas({ logs, replication }: HealthInputs): PartitionSet {

@@ -43,6 +43,8 @@ export class Repair {
   #successor = -1;
   /** The state version at which it last proposed to hand over. */
   #proposedAt = -1;
+  /** From the last LeaderAndIsr, because the metadata does not show a reassignment. */
+  #addingReplicas: readonly number[] = [];
   #quorumSinceMs = Infinity;
   #failedEnds = 0;
   #hasReportedLoss = false;
@@ -82,7 +84,8 @@ export class Repair {
   }
 
   /** The response to a LeaderAndIsr state that the replica must not act on. Undefined if it may. */
-  refusal({ leader, leaderEpoch, isr, replicas }: Leadership): ErrorCode | undefined {
+  refusal({ leader, leaderEpoch, isr, replicas, addingReplicas = [] }: Leadership): ErrorCode | undefined {
+    this.#addingReplicas = addingReplicas;
     const { brokerId, logger } = this.#context;
     const partition = this.log.name;
     // A storage error makes any controller remove the replica from the ISR.
@@ -151,11 +154,15 @@ export class Repair {
     const peers = await probe((id) => id === assignment.leader);
     if (!mayCopy || !peers.some((peer) => isLeading(peer, assignment)))
       peers.push(...(await probe((id) => id !== assignment.leader)));
+    // A replica that is still being filled says nothing about what was committed.
+    const voters = assignment.replicas.filter(
+      (id) => !this.#addingReplicas.includes(id) || assignment.isr.includes(id),
+    );
     const isQuorum =
       config.recoveryWaitMs >= 0 &&
       hasQuorum(damage, {
-        present: 1 + peers.length,
-        replicas: assignment.replicas.length,
+        present: voters.filter((id) => id === brokerId || peers.some(({ broker }) => broker === id)).length,
+        replicas: voters.length,
         allowsUnclean: log.config.uncleanLeaderElectionEnable,
       });
     this.#quorumSinceMs = isQuorum ? Math.min(this.#quorumSinceMs, this.#nowMs) : Infinity;
