@@ -131,13 +131,14 @@ async function startApplications(
 
 /** Prints the machine's load, which shows whether the clusters got in each other's way. */
 async function phase(name: string, tasks: readonly Promise<void>[]): Promise<void> {
-  const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0) / cpus().length;
-  const [began, idle] = [performance.now(), idleMs()];
+  // The idle time leaves out waits for I/O, which a slow disk causes all the time.
+  const busyMs = (): number =>
+    cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0) / cpus().length;
+  const [began, busy] = [performance.now(), busyMs()];
   await Promise.all(tasks);
   const ms = performance.now() - began;
-  console.log(
-    `${name} in ${Math.round(ms / 1000)} s, with the machine ${Math.round((100 * (idleMs() - idle)) / ms)} % idle`,
-  );
+  const idle = Math.max(0, 1 - (busyMs() - busy) / ms);
+  console.log(`${name} in ${Math.round(ms / 1000)} s, with the machine ${Math.round(100 * idle)} % idle`);
 }
 
 async function warmUp({ signal }: ThreeServers, writers: Writers): Promise<void> {
