@@ -25,7 +25,7 @@ const OPTIONS = {
   rows: { type: "string", default: IDS.join() },
   rounds: { type: "string", default: "3" },
   seconds: { type: "string", default: String(SECONDS) },
-  clusters: { type: "string", default: String(ROWS.length) },
+  clusters: { type: "string", default: "7" },
   logs: { type: "string" },
   docs: { type: "boolean", default: false },
 } as const;
