@@ -64,7 +64,7 @@ export const OUTAGE_MUTATIONS = [
     file: "kafka/controller/leader-election.ts",
     find: "id === leader && hasPartition(keeps, named)",
     replace: "false",
-    by: handOver("a leader that is cut from all"),
+    by: handOver("a leader that is cut from all brokers keeps"),
   },
   {
     name: "demotion leaves a leader without a way to shrink its ISR",
