@@ -4,6 +4,7 @@ import { realDisk } from "../host/real/disk.ts";
 import { absolutePath, realPath } from "../host/real/system.ts";
 import { resolveVariables } from "../lib/config/providers.ts";
 import { errorCode, ignoreCodes, isOperational, OperationalError, toError } from "../lib/error.ts";
+import { pushAll } from "../lib/lists.ts";
 import { decodeProperties, placeOf, quoteProperty, type Properties, type Property } from "../lib/properties.ts";
 
 /**
@@ -47,8 +48,8 @@ export async function freshen(nodeDirectory: string): Promise<string[]> {
   const locks = await lockAll([...logs, ...data]);
   try {
     const removed: string[] = [];
-    for (const path of data) removed.push(...(await removeFrom(path, (name) => name === "version-2")));
-    for (const path of logs) removed.push(...(await removeFrom(path, (name) => name !== LOCK_FILE)));
+    for (const path of data) pushAll(removed, await removeFrom(path, (name) => name === "version-2"));
+    for (const path of logs) pushAll(removed, await removeFrom(path, (name) => name !== LOCK_FILE));
     return removed;
   } finally {
     for (const lock of locks) await lock.release();

@@ -1,5 +1,6 @@
 import { isUp, type ClusterFacts } from "../admin/health/facts.ts";
 import { partitionsWhere, replicationFactor } from "../admin/health/predicates.ts";
+import { maxOf, minOf } from "../lib/lists.ts";
 
 const NAMED_MAX = 3;
 /** Requests to stop that are further apart need not mean the whole cluster: an update and its rollback make two. */
@@ -47,7 +48,7 @@ export function allAskedWithinMs(
   // A broker that this node cannot reach may still serve the others.
   const running = [...servingMembers(members), ...brokers.filter(({ registered }) => registered).map(({ id }) => id)];
   const times = running.flatMap((id) => stopping.find((each) => each.id === id)?.atMs ?? []);
-  return times.length === running.length ? Math.max(...times) - Math.min(...times) : Infinity;
+  return times.length === running.length ? maxOf(times) - minOf(times) : Infinity;
 }
 
 function servingMembers(members: ClusterFacts["members"]): number[] {

@@ -1,3 +1,5 @@
+import { minOf } from "../lib/lists.ts";
+
 /** Not a setting: a broker describes it while it has a value, so that `doctor` needs no metrics port. */
 export const SATURATION_CONFIG = "odradek.cpu.saturation";
 
@@ -50,7 +52,7 @@ export class SaturationWatch {
   /** Such as `loop=97%,idle.cores=5`, the least of the last minute. Undefined unless it is saturated. */
   get text(): string | undefined {
     if (this.#periods.length < PERIODS) return undefined;
-    const least = (key: keyof Saturation): number => Math.min(...this.#periods.map((period) => period[key]));
+    const least = (key: keyof Saturation): number => minOf(this.#periods.map((period) => period[key]));
     return `loop=${least("loopPercent")}%,idle.cores=${least("idleCores")}`;
   }
 }

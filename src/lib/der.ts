@@ -1,3 +1,5 @@
+import { pushAll } from "./lists.ts";
+
 /** One element of an ASN.1 structure in DER encoding. */
 export interface DerElement {
   readonly tag: number;
@@ -72,7 +74,7 @@ export function derObjectId(element: DerElement | undefined): string {
     part = (part << 7n) | BigInt(byte & 0x7f);
     if (byte >= 0x80) continue;
     const top = part < 80n ? part / 40n : 2n;
-    parts.push(...(parts.length === 0 ? [top, part - 40n * top] : [part]));
+    pushAll(parts, parts.length === 0 ? [top, part - 40n * top] : [part]);
     part = 0n;
   }
   return parts.join(".");

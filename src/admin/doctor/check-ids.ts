@@ -1,4 +1,5 @@
 import { formatAddress, sameAddress } from "../../lib/address.ts";
+import { maxOf } from "../../lib/lists.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import { isUp, type ClusterFacts, type ServerLine } from "../health/facts.ts";
@@ -84,7 +85,7 @@ function checkRegistration(node: NodeFacts, cluster: ClusterFacts | undefined): 
   const { address } = holder.advertised;
   if ([...advertised, ...listeners].some((own) => own.address.port === 0 || sameAddress(own.address, address)))
     return [];
-  const unused = Math.max(...cluster.brokers.map((broker) => broker.id)) + 1;
+  const unused = maxOf(cluster.brokers.map((broker) => broker.id)) + 1;
   return [
     problem(
       "broker-id-in-use",

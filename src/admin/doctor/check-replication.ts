@@ -1,3 +1,4 @@
+import { maxOf } from "../../lib/lists.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { counted, someOf } from "../../lib/wording.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
@@ -33,7 +34,7 @@ export function checkReplication(facts: Facts): Finding[] {
   );
   // More replicas than machines protect against nothing.
   const machines = machineCount(ids, machinesIn(facts));
-  const size = { known, planned: known !== undefined && known > 1 ? machines : Math.max(1, ...members) };
+  const size = { known, planned: known !== undefined && known > 1 ? machines : maxOf(members, 1) };
   // Brokers with the same mistake share one finding.
   const merged = new Map<string, { finding: Finding; places: string[] }>();
   for (const [place, settings] of settingsByPlace(facts)) {

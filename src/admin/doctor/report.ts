@@ -1,3 +1,4 @@
+import { pushAll } from "../../lib/lists.ts";
 import { servicesOf, type Facts } from "./facts.ts";
 import type { CheckResult, Finding, Severity } from "../finding.ts";
 import { buildLines, serviceBuilds } from "../health/builds.ts";
@@ -20,8 +21,9 @@ export function reportLines(facts: Facts, checks: readonly CheckResult[]): strin
       ...(topics === undefined ? [] : [counted(topics.length, "topic")]),
     ];
     lines.push(labelled("Cluster", parts.join(", ")));
-    lines.push(
-      ...buildLines(serviceBuilds(facts.cluster)).map((line, index) => labelled(index === 0 ? "Builds" : "", line)),
+    pushAll(
+      lines,
+      buildLines(serviceBuilds(facts.cluster)).map((line, index) => labelled(index === 0 ? "Builds" : "", line)),
     );
   }
   if (lines.length > 0) lines.push("");
@@ -29,7 +31,10 @@ export function reportLines(facts: Facts, checks: readonly CheckResult[]): strin
     const worst = findings.find(({ severity }) => severity === "problem") ?? findings[0];
     if (skipped !== undefined) lines.push(labelled("skipped", `${title}: ${skipped}`));
     else lines.push(labelled(worst === undefined ? "ok" : LABELS[worst.severity], title));
-    lines.push(...findings.flatMap((finding) => findingLines(finding, worst?.severity)));
+    pushAll(
+      lines,
+      findings.flatMap((finding) => findingLines(finding, worst?.severity)),
+    );
   }
   const count = (severity: Severity): number =>
     checks.flatMap(({ findings }) => findings).filter((finding) => finding.severity === severity).length;

@@ -2,6 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
 import type { Address } from "../../lib/address.ts";
+import { maxOf } from "../../lib/lists.ts";
 
 /** The controllers of a KRaft cluster, as their leader sees them. */
 export interface Quorum {
@@ -32,7 +33,7 @@ export function quorumOf({ topics, nodes }: Decoded<typeof describeQuorum.respon
   const log = topics[0]?.partitions[0];
   if (log?.errorCode !== ErrorCode.NONE) return undefined;
   // The leader's own entry has its present time.
-  const nowMs = Math.max(...log.currentVoters.map(({ lastCaughtUpTimestamp }) => lastCaughtUpTimestamp));
+  const nowMs = maxOf(log.currentVoters.map(({ lastCaughtUpTimestamp }) => lastCaughtUpTimestamp));
   const replica = (state: (typeof log.observers)[number]): QuorumReplica => {
     const listener = nodes.find(({ nodeId }) => nodeId === state.replicaId)?.listeners[0];
     return {

@@ -1,4 +1,5 @@
 import { must } from "../../lib/assert.ts";
+import { unshiftAll } from "../../lib/lists.ts";
 import { canMove, firstIndex, move, type Holder, type Slot } from "./layout.ts";
 import { eachWidestPair, level } from "./level.ts";
 
@@ -106,7 +107,7 @@ export function balanceLeaders(holders: readonly Holder[], slots: readonly Slot[
     pick: (from, to) => stateOf(from).to.get(to)?.values().next().value,
     pass: (slot, _from, to) => {
       record(slot, -1);
-      slot.holders.unshift(...slot.holders.splice(slot.holders.indexOf(to), 1));
+      unshiftAll(slot.holders, slot.holders.splice(slot.holders.indexOf(to), 1));
       record(slot, 1);
     },
   });

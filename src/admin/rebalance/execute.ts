@@ -3,6 +3,7 @@ import { replicasOn } from "../../kafka/client/log-dirs.ts";
 import { alterReassignments, listReassignments, type ReassignmentFailure } from "../../kafka/client/reassignments.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { someOf } from "../../lib/wording.ts";
 import type { Admin } from "../admin.ts";
 import { comparePartitions, electPartitionLeaders, partitionName } from "../partitions.ts";
@@ -73,7 +74,7 @@ export class Mover {
       const names = new Set(rejected.map(partitionName));
       const accepted = batch.filter((move) => !names.has(partitionName(move)));
       await this.#check(rejected, await this.#await(accepted, done, moves));
-      done.push(...batch);
+      pushAll(done, batch);
     }
   }
 

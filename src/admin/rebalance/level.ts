@@ -1,4 +1,5 @@
 import { must } from "../../lib/assert.ts";
+import { minOf } from "../../lib/lists.ts";
 import type { Holder, Slot } from "./layout.ts";
 
 /** Something that brokers have a number of, and that they can pass on one partition at a time. */
@@ -74,7 +75,7 @@ export function eachWidestPair(
 function findPath(holders: readonly Holder[], load: Load): Holder[] | undefined {
   // A broker that a fuller one has reached in vain is of no use to the next, so the searches share this.
   const unseen = new Set(holders.toSorted((a, b) => load.of(a) - load.of(b)));
-  const least = Math.min(...holders.map((holder) => load.of(holder)));
+  const least = minOf(holders.map((holder) => load.of(holder)));
   for (const source of [...unseen].toReversed()) {
     if (load.of(source) - least < 2) break;
     if (!unseen.delete(source)) continue;

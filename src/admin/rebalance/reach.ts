@@ -1,3 +1,4 @@
+import { pushAll } from "../../lib/lists.ts";
 import type { Mover } from "./execute.ts";
 import type { Goal, Move, Plan } from "./plan.ts";
 import { planFor, type Survey } from "./survey.ts";
@@ -43,7 +44,7 @@ export async function moveToGoal(mover: Mover, goal: Goal, options: GoalOptions)
   const done: Move[] = [];
   for (let { moves } = plan; moves.length > 0;) {
     await mover.run(moves);
-    done.push(...moves);
+    pushAll(done, moves);
     // A topic that was created meanwhile may have replicas on a drained broker.
     moves = goal.kind === "drain" ? (await planOrGiveUp(await mover.survey())).moves : [];
     if (moves.length > 0) options.onMore(moves);

@@ -1,5 +1,6 @@
 import type { ConfigChange, ConfigResource } from "../../kafka/client/cluster-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { throwIfFailed, type Admin } from "../admin.ts";
 import { addedBy, type Move } from "./plan.ts";
 
@@ -29,8 +30,14 @@ export function throttledReplicas(moves: readonly Move[]): Lists {
   for (const move of moves) {
     const list = lists.get(move.topic) ?? { leader: [], follower: [] };
     lists.set(move.topic, list);
-    list.leader.push(...move.from.map((id) => `${move.partition}:${id}`));
-    list.follower.push(...addedBy(move).map((id) => `${move.partition}:${id}`));
+    pushAll(
+      list.leader,
+      move.from.map((id) => `${move.partition}:${id}`),
+    );
+    pushAll(
+      list.follower,
+      addedBy(move).map((id) => `${move.partition}:${id}`),
+    );
   }
   return lists;
 }

@@ -1,3 +1,4 @@
+import { minOf } from "../../lib/lists.ts";
 import type { Differences } from "./differences.ts";
 import type { LatestRecords } from "./latest-records.ts";
 import { Markers } from "./markers.ts";
@@ -47,7 +48,7 @@ export class Comparison {
     for (const replica of this.#options.replicas)
       if (replica.head !== undefined) heads.push({ replica, batch: replica.head });
     if (!heads.some(({ batch }) => batch.baseOffset < limit)) return false;
-    const lastOffset = Math.min(...heads.map(({ batch }) => batch.lastOffset));
+    const lastOffset = minOf(heads.map(({ batch }) => batch.lastOffset));
     if (this.#options.latest !== undefined || !this.#areIdentical(heads)) this.#compareRecords(heads, lastOffset);
     for (const { replica, batch } of heads) if (batch.lastOffset === lastOffset) replica.drop();
     this.offset = Math.max(this.offset, lastOffset + 1);

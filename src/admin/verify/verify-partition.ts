@@ -1,5 +1,6 @@
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { crc32c } from "../../kafka/records/crc.ts";
+import { maxOf, minOf, pushAll } from "../../lib/lists.ts";
 import { Comparison } from "./comparison.ts";
 import { Differences, isSameDifference, type Difference } from "./differences.ts";
 import { ALL_KEYS, LatestRecords, type KeyShare, type Sighting } from "./latest-records.ts";
@@ -60,7 +61,7 @@ export async function verifyPartition(
       );
       return { ...result, differences: [], unverified: [...unverified, ...changing] };
     }
-    earlier.push(...differences);
+    pushAll(earlier, differences);
   }
 }
 
@@ -124,7 +125,7 @@ async function compare(
   let readers = await open();
   const endOffset = highestWatermark(readers);
   const starts = readers.filter(({ stop }) => stop?.kind !== "unreadable").map((reader) => reader.startOffset);
-  const range = { startOffset: Math.min(endOffset, ...starts), endOffset };
+  const range = { startOffset: minOf(starts, endOffset), endOffset };
   const differences = new Differences();
   const stops = new Map<number, Stop & { readonly offset: number }>();
   const shares: KeyShare[] = [ALL_KEYS];
@@ -138,7 +139,7 @@ async function compare(
     if (latest !== undefined && comparison.hasGaps) {
       for (const { offset, having, lacking } of await lostRecords(latest, { context, comparison, readers, range }))
         differences.add("missing", lacking, having, offset);
-      shares.push(...latest.rest);
+      pushAll(shares, latest.rest);
     }
     for (const { broker, stop, position: offset } of readers)
       if (stop !== undefined && (stop.kind !== "behind" || (offset < endOffset && !stops.has(broker))))
@@ -190,5 +191,8 @@ async function lostRecords(latest: LatestRecords, reading: Reading): Promise<Sig
 }
 
 function highestWatermark(readers: readonly ReplicaReader[]): number {
-  return Math.max(0, ...readers.map(({ highWatermark }) => highWatermark));
+  return maxOf(
+    readers.map(({ highWatermark }) => highWatermark),
+    0,
+  );
 }

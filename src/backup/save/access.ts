@@ -7,6 +7,7 @@ import { isScram } from "../../kafka/security/sasl/mechanism.ts";
 import { readAllConfigs } from "../../kafka/znodes/entity-configs.ts";
 import { desanitizeName } from "../../kafka/znodes/names.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { inCluster } from "../cluster-reads.ts";
 import {
   DamagedFile,
@@ -53,7 +54,7 @@ async function readQuotas(client: KafkaClient, earlier: Manifest["quotas"]): Pro
   if (ofIps.length > 0 && listed.every(({ entity }) => entity.ip === undefined)) {
     // Kafka 2.7.1 leaves them out of the list, and refuses a request for them.
     const asked = await orFailure(listQuotas(client, { ip: null }));
-    if (asked instanceof Error) listed.push(...ofIps);
+    if (asked instanceof Error) pushAll(listed, ofIps);
   }
   // JSON has no infinity. A quota that is not a number limits nothing either.
   const finite = (value: number): number => (Number.isFinite(value) ? value : Number.MAX_SAFE_INTEGER);

@@ -1,5 +1,6 @@
 import type { Admin } from "../../admin/admin.ts";
 import { ignoreOperational } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { someOf } from "../../lib/wording.ts";
 import { contentsOf, type Contents } from "../check.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
@@ -42,7 +43,7 @@ async function copyCluster(transfer: Transfer, store: Store): Promise<BackupResu
   const { manifest } = store;
   manifest.startedMs = transfer.admin.client.host.clock.wallMs();
   const cut = await takeCut(transfer, manifest);
-  transfer.problems.push(...cut.groups.problems);
+  pushAll(transfer.problems, cut.groups.problems);
   // Both wait for their timeout if ZooKeeper is down.
   const [configs, access] = await Promise.all([readConfigs(transfer, cut.topics), readAccess(transfer, manifest)]);
   const { copies, work, isWhole } = await surveyTopics(transfer, manifest, cut, configs);

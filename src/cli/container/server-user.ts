@@ -6,6 +6,7 @@ import { withFilePaths } from "../../container/named-files.ts";
 import type { ContainerPlan } from "../../container/translate.ts";
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { ignoreOperational, OperationalError, toError } from "../../lib/error.ts";
+import { unshiftAll } from "../../lib/lists.ts";
 import { installationDirectory } from "../../node/installed/files.ts";
 import { prepareDirectory } from "./files.ts";
 
@@ -70,7 +71,7 @@ export function hasForeignLink(path: string): boolean {
       if (file.uid !== 0 || ++links > LINKS_MAX) return true;
       const target = fs.readlinkSync(next);
       if (isAbsolute(target)) directory = "/";
-      names.unshift(...target.split("/"));
+      unshiftAll(names, target.split("/"));
     }
   } catch (error) {
     ignoreOperational(error);

@@ -1,3 +1,4 @@
+import { pushAll } from "../../lib/lists.ts";
 import type { OptionSpec } from "./jopt.ts";
 
 /**
@@ -24,7 +25,7 @@ export function fromArgparse(specs: readonly OptionSpec[], argv: readonly string
     const flag = `--${spec.name}`;
     const value = attached ?? (spec.arg === "none" ? undefined : argv[++index]);
     const words = spec.list === true ? (groups.get(flag) ?? []) : [];
-    words.push(flag, ...(value === undefined ? [] : [value]));
+    pushAll(words, [flag, ...(value === undefined ? [] : [value])]);
     groups.delete(flag);
     groups.set(flag, words);
     if (spec.list === true) list = { flag, words };

@@ -1,5 +1,6 @@
 import { extname } from "node:path";
 import { errorCode, isOperational, plainMessage, toError, UsageError } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 import {
   decodeOffsetsRecord,
   decodeTransactionRecord,
@@ -54,7 +55,7 @@ export const dumpLog = streamingScript(SCRIPT, async (options, io) => {
       const path = given.replaceAll(/\/{2,}/g, "/");
       output.write(`Dumping ${path}\n`);
       try {
-        findings.push(...(await dump(path)));
+        pushAll(findings, await dump(path));
       } catch (error) {
         if (!isOperational(error) || errorCode(error) === "ERR_STOPPED") throw error;
         await output.fail(`${path}: ${plainMessage(toError(error))}`);

@@ -1,6 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { sendHttp } from "../../host/real/http-request.ts";
 import { UsageError } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { RegistryClient, type Schema } from "../../schemas/client.ts";
 import { SCHEMA_TYPES, type SchemaReference, type SchemaType } from "../../schemas/types.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
@@ -30,12 +31,15 @@ const LOOKUPS_AT_ONCE = 16;
 
 const list: Action = async (client, _words, { json }, io) => {
   const subjects = await client.subjects();
-  const rows = [];
+  const rows: { subject: string; schemaType: string; version: number; id: number }[] = [];
   for (let at = 0; at < subjects.length; at += LOOKUPS_AT_ONCE) {
     const latest = await Promise.all(
       subjects.slice(at, at + LOOKUPS_AT_ONCE).map((name) => client.version(name, "latest")),
     );
-    rows.push(...latest.map(({ subject, schemaType, version, id }) => ({ subject, schemaType, version, id })));
+    pushAll(
+      rows,
+      latest.map(({ subject, schemaType, version, id }) => ({ subject, schemaType, version, id })),
+    );
   }
   if (json === true) io.out(JSON.stringify({ subjects: rows }));
   else

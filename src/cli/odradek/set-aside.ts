@@ -3,6 +3,7 @@ import { absolutePath } from "../../host/real/system.ts";
 import { partitionName } from "../../kafka/log/files/names.ts";
 import { SET_ASIDE_REASONS, listEntries, type SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
 import { UsageError } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { counted, sizeText } from "../../lib/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { installationDirectory, loadNode } from "../../node/installed/files.ts";
@@ -26,7 +27,7 @@ interface RestoreOptions extends ClusterOptions {
 async function list(options: ListOptions, io: AdminIo): Promise<number> {
   const entries: SetAsideEntry[] = [];
   for (const directory of await logDirectories(options, io))
-    entries.push(...(await listEntries(io.host.disk, directory)));
+    pushAll(entries, await listEntries(io.host.disk, directory));
   if (options.json === true) io.out(JSON.stringify(entries));
   else if (entries.length === 0) io.out("No records are set aside.");
   else {

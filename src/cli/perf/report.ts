@@ -1,3 +1,4 @@
+import { maxOf } from "../../lib/lists.ts";
 import { printable } from "../../lib/printable.ts";
 import type { ToolIo } from "../io/tool-io.ts";
 
@@ -14,7 +15,7 @@ export function metricsTable(group: string, clientId: string, metrics: Readonly<
   const rows = Object.entries(metrics).map(
     ([name, value]) => [`${group}:${name}:{client-id=${clientId}}`, value] as const,
   );
-  const width = Math.max(...rows.map(([name]) => name.length));
+  const width = maxOf(rows.map(([name]) => name.length));
   return [
     "",
     `${"Metric Name".padEnd(width)}   Value`,

@@ -1,3 +1,4 @@
+import { maxOf } from "../../lib/lists.ts";
 import { printable } from "../../lib/printable.ts";
 
 /** A column's minimum width, and whether longer values widen it. The last column is not padded by default. */
@@ -18,7 +19,12 @@ export function tableLines(
   // Escaped first, so that the widths are those of the printed text.
   const shown = rows.map((row) => row.map(printable));
   const widths = columns.map(({ width, grows = false }, index) =>
-    grows ? Math.max(width, ...shown.map((row) => row[index]?.length ?? 0)) : width,
+    grows
+      ? maxOf(
+          shown.map((row) => row[index]?.length ?? 0),
+          width,
+        )
+      : width,
   );
   const toLine = (cells: readonly string[]): string =>
     cells

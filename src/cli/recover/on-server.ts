@@ -2,6 +2,7 @@ import process from "node:process";
 import { text } from "node:stream/consumers";
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { must } from "../../lib/assert.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { decodeText } from "../../lib/text-file.ts";
 import { needsStop, type Order, type Plan } from "../../recover/orders.ts";
 import { planRecovery } from "../../recover/plan/plan.ts";
@@ -39,7 +40,7 @@ export async function recoverHere(nodes: readonly NodeFiles[], options: OnServer
   const backup = await readBackup(host.disk, options);
   const given: Report[] = [];
   for (const path of options.with ?? [])
-    given.push(...parseReports(decodeText(await host.disk.readFile(path, USER_FILE_BYTES_MAX)), path));
+    pushAll(given, parseReports(decodeText(await host.disk.readFile(path, USER_FILE_BYTES_MAX)), path));
   const own = await Promise.all(servers.map((server) => surveyServer(host, server)));
   if (options.report === true) {
     io.out(JSON.stringify(own));

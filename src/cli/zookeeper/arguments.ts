@@ -1,4 +1,5 @@
 import { OperationalError, UsageError } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 
 /** A failed shell command. The shell prints the message and goes on. */
 export class ShellError extends OperationalError {
@@ -62,7 +63,7 @@ export function parseCommandLine(words: readonly string[], known: readonly strin
   const rest = [...words];
   const isKnown = (name: string): boolean => known.includes(name) || known.includes(`${name}:`);
   for (let word = rest.shift(); word !== undefined; word = rest.shift()) {
-    if (word === "--") operands.push(...rest.splice(0));
+    if (word === "--") pushAll(operands, rest.splice(0));
     else if (word === "-" || !word.startsWith("-")) operands.push(word);
     else {
       for (let letters = word.replace(/^--?/, ""); letters !== "";) {

@@ -1,6 +1,7 @@
 import { partitionName } from "../../admin/partitions.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { formatAddress } from "../../lib/address.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { epochOf } from "./members.ts";
 import { healthOf, responds, type BrokerState, type MemberRole, type Sample } from "./sample.ts";
 
@@ -49,7 +50,7 @@ export function changesBetween(before: Sample, after: Sample): Change[] {
       changes.push({ kind: "broker", broker: id, state });
   if (after.controller !== null && after.controller !== before.controller)
     changes.push({ kind: "controller", broker: after.controller });
-  if (after.brokers.some(responds)) changes.push(...partitionChanges(before, after));
+  if (after.brokers.some(responds)) pushAll(changes, partitionChanges(before, after));
   if (healthOf(after).level === "healthy" && healthOf(before).level !== "healthy") changes.push({ kind: "healthy" });
   return changes;
 }

@@ -11,6 +11,7 @@ import { describeGroups } from "../../kafka/protocol/messages/describe-groups.ts
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { isOperational, OperationalError } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 import type { Long } from "../../lib/long.ts";
 import { forgetGroups, recentGroups } from "./group-pages.ts";
 import { exactLong } from "./record-formats.ts";
@@ -125,7 +126,10 @@ export async function groupLags(admin: Admin, page?: readonly ListedGroup[]): Pr
   for (let from = 0; from < ids.length; from += OFFSET_FETCHES_IN_FLIGHT) {
     const some = ids.slice(from, from + OFFSET_FETCHES_IN_FLIGHT);
     const offsets = await Promise.all(some.map((id) => orNull(committedOffsets(admin, id))));
-    committed.push(...offsets.map((one) => one ?? []));
+    pushAll(
+      committed,
+      offsets.map((one) => one ?? []),
+    );
   }
   const ranges = await rangesOf(admin, committed.flat());
   return ids.map((id, index) => {

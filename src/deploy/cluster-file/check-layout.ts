@@ -1,3 +1,4 @@
+import { maxOf } from "../../lib/lists.ts";
 import { BRIDGE_TARBALL } from "../kraft/versions.ts";
 import { dataDirectories } from "../layout.ts";
 import { brokerServices, isFurther } from "./brokers.ts";
@@ -64,7 +65,7 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
 
 function checkDirectories(spec: ClusterSpec, source: YamlSource): void {
   const { paths, kraft } = spec;
-  const brokers = brokerServices({ brokers: Math.max(...spec.nodes.map((node) => node.brokers)) });
+  const brokers = brokerServices({ brokers: maxOf(spec.nodes.map((node) => node.brokers)) });
   const logDirs = brokers.flatMap((service) => (isFurther(service) ? dataDirectories(spec, service) : paths.logDirs));
   const contains = (outer: string, inner: string): boolean => `${inner}/`.startsWith(`${outer}/`);
   const directories: [KeyPath, string][] = [

@@ -2,6 +2,7 @@ import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
 import { errorCode, OperationalError, plainMessage, toError } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { mergeProperties, type Properties } from "../../lib/properties.ts";
 import { decodeText } from "../../lib/text-file.ts";
 import { checkLayout } from "./check-layout.ts";
@@ -76,7 +77,7 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
   // The settings are checked as part of the finished files, which a faulty layout would make faulty too.
   source.throwIfInvalid();
   const { problems, warnings } = checkSettings(spec);
-  source.problems.push(...problems);
+  pushAll(source.problems, problems);
   source.throwIfInvalid();
   checkSharedHosts(spec, source);
   source.throwIfInvalid();

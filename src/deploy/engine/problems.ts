@@ -9,6 +9,7 @@ import { isDynamicOnly } from "../../kafka/config/dynamic.ts";
 import { isBrokerKey, parseListenerKey } from "../../kafka/config/listener-keys.ts";
 import { splitList } from "../../kafka/config/listeners.ts";
 import type { ConfigTable } from "../../lib/config/key.ts";
+import { maxOf } from "../../lib/lists.ts";
 import { mergeProperties, placeOf, quoteProperty, type Properties, type Property } from "../../lib/properties.ts";
 import { commandLineKeys, memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { hostOfBroker } from "../cluster-file/brokers.ts";
@@ -180,7 +181,7 @@ function highestMinIsr(spec: ClusterSpec, { brokers }: StoredSettings): string {
       brokers.get("<default>")?.[MIN_ISR] ??
       brokerSettings(spec, node, membersOf(spec)).get(MIN_ISR)?.value,
   );
-  return String(Math.max(...values.map(Number)));
+  return String(maxOf(values.map(Number)));
 }
 
 function storedProperties(origin: string, config: Readonly<Record<string, string>>): Properties {

@@ -1,4 +1,5 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
+import { minOf } from "../../lib/lists.ts";
 import { counted, someOf } from "../../lib/wording.ts";
 import { CONTROLLER, controllersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { checkFullStop, needsFullStop } from "../engine/full-stop.ts";
@@ -266,7 +267,7 @@ function checkControllers({ spec, survey, progress }: Subject): Finding[] {
   );
   const count =
     quorumIn(survey.cluster)?.voters.length ??
-    Math.min(...listed, Math.max(wanted.length, voters.current.length + voters.lost.length));
+    minOf(listed, Math.max(wanted.length, voters.current.length + voters.lost.length));
   if (2 * voters.current.length <= count)
     return [
       problem(

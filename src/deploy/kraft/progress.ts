@@ -1,3 +1,4 @@
+import { maxOf } from "../../lib/lists.ts";
 import { CONTROLLER, type ClusterSpec, type MigrationStage, type Service } from "../cluster-file/spec.ts";
 import { settingsPath } from "../layout.ts";
 import type { Place } from "../remote/fleet.ts";
@@ -76,6 +77,6 @@ export function progressOf(spec: ClusterSpec, { servers, departed, cluster }: Su
     usesQuorum: has("migrating") || has("kraft"),
     migration: stage(),
     clusterId: all.flatMap(({ directories }) => directories.flatMap(({ owner }) => owner?.clusterId ?? []))[0],
-    metadataLevel: levels.length === 0 ? undefined : Math.max(...levels),
+    metadataLevel: levels.length === 0 ? undefined : maxOf(levels),
   };
 }

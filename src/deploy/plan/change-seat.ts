@@ -1,4 +1,5 @@
 import { assert } from "../../lib/assert.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { MemberSpec } from "../cluster-file/spec.ts";
 import { settingsPath } from "../layout.ts";
@@ -51,7 +52,7 @@ export class SeatChange {
   resume(): void {
     if (this.#mustLeaveFirst()) this.#retireLeaver();
     this.#draft.setMembers(this.#to);
-    this.#ahead.push(...this.#draft.ensemble.holdersOf(this.#to));
+    pushAll(this.#ahead, this.#draft.ensemble.holdersOf(this.#to));
     this.#startStopped();
     this.#awaitSurvivors();
     this.#restartMembers({ joins: false });
@@ -103,12 +104,15 @@ export class SeatChange {
     const stopped = servers.filter(({ running }) => !running.has("zookeeper"));
     const gate = this.#gate();
     const updates = servers.map((server) => draft.update(server, draft.nodeAt(server), ["zookeeper"], gate));
-    this.#ahead.push(...stopped.map(({ place }) => place), ...this.#coming);
+    pushAll(this.#ahead, [...stopped.map(({ place }) => place), ...this.#coming]);
     const running = this.#running();
     const behind = running.filter((one) => !isAmong(this.#ahead, one));
     const change: MemberChange = { from: this.#from, to: this.#to, running, behind };
     draft.add(updates.map((update) => update && { ...update, joins, change }));
-    this.#ahead.push(...servers.map(({ place }) => place));
+    pushAll(
+      this.#ahead,
+      servers.map(({ place }) => place),
+    );
   }
 
   #check(gate: Gate): void {

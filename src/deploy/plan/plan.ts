@@ -1,3 +1,4 @@
+import { pushAll } from "../../lib/lists.ts";
 import { brokerAt, brokersAmong, brokersOf, hostOfBroker, isBroker } from "../cluster-file/brokers.ts";
 import { CONTROLLER, membersOf, type BrokerService, type MemberSpec, type Service } from "../cluster-file/spec.ts";
 import { stopForProtocol } from "../engine/full-stop.ts";
@@ -67,7 +68,7 @@ function startMembersWithData(draft: Draft): void {
   const empty = servers.filter(({ hasZnodes, running }) => !hasZnodes && !running.has("zookeeper"));
   const first = servers.filter((server) => !empty.includes(server));
   if (first.length === 0 || (empty.length === 0 && servers.every(({ place }) => isComing(draft, place)))) return;
-  first.push(...empty.slice(0, Math.max(0, Math.floor(draft.members.length / 2) + 1 - first.length)));
+  pushAll(first, empty.slice(0, Math.max(0, Math.floor(draft.members.length / 2) + 1 - first.length)));
   const gate = { members: first.map(({ place }) => place), brokers: [], excused: [] };
   const down = first.filter(({ running }) => !running.has("zookeeper"));
   draft.add(down.map((server) => draft.update(server, draft.nodeAt(server), ["zookeeper"], gate)));
@@ -271,7 +272,7 @@ function rollStages(draft: Draft): void {
     if (draft.steps.length === start && after.length === 0) continue;
     draft.steps.splice(start, 0, { kind: "begin", stage });
     if (after.length > 0 || stage !== stages.at(-1)) draft.push({ kind: "check", gate: draft.whole() });
-    draft.push(...after);
+    for (const step of after) draft.push(step);
   }
 }
 

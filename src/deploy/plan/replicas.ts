@@ -4,6 +4,7 @@ import { withReplicationDefaults } from "../../kafka/config/replication-defaults
 import { formatAddress } from "../../lib/address.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
+import { maxOf, minOf } from "../../lib/lists.ts";
 import { decodeProperties } from "../../lib/properties.ts";
 import { someOf } from "../../lib/wording.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
@@ -39,9 +40,9 @@ export function widenings(spec: ClusterSpec, survey: Survey): ReplicaChange[] {
   return INTERNAL_TOPICS.flatMap(({ topic, factorKey, minKey }) => {
     const found = topicsOf(survey).find(({ name }) => name === topic);
     if (found === undefined) return [];
-    const factor = Math.min(spec.nodes.length, ...valuesOf(spec, factorKey));
+    const factor = minOf(valuesOf(spec, factorKey), spec.nodes.length);
     if (!isNarrower(found, factor)) return [];
-    const minIsr = minKey && Math.min(factor, ...valuesOf(spec, minKey));
+    const minIsr = minKey && minOf(valuesOf(spec, minKey), factor);
     return { topic, factor, ...(minIsr !== undefined && minIsr > (survey.topicMinIsr?.get(topic) ?? 1) && { minIsr }) };
   });
 }
@@ -79,14 +80,14 @@ export function presentMinIsr(
       return [];
     }
   });
-  return values.length === 0 ? undefined : { lowest: Math.min(...values), highest: Math.max(...values) };
+  return values.length === 0 ? undefined : { lowest: minOf(values), highest: maxOf(values) };
 }
 
 /** The default of min.insync.replicas rises with the hosts only when every topic has a replica to spare for it. */
 export function withSafeMinIsr(spec: ClusterSpec, survey: Survey): ClusterSpec {
   const present = presentMinIsr(spec, survey)?.lowest;
   if (present === undefined || spec.nodes.some(({ settings }) => settings.has(MIN_ISR))) return spec;
-  const wanted = Math.max(...valuesOf(spec, MIN_ISR));
+  const wanted = maxOf(valuesOf(spec, MIN_ISR));
   if (!(wanted > present)) return spec;
   const widened = widenings(spec, survey).filter(({ factor = 0 }) => factor > wanted);
   const narrow = topicsOf(survey)
@@ -111,8 +112,8 @@ export function belowMinIsr(spec: ClusterSpec, survey: Survey): string[] {
   const topics = topicsOf(survey).filter(({ name }) => survey.topicMinIsr?.has(name) !== true);
   if (topics.length === 0) return [];
   const [values, present] = [valuesOf(spec, MIN_ISR), presentMinIsr(spec, survey)];
-  const wanted = Math.max(...values);
-  const rises = present !== undefined && (wanted > present.highest || Math.min(...values) > present.lowest);
+  const wanted = maxOf(values);
+  const rises = present !== undefined && (wanted > present.highest || minOf(values) > present.lowest);
   const widened = widenings(spec, survey).filter(({ factor = 0 }) => factor >= wanted);
   const narrowed = wanted > spec.nodes.length ? tooWide(spec, survey) : [];
   return topics

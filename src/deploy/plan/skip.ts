@@ -41,5 +41,5 @@ export function withoutSkipped(steps: readonly Step[], spec: ClusterSpec, survey
     gate: { ...relaxed({ members: [], brokers, excused: [] }), vacant: id },
   }));
   const first = kept.findIndex(({ kind }) => kind === "roll");
-  return first < 0 ? kept : kept.toSpliced(first, 0, ...waits);
+  return first < 0 ? kept : [...kept.slice(0, first), ...waits, ...kept.slice(first)];
 }

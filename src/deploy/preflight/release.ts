@@ -1,4 +1,5 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { sizeText } from "../../lib/wording.ts";
 import { architectureOfMachine, isOlder, type Architecture } from "../bare-server.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
@@ -39,7 +40,7 @@ export function checkRelease(spec: ClusterSpec, offer: Offer, { node, facts }: S
         "Use another server.",
       ),
     );
-  else if (architecture === "both") findings.push(...checkLibraries(spec, facts));
+  else if (architecture === "both") pushAll(findings, checkLibraries(spec, facts));
   else if (architecture !== undefined && own !== architecture)
     findings.push(
       problem(
@@ -78,9 +79,9 @@ export function checkRelease(spec: ClusterSpec, offer: Offer, { node, facts }: S
       ),
     );
   if (spec.engine === "apache" && installed?.engine === "odradek")
-    findings.push(...engineFindings(logDirectoryProblems(directories.flatMap(({ unsettled }) => unsettled))));
+    pushAll(findings, engineFindings(logDirectoryProblems(directories.flatMap(({ unsettled }) => unsettled))));
   if (spec.engine === "odradek" && installed?.engine === "apache")
-    findings.push(...engineFindings(leftBehind(spec, node, facts)));
+    pushAll(findings, engineFindings(leftBehind(spec, node, facts)));
   return findings;
 }
 

@@ -1,6 +1,7 @@
 import { isIPv4, SocketAddress } from "node:net";
 import { OperationalError } from "../../lib/error.ts";
 import { PLAINTEXT_CLIENT_MESSAGE } from "../../kafka/security/plaintext-clients.ts";
+import { maxOf } from "../../lib/lists.ts";
 import { brokerServices, isBroker, portOf } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
@@ -60,7 +61,7 @@ export async function plaintextUse(
       outputs.flatMap((one) => one ?? []),
       { kafka: securing.plaintextPort, zookeeper: spec.ports.zookeeper },
       nodes,
-      Math.max(...spec.nodes.map(({ brokers }) => brokers)),
+      maxOf(spec.nodes.map(({ brokers }) => brokers)),
     ),
     unread: servers.filter((_, index) => outputs[index] === undefined).map(({ place }) => place.id),
   };

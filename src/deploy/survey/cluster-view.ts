@@ -6,6 +6,7 @@ import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { fullDirectoriesOf } from "../../kafka/client/log-dirs.ts";
 import type { Address } from "../../lib/address.ts";
 import { ignoreOperational } from "../../lib/error.ts";
+import { minOf } from "../../lib/lists.ts";
 import { memberState, type MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import { brokerAt, brokersOf, portOf, type Broker } from "../cluster-file/brokers.ts";
 import { isHost } from "../cluster-file/schema.ts";
@@ -61,7 +62,7 @@ async function brokerView(reach: Reach, { address, service }: Omit<Broker, "id">
   try {
     const { controllerId, brokers, topics } = await takeSnapshot(client);
     if (brokers.length === 0) return undefined;
-    const lowestId = Math.min(...brokers.map(({ nodeId }) => nodeId));
+    const lowestId = minOf(brokers.map(({ nodeId }) => nodeId));
     const node = reach.spec.nodes.find((one) => one.address === address);
     const own = node && brokerAt(node, service ?? "kafka");
     const isListed = own !== undefined && brokers.some(({ nodeId }) => nodeId === own.id);

@@ -1,6 +1,7 @@
 import type { DirectoryFacts } from "../../admin/doctor/facts.ts";
 import type { PortFacts, TopicFacts } from "../../admin/health/facts.ts";
 import type { Quorum } from "../../admin/health/quorum.ts";
+import { maxOf } from "../../lib/lists.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import { brokerAt, brokersAmong, isFurther, type Broker } from "../cluster-file/brokers.ts";
 import {
@@ -234,7 +235,7 @@ export function commonView({ brokers }: ClusterView): BrokerView | undefined {
   const summaries = views.map(summary);
   const votes = new Map<string, number>();
   for (const one of summaries) votes.set(one, (votes.get(one) ?? 0) + 1);
-  const most = Math.max(...votes.values());
+  const most = maxOf(votes.values());
   return views[summaries.findIndex((one) => votes.get(one) === most)];
 }
 

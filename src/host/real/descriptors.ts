@@ -1,6 +1,7 @@
 import fs from "node:fs";
 import process from "node:process";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
+import { minOf } from "../../lib/lists.ts";
 import { FileCache } from "../file-cache.ts";
 import type { Logger } from "../log.ts";
 import { IS_WINDOWS } from "./system.ts";
@@ -31,7 +32,7 @@ function limitOfChild(): number | undefined {
   const { spawnSync } = process.getBuiltinModule("node:child_process");
   const { stdout } = spawnSync("/bin/sh", ["-c", "ulimit -n; /usr/sbin/sysctl -n kern.maxfilesperproc"]);
   const limits = String(stdout).match(/^\d+$/gm);
-  return limits === null ? undefined : Math.min(...limits.map(Number));
+  return limits === null ? undefined : minOf(limits.map(Number));
 }
 
 /** How an open-file limit is divided. The remainder is reserved. */

@@ -1,6 +1,7 @@
 import { constants } from "node:crypto";
 import type * as NodeTls from "node:tls";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { tlsVersions, type TlsCredentials, type TlsVersion } from "../tls.ts";
 import { portabilityProblem, weakProblem, type ChainProblem } from "../tls/chain-problems.ts";
 import { describeOwn, OwnStoreError } from "../tls/remedies.ts";
@@ -51,7 +52,7 @@ function createContext(credentials: TlsCredentials): NodeTls.SecureContext {
   if (allowsWeak) {
     refuse(weakProblem(chain, true));
     // At this level OpenSSL judges no key or signature; tls-verify.ts does.
-    ciphers.push(...(hasSuite("TLSv1.2") && ciphers.length > 0 ? [] : defaultCiphers(ciphers)), "@SECLEVEL=0");
+    pushAll(ciphers, [...(hasSuite("TLSv1.2") && ciphers.length > 0 ? [] : defaultCiphers(ciphers)), "@SECLEVEL=0"]);
   }
   try {
     return nodeTls().createSecureContext({

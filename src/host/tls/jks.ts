@@ -1,5 +1,6 @@
 import { timingSafeEqual, X509Certificate, type KeyObject } from "node:crypto";
 import { derChildren, derElements, derObjectId, derOctets } from "../../lib/der.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { digestOf, utf16 } from "./key-derivation.ts";
 import { decryptKey, pkcs8Key } from "./pbe.ts";
 import {
@@ -59,8 +60,8 @@ export async function readJks(bytes: Buffer, passwords: StorePasswords): Promise
     const chain: X509Certificate[] = [];
     for (let left = key === undefined ? 1 : integer(4); left > 0; left--) chain.push(certificate());
     if (key !== undefined && passwords.readsKeys) keys.push({ key: await readKey(key, passwords), alias });
-    certificates.push(...chain);
-    trusted.push(...chain.slice(0, 1));
+    pushAll(certificates, chain);
+    pushAll(trusted, chain.slice(0, 1));
   }
   return { format: javaFormatOf(bytes) ?? "JKS", keys, certificates, trusted };
 }

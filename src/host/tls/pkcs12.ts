@@ -1,5 +1,6 @@
 import { createHmac, X509Certificate, type KeyObject } from "node:crypto";
 import { derChildren, derElements, derObjectId, derOctets, type DerElement } from "../../lib/der.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { iterationsOf, pkcs12Bytes } from "./key-derivation.ts";
 import { decrypt, decryptKey, pkcs8Key } from "./pbe.ts";
 import {
@@ -68,7 +69,7 @@ async function bagsOf(bytes: Buffer, password: string | undefined): Promise<Bag[
       plain = await decrypt(algorithm, derOctets(data), password ?? "");
     } else plain = derOctets(value);
     if (plain === undefined) throw wrongPassword("store", password);
-    bags.push(...derChildren(derElements(plain)[0]).map(bagOf));
+    pushAll(bags, derChildren(derElements(plain)[0]).map(bagOf));
   }
   return bags;
 }

@@ -5,6 +5,7 @@ import { Backoff, Sleeper } from "../../host/wait.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, ignoreOperational, isOperational, OperationalError } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
@@ -510,7 +511,7 @@ export class KafkaClient {
     const rest = [...items];
     const shuffled: T[] = [];
     while (rest.length > 0)
-      shuffled.push(...rest.splice(rest.length === 1 ? 0 : this.#options.random.below(rest.length), 1));
+      pushAll(shuffled, rest.splice(rest.length === 1 ? 0 : this.#options.random.below(rest.length), 1));
     return shuffled;
   }
 }

@@ -1,5 +1,6 @@
 import { assert } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
+import { unshiftAll } from "../../lib/lists.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Long } from "../../lib/long.ts";
@@ -494,7 +495,7 @@ export class Producer {
       records: part,
       bytes: part.reduce((sum, { bytes }) => sum + bytes, BATCH_HEADER_BYTES),
     }));
-    queue.batches.unshift(...halves);
+    unshiftAll(queue.batches, halves);
     queue.ready += halves.length;
   }
 

@@ -1,4 +1,5 @@
 import { ConfigReading } from "../../lib/config/read.ts";
+import { pushAll } from "../../lib/lists.ts";
 import type { Properties } from "../../lib/properties.ts";
 import type { brokerKeys } from "./broker-keys.ts";
 import { authorizerKeys, splitSuperUsers } from "./keys/authorizer.ts";
@@ -38,9 +39,10 @@ export function readAuthorizerConfig(
     else broker.addProblem(property, `can't differ from ${overridden}: ${reason}`);
   }
   const { values, problems, warnings } = new ConfigReading(authorizerKeys, properties, { origin, accepts: () => true });
-  broker.problems.push(...problems);
-  broker.warnings.push(
-    ...warnings.filter(({ message }) => !broker.warnings.some((known) => known.message === message)),
+  pushAll(broker.problems, problems);
+  pushAll(
+    broker.warnings,
+    warnings.filter(({ message }) => !broker.warnings.some((known) => known.message === message)),
   );
   for (const slip of superUserSlips(values.superUsers)) broker.warn(properties.get("super.users"), slip);
   return {

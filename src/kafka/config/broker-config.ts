@@ -3,6 +3,7 @@ import type { ConfigValues } from "../../lib/config/key.ts";
 import { isProviderKey, unusableProviders } from "../../lib/config/providers.ts";
 import { ConfigReading } from "../../lib/config/read.ts";
 import { must } from "../../lib/assert.ts";
+import { pushAll } from "../../lib/lists.ts";
 import type { Properties } from "../../lib/properties.ts";
 import { repeated } from "../../lib/repeated.ts";
 import type { Endpoint } from "../protocol/endpoint.ts";
@@ -112,7 +113,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     paths: ["log.dirs", "log.dir"],
   });
   const own = new ConfigReading(ownKeys, properties, { origin, accepts: () => true });
-  reading.problems.push(...own.problems);
+  pushAll(reading.problems, own.problems);
   const { values } = reading;
   const endpoints = readListeners(reading);
   const interBrokerProtocolVersion = must(

@@ -1,6 +1,7 @@
 import { PRESSURE_CONFIG } from "../../host/memory-pressure.ts";
 import { SATURATION_CONFIG } from "../../host/saturation.ts";
 import { BUILD, BUILD_CONFIG } from "../../lib/build.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { brokerSynonyms, effectiveProperties, isDynamic, isDynamicOnly, type BrokerLayers } from "./dynamic.ts";
 import { dynamicOnlyKeys } from "./keys/coordinator.ts";
@@ -116,7 +117,7 @@ export function describeTopic(
     const text = overrides.get(name);
     const value = spec === undefined ? null : text === undefined ? inherited(defaults, name, spec) : shown(spec, text);
     const synonyms: ConfigSynonym[] = text === undefined ? [] : [{ name, value, source: ConfigSource.topic }];
-    if (spec?.brokerKey !== undefined) synonyms.push(...brokerValues(layers, spec.brokerKey));
+    if (spec?.brokerKey !== undefined) pushAll(synonyms, brokerValues(layers, spec.brokerKey));
     return entry(name, value, spec, synonyms, { readOnly: false, options });
   });
 }

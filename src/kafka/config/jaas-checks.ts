@@ -1,5 +1,6 @@
 import type { JaasFile } from "../../lib/jaas-file.ts";
 import { parseLoginModule } from "../../lib/jaas.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { placeOf, type Properties } from "../../lib/properties.ts";
 import { usesSasl } from "../protocol/security-protocol.ts";
 import { loginModuleOf, serverSection, slipsOf, type Jaas } from "../security/sasl/login-modules.ts";
@@ -26,7 +27,7 @@ export function checkJaasTexts(config: BrokerConfig, properties: Properties, fil
     const own = listenerConfig(config, listenerName);
     for (const mechanism of new Set(own.saslEnabledMechanisms)) {
       const inline = inlineJaas(properties, listenerName, mechanism);
-      warnings.push(...slipsOf(inline?.modules ?? []));
+      pushAll(warnings, slipsOf(inline?.modules ?? []));
       const jaas = inline ?? serverSection(file, listenerName);
       const logsIn =
         listenerName === config.interBrokerListenerName && mechanism === own.saslMechanismInterBrokerProtocol;

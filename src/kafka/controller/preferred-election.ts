@@ -1,5 +1,6 @@
 import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { decodePreferredElection } from "../znodes/notifications.ts";
 import { paths } from "../znodes/paths.ts";
@@ -74,8 +75,9 @@ export function rebalanceCandidates(context: ControllerContext, percentage: numb
     if (context.latelyDemoted.has(broker)) continue;
     const elsewhere = partitions.filter(({ leadership }) => leadership !== undefined && leadership.leader !== broker);
     if (elsewhere.length / partitions.length <= percentage / 100) continue;
-    candidates.push(
-      ...elsewhere.filter(
+    pushAll(
+      candidates,
+      elsewhere.filter(
         (partition) =>
           elections.preferred(context, partition, must(partition.leadership, "leadership"), false).leadership !==
           undefined,

@@ -1,3 +1,4 @@
+import { pushAll } from "../../lib/lists.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { paths } from "../znodes/paths.ts";
 import { listChildren, type Step } from "../znodes/requests.ts";
@@ -126,7 +127,10 @@ export function* resumeDeletions(state: ControllerState): Step<void> {
       continue;
     }
     if (replicas.some((replica) => isIn(replica, "deletionStarted"))) continue;
-    retry.push(...replicas.filter((replica) => isIn(replica, "deletionIneligible")));
+    pushAll(
+      retry,
+      replicas.filter((replica) => isIn(replica, "deletionIneligible")),
+    );
     if (!context.deletionIneligible.has(topic)) eligible.push(topic);
   }
   yield* complete(state, done);

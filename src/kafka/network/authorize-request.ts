@@ -70,7 +70,7 @@ function* handleItems(
     const closing = refusals.find((refusal) => typeof refusal === "symbol");
     if (closing !== undefined || typeof reply === "symbol") return closing ?? reply;
     const parts = [reply, ...refusals].map((part) => (part as Request)[results]);
-    return { ...reply, [results]: ([] as unknown[]).concat(...parts) };
+    return { ...reply, [results]: parts.reduce((all: unknown[], part) => all.concat(part), []) };
   };
   const reply = route.handle({ ...request, [field]: allowed }, context);
   return reply instanceof Promise ? reply.then(withRefusals) : withRefusals(reply);

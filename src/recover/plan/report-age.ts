@@ -1,3 +1,4 @@
+import { maxOf } from "../../lib/lists.ts";
 import { nodeText, refusal, type Report } from "../report.ts";
 
 /**
@@ -5,7 +6,7 @@ import { nodeText, refusal, type Report } from "../report.ts";
  * own writes do not count, so it can be repeated. `given` may include earlier reports of this server.
  */
 export function requireRecent(own: readonly Report[], given: readonly Report[]): void {
-  const activeMs = Math.max(0, ...[...own, ...given].flatMap(activityOf));
+  const activeMs = maxOf([...own, ...given].flatMap(activityOf), 0);
   // This much shows even if the clocks are wrong.
   const hasAdvanced = ({ broker: then }: Report): boolean =>
     then !== undefined && own.some(({ broker }) => broker?.id === then.id && broker.generation > then.generation);

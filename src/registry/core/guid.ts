@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { pushAll } from "../../lib/lists.ts";
 import { metadataValue, RULE_LISTS, ruleSetValue } from "./annotations.ts";
 import type { Content } from "./model.ts";
 
@@ -24,14 +25,14 @@ export function md5Of({ text, references, metadata, ruleSet }: Content): string 
   }
   if (metadata !== undefined) {
     const { tags, properties, sensitive } = metadataValue(metadata);
-    parts.push("\x01", ...tags.flat(2), ...properties.flat(), ...sensitive);
+    pushAll(parts, ["\x01", ...tags.flat(2), ...properties.flat(), ...sensitive]);
   }
   if (ruleSet !== undefined) {
     const value = ruleSetValue(ruleSet);
     parts.push("\x01");
     for (const rule of RULE_LISTS.flatMap((key) => value[key])) {
       const { name, doc, kind, mode, type, tags, params, expr, onSuccess, onFailure, disabled } = rule;
-      parts.push(
+      pushAll(parts, [
         name,
         doc,
         kind,
@@ -43,7 +44,7 @@ export function md5Of({ text, references, metadata, ruleSet }: Content): string 
         onSuccess,
         onFailure,
         disabled ? "\x01" : "",
-      );
+      ]);
     }
     parts.push(value.enableAt);
   }

@@ -1,3 +1,4 @@
+import { maxOf, minOf, pushAll } from "../../lib/lists.ts";
 import { someOf } from "../../lib/wording.ts";
 import type { Incompatibility } from "../types.ts";
 import { itemSchema, propertySchemas } from "./members.ts";
@@ -61,8 +62,8 @@ function tightened(
 function counts(comparison: Comparison, min: Limit, max: Limit): Incompatibility[] {
   const [least, most] = [valuesOf(comparison, min), valuesOf(comparison, max)];
   return [
-    ...((comparison.reader[min] ?? 0) > Math.max(0, ...least) ? tightened(comparison, min, "INCREASED", least) : []),
-    ...((comparison.reader[max] ?? Infinity) < Math.min(...most) ? tightened(comparison, max, "DECREASED", most) : []),
+    ...((comparison.reader[min] ?? 0) > maxOf(least, 0) ? tightened(comparison, min, "INCREASED", least) : []),
+    ...((comparison.reader[max] ?? Infinity) < minOf(most) ? tightened(comparison, max, "DECREASED", most) : []),
   ];
 }
 
@@ -137,8 +138,11 @@ function undeclared(
 function items(comparison: Comparison): Incompatibility[] {
   const { reader, writers } = comparison;
   const read = reader.prefixItems?.length ?? 0;
-  const declared = Math.max(0, ...valuesOf(comparison, "prefixItems").map((list) => list.length));
-  const most = Math.min(...valuesOf(comparison, "maxItems"));
+  const declared = maxOf(
+    valuesOf(comparison, "prefixItems").map((list) => list.length),
+    0,
+  );
+  const most = minOf(valuesOf(comparison, "maxItems"));
   const reasons = Array.from({ length: Math.min(Math.max(read, declared) + 1, most) }, (_, index) => {
     const [schema, written] = [itemSchema(reader, index), writers.map((writer) => itemSchema(writer, index))];
     if (index < read !== index < declared)
@@ -213,10 +217,10 @@ function otherProperties(comparison: Comparison): Incompatibility[] {
   });
   if (!comparison.isLenient && !fitsAll(additionalProperties, Object.keys(patternProperties))) {
     const rule = `ADDITIONAL_PROPERTIES_${additionalProperties === false ? "REMOVED" : "NARROWED"}`;
-    reasons.push(...reason(comparison, rule, "the writer allows further properties that the reader rejects"));
+    pushAll(reasons, reason(comparison, rule, "the writer allows further properties that the reader rejects"));
   }
   if (comparison.member(propertyNames, [STRING, ...valuesOf(comparison, "propertyNames")], "*").length > 0)
-    reasons.push(...reason(comparison, "PROPERTY_NAMES_NARROWED", "the writer allows names that the reader rejects"));
+    pushAll(reasons, reason(comparison, "PROPERTY_NAMES_NARROWED", "the writer allows names that the reader rejects"));
   return reasons;
 }
 

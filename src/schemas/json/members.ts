@@ -1,3 +1,4 @@
+import { maxOf } from "../../lib/lists.ts";
 import { flatten, inPlace, type Keywords, type Node } from "./node.ts";
 
 /** Which schemas apply to a property or an item. */
@@ -53,7 +54,7 @@ export function closureOf(node: Keywords): { closure: Keywords; isExact: boolean
     parts.every((part) => part.items === undefined) &&
     inner.every((part) => part.unevaluatedItems === undefined)
   ) {
-    const length = Math.max(...parts.map((part) => part.prefixItems?.length ?? 0));
+    const length = maxOf(parts.map((part) => part.prefixItems?.length ?? 0));
     Object.assign(closure, { prefixItems: Array.from({ length }, () => true), items: unevaluatedItems });
   }
   const isExact = parts.every(

@@ -11,6 +11,7 @@ import {
   type FileDescriptorProto,
   type ServiceDescriptorProto,
 } from "@bufbuild/protobuf/wkt";
+import { minOf } from "../../lib/lists.ts";
 import { camelCase, FIELD_NUMBER_MAX, join, mapEntryName, type OptionHolder } from "./descriptors.ts";
 import { isMapEntry, writtenOptions } from "./options.ts";
 
@@ -134,7 +135,7 @@ export function printProto(file: FileDescriptorProto, isSorted: boolean): string
       optionLines(message),
       ...inIndexOrder(
         print(message.field.filter((one) => !isInOneof(one))),
-        sorted(oneofs, ({ fields }) => Math.min(...fields.map((one) => one.number))).map(({ oneof, fields }) =>
+        sorted(oneofs, ({ fields }) => minOf(fields.map((one) => one.number))).map(({ oneof, fields }) =>
           enclosing(`oneof ${oneof.name}`, optionLines(oneof), print(fields)),
         ),
         sorted(message.extensionRange, ({ start }) => start).map((one) => ({

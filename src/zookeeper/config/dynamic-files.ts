@@ -3,6 +3,7 @@ import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
 import { replaceFile } from "../../host/durable-file.ts";
 import { isWildcardAddress } from "../../host/net.ts";
 import { isOperational, OperationalError, plainMessage, toError } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 import { decodeProperties, escapeNonAscii } from "../../lib/properties.ts";
 import { decodeText, textLayout } from "../../lib/text-file.ts";
 import { formatEnsemble, formatMember, isEnsembleKey, type Ensemble, type Member } from "./ensemble.ts";
@@ -90,7 +91,7 @@ export function rewriteStatic(
     const { host, port } = self.clientAddress;
     // Otherwise the member would lose its client port at the next start.
     if (own?.clientAddress === undefined)
-      added.push(`clientPort=${port}`, ...(isWildcardAddress(host) ? [] : [`clientPortAddress=${host}`]));
+      pushAll(added, [`clientPort=${port}`, ...(isWildcardAddress(host) ? [] : [`clientPortAddress=${host}`])]);
   }
   const text =
     textLayout(bytes).wide === undefined

@@ -3,6 +3,7 @@ import type { Disk, File } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import { long, juteRecord } from "../../codec/jute.ts";
 import { OperationalError } from "../../lib/error.ts";
+import { pushAll } from "../../lib/lists.ts";
 import type { Zxid } from "../protocol/ids.ts";
 import { fileHeader } from "../protocol/transactions.ts";
 import { pathRecord } from "../protocol/records.ts";
@@ -146,7 +147,7 @@ export function nextSlice(clock: Clock, writer: TreeWriter): Buffer[] | undefine
     const chunks = writer.next(STEP_BYTES);
     if (chunks === undefined) return slice.length === 0 ? undefined : slice;
     for (const chunk of chunks) bytes += chunk.length;
-    slice.push(...chunks);
+    pushAll(slice, chunks);
   } while (bytes < CHUNK_BYTES && clock.monotonicMs() < until);
   return slice;
 }

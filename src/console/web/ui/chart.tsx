@@ -1,5 +1,6 @@
 import { useEffect, useRef, useState, type ReactNode } from "react";
 import UPlot from "uplot";
+import { maxOf } from "../../../lib/lists.ts";
 import { useFormat } from "./format.ts";
 import { threadColor } from "./layout.tsx";
 import { useCommonText } from "./messages.ts";
@@ -66,7 +67,13 @@ export function Chart({ label, times, series, format, height = 180 }: ChartProps
           },
           {
             ...axis,
-            size: (_plot, labels) => 12 + 6.5 * Math.max(3, ...(labels ?? []).map(({ length }) => length)),
+            size: (_plot, labels) =>
+              12 +
+              6.5 *
+                maxOf(
+                  (labels ?? []).map(({ length }) => length),
+                  3,
+                ),
             ...(show(1024).includes("KiB") && { incrs: BYTE_STEPS }),
             space: 28,
             grid,

@@ -5,6 +5,7 @@ import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { ignoreOperational, isOperational, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
 import { forEach } from "../../../lib/for-each.ts";
+import { maxOf } from "../../../lib/lists.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import { readTextFile } from "../../log/files/checkpoint.ts";
 import type { PartitionLog } from "../../log/log.ts";
@@ -90,7 +91,14 @@ export class Generations {
     );
     await forEach(doubtful, LOGS_AT_ONCE, (one) => markOutdated(one, false));
     for (const path of restored.files) await options.host.disk.remove(path);
-    return new Generations(options, stored, Math.max(stored, ...Array.from(expected.values(), ({ to }) => to)));
+    return new Generations(
+      options,
+      stored,
+      maxOf(
+        Array.from(expected.values(), ({ to }) => to),
+        stored,
+      ),
+    );
   }
 
   /** Call once the broker has registered: a second process with this id must not advance the first one's counter. */

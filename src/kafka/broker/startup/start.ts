@@ -8,6 +8,7 @@ import { formatAddress } from "../../../lib/address.ts";
 import { BUILD } from "../../../lib/build.ts";
 import type { JaasFile } from "../../../lib/jaas-file.ts";
 import type { Environment } from "../../../lib/java-options.ts";
+import { pushAll } from "../../../lib/lists.ts";
 import { single, type Family } from "../../../lib/metrics.ts";
 import type { ZooKeeperSecurity } from "../../../zookeeper/client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
@@ -153,7 +154,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const topics = createTopicAdmin(context);
   const coordinators = createCoordinators(context, replication, topics);
   const { groups, transactions, verifier } = coordinators;
-  context.stateLimits.push(logs.producers.limit, ...groups.limits, ...transactions.limits, topics.limit);
+  pushAll(context.stateLimits, [logs.producers.limit, ...groups.limits, ...transactions.limits, topics.limit]);
 
   const routes = await createRoutes(context, { logs, replication, coordinators, topics });
   shutdown.add(() => routes.close());

@@ -1,5 +1,6 @@
 import type { Clock, Timers } from "../../../host/clock.ts";
 import { toError } from "../../../lib/error.ts";
+import { unshiftAll } from "../../../lib/lists.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { LogLatencies } from "../log-latencies.ts";
 import type { Segment } from "../segments/segment.ts";
@@ -149,7 +150,7 @@ export class WriteQueue {
           first.position,
         );
       } catch (thrown) {
-        this.#queue.unshift(...run);
+        unshiftAll(this.#queue, run);
         this.#fail(toError(thrown));
         break;
       }

@@ -1,4 +1,5 @@
 import type { DirectoryEntry } from "../../../host/disk.ts";
+import { minOf } from "../../../lib/lists.ts";
 import { batchLastOffset } from "../../records/batch.ts";
 import { parseSegmentFile, segmentFileName, stageSuffix, type SegmentFile } from "../files/names.ts";
 import type { LogContext } from "../log-context.ts";
@@ -29,7 +30,7 @@ export async function completeInterrupted(
       await disk.remove(pathOf(directory, file));
   for (const file of files) if (file.stage === "deleted") await disk.remove(pathOf(directory, file));
   const cleaned = files.filter((file) => file.stage === "cleaned");
-  const firstCleaned = Math.min(...cleaned.map((file) => file.offset));
+  const firstCleaned = minOf(cleaned.map((file) => file.offset));
   const swaps = files.filter((file) => file.stage === "swap");
   // A swap is committed only when all its files have left the `.cleaned` stage; the first segment is renamed last.
   for (const swap of swaps) {

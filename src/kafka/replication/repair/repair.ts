@@ -1,5 +1,6 @@
 import { Condition, type ConditionReport } from "../../../host/condition.ts";
 import { Backoff, Sleeper, within } from "../../../host/wait.ts";
+import { pushAll } from "../../../lib/lists.ts";
 import { formatRanges, isOpenEnded, OPEN_END, type Damage, type OffsetRange } from "../../log/files/damage.ts";
 import { hasRoom } from "../../log/files/disk-room.ts";
 import { ACCEPT_LOSS_FILE } from "../../log/files/names.ts";
@@ -153,7 +154,7 @@ export class Repair {
     const mayCopy = this.#steps.failedCopies < FAILED_COPIES_MAX;
     const peers = await probe((id) => id === assignment.leader);
     if (!mayCopy || !peers.some((peer) => isLeading(peer, assignment)))
-      peers.push(...(await probe((id) => id !== assignment.leader)));
+      pushAll(peers, await probe((id) => id !== assignment.leader));
     // A replica that is still being filled says nothing about what was committed.
     const voters = assignment.replicas.filter(
       (id) => !this.#addingReplicas.includes(id) || assignment.isr.includes(id),

@@ -1,3 +1,4 @@
+import { minOf } from "../../../lib/lists.ts";
 import { Slots } from "../../../lib/slots.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import { formatRanges, type OffsetRange } from "../../log/files/damage.ts";
@@ -143,7 +144,7 @@ export class Repairs {
         lostOffsets: formatRanges(missing),
       });
       const holes = missing.map(({ from, to }) => ({ from, to, lost: "anything" }) as const);
-      const from = Math.max(0, Math.min(...holes.map((hole) => hole.from)) - 1);
+      const from = Math.max(0, minOf(holes.map((hole) => hole.from)) - 1);
       this.#repairOf(log).pending.push({ kind: "check", from, holes });
     });
   }

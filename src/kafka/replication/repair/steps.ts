@@ -1,5 +1,6 @@
 import type { Disk } from "../../../host/disk.ts";
 import type { Logger } from "../../../host/log.ts";
+import { pushAll } from "../../../lib/lists.ts";
 import { formatRanges, isOpenEnded, OPEN_END, type Damage, type Hole } from "../../log/files/damage.ts";
 import { spaceOf } from "../../../host/space-probe.ts";
 import { hasRoom } from "../../log/files/disk-room.ts";
@@ -100,7 +101,10 @@ export class RepairSteps {
       // Nor after a power cut's hole that may have had markers, as in Apache Kafka.
       const isTorn = isUnflushed && hole.lost === "anything";
       if ((isUnacknowledged || isTorn) && last?.to === hole.to && !filled.isContinued) cutAt = hole.from;
-      gaps.push(...filled.gaps.map((gap) => (gap === last && cutAt !== undefined ? { ...gap, to: OPEN_END } : gap)));
+      pushAll(
+        gaps,
+        filled.gaps.map((gap) => (gap === last && cutAt !== undefined ? { ...gap, to: OPEN_END } : gap)),
+      );
       if (cutAt !== undefined) break;
     }
     const silent = [...plan.silent, ...peers.filter((peer) => peer.hasFailed).map(({ broker }) => broker)];

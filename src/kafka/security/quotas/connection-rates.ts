@@ -1,4 +1,5 @@
 import type { Clock } from "../../../host/clock.ts";
+import { maxOf } from "../../../lib/lists.ts";
 import type { Admission } from "../../network/connection-quotas.ts";
 import { canonicalIp } from "../../protocol/quotas.ts";
 import { Buckets, TokenBucket, type Limit } from "./token-bucket.ts";
@@ -63,7 +64,10 @@ export class ConnectionRates {
     const listenerRate = this.#options.listenerRate(listenerName) ?? UNLIMITED;
     if (listenerRate < UNLIMITED) limits.push([this.#listeners.of(listenerName), limitOf(listenerRate)]);
 
-    const delayMs = Math.max(0, ...limits.map(([bucket, limit]) => bucket.waitMs(limit, nowMs, 1)));
+    const delayMs = maxOf(
+      limits.map(([bucket, limit]) => bucket.waitMs(limit, nowMs, 1)),
+      0,
+    );
     if (delayMs > (mayWait ? Math.max(WAIT_MS_MAX, windowSeconds * 1000) : 0)) return this.#refuse(0);
     for (const [bucket, limit] of limits) bucket.take(1, limit, nowMs);
     if (delayMs > 0) this.counts.delayed++;

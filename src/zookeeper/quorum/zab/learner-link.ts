@@ -1,6 +1,7 @@
 import type { Timers } from "../../../host/clock.ts";
 import type { Connection } from "../../../host/net.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../../lib/error.ts";
+import { pushAll } from "../../../lib/lists.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import type { JuteLimits } from "../../jute/limits.ts";
 import { PacketStream, type LearnerPacket } from "./packets.ts";
@@ -63,7 +64,7 @@ export class LearnerLink {
     if (this.#closed) return;
     if (this.#streaming) {
       for (const chunk of packet) this.#waitingBytes += chunk.length;
-      this.#waiting.push(...packet);
+      pushAll(this.#waiting, packet);
     } else for (const chunk of packet) this.#connection.write(chunk);
     if (this.#waitingBytes + this.#connection.bufferedBytes > UNSENT_BYTES_MAX)
       this.#lost("the learner is not reading fast enough: too much unsent data");

@@ -1,6 +1,7 @@
 import type { Host } from "../../../host/host.ts";
 import { assertNever } from "../../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError } from "../../../lib/error.ts";
+import { pushAll } from "../../../lib/lists.ts";
 import { Slots } from "../../../lib/slots.ts";
 import { toHex, type Zxid } from "../../protocol/ids.ts";
 import { SNAPSHOT_SIGNATURE, snapshotSignature } from "../../protocol/quorum.ts";
@@ -119,7 +120,7 @@ export class Synchronizer {
     let flushedMs = clock.monotonicMs();
     const take = (transaction: CommittedTransaction): void => {
       if (walk.next(transaction.zxid) !== "send") return;
-      gathered.push(...encodeCommitted(transaction, observer));
+      pushAll(gathered, encodeCommitted(transaction, observer));
       gatheredBytes += transaction.payload.length;
     };
     const flush = (): Promise<void> => {

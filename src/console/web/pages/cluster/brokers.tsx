@@ -1,4 +1,5 @@
 import type { ReactNode } from "react";
+import { maxOf } from "../../../../lib/lists.ts";
 import { Card, Empty, Loaded, Page, Table, threadColor, useAction, useApi, useFormat } from "../../ui/index.ts";
 import { useBrokersText } from "./brokers-texts.ts";
 import { useClusterText } from "./cluster-texts.ts";
@@ -43,7 +44,7 @@ export function Share(props: { broker: Broker; all: readonly Broker[]; of: keyof
       </small>
       <Track
         color={threadColor(props.broker.id)}
-        fraction={value / Math.max(...props.all.map((other) => other[props.of] ?? 0))}
+        fraction={value / maxOf(props.all.map((other) => other[props.of] ?? 0))}
       />
     </span>
   );

@@ -120,7 +120,10 @@ function indented(text: string): string {
 function hexDump(hex: string): string {
   const lines = (hex.match(/.{1,32}/g) ?? []).map((line, index) => {
     const bytes = line.match(/../g) ?? [];
-    const text = String.fromCharCode(...bytes.map((byte) => Number.parseInt(byte, 16))).replaceAll(/[^ -~]/g, ".");
+    const text = bytes
+      .map((byte) => String.fromCharCode(Number.parseInt(byte, 16)))
+      .join("")
+      .replaceAll(/[^ -~]/g, ".");
     return `${(16 * index).toString(16).padStart(4, "0")}  ${bytes.join(" ").padEnd(47)}  ${text}`;
   });
   return lines.join("\n");

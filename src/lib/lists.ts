@@ -1,0 +1,23 @@
+// A call's arguments go on the stack, which overflows at about 120,000 of them. These take a list of any length.
+
+export function maxOf(values: Iterable<number>, atLeast = -Infinity): number {
+  let max = atLeast;
+  for (const value of values) max = Math.max(max, value);
+  return max;
+}
+
+export function minOf(values: Iterable<number>, atMost = Infinity): number {
+  let min = atMost;
+  for (const value of values) min = Math.min(min, value);
+  return min;
+}
+
+export function pushAll<T>(list: T[], items: Iterable<NoInfer<T>>): void {
+  for (const item of items) list.push(item);
+}
+
+export function unshiftAll<T>(list: T[], items: Iterable<NoInfer<T>>): void {
+  const rest = list.splice(0);
+  pushAll(list, items);
+  pushAll(list, rest);
+}
