@@ -1,116 +1,202 @@
 import { family, labels, type Family } from "../lib/metrics.ts";
 import { Condition, type ConditionReport } from "./condition.ts";
 import type { Host } from "./host.ts";
+import type { Memory } from "./memory.ts";
+import { StateHolders, type Holder, type StateClient } from "./state-holders.ts";
 
-/** What clients can make a server keep: each kind's share of the heap, and what to do when it runs out. */
+/** What clients can make a server keep: the part of the heap that each kind has outside the pool, and the remedy. */
 export const STATE_KINDS = {
-  producers: { share: 0.15, action: "Make the client reuse its producer" },
-  groups: { share: 0.2, action: "Make the client reuse its group.id, delete unused groups" },
-  group_members: { share: 0.05, action: "Make the client close the consumers that it no longer uses" },
+  producers: { minimum: 0.01, action: "Make the client reuse its producer, lower producer.id.expiration.ms" },
+  groups: { minimum: 0.01, action: "Make the client reuse its group.id, delete unused groups" },
+  group_members: { minimum: 0.01, action: "Make the client close the consumers that it no longer uses" },
   transactional_ids: {
-    share: 0.05,
+    minimum: 0.01,
     action: "Make the client reuse its transactional.id, lower transactional.id.expiration.ms",
   },
-  open_transactions: { share: 0.02, action: "Make the client end its transactions, lower its transaction.timeout.ms" },
-  partitions: { share: 0.2, action: "Delete unused topics, add brokers" },
-  fetch_sessions: { share: 0.05, action: "Make the client close the consumers that it no longer uses" },
+  open_transactions: {
+    minimum: 0.01,
+    action: "Make the client end its transactions, lower its transaction.timeout.ms",
+  },
+  partitions: { minimum: 0.01, action: "Delete unused topics, add brokers" },
+  fetch_sessions: { minimum: 0.01, action: "Make the client close the consumers that it no longer uses" },
   // Most of their memory is outside the heap.
-  connections: { share: 0.2, action: "Make the client close its connections, lower connections.max.idle.ms" },
-  acls: { share: 0.03, action: "Delete unused ACLs, use prefixed ones" },
-  watches: { share: 0.25, action: "Make the client watch fewer znodes, or use one recursive watch" },
-  znodes: { share: 0.4, action: "Delete unused znodes" },
+  connections: { minimum: 0.1, action: "Make the client close its connections, lower connections.max.idle.ms" },
+  acls: { minimum: 0.01, action: "Delete unused ACLs, use prefixed ones" },
+  watches: { minimum: 0.01, action: "Make the client watch fewer znodes, or use one recursive watch" },
+  znodes: { minimum: 0.01, action: "Delete unused znodes" },
 } as const;
 
 export type StateKind = keyof typeof STATE_KINDS;
 
-/** Fractions of a limit. New clients are refused at `full`, and those that have state may add to it up to `reserve`. */
-export const Fill = { recovered: 0.7, near: 0.8, full: 1, reserve: 1.25 } as const;
+/** The pool's part of the heap that an idle server leaves free. */
+const POOL_PART = 0.66;
+const IDLE_HEAP_BYTES = 24 * 2 ** 20;
 
-/** Who asks for a new entry. */
-export interface StateClient {
-  readonly clientId: string | null;
-  readonly clientHost: string;
-  readonly principal?: { readonly name: string };
-}
+/** Fractions of the pool. Between `full` and `reserve`, those who hold little are still served. */
+export const Fill = { recovered: 0.7, near: 0.8, full: 1, reserve: 1.15 } as const;
+
+/**
+ * Below `fillMax`, everyone is served. Above it, a holder may have `roomFactor` times what is left of the reserve. So
+ * the largest holders are refused first, and each leaves room for smaller ones.
+ */
+const DEMANDS = {
+  /** A new group, id, topic or the like. */
+  new: { fillMax: Fill.full, roomFactor: 2 },
+  /** More for one that exists. */
+  more: { fillMax: 1.05, roomFactor: 4 },
+  /** What a running application needs in order to go on as before. */
+  ongoing: { fillMax: Fill.reserve, roomFactor: 0 },
+} as const;
+
+export type Demand = keyof typeof DEMANDS;
 
 export interface StateUsage {
   /** An estimate. It is read for each new entry, so it must be cheap. */
   bytes(): number;
-  /** The part of the share that may be used, if the rest is kept for state that other servers may hand over. */
+  /** The part of the state that this server has now, if it must keep room for the rest, which others may hand over. */
   part?(): number;
+  /** Drops what it can, if the pool is beyond its reserve. */
+  reclaim?(): void;
 }
 
-type LimitHost = Pick<Host, "clock" | "timers" | "log" | "memory">;
+type PoolHost = Pick<Host, "clock" | "timers" | "log" | "memory">;
 
-const CLIENTS_MAX = 16;
 const CLIENT_ID_CHARS_MAX = 200;
-/** The clients' counts are halved after this many entries, so that they show the recent ones. */
-const HALF_LIFE_ENTRIES = 10_000;
 
-/** The limit of one kind. Only requests for new entries ask it: what is stored or replicated is always loaded. */
+function freeHeapBytes({ heapBytes }: Memory): number {
+  return heapBytes - Math.min(IDLE_HEAP_BYTES, heapBytes / 4);
+}
+
+/** The memory that all kinds of a server's client state share (docs/operate/sizing.md). */
+export class StatePool {
+  readonly bytes: number;
+  readonly limits: StateLimit[] = [];
+  readonly #host: PoolHost;
+
+  constructor(host: PoolHost) {
+    this.#host = host;
+    this.bytes = POOL_PART * freeHeapBytes(host.memory);
+  }
+
+  add(kind: StateKind, usage: StateUsage): StateLimit {
+    const limit = new StateLimit(this.#host, this, kind, usage);
+    this.limits.push(limit);
+    return limit;
+  }
+
+  get usedBytes(): number {
+    return this.limits.reduce((sum, limit) => sum + limit.pooledBytes, 0);
+  }
+
+  get fill(): number {
+    return this.usedBytes / this.bytes;
+  }
+
+  /** Call after loading state, which is never refused. */
+  reclaim(): void {
+    for (const { usage } of this.limits) usage.reclaim?.();
+  }
+
+  close(): void {
+    for (const limit of this.limits) limit.close();
+  }
+}
+
+/** One kind's use of the pool. Only requests for new entries ask it: what is stored or replicated is always loaded. */
 export class StateLimit {
   readonly kind: StateKind;
+  readonly usage: StateUsage;
   refusals = 0;
-  readonly #usage: StateUsage;
-  readonly #shareBytes: number;
+  readonly #host: PoolHost;
+  readonly #pool: StatePool;
+  readonly #minimumBytes: number;
+  readonly #holders = new StateHolders();
   readonly #near: Condition;
   readonly #full: Condition;
-  /** By user and address, because a careless client often has a new client id each time. */
-  readonly #clients = new Map<string, { count: number; clientId: string | null }>();
-  #entries = 0;
 
-  constructor(host: LimitHost, kind: StateKind, usage: StateUsage) {
+  constructor(host: PoolHost, pool: StatePool, kind: StateKind, usage: StateUsage) {
     this.kind = kind;
-    this.#usage = usage;
-    this.#shareBytes = host.memory.heapBytes * STATE_KINDS[kind].share;
+    this.usage = usage;
+    this.#host = host;
+    this.#pool = pool;
+    this.#minimumBytes = STATE_KINDS[kind].minimum * freeHeapBytes(host.memory);
     const log = host.log.child("memory");
     this.#near = new Condition(host, log, { lasting: true, recurring: true });
     this.#full = new Condition(host, log, { recurring: true });
   }
 
   get bytes(): number {
-    return this.#usage.bytes();
+    return this.usage.bytes();
   }
 
+  /** What the kind takes from the pool. */
+  get pooledBytes(): number {
+    const { bytes } = this;
+    return bytes === 0 ? 0 : Math.max(0, bytes / this.#part - this.#minimumBytes);
+  }
+
+  /** The size at which the pool is full, if the other kinds stay as they are. */
   get limitBytes(): number {
-    return Math.floor(this.#shareBytes * (this.#usage.part?.() ?? 1));
+    return this.bytesAt(Fill.full);
   }
 
   get fill(): number {
     return this.bytes / this.limitBytes;
   }
 
-  /** The error message for a client that was not admitted. */
-  get refusal(): string {
-    return `The server's memory for ${this.kind.replace("_", " ")} is full. ${stateAction(this.kind)}.`;
+  /** The size at which the pool has this fill, or the kind's minimum if the other kinds exceed that by themselves. */
+  bytesAt(poolFill: number): number {
+    const othersBytes = this.#pool.usedBytes - this.pooledBytes;
+    const leftBytes = Math.max(0, poolFill * this.#pool.bytes - othersBytes);
+    return Math.round((this.#minimumBytes + leftBytes) * this.#part);
   }
 
-  /** Whether the client may add an entry. `addedBytes` matters only for one that may be large. */
-  admits(client: StateClient | undefined, upTo: number = Fill.full, addedBytes = 0): boolean {
-    if (client !== undefined) this.#count(client);
-    const fill = (this.bytes + addedBytes) / this.limitBytes;
-    if (fill >= upTo) {
+  /** The error message for a client that was not admitted. */
+  get refusal(): string {
+    const largest = this.#largest().kind;
+    const cause = largest === this.kind ? "" : `, mostly with ${stateName(largest)}`;
+    return `The server's memory for ${stateName(this.kind)} is full${cause}. ${stateAction(largest)}.`;
+  }
+
+  /** Whether the client may add about this much. If so, it counts as the holder. */
+  admits(client: StateClient | undefined, demand: Demand, addedBytes: number): boolean {
+    const { bytes } = this;
+    this.#holders.reconcile(bytes, this.#host.clock.monotonicMs());
+    const wantedBytes = bytes + addedBytes;
+    const needsPool = wantedBytes > this.#minimumBytes * this.#part;
+    const isNear = needsPool && wantedBytes >= this.bytesAt(Fill.near);
+    if (isNear && !this.#hasRoom(client, demand, addedBytes)) {
       this.refusals++;
       this.#full.holds(() => this.report("Refusing new client state at its memory limit"));
       return false;
     }
-    if (fill >= Fill.near) this.#near.holds(() => this.report("Client state is near its memory limit"));
-    else if (fill < Fill.recovered) {
+    if (client !== undefined && addedBytes > 0) this.#holders.add(client, addedBytes);
+    if (isNear) this.#warnOfLargestKind();
+    else if (!needsPool || wantedBytes < this.bytesAt(Fill.recovered)) {
       this.#full.end("Accepting new client state again", { kind: this.kind });
       this.#near.end("Client state is no longer near its memory limit", { kind: this.kind });
     }
     return true;
   }
 
-  /** Names the client that has lately asked for the most entries. */
+  /** Largest first. */
+  holders(): readonly Holder[] {
+    this.#holders.reconcile(this.bytes, this.#host.clock.monotonicMs());
+    return this.#holders.largestFirst();
+  }
+
+  /** Names the kind's largest holder. */
   report(message: string): ConditionReport {
     const { kind, bytes, limitBytes, refusals } = this;
-    const [client, top] = [...this.#clients].toSorted(([, a], [, b]) => b.count - a.count)[0] ?? [];
+    const largest = this.#largest().kind;
+    const [top] = this.holders();
+    const client = top && (top.name === top.lastHost ? top.name : `${top.name} at ${top.lastHost}`);
+    const percent = Math.round(100 * this.#pool.fill);
     return {
       message,
-      reason: `${Math.round(100 * this.fill)} % of the memory for ${kind.replace("_", " ")} is in use`,
-      action: stateAction(kind),
-      fields: { kind, bytes, limitBytes, refusals, client, clientId: top?.clientId?.slice(0, CLIENT_ID_CHARS_MAX) },
+      reason: `${percent} % of the memory for client state is in use, mostly for ${stateName(largest)}`,
+      action: stateAction(largest),
+      fields: { kind, bytes, limitBytes, refusals, client, clientId: top?.lastClientId?.slice(0, CLIENT_ID_CHARS_MAX) },
     };
   }
 
@@ -119,28 +205,46 @@ export class StateLimit {
     this.#full.close();
   }
 
-  /** Misra and Gries' count of frequent items. */
-  #count({ principal, clientHost, clientId }: StateClient): void {
-    const key = principal === undefined ? clientHost : `${principal.name} at ${clientHost}`;
-    const clients = this.#clients;
-    clients.set(key, { count: (clients.get(key)?.count ?? 0) + 1, clientId });
-    if (++this.#entries % HALF_LIFE_ENTRIES === 0) for (const one of clients.values()) one.count /= 2;
-    if (clients.size > CLIENTS_MAX) for (const [name, one] of clients) if (--one.count <= 0) clients.delete(name);
+  get #part(): number {
+    return this.usage.part?.() ?? 1;
   }
+
+  #hasRoom(client: StateClient | undefined, demand: Demand, addedBytes: number): boolean {
+    const { fillMax, roomFactor } = DEMANDS[demand];
+    const wantedBytes = this.bytes + addedBytes;
+    if (wantedBytes < this.bytesAt(fillMax)) return true;
+    if (client === undefined) return false;
+    const roomBytes = this.bytesAt(Fill.reserve) - wantedBytes;
+    return this.#holders.bytesOf(client) + addedBytes < roomFactor * roomBytes;
+  }
+
+  /** A warning about a smaller kind would name a client that is not the cause. */
+  #warnOfLargestKind(): void {
+    const largest = this.#largest();
+    largest.#near.holds(() => largest.report("Client state is near its memory limit"));
+  }
+
+  #largest(): StateLimit {
+    return this.#pool.limits.reduce((top, limit) => (limit.pooledBytes > top.pooledBytes ? limit : top), this);
+  }
+}
+
+export function stateName(kind: StateKind): string {
+  return kind.replace("_", " ");
 }
 
 export function stateAction(kind: StateKind): string {
   return `${STATE_KINDS[kind].action}, or raise ODRADEK_MEMORY (docs/operate/sizing.md)`;
 }
 
-export function stateFamilies(limits: () => readonly StateLimit[]): Family[] {
+export function stateFamilies({ limits }: StatePool): Family[] {
   const of = (type: "gauge" | "counter", name: string, help: string, field: "bytes" | "limitBytes" | "refusals") =>
     family(type, `odradek_state_${name}`, help, () =>
-      limits().map((limit) => [labels({ kind: limit.kind }), limit[field]]),
+      limits.map((limit) => [labels({ kind: limit.kind }), limit[field]]),
     );
   return [
     of("gauge", "bytes", "Estimated memory of a kind of state that clients accumulate", "bytes"),
-    of("gauge", "limit_bytes", "The size at which new entries of the kind are refused", "limitBytes"),
+    of("gauge", "limit_bytes", "The size at which the kind would fill the pool of client state", "limitBytes"),
     of("counter", "refusals_total", "New entries of the kind that were refused", "refusals"),
   ];
 }

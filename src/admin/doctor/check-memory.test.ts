@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
-import { crash, smallCluster } from "../../../test/support/simulated/small-cluster.ts";
+import { crash, smallCluster, stateMetric } from "../../../test/support/simulated/small-cluster.ts";
 import { TransactionCluster } from "../../../test/support/simulated/transaction-cluster.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { surveyCluster } from "../health/survey.ts";
@@ -14,21 +14,28 @@ async function findings({ world, clientNode }) {
     .findings.map(({ severity, message }) => `${severity}: ${message}`);
 }
 
-test("reports a broker's state near its limit, and its heap", async () => {
-  const cluster = await smallCluster("partitions", 260_000);
+test("reports a broker's state near its limit, who holds it, and its heap", async () => {
+  const cluster = await smallCluster();
   expect(await findings(cluster.brokers)).toEqual([]);
-  for (let count = 0; count < 14; count++) await cluster.createTopic(`t${count}`, [1]);
+  const bytesMax = 0.85 * stateMetric(cluster, "partitions", "limit_bytes");
+  for (let count = 0; stateMetric(cluster, "partitions") < bytesMax; count++)
+    await cluster.createTopic(`t${count}`, [1]);
+  expect(await findings(cluster.brokers)).toEqual([
+    expect.stringMatching(
+      /^warning: Broker 1 uses 8\d % .* for partitions\. The largest holders .* "10\.[\d.]+" \([\d.]+ \w+\)\.$/,
+    ),
+  ]);
   const node = cluster.brokers.node(1);
   node.memory = { ...node.memory, liveHeapBytes: () => 0.9 * node.memory.heapBytes };
   await crash(cluster);
   expect(await findings(cluster.brokers)).toEqual([
     "problem: Broker 1 uses 90 % of its heap.",
-    "warning: Broker 1 uses 85 % of its memory for partitions.",
+    expect.stringMatching(/^warning: .* for partitions\. It does not know who holds them/),
   ]);
 });
 
 function smallMember(settings: string[] = []) {
-  const brokers = new SimulatedBrokers(1, { settings, zookeeperMemory: { bytes: 2 ** 30, heapBytes: 100_000 } });
+  const brokers = new SimulatedBrokers(1, { settings, zookeeperMemory: { bytes: 2 ** 30, heapBytes: 1_000_000 } });
   const connect = () => {
     const client = new ZooKeeperClient(brokers.clientNode.host, { connect: "zookeeper:2181", sessionTimeoutMs: 6000 });
     client.start();
@@ -37,25 +44,30 @@ function smallMember(settings: string[] = []) {
   const works = async (request) => (await brokers.world.settle(request)).ok;
   const fill = async (client) => {
     let count = 0;
-    while (count < 100 && (await works(client.create(`/job-${count}`, Buffer.alloc(1000))))) count++;
-    expect(count).toBeLessThan(40);
+    while (count < 1000 && (await works(client.create(`/job-${count}`, Buffer.alloc(1000))))) count++;
+    expect(count).toBeLessThan(1000);
   };
   return { brokers, connect, works, fill };
 }
 
-test("a member at both its limits refuses watches and large configs, but a new broker starts", async () => {
+test("a member at both its limits refuses watches and large configs, but serves a new broker and the operator", async () => {
   const settings = ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"];
   const { brokers, connect, works, fill } = smallMember(settings);
   await fill(connect());
   const admitted: boolean[] = [];
   for (const client of Array.from({ length: 10 }, connect))
-    for (let index = 0; index < 25; index++)
+    for (let index = 0; index < 100; index++)
       admitted.push(await works(client.getData(`/job-${index}`, () => undefined)));
   expect([admitted[0], admitted.at(-1), await works(connect().getData("/job-0"))]).toEqual([true, false, true]);
   await brokers.start(1);
   await brokers.world.run({ forMs: 500 });
   await new TransactionCluster(brokers).createTopic("t", [1]);
   expect(await works(connect().setData("/config/topics/t", Buffer.alloc(60_000, " ")))).toBe(false);
+  const operator = connect();
+  for (const path of ["/config/users/bob", "/config/clients/job", "/kafka-acl/Topic/orders"]) {
+    expect(await works(operator.create(path, Buffer.alloc(1000, " ")))).toBe(true);
+    expect(await works(operator.setData(path, Buffer.alloc(5000, " ")))).toBe(true);
+  }
   expect((await findings(brokers)).join()).toMatch(/znodes, and refuses new ones.*watches, and refuses new ones/);
 });
 
@@ -71,6 +83,6 @@ test("a member at its limit refuses new znodes, is reported, and still serves Ka
   await brokers.world.run({ forMs: 500 });
   await new TransactionCluster(brokers).createTopic("t", [1]);
   expect(await findings(brokers)).toEqual([expect.stringMatching(/^problem: .*member.*znodes, and refuses new ones/)]);
-  for (let index = 0; index < 10; index++) expect(await works(client.delete(`/job-${index}`))).toBe(true);
+  for (let index = 0; index < 100; index++) expect(await works(client.delete(`/job-${index}`))).toBe(true);
   expect(await works(client.create("/new", null))).toBe(true);
 });

@@ -1,6 +1,7 @@
 import type { MemoryPressure } from "../../host/memory-pressure.ts";
-import { stateAction } from "../../host/state-limits.ts";
+import { stateAction, stateName } from "../../host/state-limits.ts";
 import { formatAddress } from "../../lib/address.ts";
+import { sizeText } from "../../lib/wording.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import { isDemoted } from "./check-broker-faults.ts";
 import type { Facts } from "./facts.ts";
@@ -18,7 +19,7 @@ export function checkMemory({ cluster }: Facts): Finding[] {
         warning(
           "memory-unknown",
           `Broker ${id} does not respond, so its memory was not checked. It may be at its limit of connections.`,
-          'Search its log for "memory limit", or run the doctor on another broker\'s server.',
+          'Search its log for "Rejected connection" and "Refused connection".',
         ),
       ),
     ...members.flatMap(({ address, state }) =>
@@ -29,16 +30,21 @@ export function checkMemory({ cluster }: Facts): Finding[] {
   ];
 }
 
-function findingOf(server: string, { kind, percent }: MemoryPressure): Finding {
+function findingOf(server: string, { kind, percent, holders }: MemoryPressure): Finding {
   if (kind === "heap")
     return problem(
       "heap-almost-full",
       `${server} uses ${percent} % of its heap.`,
       "Raise ODRADEK_MEMORY and restart it (docs/operate/sizing.md).",
     );
-  const uses = `${server} uses ${percent} % of its memory for ${kind.replace("_", " ")}`;
-  const fix = `Its log names the client. ${stateAction(kind)}.`;
+  const uses = `${server} uses ${percent} % of its memory for client state, much of it for ${stateName(kind)}`;
+  const named = holders.map(({ name, bytes }) => `${JSON.stringify(name)} (${sizeText(bytes)})`);
+  const who =
+    named.length === 0
+      ? "It does not know who holds them, as after a restart or a failover."
+      : `The largest holders that it has seen are ${named.join(", ")}.`;
+  const fix = `${stateAction(kind)}.`;
   return percent < 100
-    ? warning("state-near-limit", `${uses}.`, fix)
-    : problem("state-at-limit", `${uses}, and refuses new ones.`, fix);
+    ? warning("state-near-limit", `${uses}. ${who}`, fix)
+    : problem("state-at-limit", `${uses}, and refuses new ones from those who hold the most. ${who}`, fix);
 }

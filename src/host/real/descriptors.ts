@@ -85,18 +85,20 @@ export class ConnectionLimit {
   }
 
   /** Whether a listener that has `accepted` open connections may take another. Logs refusals at intervals. */
-  admits(accepted: number, port: number | undefined): boolean {
+  admits(accepted: number, port: number | undefined, makeRoom?: () => boolean): boolean {
     const { limit, connections } = this.#shares;
     if (accepted < CONNECTIONS_PER_LISTENER_MIN || Atomics.load(this.#count, 0) < connections) return true;
-    this.#refused++;
+    const hasRoom = makeRoom?.() === true;
+    if (!hasRoom) this.#refused++;
     const nowMs = performance.now();
     if (nowMs - this.#warnedMs >= WARNING_INTERVAL_MS) {
       this.#warnedMs = nowMs;
       this.#log?.warn(
-        "Refused connection: the open-file limit allows no more. Raise it with ulimit -n, or LimitNOFILE in the unit",
+        `${hasRoom ? "Closed idle connections" : "Refused connection"}: the open-file limit allows no more. ` +
+          "Raise it with ulimit -n, or LimitNOFILE in the unit",
         { port, openFileLimit: limit, connectionsMax: connections, refusedSoFar: this.#refused },
       );
     }
-    return false;
+    return hasRoom;
   }
 }

@@ -49,7 +49,7 @@ export function createNetwork(
       const { host, port } = options;
       let open = 0;
       const accept = (socket: Socket): void => {
-        if (!limit.admits(open, socket.localPort)) {
+        if (!limit.admits(open, socket.localPort, options.makeRoom)) {
           socket.destroy();
           return;
         }

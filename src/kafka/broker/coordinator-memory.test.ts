@@ -1,7 +1,14 @@
 import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
-import { crash, logOf, smallCluster, stateMetric } from "../../../test/support/simulated/small-cluster.ts";
-import { OFFSETS } from "../../../test/support/simulated/transaction-cluster.ts";
+import {
+  crash,
+  fromElsewhere,
+  logOf,
+  setDefault,
+  smallCluster,
+  stateMetric,
+} from "../../../test/support/simulated/small-cluster.ts";
+import { OFFSETS, TransactionCluster } from "../../../test/support/simulated/transaction-cluster.ts";
 import { apis } from "../protocol/apis.ts";
 import { errorName } from "../protocol/error-codes.ts";
 
@@ -12,7 +19,7 @@ async function commit(cluster, groupId, name = "t", committedMetadata = "") {
 }
 
 async function join(cluster, groupId) {
-  const protocols = [{ name: "range", metadata: Buffer.alloc(100) }];
+  const protocols = [{ name: "range", metadata: Buffer.alloc(20_000) }];
   const request = { groupId, sessionTimeoutMs: 6000, memberId: "", protocolType: "consumer", protocols };
   return errorName((await cluster.send(OFFSETS, apis.joinGroup, 0, request)).errorCode);
 }
@@ -23,38 +30,41 @@ async function joinByHeartbeat(cluster, groupId) {
     memberId: "m",
     memberEpoch: 0,
     rebalanceTimeoutMs: 1000,
-    subscribedTopicNames: ["t"],
+    subscribedTopicNames: Array.from({ length: 50 }, (_, index) => `t${index}`),
     topicPartitions: [],
   };
   return errorName((await cluster.send(OFFSETS, apis.consumerGroupHeartbeat, 1, request)).errorCode);
 }
 
+const job = (index) => `job-${index}`.padEnd(5000, "x");
+
 /** Returns the names that were accepted before `error`. */
 async function fill(add, error) {
   const names = [];
   let result;
-  while ((result = await add(`job-${names.length}`)) === "NONE" && names.length < 100)
-    names.push(`job-${names.length}`);
+  while ((result = await add(job(names.length))) === "NONE" && names.length < 1000) names.push(job(names.length));
   expect(result).toContain(error);
   expect(names.length).toBeGreaterThan(2);
   return names;
 }
 
 test("at the limit, new groups are refused, and stored ones commit, load, and can be listed and deleted", async () => {
-  const cluster = await smallCluster("groups", 62_500);
+  const cluster = await smallCluster();
   await cluster.createTopic("u", [1]);
   const names = await fill((name) => commit(cluster, name), "POLICY_VIOLATION");
   expect(logOf(cluster)).toMatch(/near its memory limit.*groups.*clientId: 'test'/);
-  expect([await join(cluster, "new"), await joinByHeartbeat(cluster, "new")]).toEqual([
+  expect([await join(cluster, job("new")), await joinByHeartbeat(cluster, job("new"))]).toEqual([
     "POLICY_VIOLATION",
     "POLICY_VIOLATION",
   ]);
-  expect(await commit(cluster, "job-0", "u", "metadata")).toBe("NONE");
+  expect(await commit(await fromElsewhere(cluster), job("other"))).toBe("NONE");
+  names.push(job("other"));
+  expect(await commit(cluster, job(0), "u", "metadata")).toBe("NONE");
   const bytes = stateMetric(cluster, "groups");
   await crash(cluster, 0.5);
   expect(stateMetric(cluster, "groups")).toBe(bytes);
-  expect(await commit(cluster, "job-1")).toBe("NONE");
-  expect(await commit(cluster, "job-1", "t", "x".repeat(4000))).toBe("POLICY_VIOLATION");
+  expect(await commit(cluster, job(1))).toBe("NONE");
+  expect(await commit(cluster, job(1), "t", "x".repeat(4000))).toBe("POLICY_VIOLATION");
   expect((await cluster.send(OFFSETS, apis.listGroups, 0, { statesFilter: [], typesFilter: [] })).groups).toHaveLength(
     names.length,
   );
@@ -71,7 +81,7 @@ test("a broker keeps room for the groups that it inherits", async () => {
   await cluster.brokers.world.run({ forMs: 200 });
   await cluster.brokers.send(1, apis.findCoordinator, 2, { key: "g", coordinatorKeys: [] });
   await cluster.brokers.world.run({ forMs: 1000 });
-  expect(stateMetric(cluster, "groups", "limit_bytes")).toBe(Math.floor(whole / 2));
+  expect(stateMetric(cluster, "groups", "limit_bytes")).toBeCloseTo(whole / 2, -1);
   await cluster.brokers.stop(2);
   expect(stateMetric(cluster, "groups", "limit_bytes")).toBe(whole);
 });
@@ -80,33 +90,34 @@ test.each([
   ["classic", join],
   ["consumer", joinByHeartbeat],
 ])("members of the %s protocol are limited until their sessions end", async (_, add) => {
-  const cluster = await smallCluster("group_members", 30_000);
+  const cluster = await smallCluster();
   await commit(cluster, "known");
-  await fill((name) => add(cluster, name), "GROUP_MAX_SIZE_REACHED");
+  await fill((name) => add(cluster, name.slice(0, 10)), "GROUP_MAX_SIZE_REACHED");
   expect(await add(cluster, "known")).toBe("NONE");
   await cluster.brokers.world.run({ forMs: 46_000 });
   expect(stateMetric(cluster, "group_members")).toBe(0);
 });
 
-test("transactional ids and open transactions are limited, and known producers go on", async () => {
-  const cluster = await smallCluster("transactional_ids", 10_000, 1, [
-    "transactional.id.expiration.ms=20000",
-    "transaction.remove.expired.transaction.cleanup.interval.ms=1000",
-  ]);
+test("transactional ids and open transactions are limited, others go on, and a lower expiry frees them", async () => {
+  const cluster = await smallCluster();
   const producer = await cluster.init();
   await cluster.write(producer, "t", 0, "a");
   await fill((name) => cluster.init(name).then(() => "NONE", String), "POLICY_VIOLATION");
-  await fill(async (name) => cluster.add(await cluster.init(name, 2000), ["t"]), "CONCURRENT_TRANSACTIONS");
+  await (await fromElsewhere(cluster)).init(job("other"));
   await cluster.write(producer, "t", 1, "b");
   await crash(cluster, 0.5);
+  await fill(async (name) => cluster.add(await cluster.init(name, 2000), ["t"]), "CONCURRENT_TRANSACTIONS");
   expect(await cluster.end(producer, true)).toBe("NONE");
   await cluster.brokers.world.run({ forMs: 25_000 });
+  await setDefault(cluster, "transactional.id.expiration.ms", "20000");
+  await cluster.brokers.world.run({ forMs: 1000 });
   expect(await cluster.read("t")).toEqual(["a", "b"]);
   expect([stateMetric(cluster, "transactional_ids"), stateMetric(cluster, "open_transactions")]).toEqual([0, 0]);
 });
 
 test("a deletion under many groups runs in slices, hides stale offsets at once, and spares new commits", async () => {
-  const cluster = await smallCluster("groups", 1e8);
+  const cluster = await TransactionCluster.start(1);
+  await cluster.createTopic("t", [1]);
   const { brokers } = cluster;
   const { groups } = brokers.broker(1);
   const commitAt = (groupId, offset) =>

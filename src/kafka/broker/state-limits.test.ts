@@ -1,15 +1,17 @@
 import { expect, test } from "vitest";
-import { logOf, smallCluster, stateMetric } from "../../../test/support/simulated/small-cluster.ts";
+import { fromElsewhere, logOf, smallCluster, stateMetric } from "../../../test/support/simulated/small-cluster.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 
 test("partitions are limited however they are created, until a topic is deleted", async () => {
-  const cluster = await smallCluster("partitions", 162_500);
+  const cluster = await smallCluster(1, ["num.partitions=50"]);
   const { brokers } = cluster;
+  const partitionBytes = stateMetric(cluster, "partitions") / 3;
+  const numPartitions = Math.round((0.4 * stateMetric(cluster, "partitions", "limit_bytes")) / partitionBytes);
   const create = async (...names) => {
     const topics = names.map((name) => ({
       name,
-      numPartitions: 4,
+      numPartitions,
       replicationFactor: 1,
       assignments: [],
       configs: [],
@@ -18,7 +20,11 @@ test("partitions are limited however they are created, until a topic is deleted"
     return response.topics.map(({ errorCode }) => errorName(errorCode));
   };
   expect(await create("a", "b", "c")).toEqual(["NONE", "NONE", "POLICY_VIOLATION"]);
-  const more = { topics: [{ name: "t", count: 5, assignments: null }], timeoutMs: 5000, validateOnly: false };
+  const more = {
+    topics: [{ name: "t", count: numPartitions, assignments: null }],
+    timeoutMs: 5000,
+    validateOnly: false,
+  };
   expect((await brokers.send(1, apis.createPartitions, 2, more)).results[0].errorMessage).toContain("ODRADEK_MEMORY");
   const { topics } = await brokers.send(1, apis.metadata, 1, { topics: [{ name: "auto" }] });
   expect(topics[0].errorCode).toBe(ErrorCode.POLICY_VIOLATION);
@@ -27,7 +33,7 @@ test("partitions are limited however they are created, until a topic is deleted"
 });
 
 test("at the limit, a fetch is served without a session", async () => {
-  const cluster = await smallCluster("fetch_sessions", 100_000);
+  const cluster = await smallCluster();
   const partitions = Array.from({ length: 60 }, (_, partition) => ({
     partition,
     fetchOffset: 0,
@@ -40,26 +46,35 @@ test("at the limit, a fetch is served without a session", async () => {
     topics: [{ topic: "t", partitions }],
     forgottenTopicsData: [],
   };
-  for (const hasSession of [true, true, false]) {
+  const sessions = [];
+  for (let count = 0; count < 100; count++) {
     const { sessionId, responses } = await cluster.send("t", apis.fetch, 11, request);
-    expect([sessionId !== 0, responses[0].partitions.length]).toEqual([hasSession, 60]);
+    expect(responses[0].partitions).toHaveLength(60);
+    sessions.push(sessionId !== 0);
   }
+  expect([sessions[10], sessions.at(-1)]).toEqual([true, false]);
   await cluster.brokers.world.run({ forMs: 121_000 });
   expect((await cluster.send("t", apis.fetch, 11, request)).sessionId).not.toBe(0);
 });
 
-test("an address that leaks connections leaves room for others", async () => {
-  const cluster = await smallCluster("connections", 500_000);
-  const { world, clientNode, zookeeperNode } = cluster.brokers;
-  const connect = async ({ host }, count) => {
-    const address = { host: "kafka1", port: 9092, timeoutMs: 1000 };
-    await world.settle(Promise.all(Array.from({ length: count }, () => host.net.connect(address))));
-    await world.run({ forMs: 100 });
-    return stateMetric(cluster, "connections", "refusals_total");
-  };
-  const refusals = await connect(clientNode, 70);
+function leak({ brokers }, { host }, count) {
+  const address = { host: "kafka1", port: 9092, timeoutMs: 1000 };
+  return brokers.world.settle(Promise.all(Array.from({ length: count }, () => host.net.connect(address))));
+}
+
+test("an address that leaks connections loses its idlest ones, and nobody else loses any", async () => {
+  const cluster = await smallCluster();
+  const { brokers } = cluster;
+  const other = await fromElsewhere(cluster);
+  const busy = await brokers.world.settle(brokers.connect(1));
+  for (let round = 0; round < 20; round++) {
+    await leak(cluster, brokers.clientNode, 20);
+    await brokers.world.settle(busy.send(apis.metadata, 1, { topics: [] }));
+  }
   expect(logOf(cluster)).toMatch(/Refusing new client state.*connections.*client: '10\./);
-  expect(await connect(zookeeperNode, 3)).toBe(refusals);
+  expect(stateMetric(cluster, "connections")).toBeLessThanOrEqual(stateMetric(cluster, "connections", "limit_bytes"));
+  for (const client of [other, cluster])
+    expect((await client.send("t", apis.metadata, 1, { topics: [] })).brokers).toHaveLength(1);
 });
 
 test.each([
@@ -71,8 +86,8 @@ test.each([
       "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CLIENT:PLAINTEXT",
     ],
   ],
-])("clients that fill the memory with connections do not lock out brokers with %s", async (_, settings) => {
-  const cluster = await smallCluster("connections", 300_000, 2, settings);
+])("leaked connections do not lock out brokers with %s", async (_, settings) => {
+  const cluster = await smallCluster(2, settings);
   const { brokers } = cluster;
   const isrAfter = async (forMs, asked) => {
     await brokers.world.run({ forMs });
@@ -81,12 +96,9 @@ test.each([
   };
   brokers.kill(2);
   expect(await isrAfter(10_000, 1)).toBe(1);
-  const address = { host: "kafka1", port: 9092, timeoutMs: 1000 };
-  await brokers.world.settle(
-    Promise.all(Array.from({ length: 70 }, () => brokers.clientNode.host.net.connect(address))),
-  );
+  await leak(cluster, brokers.clientNode, 400);
   await brokers.world.run({ forMs: 100 });
-  expect(stateMetric(cluster, "connections")).toBeGreaterThan(1.25 * 300_000);
+  expect(stateMetric(cluster, "connections", "refusals_total")).toBeGreaterThan(0);
   await brokers.start(2);
   expect(await isrAfter(10_000, 2)).toBe(2);
   expect(logOf(cluster)).not.toContain("Rejected connection");
@@ -94,16 +106,21 @@ test.each([
 
 test("new ACLs are refused at the limit, until some are deleted", async () => {
   const settings = ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"];
-  const cluster = await smallCluster("acls", 100_000, 1, settings);
+  const cluster = await smallCluster(1, settings);
   const acl = { resourceType: 2, resourceName: "t", host: "*", operation: 3, permissionType: 3 };
   const grant = async (from, count) => {
-    const creations = Array.from({ length: count }, (_, index) => ({ ...acl, principal: `User:${from + index}` }));
+    const creations = Array.from({ length: count }, (_, index) => ({
+      ...acl,
+      resourceName: `t${from + index}`,
+      principal: "User:".padEnd(1000, "x"),
+    }));
     const { results } = await cluster.brokers.send(1, apis.createAcls, 2, { creations });
     return results.map(({ errorCode }) => errorName(errorCode));
   };
-  const outcomes = await grant(0, 1000);
+  const outcomes = await grant(0, 500);
+  while (outcomes.length < 999 && outcomes.at(-1) === "NONE") outcomes.push(...(await grant(outcomes.length, 1)));
   expect([outcomes[0], outcomes.at(-1)]).toEqual(["NONE", "POLICY_VIOLATION"]);
-  expect(logOf(cluster)).toMatch(/Refusing new client state.*acls.*ANONYMOUS at 10\./);
+  expect(logOf(cluster)).toMatch(/Refusing new client state.*acls.*client: '10\./);
   expect([await grant(0, 1), await grant(999, 1)]).toEqual([["NONE"], ["POLICY_VIOLATION"]]);
   const all = {
     resourceTypeFilter: 1,

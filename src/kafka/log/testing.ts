@@ -1,3 +1,4 @@
+import { StatePool } from "../../host/state-limits.ts";
 import { Slots } from "../../lib/slots.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { Host } from "../../host/host.ts";
@@ -47,7 +48,7 @@ export function testContext(host: Host, limits: TestLimits = {}): TestContext {
     work: new RecordWork(host),
     times: new LogLatencies(),
     setAside: new SetAsideStore(host),
-    producers: new ProducerMemory(host, 900_000),
+    producers: new ProducerMemory(host, new StatePool(host), 900_000),
     verifiedForMs: 3_600_000,
     ioErrors,
     saveCheckpoints: () => Promise.resolve(),

@@ -1,9 +1,19 @@
-import type { Host } from "../../host/host.ts";
-import { Fill, StateLimit } from "../../host/state-limits.ts";
+import type { StateLimit, StatePool } from "../../host/state-limits.ts";
 
 const CONNECTION_BYTES = { plaintext: 8 * 1024, tls: 48 * 1024 } as const;
-/** An address with fewer connections may use the reserve. If it is a peer's, the memory does not limit it. */
+/** An address with no more connections than this is not taken for the one that leaks them: it may be a broker's. */
 const FEW_CONNECTIONS = 50;
+/** The part of the candidates that is closed at once, so that not every new connection has to sort them. */
+const CLOSED_PART = 0.01;
+
+export interface CountedConnection {
+  readonly address: string;
+  readonly isTls: boolean;
+  /** On a listener that is set apart for the brokers. It is never closed to make room. */
+  readonly isProtected: boolean;
+  idleSince: () => number;
+  destroy: () => void;
+}
 
 /**
  * Counts the connections from each address, across all listeners of a broker. `limitOf` is called for every new
@@ -11,44 +21,74 @@ const FEW_CONNECTIONS = 50;
  */
 export class ConnectionQuotas {
   readonly #limitOf: (address: string) => number;
-  readonly #peers: ReadonlySet<string>;
-  readonly #counts = new Map<string, number>();
-
-  /** Undefined without a host. */
-  readonly memory: StateLimit | undefined;
+  readonly #byAddress = new Map<string, Set<CountedConnection>>();
+  readonly #memory: StateLimit | undefined;
   #bytes = 0;
 
-  constructor(limitOf: (address: string) => number, host?: Host, peers: ReadonlySet<string> = new Set()) {
-    this.#peers = peers;
-    this.memory = host && new StateLimit(host, "connections", { bytes: () => this.#bytes });
+  constructor(limitOf: (address: string) => number, pool?: StatePool) {
+    this.#memory = pool?.add("connections", { bytes: () => this.#bytes });
     this.#limitOf = limitOf;
   }
 
   countOf(address: string): number {
-    return this.#counts.get(address) ?? 0;
+    return this.#byAddress.get(address)?.size ?? 0;
   }
 
   isAtLimit(address: string): boolean {
     return this.countOf(address) >= this.#limitOf(address);
   }
 
-  /** Counts a new connection. Returns false, without counting it, if the memory is at its limit. */
-  take(address: string, isTls: boolean, isProtected = false): boolean {
-    const count = this.countOf(address);
-    const hasFew = count < FEW_CONNECTIONS;
-    const upTo = isProtected || (hasFew && this.#peers.has(address)) ? Infinity : hasFew ? Fill.reserve : Fill.full;
-    if (this.memory?.admits({ clientHost: address, clientId: null }, upTo) === false) return false;
-    this.#bytes += CONNECTION_BYTES[isTls ? "tls" : "plaintext"];
-    this.#counts.set(address, count + 1);
-    return true;
+  /**
+   * Counts a new connection. It may be a broker's or the operator's, whatever its address, so if memory is short, older
+   * ones are closed in its place.
+   */
+  add(connection: CountedConnection): void {
+    const { address } = connection;
+    const bytes = bytesOf(connection);
+    if (this.#memory?.admits({ clientHost: address, clientId: null }, "new", bytes) === false)
+      this.#closeIdlest(this.#ofLargestAddress() ?? this.#unprotected().flat(), bytes);
+    this.#bytes += bytes;
+    this.#byAddress.set(address, (this.#byAddress.get(address) ?? new Set<CountedConnection>()).add(connection));
   }
 
-  release(address: string, isTls = false): void {
-    this.#bytes -= CONNECTION_BYTES[isTls ? "tls" : "plaintext"];
-    const left = this.countOf(address) - 1;
-    if (left > 0) this.#counts.set(address, left);
-    else this.#counts.delete(address);
+  /** May be called more than once. */
+  release(connection: CountedConnection): void {
+    const connections = this.#byAddress.get(connection.address);
+    if (connections?.delete(connection) !== true) return;
+    this.#bytes -= bytesOf(connection);
+    if (connections.size === 0) this.#byAddress.delete(connection.address);
   }
+
+  /** Closes some connections of the largest address that have been idle since that time. Returns whether it had any. */
+  closeLeaked(idleSinceMs: number): boolean {
+    const leaked = this.#ofLargestAddress()?.filter((connection) => connection.idleSince() <= idleSinceMs) ?? [];
+    this.#closeIdlest(leaked, 0);
+    return leaked.length > 0;
+  }
+
+  /** By address. */
+  #unprotected(): CountedConnection[][] {
+    return Array.from(this.#byAddress.values(), (all) => [...all].filter(({ isProtected }) => !isProtected));
+  }
+
+  #ofLargestAddress(): CountedConnection[] | undefined {
+    const largest = this.#unprotected().reduce((most, some) => (some.length > most.length ? some : most), []);
+    return largest.length > FEW_CONNECTIONS ? largest : undefined;
+  }
+
+  #closeIdlest(candidates: readonly CountedConnection[], freedBytesMin: number): void {
+    const bytesMax = this.#bytes - freedBytesMin;
+    const idlestFirst = candidates.toSorted((a, b) => a.idleSince() - b.idleSince());
+    for (const [closed, connection] of idlestFirst.entries()) {
+      if (closed >= CLOSED_PART * candidates.length && this.#bytes <= bytesMax) return;
+      this.release(connection);
+      connection.destroy();
+    }
+  }
+}
+
+function bytesOf({ isTls }: CountedConnection): number {
+  return CONNECTION_BYTES[isTls ? "tls" : "plaintext"];
 }
 
 /** What the connection rates say about a new connection: it is served or closed after `delayMs`. */

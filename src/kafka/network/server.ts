@@ -8,7 +8,12 @@ import { RequestPacer } from "../../host/request-pacer.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import type { ClientObserver } from "../security/plaintext-clients.ts";
 import { allowAll, ANONYMOUS, type Authorizer, type Principal } from "./authorizer.ts";
-import { DELAYED_CONNECTIONS_MAX, type Admission, type ConnectionQuotas } from "./connection-quotas.ts";
+import {
+  DELAYED_CONNECTIONS_MAX,
+  type Admission,
+  type ConnectionQuotas,
+  type CountedConnection,
+} from "./connection-quotas.ts";
 import { LargeLogins } from "./large-logins.ts";
 import { MissingFeatures } from "./missing-features.ts";
 import { NewerProtocol } from "./newer-protocol.ts";
@@ -48,13 +53,16 @@ export interface ServerOptions {
   readonly nextConnectionNumber?: () => number;
   /** max.connections */
   readonly connectionsMax: number;
-  /** Whether it is set apart for the brokers. Clients then cannot lock those out by filling the memory. */
+  /** Whether it is set apart for the brokers. Its connections are then never closed to make room for others. */
   readonly isProtected?: boolean;
   /** Without one, every request is allowed. */
   readonly authorizer?: Authorizer | undefined;
   /** Called with the first request of each connection. */
   readonly onClient?: ClientObserver | undefined;
 }
+
+/** At the open-file limit, a connection that has been idle for this long may be closed in place of a new one. */
+const LEAKED_IDLE_MS = 5000;
 
 /** One listener: accepts connections within its limits, secures them, and closes idle ones. */
 export class Server {
@@ -73,7 +81,7 @@ export class Server {
   /** Connections in their TLS handshake. They count towards the connection limits. */
   readonly #handshaking = new Set<Connection>();
   /** Connections that wait, unread, because of a connection rate. They count towards the limits too. */
-  readonly #delayed = new Map<Connection, Timer>();
+  readonly #delayed = new Map<CountedConnection, Timer>();
   #listener: Listener | undefined;
   #idleTimer: Timer | undefined;
   #connectionCount = 0;
@@ -102,7 +110,9 @@ export class Server {
 
   /** Binds the port, by default waiting up to a minute for its address to exist. Requests wait for `process`. */
   async bind({ waitsForAddress = true } = {}): Promise<void> {
-    const address = { host: this.#options.host, port: this.#options.port };
+    const { host, port, quotas } = this.#options;
+    const makeRoom = (): boolean => quotas?.closeLeaked(this.#host.clock.monotonicMs() - LEAKED_IDLE_MS) ?? false;
+    const address = { host, port, makeRoom };
     const accept = (connection: Connection): void => this.#accept(connection);
     this.#listener = await (waitsForAddress
       ? listenWithRetry(this.#host, address, accept)
@@ -121,20 +131,13 @@ export class Server {
     this.#newerProtocol.close();
     this.#missingFeatures.close();
     await this.#listener?.close();
-    for (const [connection, timer] of this.#delayed) {
-      timer.cancel();
-      this.#discard(connection);
-    }
+    for (const counted of this.#delayed.keys()) counted.destroy();
     for (const connection of this.#handshaking) connection.destroy();
     this.closeConnections();
   }
 
   closeConnections(): void {
     for (const connection of this.#connections) connection.close();
-  }
-
-  get #isTls(): boolean {
-    return this.#options.tls !== undefined;
   }
 
   #accept(connection: Connection): void {
@@ -149,34 +152,43 @@ export class Server {
       connection.destroy();
       return;
     }
-    if (quotas?.take(remoteHost, this.#isTls, this.#options.isProtected) === false) return connection.destroy();
+    const acceptedMs = this.#host.clock.monotonicMs();
+    const counted: CountedConnection = {
+      address: remoteHost,
+      isTls: this.#options.tls !== undefined,
+      isProtected: this.#options.isProtected === true,
+      idleSince: () => acceptedMs,
+      destroy: () => this.#discard(connection, counted),
+    };
+    quotas?.add(counted);
     const mayWait = this.#delayed.size < DELAYED_CONNECTIONS_MAX;
     const { isAdmitted = true, delayMs = 0 } = rates?.admit(listenerName, remoteHost, mayWait) ?? {};
     const proceed = (): void => {
-      this.#delayed.delete(connection);
-      if (isAdmitted) this.#open(connection);
-      else this.#discard(connection);
+      this.#delayed.delete(counted);
+      if (isAdmitted) this.#open(connection, counted);
+      else counted.destroy();
     };
     if (delayMs === 0) proceed();
-    else this.#delayed.set(connection, this.#host.timers.after(delayMs, proceed));
+    else this.#delayed.set(counted, this.#host.timers.after(delayMs, proceed));
   }
 
-  #discard(connection: Connection): void {
-    this.#delayed.delete(connection);
-    this.#options.quotas?.release(connection.remoteHost, this.#isTls);
+  #discard(connection: Connection, counted: CountedConnection): void {
+    this.#delayed.get(counted)?.cancel();
+    this.#delayed.delete(counted);
+    this.#options.quotas?.release(counted);
     connection.destroy();
   }
 
-  #open(connection: Connection): void {
+  #open(connection: Connection, counted: CountedConnection): void {
     const { tls } = this.#options;
-    if (tls === undefined) this.#serve(connection, ANONYMOUS);
-    else void this.#secure(connection, tls);
+    if (tls === undefined) this.#serve(connection, counted, ANONYMOUS);
+    else void this.#secure(connection, counted, tls);
   }
 
-  async #secure(accepted: Connection, tls: ListenerTls): Promise<void> {
+  async #secure(accepted: Connection, counted: CountedConnection, tls: ListenerTls): Promise<void> {
     this.#handshaking.add(accepted);
     const secured = await acceptTls(this.#host, accepted, tls).catch((error: unknown) => {
-      this.#options.quotas?.release(accepted.remoteHost, this.#isTls);
+      this.#options.quotas?.release(counted);
       // Health checks connect and leave without a word.
       this.#log[errorCode(error) === "ECONNRESET" ? "debug" : "info"]("Failed authentication", {
         listener: this.#options.listenerName,
@@ -185,13 +197,12 @@ export class Server {
       });
     });
     this.#handshaking.delete(accepted);
-    if (secured !== undefined) this.#serve(secured.connection, secured.principal);
+    if (secured !== undefined) this.#serve(secured.connection, counted, secured.principal);
   }
 
   /** `principal` is the transport's: that of the client's certificate, or ANONYMOUS. */
-  #serve(connection: Connection, principal: Principal): void {
+  #serve(connection: Connection, counted: CountedConnection, principal: Principal): void {
     const { quotas } = this.#options;
-    const { remoteHost } = connection;
     const number = this.#options.nextConnectionNumber?.() ?? this.#connectionCount++;
     const id = `${connection.localHost}:${connection.localPort}-${connection.remoteHost}:${connection.remotePort}-${number}`;
     const served = new ServerConnection({
@@ -216,9 +227,11 @@ export class Server {
       onClient: this.#options.onClient,
       routes: this.#routes,
       metrics: this.#metrics,
-      onClose: () => quotas?.release(remoteHost, this.#isTls),
+      onClose: () => quotas?.release(counted),
       onDone: () => this.#connections.delete(served),
     });
+    counted.idleSince = () => served.idleSince;
+    counted.destroy = () => connection.destroy();
     this.#connections.add(served);
     served.start();
     if (this.#processing) served.begin();

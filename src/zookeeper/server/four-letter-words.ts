@@ -1,6 +1,6 @@
 import type { Disk } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
-import type { StateLimit } from "../../host/state-limits.ts";
+import type { StatePool } from "../../host/state-limits.ts";
 import { formatPressure } from "../../host/memory-pressure.ts";
 import { must } from "../../lib/assert.ts";
 import { formatted, multiline, printable, type Printable } from "../../lib/printable.ts";
@@ -35,7 +35,7 @@ export interface ServerView {
   readonly port: number | undefined;
   /** Undefined while the server is not serving requests. */
   readonly role: Role | undefined;
-  readonly stateLimits: readonly StateLimit[];
+  readonly statePool: StatePool;
   readonly stats: ServerStats;
   readonly outstandingRequests: number;
   traceMask: bigint;
@@ -182,7 +182,7 @@ function versionLines(role: Role): string {
 }
 
 function serverLines(server: ServerView, role: Role): string {
-  const pressure = formatPressure(server.host.memory, server.stateLimits);
+  const pressure = formatPressure(server.host.memory, server.statePool);
   const { latency, packetsReceived, packetsSent } = server.stats;
   return lines([
     `Latency min/avg/max: ${latency.min}/${latency.average}/${latency.max}`,

@@ -76,6 +76,7 @@ export class LeaderTerm implements LeaderListener, Committer {
       mode: "leader",
       database: history.database,
       policy: server.policy,
+      znodeLimit: server.znodeLimit,
       lastZxid,
       committer: this,
       reconfigure: (request, zxid) => this.#reconfigure(request, zxid),

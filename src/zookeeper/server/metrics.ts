@@ -156,7 +156,7 @@ export function memberFamilies(server: ClientServer, database: Database): readon
       ["ZooKeeper clients", server.security.clientTls?.credentials.current],
       ["ZooKeeper quorum", server.security.quorum?.tls?.credentials.current],
     ]),
-    ...stateFamilies(() => server.stateLimits),
+    ...stateFamilies(server.statePool),
     ...counters.map(([name, help, read]) => single("counter", name, help, read)),
     ...summaries.map(([name, help, observed]) => summary(name, help, options, () => [["", observed]])),
   ];

@@ -1,5 +1,4 @@
 import type { Host } from "../../host/host.ts";
-import type { StateLimit } from "../../host/state-limits.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { juteLimits } from "../jute/limits.ts";
 import { ErrorCode } from "../protocol/errors.ts";
@@ -18,7 +17,7 @@ import { THIS_MEMBER, type CommitListener, type Committer, type Role } from "./r
 import type { SessionIds } from "./session-ids.ts";
 import { SessionTracker } from "./session-tracker.ts";
 import { Ticker } from "./ticker.ts";
-import { ZnodeLimit } from "./tree-limits.ts";
+import type { ZnodeLimit } from "./tree-limits.ts";
 
 const NO_BODY = Buffer.alloc(0);
 /** How often sessions are checked. Apache ZooKeeper checks once a tick, which would add up to 2 s to a failover. */
@@ -41,6 +40,7 @@ export interface PrimaryOptions {
   readonly shares: number;
   readonly database: Pick<Database, "tree" | "apply">;
   readonly policy: AclPolicy;
+  readonly znodeLimit: ZnodeLimit;
   readonly sessionIds: SessionIds;
   /** The first new transaction gets `lastZxid` + 1. */
   readonly lastZxid: Zxid;
@@ -59,7 +59,6 @@ export interface PrimaryOptions {
 export class Primary implements Role {
   readonly mode: "standalone" | "leader";
   readonly outstandingMax: number;
-  readonly stateLimits: readonly StateLimit[];
   readonly #host: Host;
   readonly #options: PrimaryOptions;
   readonly #tracker: SessionTracker;
@@ -76,10 +75,8 @@ export class Primary implements Role {
     this.outstandingMax = Math.floor(config.globalOutstandingLimit / options.shares);
     const checkMs = Math.min(config.tickTime, EXPIRY_CHECK_MS_MAX);
     this.#tracker = new SessionTracker(checkMs, tree.sessions, host.clock.monotonicMs());
-    const memory = new ZnodeLimit(host, tree);
-    this.stateLimits = [memory.limit];
     this.#proposer = new Proposer({
-      memory,
+      memory: options.znodeLimit,
       clock: host.clock,
       tree,
       lastZxid: options.lastZxid,
@@ -121,7 +118,6 @@ export class Primary implements Role {
     this.#options.committer.end();
     this.#sessionTicker.stop();
     this.#reaper.stop();
-    for (const limit of this.stateLimits) limit.close();
   }
 
   newSession(timeoutMs: number): SessionId {

@@ -1,4 +1,3 @@
-import type { StateLimit } from "../../host/state-limits.ts";
 import type { SessionId, Zxid } from "../protocol/ids.ts";
 import type { Transaction } from "../protocol/transactions.ts";
 import type { Applied } from "../tree/apply.ts";
@@ -68,8 +67,6 @@ export interface Role {
   sessionExpiries?(): readonly (readonly [expiresAt: number, sessions: readonly SessionId[]])[];
   /** The session lines of the four-letter word dump. */
   describeSessions(): readonly string[];
-  /** Only a member that prepares writes has them. */
-  readonly stateLimits?: readonly StateLimit[];
   /** Role-specific mntr values, keyed without the zk_ prefix. */
   mntrValues(): Readonly<Record<string, number>>;
 }

@@ -13,8 +13,8 @@ import { juteLimits } from "../jute/limits.ts";
 import { INVALID_SESSION, isPasswordOf, sessionPassword, type ConnectRequest } from "../protocol/connect.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { NO_SESSION, NO_ZXID, toHex, type SessionId } from "../protocol/ids.ts";
-import type { StateLimit } from "../../host/state-limits.ts";
-import { WatchLimit } from "./tree-limits.ts";
+import { StatePool } from "../../host/state-limits.ts";
+import { WatchLimit, ZnodeLimit } from "./tree-limits.ts";
 import { LOOSE_WATCH_BYTES_MAX } from "../protocol/limits.ts";
 import { OpCode, Perms } from "../protocol/op-codes.ts";
 import { Handshakes } from "../security/handshakes.ts";
@@ -66,6 +66,8 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   traceMask = 0x132n;
   /** Set by a member of an ensemble. */
   problem: ServerView["problem"];
+  readonly statePool: StatePool;
+  readonly znodeLimit: ZnodeLimit;
   readonly #log: Logger;
   readonly #tasks: TaskGroup;
   readonly #budget: RequestBudget;
@@ -97,7 +99,9 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.#log = host.log.child("zookeeper-server");
     this.#security = security;
     this.#authenticator = new Authenticator(host, config, security);
-    this.#watchLimit = new WatchLimit(host, () => this.role?.tree.watches);
+    this.statePool = new StatePool(host);
+    this.znodeLimit = new ZnodeLimit(this.statePool, () => this.role?.tree);
+    this.#watchLimit = new WatchLimit(this.statePool, () => this.role?.tree.watches);
     this.#handshakes = new Handshakes(host);
     this.policy = this.#authenticator.policy;
     this.#tasks = new TaskGroup((error) => host.fail(error));
@@ -119,10 +123,6 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
 
   get role(): Role | undefined {
     return this.#serving?.role;
-  }
-
-  get stateLimits(): readonly StateLimit[] {
-    return [...(this.role?.stateLimits ?? []), this.#watchLimit.limit];
   }
 
   get security(): MemberSecurity {
@@ -227,7 +227,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       await this.#secureListener?.close();
     });
     this.#handshakes.close();
-    this.#watchLimit.limit.close();
+    this.statePool.close();
     this.stopServing();
     for (const connection of Array.from(this.#connections.values())) connection.end();
     await this.#tasks.settled();

@@ -91,6 +91,7 @@ export class StandaloneMember {
         shares: 1,
         database,
         policy: this.#server.policy,
+        znodeLimit: this.#server.znodeLimit,
         sessionIds: new SessionIds(SERVER_ID, host.clock.wallMs()),
         lastZxid: database.tree.lastZxid,
         committer: new LocalCommitter(database),

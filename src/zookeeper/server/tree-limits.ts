@@ -1,5 +1,5 @@
-import type { Host } from "../../host/host.ts";
-import { Fill, StateLimit, type StateClient } from "../../host/state-limits.ts";
+import type { StateClient } from "../../host/state-holders.ts";
+import { Fill, type StateLimit, type StatePool } from "../../host/state-limits.ts";
 import { toHex, type SessionId } from "../protocol/ids.ts";
 import type { Id } from "../protocol/records.ts";
 import type { Growth, Origin } from "../tree/prepare.ts";
@@ -31,6 +31,12 @@ const KAFKA_ROOT = new RegExp(
 /** Ordinary configs can always be written, so that retention can be lowered. */
 const KAFKA_CONFIG = /\/config\/(topics|brokers)\//;
 const KAFKA_CONFIG_BYTES = 4096;
+/** What an operator changes in order to stop a client: ACLs, users, quotas and other configs. */
+const OPERATOR_PATH = /\/(kafka-acl(-extended)?|config\/(topics|brokers|users|clients|ips|groups))(\/|$)/;
+/** The part of the pool by which those may grow once it is full, however full it is and whoever has filled it. */
+const OPERATOR_PART = 0.05;
+/** Below this fill, holders are not counted, which spares the requests of most ensembles that work. */
+const UNCOUNTED_FILL = 0.2;
 
 function isKafkaPath(path: string): boolean {
   return KAFKA_PATH.test(path) || KAFKA_ROOT.test(path);
@@ -38,39 +44,59 @@ function isKafkaPath(path: string): boolean {
 
 /** Decides, on a leader or standalone member, whether a write may make the tree larger. */
 export class ZnodeLimit {
-  readonly limit: StateLimit;
-  readonly #tree: DataTree;
+  readonly #pool: StatePool;
+  readonly #limit: StateLimit;
+  readonly #tree: () => DataTree | undefined;
+  /** What the operator has added since the pool became full. */
+  #operatorBytes = 0;
 
-  constructor(host: Host, tree: DataTree) {
+  constructor(pool: StatePool, tree: () => DataTree | undefined) {
+    this.#pool = pool;
     this.#tree = tree;
-    this.limit = new StateLimit(host, "znodes", {
-      bytes: () =>
-        tree.nodeCount * ZNODE_BYTES + tree.approximateDataSize + tree.acls.bytes + tree.sessions.size * SESSION_BYTES,
-    });
+    this.#limit = pool.add("znodes", { bytes: () => treeBytes(tree()) });
   }
 
   admits(growth: Growth, path: string, bytes: number, { ids, sessionId }: Origin): boolean {
-    // Spares the writes of most ensembles the work below.
-    if (this.limit.fill < Fill.recovered / 2 || isKafkaPath(path)) return true;
+    const { fill } = this.#pool;
+    if (fill < Fill.near) this.#operatorBytes = 0;
+    if (fill < UNCOUNTED_FILL || isKafkaPath(path)) return true;
     if (bytes <= KAFKA_CONFIG_BYTES && KAFKA_CONFIG.test(path)) return true;
-    if (growth === "data" && bytes <= (this.#tree.find(path)?.data?.length ?? 0) + FREE_GROWTH_BYTES) return true;
+    const addedBytes =
+      growth === "data" ? bytes - (this.#tree()?.find(path)?.data?.length ?? 0) : ZNODE_BYTES + path.length + bytes;
+    if (addedBytes <= FREE_GROWTH_BYTES) return true;
+    if (OPERATOR_PATH.test(path) && this.#admitsOperator(addedBytes)) return true;
     const client = clientOf(ids, sessionId, `writing ${path}`);
-    return this.limit.admits(client, growth === "znode" ? Fill.full : Fill.reserve, bytes);
+    return this.#limit.admits(client, growth === "znode" ? "new" : "more", addedBytes);
   }
+
+  #admitsOperator(addedBytes: number): boolean {
+    const pool = this.#pool;
+    if (pool.usedBytes + addedBytes < pool.bytes) return true;
+    if (this.#operatorBytes + addedBytes > OPERATOR_PART * pool.bytes) return false;
+    this.#operatorBytes += addedBytes;
+    return true;
+  }
+}
+
+function treeBytes(tree: DataTree | undefined): number {
+  if (tree === undefined) return 0;
+  return tree.nodeCount * ZNODE_BYTES + tree.approximateDataSize + tree.acls.bytes + tree.sessions.size * SESSION_BYTES;
 }
 
 /** Decides, on any member, whether a read may leave a watch on an existing znode. */
 export class WatchLimit {
-  readonly limit: StateLimit;
+  readonly #pool: StatePool;
+  readonly #limit: StateLimit;
 
-  constructor(host: Host, watches: () => Watches | undefined) {
+  constructor(pool: StatePool, watches: () => Watches | undefined) {
     const countOf = (all: Watches | undefined): number => (all === undefined ? 0 : all.data.size + all.child.size);
-    this.limit = new StateLimit(host, "watches", { bytes: () => countOf(watches()) * WATCH_BYTES });
+    this.#pool = pool;
+    this.#limit = pool.add("watches", { bytes: () => countOf(watches()) * WATCH_BYTES });
   }
 
   admits(path: string, { ids, session }: ReadContext): boolean {
-    if (this.limit.fill < Fill.recovered / 2 || isKafkaPath(path)) return true;
-    return this.limit.admits(clientOf(ids, session, `watching ${path}`));
+    if (this.#pool.fill < UNCOUNTED_FILL || isKafkaPath(path)) return true;
+    return this.#limit.admits(clientOf(ids, session, `watching ${path}`), "new", WATCH_BYTES);
   }
 }
 

@@ -1,4 +1,5 @@
-import { Fill, type StateClient, type StateLimit } from "../../../host/state-limits.ts";
+import type { StateClient } from "../../../host/state-holders.ts";
+import { Fill, type StateLimit } from "../../../host/state-limits.ts";
 import { must } from "../../../lib/assert.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { FetchSessionCache, type SessionCacheOptions } from "../../replication/fetch-session-cache.ts";
@@ -77,9 +78,10 @@ export class ConsumerSessions {
     const sizeBefore = session.size;
     let fits = this.#fits(partitions) && this.#hasRoom(forgotten.length - sizeBefore);
     if (fits) session.update(partitions, forgotten);
+    const addedBytes = (session.size - sizeBefore) * PARTITION_BYTES;
     fits &&=
-      session.size <= sizeBefore ||
-      (this.#hasRoom(session.size) && this.#options.limit?.admits(request.client, Fill.reserve) !== false);
+      addedBytes <= 0 ||
+      (this.#hasRoom(session.size) && this.#options.limit?.admits(request.client, "more", addedBytes) !== false);
     if (fits && session.size > 0) return session;
     this.#cache.drop(session);
     return fits ? [] : ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
@@ -122,7 +124,7 @@ export class ConsumerSessions {
       excess -= SESSION_BYTES + session.size * PARTITION_BYTES;
       this.#cache.drop(session);
     }
-    return limit.admits(client, Fill.full, addedBytes);
+    return limit.admits(client, "new", addedBytes);
   }
 
   #reserveSlot(request: SessionRequest): boolean {

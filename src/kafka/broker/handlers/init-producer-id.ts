@@ -1,5 +1,6 @@
 import type { Decoded } from "../../../codec/schema.ts";
-import type { StateClient, StateLimit } from "../../../host/state-limits.ts";
+import type { StateClient } from "../../../host/state-holders.ts";
+import type { StateLimit } from "../../../host/state-limits.ts";
 import { errorCode as codeOf } from "../../../lib/error.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import type { Producer } from "../../coordinators/transaction/types.ts";
@@ -49,7 +50,7 @@ export function initProducerIdRoute(
       (transactionalId === null ||
         transactions.view.describe(transactionalId) === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND);
     // Every client retries this error, and there is room again once other producers are idle.
-    if (isNew && !producerLimit.admits(client)) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+    if (isNew && !producerLimit.admits(client, "new", 0)) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
     if (transactionalId === null) return { producerId: await producerIds.next(), producerEpoch: 0 };
     const current = producerId === -1 ? undefined : { producerId, producerEpoch };
     return transactions.initProducer({ transactionalId, timeoutMs: transactionTimeoutMs, current }, client);

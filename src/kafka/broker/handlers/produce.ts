@@ -1,6 +1,7 @@
+import { PRODUCER_ENTRY_BYTES } from "../../log/producers/producer-memory.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
-import { Fill, type StateLimit } from "../../../host/state-limits.ts";
+import type { StateLimit } from "../../../host/state-limits.ts";
 import { must } from "../../../lib/assert.ts";
 import { produceRules } from "../../log/log-config.ts";
 import { RETAINED_BATCHES } from "../../log/producers/producer-entry.ts";
@@ -73,9 +74,6 @@ const WRITE_SUFFICES_FROM = 9;
 
 /** The cost of a partition, without its records: RecordWork paces those. */
 const PARTITION_ITEMS = 0.25;
-
-/** The rest of the reserve is for producers that continue after their entry has expired. */
-const FIRST_BATCH_FILL_MAX = 1.2;
 
 export const produceRequirement = eachItem(produce, {
   items: "topicData",
@@ -283,8 +281,8 @@ class Appends {
     const producerId = hasBatchHeader(records) ? batchProducerId(records, 0) : NO_PRODUCER_ID;
     if (producerId <= NO_PRODUCER_ID || log.producers.has(producerId)) return undefined;
     const { producerLimit } = this.#services;
-    const upTo = batchBaseSequence(records, 0) === 0 ? FIRST_BATCH_FILL_MAX : Fill.reserve;
-    return producerLimit.admits(this.#context, upTo)
+    const continuesAfterExpiry = batchBaseSequence(records, 0) > 0;
+    return producerLimit.admits(this.#context, continuesAfterExpiry ? "ongoing" : "more", PRODUCER_ENTRY_BYTES)
       ? undefined
       : failedProduce(ErrorCode.POLICY_VIOLATION, producerLimit.refusal);
   }

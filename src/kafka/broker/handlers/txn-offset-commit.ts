@@ -1,5 +1,5 @@
 import type { Decoded } from "../../../codec/schema.ts";
-import type { StateClient } from "../../../host/state-limits.ts";
+import type { StateClient } from "../../../host/state-holders.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { CommitPartition } from "../../coordinators/group/types.ts";
 import { onGroup, onTopic, onTransactionalId } from "../../network/authorizer.ts";

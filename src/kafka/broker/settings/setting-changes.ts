@@ -1,3 +1,4 @@
+import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -14,6 +15,9 @@ export interface SettingChangesOptions {
   readonly zookeeper: ZooKeeperSession;
   /** Called when unclean leader election is enabled for one topic, or by default if `topic` is undefined. */
   uncleanElection(topic: string | undefined): void;
+  /** Called when the time is lowered, because the operator may be waiting for the memory. */
+  expireProducers(): void;
+  expireTransactionalIds(): void;
 }
 
 /**
@@ -22,10 +26,13 @@ export interface SettingChangesOptions {
  */
 export function settingChanges(options: SettingChangesOptions): Pick<ConfigWatcherOptions, "onChange" | "reload"> {
   const { settings, topicConfigs, entities, logs, zookeeper } = options;
-  const afterBrokers = (uncleanBefore: boolean): void => {
+  const afterBrokers = (before: BrokerConfig): void => {
+    const { config } = settings;
     topicConfigs.refresh();
     logs.reconfigure();
-    if (settings.config.uncleanLeaderElectionEnable && !uncleanBefore) options.uncleanElection(undefined);
+    if (config.uncleanLeaderElectionEnable && !before.uncleanLeaderElectionEnable) options.uncleanElection(undefined);
+    if (config.producerIdExpirationMs < before.producerIdExpirationMs) options.expireProducers();
+    if (config.transactionalIdExpirationMs < before.transactionalIdExpirationMs) options.expireTransactionalIds();
   };
   return {
     onChange: ({ type, name }: ConfigEntity, config: EntityConfig) => {
@@ -35,7 +42,7 @@ export function settingChanges(options: SettingChangesOptions): Pick<ConfigWatch
         if (config.get("unclean.leader.election.enable")?.trim().toLowerCase() === "true")
           options.uncleanElection(name);
       } else if (type === "brokers") {
-        const before = settings.config.uncleanLeaderElectionEnable;
+        const before = settings.config;
         settings.apply(name, config);
         afterBrokers(before);
       } else {
@@ -43,7 +50,7 @@ export function settingChanges(options: SettingChangesOptions): Pick<ConfigWatch
       }
     },
     reload: async () => {
-      const before = settings.config.uncleanLeaderElectionEnable;
+      const before = settings.config;
       await settings.load(zookeeper);
       await topicConfigs.loadAll(zookeeper);
       afterBrokers(before);

@@ -1,11 +1,9 @@
 import type { Host } from "../../../host/host.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { AuthorizerConfig } from "../../config/authorizer-config.ts";
 import { allowAll, type Authorizer } from "../../network/authorizer.ts";
 import { AclAuthorizer } from "../../security/acl/acl-authorizer.ts";
 import { AclStore } from "../../security/acl/acl-store.ts";
 import { DenialLog } from "../../security/acl/denial-log.ts";
-import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { StartupContext } from "./context.ts";
 import type { ShutdownSteps } from "./shutdown-steps.ts";
 
@@ -19,14 +17,14 @@ interface AuthorizerInputs {
 /** Resolves when the ACLs are loaded, so that no listener ever serves without them. */
 export async function startAuthorizer(
   { host, config, authorizer: given }: AuthorizerInputs,
-  { zookeeper, tasks }: { readonly zookeeper: ZooKeeperSession; readonly tasks: TaskGroup },
+  { zookeeper, zookeeperTasks, statePool }: Pick<StartupContext, "zookeeper" | "zookeeperTasks" | "statePool">,
   shutdown: ShutdownSteps,
 ): Promise<Pick<StartupContext, "authorizer" | "acls">> {
   if (config.authorizer === undefined) return { authorizer: given ?? allowAll, acls: undefined };
   const log = host.log.child("authorizer");
   const denials = new DenialLog(host.timers, log);
   const authorizer = new AclAuthorizer({ ...config.authorizer, denials });
-  const acls = new AclStore({ host, log, zookeeper, tasks, authorizer });
+  const acls = new AclStore({ host, log, zookeeper, tasks: zookeeperTasks, authorizer, statePool });
   shutdown.add(() => denials.flush());
   shutdown.add(() => acls.close());
   await acls.start();

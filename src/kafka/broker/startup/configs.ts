@@ -3,6 +3,7 @@ import type { Random } from "../../../host/random.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
 import type { Controller } from "../../controller/controller.ts";
+import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { BrokerSettings } from "../settings/broker-settings.ts";
@@ -41,7 +42,12 @@ export async function loadConfigs(
 }
 
 /** Creates the watcher that applies later config changes. The caller starts it. */
-export function createConfigWatcher(context: StartupContext, logs: LogManager, controller: Controller): ConfigWatcher {
+export function createConfigWatcher(
+  context: StartupContext,
+  logs: LogManager,
+  controller: Controller,
+  transactions: TransactionCoordinator,
+): ConfigWatcher {
   const { host, log, zookeeper, settings, topicConfigs } = context;
   return new ConfigWatcher({
     host,
@@ -54,6 +60,8 @@ export function createConfigWatcher(context: StartupContext, logs: LogManager, c
       entities: [...context.entities, context.groupConfigs],
       logs,
       zookeeper,
+      expireProducers: () => logs.maintenance.expireProducersSoon(),
+      expireTransactionalIds: () => transactions.expireIds(),
       uncleanElection: (topic) => controller.enqueue({ kind: "uncleanElection", topic }),
     }),
   });

@@ -1,7 +1,7 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import type { SaturationWatch } from "../../../host/saturation.ts";
-import type { StateLimit } from "../../../host/state-limits.ts";
+import type { StatePool } from "../../../host/state-limits.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { ClientSecurity } from "../../client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
@@ -21,8 +21,6 @@ import type { TopicConfigs } from "../settings/topic-configs.ts";
 /** What every startup phase after the identity phase can use. */
 export interface StartupContext {
   readonly host: Host;
-  /** The addresses to which the broker has connected, which are other servers'. */
-  readonly peers: ReadonlySet<string>;
   readonly log: Logger;
   readonly brokerId: number;
   readonly clusterId: string;
@@ -46,8 +44,8 @@ export interface StartupContext {
   readonly authorizer: Authorizer;
   /** Undefined without authorizer.class.name. */
   readonly acls: AclStore | undefined;
-  /** Each phase adds the limits of the state that it keeps for clients. */
-  readonly stateLimits: StateLimit[];
+  /** Each phase adds the kinds of state that it keeps for clients. */
+  readonly statePool: StatePool;
   readonly saturation: SaturationWatch;
   readonly membership: Readonly<Membership>;
 }

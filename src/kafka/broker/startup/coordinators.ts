@@ -35,11 +35,12 @@ export function createCoordinators(
   replication: Replication,
   topics: TopicAdmin,
 ): Coordinators {
-  const { host, log, brokerId, zookeeper, config, metadata } = context;
+  const { host, log, brokerId, zookeeper, config, metadata, statePool } = context;
   const { replicas, inSyncMin } = replication;
   const offsetsTopic = new CoordinatorTopic({ host, zookeeper, metadata, topics, spec: offsetsTopicSpec(config), log });
   const groups = new GroupCoordinator({
     host,
+    statePool,
     config: groupConfigOf(config),
     consumers: consumerEnvironment(context),
     replicas: () => replicas,
@@ -63,7 +64,8 @@ export function createCoordinators(
   });
   const transactions = new TransactionCoordinator({
     host,
-    config: transactionConfigOf(config),
+    statePool,
+    config: transactionConfigOf(context),
     replicas,
     inSyncMin,
     partitionCount: () => transactionTopic.partitionCount(),
@@ -104,9 +106,14 @@ export function createCoordinators(
   };
 }
 
-function transactionConfigOf(config: BrokerConfig): TransactionConfig {
+function transactionConfigOf({ config, settings }: StartupContext): TransactionConfig {
   return {
-    rules: { timeoutMsMax: config.transactionMaxTimeoutMs, idExpirationMs: config.transactionalIdExpirationMs },
+    rules: {
+      timeoutMsMax: config.transactionMaxTimeoutMs,
+      get idExpirationMs() {
+        return settings.config.transactionalIdExpirationMs;
+      },
+    },
     appendTimeoutMs: config.requestTimeoutMs,
     loadBytes: config.transactionStateLogLoadBufferSize,
     timeoutCheckMs: config.transactionAbortTimedOutTransactionCleanupIntervalMs,

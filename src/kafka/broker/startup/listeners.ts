@@ -1,6 +1,5 @@
 import { scaledTo } from "../../../host/memory.ts";
 import { RequestBudget } from "../../../host/request-budget.ts";
-import { must } from "../../../lib/assert.ts";
 import { ConnectionQuotas } from "../../network/connection-quotas.ts";
 import { RequestMetrics } from "../../network/request-metrics.ts";
 import { RequestQueueLimit } from "../../network/request-queue-limit.ts";
@@ -40,8 +39,7 @@ export async function bindListeners(
     nextConnectionNumber: () => connectionCount++,
     quotas: new ConnectionQuotas(
       (address) => settings.config.maxConnectionsPerIpOverrides.get(address) ?? settings.config.maxConnectionsPerIp,
-      host,
-      context.peers,
+      context.statePool,
     ),
     rates: quotas.connections,
     meters: quotas.clients,
@@ -52,7 +50,6 @@ export async function bindListeners(
     unsent: new UnsentResponses(host, scaledTo(host.memory, RESPONSE_BYTES_MAX)),
     queueLimit: new RequestQueueLimit(config.queuedMaxRequests),
   };
-  context.stateLimits.push(must(shared.quotas.memory, "the limit of connections"));
   const listeners = new ListenerSet({
     ...context,
     createServer: (endpoint) => new Server(host, serverOptions(context, endpoint, shared), routes, requests),

@@ -2,7 +2,7 @@ import { formatPressure, PRESSURE_CONFIG } from "../../../host/memory-pressure.t
 import { scaledTo } from "../../../host/memory.ts";
 import { SATURATION_CONFIG } from "../../../host/saturation.ts";
 import { SpaceProbe } from "../../../host/space-probe.ts";
-import { StateLimit } from "../../../host/state-limits.ts";
+import type { StateLimit } from "../../../host/state-limits.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import { ParallelValidation } from "../../log/work/parallel-validation.ts";
 import type { Route } from "../../network/request.ts";
@@ -181,8 +181,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
   const { work } = services.logs;
   const { replicas, inSyncMin } = services.replication;
   const { offsetsTopic, transactionTopic, verifier } = services.coordinators;
-  const limit: StateLimit = new StateLimit(host, "fetch_sessions", { bytes: () => sessions.bytes });
-  context.stateLimits.push(limit);
+  const limit: StateLimit = context.statePool.add("fetch_sessions", { bytes: () => sessions.bytes });
   const sessions = new ConsumerSessions({
     slots: config.maxIncrementalFetchSessionCacheSlots,
     random: host.random,
@@ -258,7 +257,7 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
       zookeeper,
       log: context.log,
       strain: () => ({
-        [PRESSURE_CONFIG]: formatPressure(host.memory, context.stateLimits),
+        [PRESSURE_CONFIG]: formatPressure(host.memory, context.statePool),
         [SATURATION_CONFIG]: context.saturation.text,
       }),
     }),

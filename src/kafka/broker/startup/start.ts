@@ -2,19 +2,19 @@ import { Ballast } from "../../../host/ballast.ts";
 import { DiskWatch } from "../../../host/disk-watch.ts";
 import type { Host } from "../../../host/host.ts";
 import { SaturationWatch } from "../../../host/saturation.ts";
-import { stateFamilies } from "../../../host/state-limits.ts";
+import { stateFamilies, StatePool } from "../../../host/state-limits.ts";
 import { certificateExpiryFamily } from "../../../host/tls/expiry-metric.ts";
 import { formatAddress } from "../../../lib/address.ts";
 import { BUILD } from "../../../lib/build.ts";
 import type { JaasFile } from "../../../lib/jaas-file.ts";
 import type { Environment } from "../../../lib/java-options.ts";
-import { pushAll } from "../../../lib/lists.ts";
 import { single, type Family } from "../../../lib/metrics.ts";
 import type { ZooKeeperSecurity } from "../../../zookeeper/client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
+import { ProducerMemory } from "../../log/producers/producer-memory.ts";
 import type { Authorizer } from "../../network/authorizer.ts";
 import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
@@ -27,6 +27,7 @@ import { RegistrationWatch } from "../lifecycle/registration-watch.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { TopicIds } from "../metadata/topic-ids.ts";
 import { brokerFamilies } from "../metrics.ts";
+import { PartitionLimit } from "../topics/partition-limit.ts";
 import { transactionFamilies } from "../transaction-metrics.ts";
 import { startAuthorizer } from "./authorizer.ts";
 import { createConfigWatcher, loadConfigs } from "./configs.ts";
@@ -39,7 +40,6 @@ import { createHealth } from "./health.ts";
 import { resolveIdentity } from "./identity.ts";
 import { bindListeners } from "./listeners.ts";
 import { createQuotas } from "./quotas.ts";
-import { notingPeers } from "./peers.ts";
 import { register } from "./registration.ts";
 import { createReplication } from "./replication.ts";
 import { createRoutes } from "./routes.ts";
@@ -108,8 +108,10 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     isIsolated: false,
   };
   const configs = await loadConfigs(brokerId, options, zookeeper, log, host.random);
+  const statePool = new StatePool(host);
+  shutdown.add(() => statePool.close());
   const context: StartupContext = {
-    ...notingPeers(host),
+    host,
     log,
     brokerId,
     clusterId,
@@ -119,21 +121,21 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     ...(await loadSecurity(options, configs, shutdown)),
     metadata: new MetadataCache(),
     topicIds: new TopicIds(zookeeper, clusterId),
-    ...(await startAuthorizer(options, { zookeeper, tasks: connection.tasks }, shutdown)),
+    ...(await startAuthorizer(options, { zookeeper, zookeeperTasks: connection.tasks, statePool }, shutdown)),
     membership,
-    stateLimits: [],
+    statePool,
     saturation: new SaturationWatch(options.host.cpuTimes),
   };
-  if (context.acls !== undefined) context.stateLimits.push(context.acls.limit);
-  shutdown.add(() => context.stateLimits.forEach((limit) => limit.close()));
-
   shutdown.add(() => context.tls.close());
 
+  const producers = new ProducerMemory(host, statePool, context.config.odradekProducerIdMinIdleMs);
+  const partitionLimit = new PartitionLimit(host, statePool, context.metadata, () => producers.logCount);
   const diskWatch = new DiskWatch(host.clock, healthTiming(context.config.zookeeperSessionTimeoutMs).disk);
   const storage = await openStorage(context, {
     disk: diskWatch.over(host.disk),
     directories: options.config.logDirs,
     failedDirectories,
+    producers,
     tailBytesMax: options.tailBytesMax,
   });
   const { logs } = storage;
@@ -151,10 +153,9 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   // These do nothing until they are started or receive a request, so their shutdown steps can be added later.
   const replication = createReplication(context, storage);
   const { replicas } = replication;
-  const topics = createTopicAdmin(context);
+  const topics = createTopicAdmin(context, partitionLimit);
   const coordinators = createCoordinators(context, replication, topics);
   const { groups, transactions, verifier } = coordinators;
-  pushAll(context.stateLimits, [logs.producers.limit, ...groups.limits, ...transactions.limits, topics.limit]);
 
   const routes = await createRoutes(context, { logs, replication, coordinators, topics });
   shutdown.add(() => routes.close());
@@ -194,7 +195,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   shutdown.add(() => health.close());
   onRegistered(registered.sessionId, membership.brokerEpoch);
 
-  const configWatcher = createConfigWatcher(context, logs, controller);
+  const configWatcher = createConfigWatcher(context, logs, controller, transactions);
   shutdown.add(() => configWatcher.close());
   configWatcher.start();
 
@@ -253,7 +254,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
       "Memory of responses that clients have not read",
       () => unsent.bytes,
     ),
-    stateFamilies(() => context.stateLimits),
+    stateFamilies(statePool),
     single(
       "counter",
       "odradek_producers_expired_early_total",

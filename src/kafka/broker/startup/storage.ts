@@ -1,3 +1,4 @@
+import type { ProducerMemory } from "../../log/producers/producer-memory.ts";
 import type { Disk } from "../../../host/disk.ts";
 import { scaledTo } from "../../../host/memory.ts";
 import { runInTurns } from "../../../host/wait.ts";
@@ -13,6 +14,7 @@ export interface StorageOptions {
   /** log.dirs, resolved against the working directory. */
   readonly directories: readonly string[];
   readonly failedDirectories: ReadonlyMap<string, Error>;
+  readonly producers: ProducerMemory;
   readonly tailBytesMax: number | undefined;
 }
 
@@ -54,7 +56,7 @@ export async function openStorage(context: StartupContext, options: StorageOptio
     get producerExpirationMs() {
       return settings.config.producerIdExpirationMs;
     },
-    producerIdleMsMin: config.odradekProducerIdMinIdleMs,
+    producers: options.producers,
     producerExpirationCheckMs: config.producerIdExpirationCheckIntervalMs,
     cleaner: cleanerConfig(settings, host.memory),
     reserveBytes: config.diskReserveBytes,

@@ -1,11 +1,16 @@
+import type { PartitionLimit } from "../topics/partition-limit.ts";
 import { TopicAdmin } from "../topics/topic-admin.ts";
 import type { StartupContext } from "./context.ts";
 
-export function createTopicAdmin({ host, zookeeper, metadata, config, membership }: StartupContext): TopicAdmin {
+export function createTopicAdmin(
+  { host, zookeeper, metadata, config, membership }: StartupContext,
+  partitionLimit: PartitionLimit,
+): TopicAdmin {
   return new TopicAdmin({
     host,
     zookeeper,
     metadata,
+    partitionLimit,
     numPartitions: config.numPartitions,
     replicationFactor: config.defaultReplicationFactor,
     onePerRack: config.oneReplicaPerRack,

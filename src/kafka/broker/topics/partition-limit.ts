@@ -1,5 +1,6 @@
 import type { Host } from "../../../host/host.ts";
-import { Fill, StateLimit, type StateClient } from "../../../host/state-limits.ts";
+import type { StateClient } from "../../../host/state-holders.ts";
+import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
 import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
@@ -18,11 +19,17 @@ export class PartitionLimit {
   readonly #pending = new Map<string, { readonly count: number; readonly bytes: number; readonly untilMs: number }>();
   #pendingBytes = 0;
 
-  constructor(host: Host, metadata: MetadataCache) {
+  /** `logCount` stands in for the metadata, which arrives only after the logs and their producers are loaded. */
+  constructor(host: Host, pool: StatePool, metadata: MetadataCache, logCount: () => number) {
     this.#host = host;
     this.#metadata = metadata;
-    this.limit = new StateLimit(host, "partitions", {
-      bytes: () => Math.round(metadata.replicasPerBroker * REPLICA_BYTES + metadata.partitionTotal * PARTITION_BYTES),
+    this.limit = pool.add("partitions", {
+      bytes: () => {
+        this.#forgetExpired();
+        const { partitionTotal, replicasPerBroker } = metadata;
+        const replicas = partitionTotal === 0 ? logCount() : replicasPerBroker;
+        return Math.round(replicas * REPLICA_BYTES + partitionTotal * PARTITION_BYTES) + this.#pendingBytes;
+      },
     });
     metadata.watch(() => {
       for (const [topic, { count }] of this.#pending) if (metadata.partitionCount(topic) >= count) this.forget(topic);
@@ -34,18 +41,20 @@ export class PartitionLimit {
   admits(topic: string, count: number, replicationFactor: number, client: StateClient | undefined): boolean {
     const added = count - this.#metadata.partitionCount(topic);
     if (added <= 0 || isInternalTopic(topic)) return true;
-    const nowMs = this.#host.clock.monotonicMs();
-    for (const [name, { untilMs }] of this.#pending) {
-      if (untilMs > nowMs) break;
-      this.forget(name);
-    }
     this.forget(topic);
     const part = replicationFactor / Math.max(replicationFactor, this.#metadata.brokers.length);
     const bytes = Math.round(added * (part * REPLICA_BYTES + PARTITION_BYTES));
-    if (!this.limit.admits(client, Fill.full, this.#pendingBytes + bytes)) return false;
-    this.#pending.set(topic, { count, bytes, untilMs: nowMs + PENDING_MS_MAX });
+    if (!this.limit.admits(client, "new", bytes)) return false;
+    this.#pending.set(topic, { count, bytes, untilMs: this.#host.clock.monotonicMs() + PENDING_MS_MAX });
     this.#pendingBytes += bytes;
     return true;
+  }
+
+  #forgetExpired(): void {
+    for (const [topic, { untilMs }] of this.#pending) {
+      if (untilMs > this.#host.clock.monotonicMs()) return;
+      this.forget(topic);
+    }
   }
 
   /** The topic's admitted partitions exist, or will not be created. */

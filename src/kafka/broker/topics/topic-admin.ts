@@ -1,6 +1,7 @@
 import type { Host } from "../../../host/host.ts";
 import { Pace, WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
-import type { StateClient, StateLimit } from "../../../host/state-limits.ts";
+import type { StateClient } from "../../../host/state-holders.ts";
+import { StatePool } from "../../../host/state-limits.ts";
 import { must } from "../../../lib/assert.ts";
 import { createTopicConfigs } from "../../config/alter.ts";
 import {
@@ -32,6 +33,8 @@ export interface TopicAdminOptions extends RackRule {
   readonly host: Host;
   readonly zookeeper: ZooKeeperSession;
   readonly metadata: MetadataCache;
+  /** Without it, partitions have a pool to themselves. */
+  readonly partitionLimit?: PartitionLimit;
   /** num.partitions */
   readonly numPartitions: number;
   /** default.replication.factor */
@@ -72,12 +75,9 @@ export class TopicAdmin {
   readonly #partitions: PartitionLimit;
 
   constructor(options: TopicAdminOptions) {
+    const { host, metadata } = options;
     this.#options = options;
-    this.#partitions = new PartitionLimit(options.host, options.metadata);
-  }
-
-  get limit(): StateLimit {
-    return this.#partitions.limit;
+    this.#partitions = options.partitionLimit ?? new PartitionLimit(host, new StatePool(host), metadata, () => 0);
   }
 
   /** Creates a topic with the broker's defaults, without waiting for its leaders. */
@@ -163,7 +163,7 @@ export class TopicAdmin {
     if (!options.validateOnly && options.meter?.admitMutations(plan.replicas.length) === false)
       return failed(plan.name, ErrorCode.THROTTLING_QUOTA_EXCEEDED, OVER_QUOTA);
     if (!this.#partitions.admits(plan.name, plan.replicas.length, replicationFactorOf(plan), options.client))
-      return failed(plan.name, ErrorCode.POLICY_VIOLATION, this.limit.refusal);
+      return failed(plan.name, ErrorCode.POLICY_VIOLATION, this.#partitions.limit.refusal);
     if (options.validateOnly) this.#partitions.forget(plan.name);
     const isTaken = options.validateOnly
       ? (await zookeeper.run(sendOne(exists(paths.topic(plan.name))))).code === ZkCode.OK
@@ -183,7 +183,7 @@ export class TopicAdmin {
     const { name, count } = requested;
     const replicas = metadata.partition(name, 0)?.replicas.length;
     if (replicas !== undefined && count <= partitionsMax && !this.#partitions.admits(name, count, replicas, client))
-      return { kind: "refused", errorCode: ErrorCode.POLICY_VIOLATION, message: this.limit.refusal };
+      return { kind: "refused", errorCode: ErrorCode.POLICY_VIOLATION, message: this.#partitions.limit.refusal };
     const admits = (added: number): boolean => meter?.admitMutations(added) ?? true;
     const result = await zookeeper.run(
       addPartitions(requested, { brokers: this.#candidates(), validateOnly, admits, onePerRack }),

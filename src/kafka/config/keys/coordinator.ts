@@ -69,6 +69,7 @@ export const groupKeys = {
 /** Transactions. */
 export const transactionKeys = {
   "transactional.id.expiration.ms": int(604_800_000, {
+    update: "cluster-wide",
     importance: "high",
     min: 1,
     doc: "How long the broker remembers an idle transactional id",

@@ -1,7 +1,8 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { SLICE_ITEMS } from "../../../host/request-pacer.ts";
-import type { StateClient, StateLimit } from "../../../host/state-limits.ts";
+import type { StateClient } from "../../../host/state-holders.ts";
+import type { StatePool } from "../../../host/state-limits.ts";
 import { assert, assertNever } from "../../../lib/assert.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { randomUuidText } from "../../../lib/uuid.ts";
@@ -56,6 +57,7 @@ export interface GroupConfig {
 
 export interface GroupCoordinatorOptions {
   readonly host: Host;
+  readonly statePool: StatePool;
   readonly config: GroupConfig;
   readonly consumers: ConsumerEnvironment;
   readonly inSyncMin: InSyncMin;
@@ -111,14 +113,10 @@ export class GroupCoordinator {
     this.#core = new GroupCore({ rules: config.rules, consumers: options.consumers, partitionCount: 1 });
     this.#driver = new CoreDriver({ host, core: () => this.#core, apply: (effect) => this.#apply(effect) });
     this.#limits = new GroupLimits(
-      host,
+      options.statePool,
       () => this.#core,
       () => this.#topic.ownPart,
     );
-  }
-
-  get limits(): readonly StateLimit[] {
-    return [this.#limits.groups, this.#limits.members];
   }
 
   /** Exposed for the simulation's checks. */
@@ -394,5 +392,6 @@ export class GroupCoordinator {
       if (this.#core.ownedPartitions.includes(partition))
         this.#core.deletionsMissed(partition, this.#missed.take(partition));
     });
+    this.#options.statePool.reclaim();
   }
 }

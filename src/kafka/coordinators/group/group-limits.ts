@@ -1,7 +1,7 @@
-import type { Host } from "../../../host/host.ts";
-import { Fill, StateLimit, type StateClient } from "../../../host/state-limits.ts";
+import type { StateClient } from "../../../host/state-holders.ts";
+import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { protocolBytes } from "../sizes.ts";
+import { Bytes, protocolBytes, textBytes } from "../sizes.ts";
 import type { Refusal } from "./consumer/types.ts";
 import type { GroupCore } from "./group-core.ts";
 import type { CommitRequest, JoinRequest } from "./types.ts";
@@ -13,21 +13,22 @@ type Joining = Pick<JoinRequest, "groupId" | "memberId" | "instanceId"> & Partia
 
 /** Decides whether a request may add a group, a member or an offset. Those that add nothing always pass. */
 export class GroupLimits {
-  readonly groups: StateLimit;
-  readonly members: StateLimit;
+  readonly #groups: StateLimit;
+  readonly #members: StateLimit;
   readonly #core: () => GroupCore;
 
-  constructor(host: Host, core: () => GroupCore, part: () => number) {
+  constructor(pool: StatePool, core: () => GroupCore, part: () => number) {
     this.#core = core;
-    this.groups = new StateLimit(host, "groups", { bytes: () => core().usage.groupBytes, part });
-    this.members = new StateLimit(host, "group_members", { bytes: () => core().usage.memberBytes, part });
+    this.#groups = pool.add("groups", { bytes: () => core().usage.groupBytes, part });
+    this.#members = pool.add("group_members", { bytes: () => core().usage.memberBytes, part });
   }
 
   refuseJoin({ groupId, memberId, instanceId, protocols = [] }: Joining, client?: StateClient): Refusal | undefined {
     const group = this.#core().find(groupId);
     if (typeof group === "number") return undefined;
     if (group === undefined) {
-      if (!this.groups.admits(client)) return { error: ErrorCode.POLICY_VIOLATION, message: this.groups.refusal };
+      if (!this.#groups.admits(client, "new", groupBytes(groupId)))
+        return { error: ErrorCode.POLICY_VIOLATION, message: this.#groups.refusal };
     } else {
       const replaced =
         instanceId === null
@@ -35,20 +36,28 @@ export class GroupLimits {
           : (group.consumer?.staticMember(instanceId) ?? group.staticMemberId(instanceId));
       if (replaced !== undefined || (group.consumer ?? group).members.has(memberId)) return undefined;
     }
-    // The reserve lets the consumers of an application restart while another one leaks them.
-    const isModest = group !== undefined && group.memberBytes < this.members.limitBytes / 4;
-    if (this.members.admits(client, isModest ? Fill.reserve : Fill.full, protocolBytes(protocols))) return undefined;
-    return { error: ErrorCode.GROUP_MAX_SIZE_REACHED, message: this.members.refusal };
+    // This lets the consumers of an application restart while another one at the same address leaks them.
+    const isModest = group !== undefined && group.memberBytes <= this.#members.bytes / 4;
+    if (this.#members.admits(client, isModest ? "more" : "new", Bytes.member + protocolBytes(protocols)))
+      return undefined;
+    return { error: ErrorCode.GROUP_MAX_SIZE_REACHED, message: this.#members.refusal };
   }
 
   admitsCommit({ groupId, partitions }: CommitRequest, client?: StateClient): boolean {
     const group = this.#core().find(groupId);
     if (typeof group === "number") return true;
-    if (group === undefined) return this.groups.admits(client);
-    const grows = partitions.some(({ topic, partition, metadata }) => {
-      const entry = group.offsets.find(topic, partition);
-      return entry === undefined || metadata.length > (entry.committed?.metadata.length ?? 0) + METADATA_GROWTH_CHARS;
-    });
-    return !grows || this.groups.admits(client, Fill.reserve);
+    let addedBytes = 0;
+    for (const { topic, partition, metadata } of partitions) {
+      const entry = group?.offsets.find(topic, partition);
+      const addedChars = metadata.length - (entry?.committed?.metadata.length ?? 0);
+      if (entry === undefined) addedBytes += Bytes.offset + addedChars;
+      else if (addedChars > METADATA_GROWTH_CHARS) addedBytes += addedChars;
+    }
+    if (group === undefined) return this.#groups.admits(client, "new", groupBytes(groupId) + addedBytes);
+    return addedBytes === 0 || this.#groups.admits(client, "more", addedBytes);
   }
+}
+
+function groupBytes(groupId: string): number {
+  return Bytes.group + textBytes(groupId);
 }

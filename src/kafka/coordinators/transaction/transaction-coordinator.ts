@@ -1,6 +1,7 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { Fill, StateLimit, type StateClient } from "../../../host/state-limits.ts";
+import type { StateClient } from "../../../host/state-holders.ts";
+import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
 import { assertNever } from "../../../lib/assert.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -11,6 +12,7 @@ import { produceTo, type InSyncMin } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { CoreDriver } from "../core-driver.ts";
 import { InternalTopic, type InternalTopicListener } from "../internal-topic.ts";
+import { Bytes, textBytes } from "../sizes.ts";
 import { TransactionCore, type TransactionRules } from "./transaction-core.ts";
 import { TransactionLoad } from "./transaction-load.ts";
 import { encodeTransaction } from "./transaction-records.ts";
@@ -40,6 +42,7 @@ export interface TransactionConfig {
 
 export interface TransactionCoordinatorOptions {
   readonly host: Host;
+  readonly statePool: StatePool;
   readonly config: TransactionConfig;
   readonly inSyncMin: InSyncMin;
   readonly replicas: Pick<ReplicaManager, "find">;
@@ -70,7 +73,7 @@ export class TransactionCoordinator {
   #core: TransactionCore;
 
   constructor(options: TransactionCoordinatorOptions) {
-    const { host, config } = options;
+    const { host, config, statePool } = options;
     this.#options = options;
     this.#log = host.log.child("transactions");
     this.#tasks = new TaskGroup((error) => host.fail(error));
@@ -85,12 +88,8 @@ export class TransactionCoordinator {
     this.#core = new TransactionCore({ rules: config.rules, partitionCount: 1 });
     this.#driver = new CoreDriver({ host, core: () => this.#core, apply: (effect) => this.#apply(effect) });
     const part = (): number => this.#topic.ownPart;
-    this.#idLimit = new StateLimit(host, "transactional_ids", { bytes: () => this.#core.bytes("ids"), part });
-    this.#openLimit = new StateLimit(host, "open_transactions", { bytes: () => this.#core.bytes("open"), part });
-  }
-
-  get limits(): readonly StateLimit[] {
-    return [this.#idLimit, this.#openLimit];
+    this.#idLimit = statePool.add("transactional_ids", { bytes: () => this.#core.bytes("ids"), part });
+    this.#openLimit = statePool.add("open_transactions", { bytes: () => this.#core.bytes("open"), part });
   }
 
   /** The queries that change nothing. */
@@ -103,6 +102,11 @@ export class TransactionCoordinator {
     const { timeoutCheckMs, expiryCheckMs } = this.#options.config;
     this.#driver.every(timeoutCheckMs, (partition, now) => this.#core.abortTimedOut(partition, now));
     this.#driver.every(expiryCheckMs, (partition, now) => this.#core.expireIds(partition, now));
+  }
+
+  /** Applies a changed transactional.id.expiration.ms without waiting for the next check. */
+  expireIds(): void {
+    for (const partition of this.#core.ownedPartitions) this.#driver.run((now) => this.#core.expireIds(partition, now));
   }
 
   /** Unloads all transactions and fails waiting requests with NOT_COORDINATOR. */
@@ -122,7 +126,8 @@ export class TransactionCoordinator {
   /** Rejects like `newProducerId`. */
   async initProducer(request: Omit<InitRequest, "kind">, client?: StateClient): Promise<Producer | ErrorCode> {
     const isNew = this.#core.describe(request.transactionalId) === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND;
-    if (isNew && !this.#idLimit.admits(client)) return ErrorCode.POLICY_VIOLATION;
+    const addedBytes = Bytes.transactionalId + textBytes(request.transactionalId);
+    if (isNew && !this.#idLimit.admits(client, "new", addedBytes)) return ErrorCode.POLICY_VIOLATION;
     let result = await this.#submit({ ...request, kind: "init" });
     while (result === "needs producer id")
       result = await this.#submit({ ...request, kind: "init", unusedProducerId: await this.#options.newProducerId() });
@@ -132,11 +137,11 @@ export class TransactionCoordinator {
   async addPartitions(request: Omit<AddRequest, "kind">, client?: StateClient): Promise<ErrorCode> {
     const stored = this.#core.describe(request.transactionalId);
     // Clients retry this error, and timeouts make room. A producer's first transaction is the first to wait.
-    if (
-      typeof stored !== "number" &&
-      !this.#openLimit.admits(client, stored.state === "Empty" ? Fill.full : Fill.reserve)
-    )
-      return ErrorCode.CONCURRENT_TRANSACTIONS;
+    if (typeof stored !== "number") {
+      const demand = stored.state === "Empty" ? "new" : "ongoing";
+      const addedBytes = Bytes.openTransaction + request.partitions.length * Bytes.transactionPartition;
+      if (!this.#openLimit.admits(client, demand, addedBytes)) return ErrorCode.CONCURRENT_TRANSACTIONS;
+    }
     return errorOf(await this.#submit({ ...request, kind: "add" }));
   }
 
@@ -232,6 +237,7 @@ export class TransactionCoordinator {
         first: load.firstProblem,
       });
     this.#driver.run(() => this.#core.loaded(partition, load.transactions));
+    this.#options.statePool.reclaim();
   }
 }
 

@@ -1,3 +1,4 @@
+import { StatePool } from "../../../host/state-limits.ts";
 import type { Timer } from "../../../host/clock.ts";
 import { Condition } from "../../../host/condition.ts";
 import { errorCode, isSystemError, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
@@ -68,7 +69,7 @@ export class LogStore {
       work: new RecordWork(host),
       times: new LogLatencies(),
       setAside: this.setAside,
-      producers: new ProducerMemory(host, options.producerIdleMsMin),
+      producers: options.producers ?? new ProducerMemory(host, new StatePool(host), Infinity),
       verifiedForMs: options.verifiedForMs,
       reserves: new Map(this.directories.map(({ path, reserve }) => [path, reserve])),
       saveCheckpoints: async (path) => this.directories.find((one) => one.path === path)?.saveCheckpoints(),

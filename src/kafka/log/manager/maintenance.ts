@@ -73,10 +73,18 @@ export class Maintenance {
         await this.#store.onDisk(path, () => this.#store.setAside.refresh(path));
     });
     const { timers, producers } = this.#store.context;
-    every(options.producerExpirationCheckMs, options.producerExpirationCheckMs, () =>
-      runInTurns(timers, producers.expire(options.producerExpirationMs)),
-    );
+    every(options.producerExpirationCheckMs, options.producerExpirationCheckMs, () => this.#expireProducers());
     every(PRODUCER_MEMORY_CHECK_MS, PRODUCER_MEMORY_CHECK_MS, () => runInTurns(timers, producers.relieve("running")));
+  }
+
+  /** Applies a changed producer.id.expiration.ms without waiting for the next check. */
+  expireProducersSoon(): void {
+    this.#store.after(0, () => this.#expireProducers());
+  }
+
+  #expireProducers(): Promise<void> {
+    const { context, options } = this.#store;
+    return runInTurns(context.timers, context.producers.expire(options.producerExpirationMs));
   }
 
   close(): void {

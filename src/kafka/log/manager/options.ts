@@ -1,3 +1,4 @@
+import type { ProducerMemory } from "../producers/producer-memory.ts";
 import type { Host } from "../../../host/host.ts";
 import type { CleanerConfig } from "../cleaner/cleaner.ts";
 import type { LogConfig } from "../log-config.ts";
@@ -32,8 +33,8 @@ export interface LogManagerOptions {
   /** producer.id.expiration.ms, and the interval between expiration checks. */
   readonly producerExpirationMs: number;
   readonly producerExpirationCheckMs: number;
-  /** odradek.producer.id.min.idle.ms */
-  readonly producerIdleMsMin: number;
+  /** A broker's, which shares its pool. Without it no producer expires early. */
+  readonly producers?: ProducerMemory;
   /** Memory limits across all logs: for the tail caches, and for the indexes of open inactive segments. */
   readonly tailBytesMax: number;
   readonly openSegmentBytesMax: number;
@@ -63,7 +64,6 @@ export const logManagerDefaults = {
   fileDeleteDelayMs: 60_000,
   recoveriesPerDirectory: 1,
   producerExpirationMs: 86_400_000,
-  producerIdleMsMin: 900_000,
   producerExpirationCheckMs: 600_000,
   tailBytesMax: 32 * 1024 * 1024,
   openSegmentBytesMax: 64 * 1024 * 1024,

@@ -1,6 +1,6 @@
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
-import { Fill, StateLimit } from "../../../host/state-limits.ts";
+import { Fill, type StateLimit, type StatePool } from "../../../host/state-limits.ts";
 import type { Steps } from "../../../lib/steps.ts";
 import { isExpired, type ProducerEntry } from "./producer-entry.ts";
 import { ProducerState, type ProducerCounter } from "./producer-state.ts";
@@ -15,7 +15,7 @@ const LOADED_FILL_MAX = 1.05;
 /** In a partition with no more producers than this, timestamps are never taken as a sign of idleness. */
 const FEW_PRODUCERS = 32;
 
-type MemoryHost = Pick<Host, "clock" | "timers" | "log" | "memory">;
+type MemoryHost = Pick<Host, "clock" | "timers" | "log">;
 
 /**
  * Counts the producer entries of all logs, and drops idle ones early when memory is short.
@@ -37,11 +37,19 @@ export class ProducerMemory implements ProducerCounter {
   #overrun: Steps<void> | undefined;
   #wasOverrun = false;
 
-  constructor(host: MemoryHost, idleMsMin: number) {
+  constructor(host: MemoryHost, pool: StatePool, idleMsMin: number) {
     this.#host = host;
     this.#idleMsMin = idleMsMin;
-    this.limit = new StateLimit(host, "producers", { bytes: () => this.entries * PRODUCER_ENTRY_BYTES });
+    this.limit = pool.add("producers", {
+      bytes: () => this.entries * PRODUCER_ENTRY_BYTES,
+      reclaim: () => this.#shedOverrun(Infinity),
+    });
     this.#shedding = new Condition(host, host.log.child("memory"), { lasting: true, recurring: true });
+  }
+
+  /** The logs that are open or being loaded. */
+  get logCount(): number {
+    return this.#states.size;
   }
 
   /** Returns an empty state, which counts in place of the log's previous one. */
@@ -67,12 +75,18 @@ export class ProducerMemory implements ProducerCounter {
 
   added(count: number): void {
     this.entries += count;
-    // The entry that takes a leader to the end of the reserve is no overrun.
-    const entriesMax = (Fill.reserve * this.limit.limitBytes) / PRODUCER_ENTRY_BYTES + 1;
-    for (let steps = count; steps > 0 && this.entries > entriesMax; steps--) {
+    this.#shedOverrun(count);
+  }
+
+  /** Advances the sweep while the pool is beyond its reserve. */
+  #shedOverrun(stepsMax: number): void {
+    const bytesMax = this.limit.bytesAt(Fill.reserve);
+    for (let step = 0; step < stepsMax && this.limit.bytes > bytesMax; step++) {
       this.#wasOverrun = true;
       this.#overrun ??= this.#shed(true);
-      if (this.#overrun.next().done === true) this.#overrun = undefined;
+      if (this.#overrun.next().done !== true) continue;
+      this.#overrun = undefined;
+      return;
     }
   }
 

@@ -2,7 +2,8 @@ import type { Timer } from "../../../host/clock.ts";
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { StateLimit, type StateClient } from "../../../host/state-limits.ts";
+import type { StateClient } from "../../../host/state-holders.ts";
+import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
 import { isOperational, OperationalError, toError } from "../../../lib/error.ts";
 import type { Steps } from "../../../lib/steps.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
@@ -17,19 +18,22 @@ import type { AclAuthorizer } from "./acl-authorizer.ts";
 const RETRY_MS = 1000;
 
 export interface AclStoreOptions {
-  readonly host: Pick<Host, "clock" | "timers" | "log" | "memory">;
+  readonly host: Pick<Host, "clock" | "timers">;
+  readonly statePool: StatePool;
   readonly log: Logger;
   readonly zookeeper: ZooKeeperSession;
   readonly tasks: TaskGroup;
   readonly authorizer: AclAuthorizer;
 }
 
+const TYPICAL_ACL_BYTES = 400;
+
 /**
  * Keeps an authorizer's ACLs equal to those in ZooKeeper, and changes them there. While ZooKeeper is unavailable, the
  * last known ACLs apply. A new session loads them all again, because notifications may have expired meanwhile.
  */
 export class AclStore {
-  readonly limit: StateLimit;
+  readonly #limit: StateLimit;
   readonly #options: AclStoreOptions;
   readonly #reader = new AclChangeReader();
   readonly #outdated: Condition;
@@ -44,7 +48,7 @@ export class AclStore {
 
   constructor(options: AclStoreOptions) {
     this.#options = options;
-    this.limit = new StateLimit(options.host, "acls", { bytes: () => options.authorizer.bytes });
+    this.#limit = options.statePool.add("acls", { bytes: () => options.authorizer.bytes });
     this.#outdated = new Condition(options.host, options.log);
   }
 
@@ -75,8 +79,9 @@ export class AclStore {
   /** At the memory limit, new ACLs fail with POLICY_VIOLATION. */
   async add(acls: readonly Acl[], client?: StateClient): Promise<(Error | undefined)[]> {
     const isNew = (acl: Acl): boolean => !this.#options.authorizer.has(acl);
-    if (!acls.some(isNew) || this.limit.admits(client)) return this.#change(addAcls(acls));
-    const refusal = new OperationalError("POLICY_VIOLATION", this.limit.refusal);
+    const addedBytes = acls.filter(isNew).length * TYPICAL_ACL_BYTES;
+    if (addedBytes === 0 || this.#limit.admits(client, "new", addedBytes)) return this.#change(addAcls(acls));
+    const refusal = new OperationalError("POLICY_VIOLATION", this.#limit.refusal);
     return acls.map((acl) => (isNew(acl) ? refusal : undefined));
   }
 

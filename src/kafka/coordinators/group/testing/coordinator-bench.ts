@@ -1,3 +1,4 @@
+import { StatePool } from "../../../../host/state-limits.ts";
 import type { Timers } from "../../../../host/clock.ts";
 import type { Logger } from "../../../../host/log.ts";
 import { assert, must } from "../../../../lib/assert.ts";
@@ -66,6 +67,7 @@ export class CoordinatorBench {
       soon: (callback) => host.timers.soon(callback),
     };
     this.coordinator = new GroupCoordinator({
+      statePool: new StatePool(host),
       consumers: testEnvironment(),
       host: { ...host, timers, log: this.#logger() },
       config: { ...CONFIG, ...config },
