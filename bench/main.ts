@@ -3,6 +3,7 @@ import process from "node:process";
 /** These need servers that the harness cannot give them, and read their own options. */
 const PROGRAMS = new Map<string, () => Promise<unknown>>([
   ["client-state", () => import("./client-state/run.ts")],
+  ["apache-state", () => import("./client-state/apache.ts")],
   ["outages", () => import("./outages/run.ts")],
 ]);
 

@@ -6,6 +6,7 @@ import { buildBatch } from "../../src/kafka/records/build.ts";
 import { isOperational } from "../../src/lib/error.ts";
 import type { ZooKeeperClient } from "../../src/zookeeper/client/client.ts";
 
+export const CLIENTS_AT_ONCE = 20;
 export const TOPIC = "events";
 export const PARTITIONS = Array.from({ length: 50 }, (_, index) => index);
 
@@ -22,9 +23,15 @@ export interface Growth {
   readonly kind: StateKind;
   /** The entries that one call of `add` makes, if not one. */
   readonly entries?: number;
+  /** How many calls of `add` show what an entry costs. */
+  readonly sample: number;
+  /** Apache's default limit, or 0 if Kafka 2.7.1 has no such state. */
+  readonly apacheMax?: number;
   /** Does what one careless client does. Resolves with false if it is refused. */
   add(clients: Clients): Promise<boolean>;
 }
+
+export const isInZooKeeper = ({ kind }: Growth): boolean => kind === "znodes" || kind === "watches";
 
 const newName = (): string => `job-${randomUUID()}`;
 const WATCHED = Array.from({ length: 2000 }, () => `/${newName()}`);
@@ -85,11 +92,12 @@ async function heartbeat(kafka: BrokerConnection, groupId: string, memberEpoch: 
 export const GROWTHS: readonly Growth[] = [
   {
     name: "open transaction",
+    sample: 2000,
     kind: "open_transactions",
     async add({ kafka }) {
       const id = newName();
       const { producerId, producerEpoch } = await initProducer(kafka, id);
-      const { resultsByTopicV3AndBelow } = await kafka.send(apis.addPartitionsToTxn, 3, {
+      const { resultsByTopicV3AndBelow } = await kafka.send(apis.addPartitionsToTxn, 2, {
         transactions: [],
         v3AndBelowTransactionalId: id,
         v3AndBelowProducerId: producerId,
@@ -101,23 +109,27 @@ export const GROWTHS: readonly Growth[] = [
   },
   {
     name: "transactional id",
+    sample: 7000,
     kind: "transactional_ids",
     add: async ({ kafka }) => (await initProducer(kafka, newName())).errorCode === 0,
   },
   {
     name: "producer entry, one batch",
+    sample: 600,
     kind: "producers",
     entries: PARTITIONS.length,
     add: ({ kafka }) => runProducer(kafka, 1),
   },
   {
     name: "producer entry, five batches",
+    sample: 600,
     kind: "producers",
     entries: PARTITIONS.length,
     add: ({ kafka }) => runProducer(kafka, 5),
   },
   {
     name: "classic member",
+    sample: 2000,
     kind: "group_members",
     async add({ kafka }) {
       const groupId = newName();
@@ -134,10 +146,18 @@ export const GROWTHS: readonly Growth[] = [
       return errorCode === 0;
     },
   },
-  { name: "consumer protocol member", kind: "group_members", add: ({ kafka }) => heartbeat(kafka, newName(), 0) },
-  { name: "empty group", kind: "groups", add: ({ kafka }) => commit(kafka, newName()) },
+  {
+    name: "consumer protocol member",
+    sample: 2000,
+    apacheMax: 0,
+    kind: "group_members",
+    add: ({ kafka }) => heartbeat(kafka, newName(), 0),
+  },
+  { name: "empty group", sample: 7000, kind: "groups", add: ({ kafka }) => commit(kafka, newName()) },
   {
     name: "empty consumer protocol group",
+    sample: 2000,
+    apacheMax: 0,
     kind: "groups",
     async add({ kafka }) {
       const id = newName();
@@ -146,13 +166,22 @@ export const GROWTHS: readonly Growth[] = [
   },
   {
     name: "offset",
+    sample: 1000,
     kind: "groups",
     entries: PARTITIONS.length,
     add: ({ kafka }) => commit(kafka, newName(), PARTITIONS),
   },
-  { name: "partition", kind: "partitions", entries: 10, add: ({ kafka }) => createTopic(kafka, newName(), 10) },
+  {
+    name: "partition",
+    sample: 100,
+    kind: "partitions",
+    entries: 10,
+    add: ({ kafka }) => createTopic(kafka, newName(), 10),
+  },
   {
     name: "fetch session",
+    sample: 500,
+    apacheMax: 1000,
     kind: "fetch_sessions",
     async add({ kafka }) {
       const partitions = PARTITIONS.map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1 }));
@@ -164,6 +193,7 @@ export const GROWTHS: readonly Growth[] = [
   },
   {
     name: "connection",
+    sample: 1500,
     kind: "connections",
     async add({ connect }) {
       try {
@@ -177,6 +207,7 @@ export const GROWTHS: readonly Growth[] = [
   },
   {
     name: "ACL",
+    sample: 1000,
     kind: "acls",
     entries: 10,
     async add({ kafka }) {
@@ -187,6 +218,7 @@ export const GROWTHS: readonly Growth[] = [
   },
   {
     name: "watch",
+    sample: 80,
     kind: "watches",
     entries: WATCHED.length,
     async add({ zookeeper, openSession }) {
@@ -198,6 +230,7 @@ export const GROWTHS: readonly Growth[] = [
   },
   {
     name: "znode",
+    sample: 40000,
     kind: "znodes",
     add: async ({ zookeeper }) => (await zookeeper.create(`/${newName()}`, Buffer.alloc(100))).ok,
   },

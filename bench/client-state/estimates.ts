@@ -1,0 +1,237 @@
+// Prints, as JSON, the estimate of each shape of client state divided by the heap that it takes. It needs
+// `node --expose-gc --single-threaded`, since V8's background threads allocate and keep objects alive.
+import { getHeapStatistics } from "node:v8";
+import type { Now } from "../../src/kafka/coordinators/deadlines.ts";
+import type { GroupCore } from "../../src/kafka/coordinators/group/group-core.ts";
+import { GroupLoad } from "../../src/kafka/coordinators/group/group-load.ts";
+import { encodeRecord } from "../../src/kafka/coordinators/group/group-records.ts";
+import { GroupScript } from "../../src/kafka/coordinators/group/testing/group-script.ts";
+import { TransactionCore } from "../../src/kafka/coordinators/transaction/transaction-core.ts";
+import { decodeSnapshot, encodeSnapshot } from "../../src/kafka/log/producers/producer-snapshot.ts";
+import { ProducerState } from "../../src/kafka/log/producers/producer-state.ts";
+import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
+import { buildBatch } from "../../src/kafka/records/build.ts";
+import { AclIndex } from "../../src/kafka/security/acl/acl-index.ts";
+import { decodeAcls, encodeAcls } from "../../src/kafka/znodes/acl.ts";
+import { must } from "../../src/lib/assert.ts";
+import { ZXID_ZERO } from "../../src/zookeeper/protocol/ids.ts";
+import { DataTree } from "../../src/zookeeper/tree/tree.ts";
+import { WatchMode, WatchTable } from "../../src/zookeeper/tree/watches.ts";
+
+interface State {
+  readonly bytes: number;
+  /** What takes the memory, unless this object does. */
+  readonly core?: object;
+}
+
+/** Halfway between two sizes at which a Map doubles. */
+const COUNT = 3000;
+const range = (length: number): number[] => Array.from({ length }, (_, index) => index);
+const now = (): Now => ({ ms: performance.now(), wallMs: Date.now() });
+/** A flat string of its own, as decoding makes them. */
+const decoded = (text: string): string => Buffer.from(text).toString();
+const usual = (index: number): string => decoded(`${index}`.padEnd(40, "x"));
+const chinese = (index: number): string => decoded(`${index}`.padEnd(200, "名"));
+
+function producers(batches: number, isLoaded = false): State {
+  const state = new ProducerState();
+  for (const producerId of range(2 * COUNT))
+    for (const baseSequence of range(batches)) {
+      const batch = buildBatch([{ key: null, value: null, timestamp: Date.now() }], {
+        producerId,
+        producerEpoch: 0,
+        baseSequence,
+      });
+      state.apply(batch, 0, batch.length, Date.now());
+    }
+  if (isLoaded) state.reset(1, decodeSnapshot(encodeSnapshot(state.producers)));
+  return state;
+}
+
+function transactions(stage: "new" | "open" | "committed", name = usual, partitionCount = 1): State {
+  const core = new TransactionCore({ rules: { timeoutMsMax: 1, idExpirationMs: 1 }, partitionCount: 1 });
+  core.loading(0, 0);
+  core.loaded(0, new Map());
+  const submit = (request: Parameters<typeof core.submit>[0]): void => {
+    core.submit(request, 1, now());
+    for (const effect of core.effects)
+      if (effect.kind === "append" && effect.token !== undefined) core.appended(effect.token, ErrorCode.NONE, now());
+      else if (effect.kind === "markers")
+        core.markersWritten(
+          effect.token,
+          effect.partitions.map((one) => ({ ...one, error: ErrorCode.NONE })),
+          now(),
+        );
+    core.effects.length = 0;
+  };
+  for (const producerId of range(COUNT)) {
+    const producer = { transactionalId: name(producerId), producerId, producerEpoch: 0 };
+    const topic = usual(0);
+    const partitions = range(partitionCount).map((partition) => ({ topic, partition }));
+    submit({ kind: "init", ...producer, timeoutMs: 1, current: undefined, unusedProducerId: producerId });
+    if (stage !== "new") submit({ kind: "add", ...producer, partitions });
+    if (stage === "committed") submit({ kind: "end", ...producer, committed: true });
+  }
+  return { core, bytes: core.bytes("ids") + core.bytes("open") };
+}
+
+type GroupStep = (core: GroupCore, groupId: string) => void;
+
+function groups(count: number, steps: readonly GroupStep[], { name = usual, isLoaded = false } = {}): State {
+  const script = new GroupScript({ offsetMetadataCharsMax: 4096, maxSize: 100 });
+  const { core } = script;
+  const load = new GroupLoad();
+  for (const index of range(count))
+    for (const step of steps) {
+      step(core, name(index));
+      core.expire(now());
+      for (const effect of core.effects) {
+        if (effect.kind !== "append" || effect.token === undefined) continue;
+        if (effect.producer !== undefined) core.staged(effect.token, index);
+        core.appended(effect.token, ErrorCode.NONE, index, now());
+        if (!isLoaded) continue;
+        const batch = buildBatch(effect.records.map((record) => ({ ...encodeRecord(record), timestamp: 0 })));
+        load.batch(batch, 0, batch.length);
+      }
+      core.effects.length = 0;
+    }
+  if (isLoaded) script.load(load.finish());
+  core.effects.length = 0;
+  return { core, bytes: core.usage.groupBytes + core.usage.memberBytes };
+}
+
+function commit(count: number, { topics = 1, metadata = "", isStaged = false } = {}): GroupStep {
+  return (core, groupId) => {
+    const partitions = range(topics)
+      .map(usual)
+      .flatMap((topic) =>
+        range(count).map((partition) => ({
+          topic,
+          partition,
+          offset: 1,
+          leaderEpoch: 0,
+          metadata: decoded(metadata),
+          commitWallMs: undefined,
+        })),
+      );
+    const request = { groupId, memberId: "", instanceId: null, generation: -1, retentionMs: undefined, partitions };
+    core.commit(isStaged ? { ...request, producer: { producerId: 1, producerEpoch: 0 } } : request, 1, now());
+  };
+}
+
+function join(members: number, requireKnownMemberId = false): GroupStep {
+  return (core, groupId) => {
+    for (const index of range(members))
+      core.join(
+        {
+          groupId,
+          memberId: "",
+          instanceId: null,
+          clientId: usual(index),
+          clientHost: decoded("/10.0.0.1"),
+          rebalanceTimeoutMs: 900_000,
+          sessionTimeoutMs: 900_000,
+          protocolType: "consumer",
+          protocols: [{ name: "range", metadata: Buffer.alloc(10) }],
+          requireKnownMemberId,
+          supportsSkipping: false,
+          reason: null,
+          memberSuffix: usual(index),
+        },
+        1,
+        now(),
+      );
+  };
+}
+
+const sync: GroupStep = (core, groupId) => {
+  const memberId = `${usual(0)}-${usual(0)}`;
+  const assignments = [{ memberId, assignment: Buffer.alloc(10) }];
+  core.sync(
+    { groupId, memberId, instanceId: null, generation: 1, protocolType: null, protocolName: null, assignments },
+    1,
+    now(),
+  );
+};
+
+function acls(each: number, name = usual): State {
+  const index = new AclIndex();
+  const stored = encodeAcls(
+    range(each).map((user) => ({ principal: name(user), host: "*", operation: "Read", permission: "Allow" })),
+  );
+  for (const at of range((2 * COUNT) / each))
+    index.set({ resourceType: "Topic", patternType: "Literal", name: name(at) }, decodeAcls("", stored));
+  return index;
+}
+
+function znodes(name: typeof usual, suffixes = [""], owner = 0): State {
+  const tree = new DataTree({ extendedTypes: false, emulate353Ttl: false }, { watchEvent() {}, quotaExceeded() {} });
+  for (const index of range(COUNT))
+    for (const suffix of suffixes) {
+      const path = decoded(`/${name(index)}${suffix}`);
+      tree.create({ path, data: Buffer.alloc(100), acl: null, owner: BigInt(owner), parentCVersion: -1 }, ZXID_ZERO, 0);
+    }
+  return tree;
+}
+
+function watches(watchers: number, name = usual): State {
+  const table = new WatchTable();
+  for (const watcher of range(watchers)) for (const at of range(COUNT)) table.add(name(at), watcher, WatchMode.once);
+  return table;
+}
+
+const STATES: Record<string, () => State> = {
+  "producers with one batch": () => producers(1),
+  "producers with two batches": () => producers(2),
+  "producers with all their batches": () => producers(6),
+  "loaded producers": () => producers(3, true),
+  "transactional ids": () => transactions("new"),
+  "long transactional ids": () => transactions("new", chinese),
+  "transactional ids after a commit": () => transactions("committed"),
+  "open transactions": () => transactions("open"),
+  "transactions on many partitions": () => transactions("open", usual, 24),
+  "groups with one offset": () => groups(COUNT, [commit(1)]),
+  "loaded groups with long names": () => groups(COUNT / 2, [commit(1)], { name: chinese, isLoaded: true }),
+  offsets: () => groups(200, [commit(48)]),
+  "loaded offsets": () => groups(200, [commit(48)], { isLoaded: true }),
+  "offsets of many topics": () => groups(100, [commit(1, { topics: 48 })]),
+  "offsets with metadata": () => groups(100, [commit(48, { metadata: chinese(0) })]),
+  "offsets in transactions": () => groups(100, [commit(48, { isStaged: true })]),
+  "groups with one member": () => groups(750, [join(1), sync]),
+  "loaded groups with one member": () => groups(750, [join(1), sync], { isLoaded: true }),
+  "joining members": () => groups(50, [join(48)]),
+  "pending members": () => groups(100, [join(48, true)]),
+  "resources with one ACL": () => acls(1),
+  "resources with ten ACLs": () => acls(10),
+  "resources with many ACLs": () => acls(100),
+  "ACLs with long names": () => acls(2, chinese),
+  znodes: () => znodes(usual),
+  "znodes with long names": () => znodes(chinese),
+  "znodes with one child": () => znodes(usual, ["", "/state"]),
+  "ephemeral znodes": () => znodes(usual, [""], 7),
+  "paths with one watch": () => watches(1),
+  "long paths with two watches": () => watches(2, chinese),
+  "paths with many watches": () => watches(12),
+};
+
+function liveBytes(): number {
+  must(globalThis.gc, "--expose-gc")();
+  return getHeapStatistics().used_heap_size;
+}
+
+const held = new Set<State>();
+
+function hold(build: () => State): number {
+  const state = build();
+  held.add(state);
+  return state.bytes;
+}
+
+// What is freed with a state does not include the code that was compiled for it.
+const ratios = Object.entries(STATES).map(([name, build]) => {
+  const estimate = hold(build);
+  const before = liveBytes();
+  held.clear();
+  return { name, ratio: estimate / (before - liveBytes()) };
+});
+console.log(JSON.stringify(ratios));
