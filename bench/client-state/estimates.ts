@@ -2,10 +2,10 @@
 // `node --expose-gc --single-threaded`, since V8's background threads allocate and keep objects alive.
 import { getHeapStatistics } from "node:v8";
 import type { Now } from "../../src/kafka/coordinators/deadlines.ts";
-import type { GroupCore } from "../../src/kafka/coordinators/group/group-core.ts";
+import { GroupCore } from "../../src/kafka/coordinators/group/group-core.ts";
 import { GroupLoad } from "../../src/kafka/coordinators/group/group-load.ts";
 import { encodeRecord } from "../../src/kafka/coordinators/group/group-records.ts";
-import { GroupScript } from "../../src/kafka/coordinators/group/testing/group-script.ts";
+import { testEnvironment } from "../../src/kafka/coordinators/group/testing/consumer-environment.ts";
 import { TransactionCore } from "../../src/kafka/coordinators/transaction/transaction-core.ts";
 import { decodeSnapshot, encodeSnapshot } from "../../src/kafka/log/producers/producer-snapshot.ts";
 import { ProducerState } from "../../src/kafka/log/producers/producer-state.ts";
@@ -25,7 +25,7 @@ interface State {
 }
 
 /** Halfway between two sizes at which a Map doubles. */
-const COUNT = 3000;
+const COUNT = 1500;
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index);
 const now = (): Now => ({ ms: performance.now(), wallMs: Date.now() });
 /** A flat string of its own, as decoding makes them. */
@@ -35,7 +35,7 @@ const chinese = (index: number): string => decoded(`${index}`.padEnd(200, "名")
 
 function producers(batches: number, isLoaded = false): State {
   const state = new ProducerState();
-  for (const producerId of range(2 * COUNT))
+  for (const producerId of range(COUNT))
     for (const baseSequence of range(batches)) {
       const batch = buildBatch([{ key: null, value: null, timestamp: Date.now() }], {
         producerId,
@@ -78,8 +78,17 @@ function transactions(stage: "new" | "open" | "committed", name = usual, partiti
 type GroupStep = (core: GroupCore, groupId: string) => void;
 
 function groups(count: number, steps: readonly GroupStep[], { name = usual, isLoaded = false } = {}): State {
-  const script = new GroupScript({ offsetMetadataCharsMax: 4096, maxSize: 100 });
-  const { core } = script;
+  const rules = {
+    minSessionTimeoutMs: 0,
+    maxSessionTimeoutMs: 900_000,
+    initialRebalanceDelayMs: 0,
+    maxSize: 100,
+    offsetMetadataCharsMax: 4096,
+    offsetsRetentionMs: 900_000,
+  };
+  const core = new GroupCore({ rules, consumers: testEnvironment(), partitionCount: 1 });
+  core.loading(0, 0);
+  core.loaded(0, 0, [], now());
   const load = new GroupLoad();
   for (const index of range(count))
     for (const step of steps) {
@@ -90,12 +99,18 @@ function groups(count: number, steps: readonly GroupStep[], { name = usual, isLo
         if (effect.producer !== undefined) core.staged(effect.token, index);
         core.appended(effect.token, ErrorCode.NONE, index, now());
         if (!isLoaded) continue;
-        const batch = buildBatch(effect.records.map((record) => ({ ...encodeRecord(record), timestamp: 0 })));
+        const batch = buildBatch(
+          effect.records.map((record) => ({ ...must(encodeRecord(record), "a record"), timestamp: 0 })),
+        );
         load.batch(batch, 0, batch.length);
       }
       core.effects.length = 0;
     }
-  if (isLoaded) script.load(load.finish());
+  if (isLoaded) {
+    core.unloaded(0, now());
+    core.loading(0, 1);
+    core.loaded(0, 1, load.finish(), now());
+  }
   core.effects.length = 0;
   return { core, bytes: core.usage.groupBytes + core.usage.memberBytes };
 }
@@ -159,7 +174,7 @@ function acls(each: number, name = usual): State {
   const stored = encodeAcls(
     range(each).map((user) => ({ principal: name(user), host: "*", operation: "Read", permission: "Allow" })),
   );
-  for (const at of range((2 * COUNT) / each))
+  for (const at of range(COUNT / each))
     index.set({ resourceType: "Topic", patternType: "Literal", name: name(at) }, decodeAcls("", stored));
   return index;
 }
@@ -184,7 +199,7 @@ const STATES: Record<string, () => State> = {
   "producers with one batch": () => producers(1),
   "producers with two batches": () => producers(2),
   "producers with all their batches": () => producers(6),
-  "loaded producers": () => producers(3, true),
+  "loaded producers": () => producers(5, true),
   "transactional ids": () => transactions("new"),
   "long transactional ids": () => transactions("new", chinese),
   "transactional ids after a commit": () => transactions("committed"),

@@ -88,7 +88,6 @@ async function heartbeat(kafka: BrokerConnection, groupId: string, memberEpoch: 
   return (await kafka.send(apis.consumerGroupHeartbeat, 1, request)).errorCode === 0;
 }
 
-/** In an order in which one's limit does not keep the next from growing. */
 export const GROWTHS: readonly Growth[] = [
   {
     name: "open transaction",
@@ -207,12 +206,14 @@ export const GROWTHS: readonly Growth[] = [
   },
   {
     name: "ACL",
-    sample: 1000,
+    sample: 40,
     kind: "acls",
-    entries: 10,
+    entries: 250,
     async add({ kafka }) {
-      const grant = { resourceType: 2, resourceName: newName(), host: "*", operation: 3, permissionType: 3 };
-      const creations = Array.from({ length: 10 }, () => ({ ...grant, principal: `User:${newName()}` }));
+      const grant = { resourceType: 2, host: "*", operation: 3, permissionType: 3 };
+      const creations = Array.from({ length: 25 }, newName).flatMap((resourceName) =>
+        Array.from({ length: 10 }, () => ({ ...grant, resourceName, principal: `User:${newName()}` })),
+      );
       return (await kafka.send(apis.createAcls, 2, { creations })).results[0]?.errorCode === 0;
     },
   },

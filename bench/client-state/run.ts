@@ -22,7 +22,8 @@ import { servesExistingClient, withNode, type Node } from "./node.ts";
 import { WAIT_MS_MAX, type Probe } from "./probed-server.ts";
 
 const GOAL_MS = 100;
-const REFUSALS = 200;
+const SMALL_REQUESTS_IN_FLIGHT = 10;
+const REFUSALS = 20;
 
 const { values: options } = parseArgs({
   options: { only: { type: "string", default: "" }, memory: { type: "string", default: "512m" } },
@@ -31,12 +32,14 @@ const { values: options } = parseArgs({
 /** Returns the number of entries that were accepted. */
 async function grow(growth: Growth, clients: Clients): Promise<number> {
   let [accepted, refused] = [0, 0];
-  const work = async (): Promise<void> => {
+  const work = async (kafka: BrokerConnection): Promise<void> => {
     while (refused < REFUSALS)
-      if (await growth.add(clients)) accepted++;
+      if (await growth.add({ ...clients, kafka })) accepted++;
       else refused++;
   };
-  await Promise.all(Array.from({ length: CLIENTS_AT_ONCE }, work));
+  const connections = await Promise.all(Array.from({ length: CLIENTS_AT_ONCE }, clients.connect));
+  const inFlight = growth.entries === undefined ? SMALL_REQUESTS_IN_FLIGHT : 1;
+  await Promise.all(connections.flatMap((kafka) => Array.from({ length: inFlight }, () => work(kafka))));
   return accepted * (growth.entries ?? 1);
 }
 
@@ -58,19 +61,19 @@ async function inventory(kafka: BrokerConnection): Promise<string> {
 }
 
 /** Prints a row, and returns the longest hold. */
-async function measure(name: string, growths: readonly Growth[], node: Node): Promise<number> {
+async function measure(growth: Growth, node: Node): Promise<number> {
   const { broker, member, connect } = node;
-  const server = growths.some(isInZooKeeper) ? member : broker;
+  const server = isInZooKeeper(growth) ? member : broker;
   let { kafka } = node;
   const { producerId } = await initProducer(kafka, null);
   assert(await produce(kafka, producerId, 0), "the first producer was refused");
   const estimatedBefore = await node.estimatedBytes(server);
   const before = await server.probe();
 
-  let entries = 0;
-  for (const growth of growths) entries += await grow(growth, node);
+  const entries = await grow(growth, node);
   const estimated = (await node.estimatedBytes(server)) - estimatedBefore;
   const grown = await server.probe();
+  console.error(`${growth.name}: ${entries} accepted in a heap of ${grown.heapUsed} bytes; listing and restarting`);
   assert(await produce(kafka, producerId, 1), "an existing producer was refused at the limit");
   const stored = await inventory(kafka);
   const { rssMib } = server;
@@ -98,18 +101,12 @@ async function measure(name: string, growths: readonly Growth[], node: Node): Pr
     WAIT_MS_MAX,
   );
   const holds: Probe[] = [grown, listed, restarted, await server.probe()];
-  const each =
-    growths.length === 1
-      ? [
-          entries,
-          Math.round(estimated / entries),
-          ...[grown, restarted].map(({ heapUsed }) => Math.round((heapUsed - before.heapUsed) / entries)),
-        ]
-      : ["", "", "", ""];
   console.log(
     tableRow([
-      name,
-      ...each,
+      growth.name,
+      entries,
+      Math.round(estimated / entries),
+      ...[grown, restarted].map(({ heapUsed }) => Math.round((heapUsed - before.heapUsed) / entries)),
       grown.heapUsed / 2 ** 20,
       rssMib,
       ...holds.map(({ clockMs, cpuMs }) => `${clockMs.toFixed(0)} (${cpuMs.toFixed(0)})`),
@@ -118,10 +115,7 @@ async function measure(name: string, growths: readonly Growth[], node: Node): Pr
   return Math.max(...holds.map(({ clockMs }) => clockMs));
 }
 
-const oneOfEach = GROWTHS.filter((one) => !isInZooKeeper(one) && one === GROWTHS.find(({ kind }) => kind === one.kind));
-const rows = [...GROWTHS.map((one) => [one.name, [one]] as const), ["all at once", oneOfEach] as const].filter(
-  ([name]) => new RegExp(options.only).test(name),
-);
+const rows = GROWTHS.filter(({ name }) => new RegExp(options.only).test(name));
 assert(rows.length > 0, `--only ${options.only} matches no row`);
 console.log(
   `ODRADEK_MEMORY=${options.memory}, Node.js ${process.version}. The last four columns are the longest hold in ms (in CPU time).\n`,
@@ -131,12 +125,7 @@ console.log(
 );
 console.log(`|---|${"--:|".repeat(10)}`);
 let longestMs = 0;
-for (const [name, growths] of rows) {
-  const holdMs = await withNode({ memory: options.memory }, (node) => measure(name, growths, node));
-  // With all kinds at once, the heap is nearly full and the holds are the garbage collector's.
-  if (growths.length === 1) longestMs = Math.max(longestMs, holdMs);
-}
-console.log(
-  `\nLongest hold with one kind: ${longestMs.toFixed(0)} ms; the goal is ${GOAL_MS}. Load average: ${loadAverage()}`,
-);
+for (const growth of rows)
+  longestMs = Math.max(longestMs, await withNode({ memory: options.memory }, (node) => measure(growth, node)));
+console.log(`\nLongest hold: ${longestMs.toFixed(0)} ms; the goal is ${GOAL_MS}. Load average: ${loadAverage()}`);
 process.exit(longestMs < GOAL_MS ? 0 : 1);

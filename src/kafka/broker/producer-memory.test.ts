@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
 import { crash, logOf, setDefault, smallCluster, stateMetric } from "../../../test/support/simulated/small-cluster.ts";
 import { OFFSETS, produceErrors } from "../../../test/support/simulated/transaction-cluster.ts";
-import { PRODUCER_ENTRY_BYTES } from "../log/producers/producer-memory.ts";
+import { PRODUCER_ENTRY_BYTES } from "../log/producers/producer-entry.ts";
 import { apis } from "../protocol/apis.ts";
 import { errorName } from "../protocol/error-codes.ts";
 import { buildBatch } from "../records/build.ts";
 
-const IDLE_MS = 20_000;
+const IDLE_MS = 30_000;
 
 async function start(count = 1, settings = []) {
   const idle = `odradek.producer.id.min.idle.ms=${IDLE_MS}`;
@@ -51,7 +51,9 @@ test("at the limit new producers wait, known ones go on, and idle ones make room
   expect(await init()).toBe("NONE");
   expect([10_000, 10_001, open.producerId].map((id) => log().producers.has(id))).toEqual([true, false, true]);
   expect(await write(10_001, { baseSequence: 1 })).toBe("NONE");
-  expect(stateMetric(cluster, "producers")).toBe(log().producers.size * PRODUCER_ENTRY_BYTES);
+  expect(stateMetric(cluster, "producers")).toBe(
+    [...log().producers.values()].reduce((sum, { bytes }) => sum + bytes, 0),
+  );
   await cluster.brokers.send(1, apis.deleteTopics, 4, { topicNames: ["t"], topics: [], timeoutMs: 5000 });
   await cluster.until(() => stateMetric(cluster, "producers") === 0);
 });
@@ -89,6 +91,19 @@ test("recent producers are all loaded, even far above the limit", async () => {
   await crash(cluster, 0.25);
   expect(log().producers.size).toBe(limit);
   expect(await write(10_000, { baseSequence: 1 })).toBe("NONE");
+});
+
+test("producers that all write again stop growing, and no retry is stored twice", async () => {
+  const { cluster, limit, write, jobs, log } = await start();
+  await jobs(limit);
+  const last = 10_000 + Math.floor(0.6 * limit);
+  for (let id = 10_000; id <= last; id++) expect(await write(id, { baseSequence: 1 })).toBe("NONE");
+  expect(stateMetric(cluster, "producers")).toBeLessThan(1.21 * limit * PRODUCER_ENTRY_BYTES);
+  const { endOffset } = log();
+  expect(await write(10_000)).toBe("NONE");
+  expect(await write(last, { baseSequence: 1 })).toBe("NONE");
+  expect(await write(last)).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
+  expect(log().endOffset).toBe(endOffset);
 });
 
 test("a lower expiry frees idle producers at once", async () => {

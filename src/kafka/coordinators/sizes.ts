@@ -1,28 +1,28 @@
+import { textBytes } from "../../lib/heap-bytes.ts";
+
 /** Estimated memory in bytes, without names and metadata. bench/client-state compares them with the heap. */
 export const Bytes = {
-  group: 600,
+  group: 580,
   /** More for a group of the consumer protocol. */
   consumerGroup: 800,
-  offset: 250,
+  offset: 160,
+  time: 16,
+  /** An offset in an open transaction. */
+  stagedOffset: 230,
   /** The map for one topic of a group that has many offsets, or of a transaction. */
-  topic: 250,
+  topic: 190,
   /** More for a group while it has members. */
-  activeGroup: 1000,
-  member: 1200,
-  pendingMember: 400,
-  protocol: 250,
+  activeGroup: 600,
+  member: 550,
+  consumerMember: 1000,
+  pendingMember: 270,
+  protocol: 200,
   subscribedTopic: 250,
-  assignedPartition: 100,
-  transactionalId: 400,
-  openTransaction: 300,
-  transactionPartition: 30,
+  assignedPartition: 85,
+  transactionalId: 265,
+  openTransaction: 200,
+  transactionPartition: 28,
 } as const;
-
-/** V8 stores a string with one byte for each character if it can. */
-export function textBytes(text: string | null): number {
-  if (text === null || text === "") return 0;
-  return /[\u0100-\uffff]/.test(text) ? 2 * text.length : text.length;
-}
 
 export function protocolBytes(protocols: readonly { readonly name: string; readonly metadata: Buffer }[]): number {
   return protocols.reduce((sum, { name, metadata }) => sum + Bytes.protocol + textBytes(name) + metadata.length, 0);

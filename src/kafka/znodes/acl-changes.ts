@@ -1,7 +1,14 @@
 import { must } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
 import { patternKey, type AclPattern } from "../protocol/acls.ts";
-import { createAclPaths, isValidPath, listAclPatterns, readAcls, type StoredAcls } from "./acl-operations.ts";
+import {
+  createAclPaths,
+  isValidPath,
+  listAclPatterns,
+  readAcls,
+  type KnownAcls,
+  type StoredAcls,
+} from "./acl-operations.ts";
 import { ACL_CHANGE_PREFIX, ACL_CHANGE_ROOTS, aclPath, decodeAclChange } from "./acl.ts";
 import { getData, listChildren, remove, sendAll, type Step, type ZkReply } from "./requests.ts";
 
@@ -21,13 +28,18 @@ export interface AclsRead {
 export class AclChangeReader {
   /** When each notification was first seen, by path. */
   #seen = new Map<string, number>();
+  readonly #known: KnownAcls | undefined;
+
+  constructor(known?: KnownAcls) {
+    this.#known = known;
+  }
 
   /** `alsoIn`: see `removeAcls`. */
   *readAll(nowMs: number, alsoIn: readonly AclPattern[]): Step<AclsRead> {
     yield* createAclPaths();
     // Listed first, so that a change during the load leaves a notification that counts as new.
     const notifications = yield* listNotifications();
-    const stored = yield* readAcls(distinct([...(yield* listAclPatterns()), ...alsoIn]));
+    const stored = yield* readAcls(distinct([...(yield* listAclPatterns()), ...alsoIn]), this.#known);
     yield* this.#remember(notifications, nowMs);
     return { isComplete: true, stored };
   }

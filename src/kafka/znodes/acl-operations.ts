@@ -51,6 +51,8 @@ const ZNODE_BYTES_MAX = 1_000_000;
 /** An attempt fails only because another writer's has succeeded. */
 const ATTEMPTS_MAX = 1000;
 
+const PATTERNS_AT_ONCE = 500;
+
 const KINDS = namesOf(PATTERN_TYPE_CODES).flatMap((patternType) =>
   namesOf(RESOURCE_TYPE_CODES).map((resourceType) => ({ resourceType, patternType })),
 );
@@ -87,7 +89,29 @@ export function* listAclPatterns(): Step<AclPattern[]> {
   );
 }
 
-export function* readAcls(patterns: readonly AclPattern[]): Step<StoredAcls[]> {
+/** The entries of a pattern that are in memory already. */
+export type KnownAcls = (pattern: AclPattern) => readonly AclEntry[] | undefined;
+
+/** Returns the known entries where they have not changed, because a second copy of all ACLs may not fit in memory. */
+export function* readAcls(patterns: readonly AclPattern[], known?: KnownAcls): Step<StoredAcls[]> {
+  const all: StoredAcls[] = [];
+  yield* visitAcls(patterns, (stored) => {
+    const entries = known?.(stored.pattern);
+    all.push(entries !== undefined && areSame(entries, stored.entries) ? { ...stored, entries } : stored);
+  });
+  return all;
+}
+
+function areSame(a: readonly AclEntry[], b: readonly AclEntry[]): boolean {
+  return a.map(entryKey).join() === b.map(entryKey).join();
+}
+
+function* visitAcls(patterns: readonly AclPattern[], visit: (stored: StoredAcls) => void): Step<void> {
+  for (let at = 0; at < patterns.length; at += PATTERNS_AT_ONCE)
+    for (const stored of yield* readBatch(patterns.slice(at, at + PATTERNS_AT_ONCE))) visit(stored);
+}
+
+function* readBatch(patterns: readonly AclPattern[]): Step<StoredAcls[]> {
   const replies = yield* sendAfterSync(patterns.map((pattern) => getData(aclPath(pattern))));
   return patterns.map((pattern, index) => {
     const path = aclPath(pattern);
@@ -188,11 +212,11 @@ function* changeAcls(
   let pending = patterns;
   for (let attempt = 0; attempt < ATTEMPTS_MAX && pending.length > 0; attempt++) {
     const writes: { readonly pattern: AclPattern; readonly request: ZkRequest }[] = [];
-    for (const stored of yield* readAcls(pending)) {
+    yield* visitAcls(pending, (stored) => {
       const request = stored.error ?? writeOf(stored, change(stored));
       if (request instanceof Error) failures.set(patternKey(stored.pattern), request);
       else if (request !== undefined) writes.push({ pattern: stored.pattern, request });
-    }
+    });
     const replies = yield* sendAll(writes.map(({ request }) => request));
     if (replies.some(({ code }) => code === ZkCode.NO_NODE)) yield* createAclPaths();
     pending = writes.flatMap(({ pattern, request }, index) => {

@@ -7,9 +7,8 @@ import type { ReadContext } from "../tree/read.ts";
 import type { DataTree } from "../tree/tree.ts";
 import type { Watches } from "../tree/watches.ts";
 
-/** Estimates of the memory, without paths and data. */
-const ZNODE_BYTES = 220;
-const SESSION_BYTES = 300;
+/** About what one more takes, without its path and data. */
+const ZNODE_BYTES = 160;
 const WATCH_BYTES = 130;
 /** A znode's data may always grow by this much, as a counter or a list of ids does. */
 const FREE_GROWTH_BYTES = 64;
@@ -53,7 +52,7 @@ export class ZnodeLimit {
   constructor(pool: StatePool, tree: () => DataTree | undefined) {
     this.#pool = pool;
     this.#tree = tree;
-    this.#limit = pool.add("znodes", { bytes: () => treeBytes(tree()) });
+    this.#limit = pool.add("znodes", { bytes: () => tree()?.bytes ?? 0 });
   }
 
   admits(growth: Growth, path: string, bytes: number, { ids, sessionId }: Origin): boolean {
@@ -78,20 +77,14 @@ export class ZnodeLimit {
   }
 }
 
-function treeBytes(tree: DataTree | undefined): number {
-  if (tree === undefined) return 0;
-  return tree.nodeCount * ZNODE_BYTES + tree.approximateDataSize + tree.acls.bytes + tree.sessions.size * SESSION_BYTES;
-}
-
 /** Decides, on any member, whether a read may leave a watch on an existing znode. */
 export class WatchLimit {
   readonly #pool: StatePool;
   readonly #limit: StateLimit;
 
   constructor(pool: StatePool, watches: () => Watches | undefined) {
-    const countOf = (all: Watches | undefined): number => (all === undefined ? 0 : all.data.size + all.child.size);
     this.#pool = pool;
-    this.#limit = pool.add("watches", { bytes: () => countOf(watches()) * WATCH_BYTES });
+    this.#limit = pool.add("watches", { bytes: () => watches()?.bytes ?? 0 });
   }
 
   admits(path: string, { ids, session }: ReadContext): boolean {

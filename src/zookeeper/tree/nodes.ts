@@ -2,6 +2,7 @@ import { assert } from "../../lib/assert.ts";
 import type { Zxid } from "../protocol/ids.ts";
 import type { Acl } from "./acl-table.ts";
 import type { NameMap } from "./name-map.ts";
+import { NO_OWNER } from "./owner.ts";
 
 /**
  * A compact znode: it stores its name instead of its path, its stat in shared typed arrays, and its data as a latin1
@@ -26,7 +27,8 @@ export class Znode {
     this.name = name;
     this.data = data;
     this.acl = acl;
-    this.owner = owner;
+    // Each zero that was decoded is an object of its own.
+    this.owner = owner === NO_OWNER ? NO_OWNER : owner;
     this.row = row;
   }
 

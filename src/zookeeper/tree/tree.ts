@@ -1,4 +1,5 @@
 import { must } from "../../lib/assert.ts";
+import { MAP_ENTRY_BYTES, SET_ENTRY_BYTES, stringBytes } from "../../lib/heap-bytes.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { ZXID_ZERO, type SessionId, type Zxid } from "../protocol/ids.ts";
 import type { AclEntry, Stat } from "../protocol/records.ts";
@@ -46,6 +47,16 @@ export interface NewNode {
   readonly parentCVersion: number;
 }
 
+/** Estimates of the heap, without names and data. A znode's stat takes 52 bytes outside it. */
+const ZNODE_BYTES = 96 + MAP_ENTRY_BYTES;
+const OWNER_BYTES = 24 + SET_ENTRY_BYTES;
+const CHILDREN_BYTES = 230;
+const SESSION_BYTES = 300;
+
+function bytesOf({ name, owner }: Znode): number {
+  return ZNODE_BYTES + stringBytes(name) + (owner === NO_OWNER ? 0 : OWNER_BYTES);
+}
+
 const ZERO_NUMBERS: StatNumbers = {
   czxid: ZXID_ZERO,
   mzxid: ZXID_ZERO,
@@ -85,6 +96,7 @@ export class DataTree {
   #descendants = 0;
   #dataBytes = 0;
   #pathChars = 0;
+  #nodeBytes = 0;
   #ephemeralCount = 0;
 
   constructor(options: OwnerOptions, listener: TreeListener) {
@@ -107,6 +119,11 @@ export class DataTree {
   /** Path characters plus data bytes. The root is counted twice here too. */
   get approximateDataSize(): number {
     return this.#pathChars + this.#dataBytes + ROOT_PATH.length + (this.root.data?.length ?? 0);
+  }
+
+  /** An estimate of the memory of the znodes, their ACLs and the sessions. */
+  get bytes(): number {
+    return this.#nodeBytes + this.#dataBytes + this.acls.bytes + this.sessions.size * SESSION_BYTES;
   }
 
   find(path: string): Znode | undefined {
@@ -287,6 +304,7 @@ export class DataTree {
   attach(parent: Znode, path: string, data: Buffer | null, acl: Acl, owner: bigint, numbers: StatNumbers): Znode {
     const ownership = ownershipOf(owner, this.options);
     const node = new Znode(parent, packName(nameOf(path)), packData(data), acl, owner, this.stats.allocate(numbers));
+    this.#nodeBytes += bytesOf(node) + (parent.children === undefined ? CHILDREN_BYTES : 0);
     parent.children ??= new NameMap();
     this.listings.forget(parent.children.shardOf(node.name));
     parent.children.add(node.name, node);
@@ -357,6 +375,7 @@ export class DataTree {
     this.listings.forget(siblings.shardOf(node.name));
     siblings.delete(node.name);
     if (siblings.size === 0) parent.children = undefined;
+    this.#nodeBytes -= bytesOf(node) + (parent.children === undefined ? CHILDREN_BYTES : 0);
     this.#descendants -= 1;
     this.#dataBytes -= node.data?.length ?? 0;
     this.#pathChars -= pathLength;

@@ -3,6 +3,7 @@ import { LOOSE_WATCH_BYTES_MAX, LOOSE_WATCH_BYTES_OWN, PATH_CHARS_MAX, SUBTREE_D
 import type { EventType } from "../protocol/op-codes.ts";
 import { EventType as Event } from "../protocol/op-codes.ts";
 import type { AclEntry } from "../protocol/records.ts";
+import { PathWatchers, type WatcherId } from "./path-watchers.ts";
 import { ancestorsOf, parentPath } from "./paths.ts";
 
 /**
@@ -10,8 +11,7 @@ import { ancestorsOf, parentPath } from "./paths.ts";
  * a watcher can have several modes on one path).
  */
 
-/** Opaque: the server gives each connection a number. */
-export type WatcherId = number;
+export type { WatcherId };
 
 export const WatchMode = { once: 1, persistent: 2, recursive: 4 } as const;
 export type WatchMode = (typeof WatchMode)[keyof typeof WatchMode];
@@ -31,14 +31,19 @@ const LOOSE = 8;
 const WATCH_BYTES = 256;
 
 export class WatchTable {
-  /** Path → watcher → bit mask of modes. */
-  readonly #byPath = new Map<string, Map<WatcherId, number>>();
+  readonly #byPath = new Map<string, PathWatchers>();
   readonly #byWatcher = new Map<WatcherId, Set<string>>();
   readonly #looseBytesByWatcher = new Map<WatcherId, number>();
   looseBytesMax = LOOSE_WATCH_BYTES_MAX;
   #looseBytes = 0;
   #recursive = 0;
   #size = 0;
+  #bytes = 0;
+
+  /** An estimate of the table's memory. */
+  get bytes(): number {
+    return this.#bytes;
+  }
 
   /** Number of (path, watcher) pairs. */
   get size(): number {
@@ -66,16 +71,18 @@ export class WatchTable {
   }
 
   #add(path: string, watcher: WatcherId, mode: number): void {
-    const watchers = this.#byPath.get(path);
-    const modes = watchers?.get(watcher) ?? 0;
-    if (watchers === undefined) this.#byPath.set(path, new Map([[watcher, mode]]));
-    else watchers.set(watcher, modes | mode);
+    let watchers = this.#byPath.get(path);
+    if (watchers === undefined) this.#byPath.set(path, (watchers = new PathWatchers(path)));
+    const modes = watchers.modesOf(watcher);
+    this.#bytes -= watchers.bytes;
+    watchers.set(watcher, modes | mode);
+    this.#bytes += watchers.bytes;
     if ((mode & ~modes & WatchMode.recursive) !== 0) this.#recursive += 1;
     if (modes !== 0) return;
     this.#size += 1;
     const paths = this.#byWatcher.get(watcher);
-    if (paths === undefined) this.#byWatcher.set(watcher, new Set([path]));
-    else paths.add(path);
+    if (paths === undefined) this.#byWatcher.set(watcher, new Set([watchers.path]));
+    else paths.add(watchers.path);
   }
 
   /** Adds a watch that needs no znode, so that nothing else bounds their number. Returns false beyond the limits. */
@@ -92,13 +99,13 @@ export class WatchTable {
   }
 
   has(path: string, watcher: WatcherId, modes: number): boolean {
-    return ((this.#byPath.get(path)?.get(watcher) ?? 0) & modes) !== 0;
+    return ((this.#byPath.get(path)?.modesOf(watcher) ?? 0) & modes) !== 0;
   }
 
   /** Returns whether the watcher had any of these modes. */
   remove(path: string, watcher: WatcherId, modes: number): boolean {
     const watchers = this.#byPath.get(path);
-    const before = watchers?.get(watcher) ?? 0;
+    const before = watchers?.modesOf(watcher) ?? 0;
     if (watchers === undefined || (before & modes) === 0) return false;
     this.#setModes(path, watchers, watcher, before, before & ~modes);
     return true;
@@ -108,7 +115,7 @@ export class WatchTable {
   removeWatcher(watcher: WatcherId): void {
     for (const path of this.#byWatcher.get(watcher) ?? []) {
       const watchers = this.#byPath.get(path);
-      if (watchers !== undefined) this.#setModes(path, watchers, watcher, watchers.get(watcher) ?? 0, 0);
+      if (watchers !== undefined) this.#setModes(path, watchers, watcher, watchers.modesOf(watcher), 0);
     }
   }
 
@@ -118,12 +125,12 @@ export class WatchTable {
     const here = this.#byPath.get(path);
     if (here !== undefined) {
       fired = new Set(here.keys());
-      for (const [watcher, modes] of here)
+      for (const [watcher, modes] of here.entries())
         if ((modes & WatchMode.once) !== 0) this.#setModes(path, here, watcher, modes, modes & ~WatchMode.once);
     }
     if (this.#recursive === 0) return fired;
     for (const above of ancestorsOf(path, SUBTREE_DEPTH_MAX)) {
-      for (const [watcher, modes] of this.#byPath.get(above) ?? [])
+      for (const [watcher, modes] of this.#byPath.get(above)?.entries() ?? [])
         if ((modes & WatchMode.recursive) !== 0) (fired ??= new Set()).add(watcher);
     }
     return fired;
@@ -136,7 +143,7 @@ export class WatchTable {
     this.#looseBytes += bytes;
   }
 
-  #setModes(path: string, watchers: Map<WatcherId, number>, watcher: WatcherId, before: number, after: number): void {
+  #setModes(path: string, watchers: PathWatchers, watcher: WatcherId, before: number, after: number): void {
     if ((before & ~after & WatchMode.recursive) !== 0) this.#recursive -= 1;
     if ((after & ~LOOSE) !== 0) {
       watchers.set(watcher, after);
@@ -144,7 +151,9 @@ export class WatchTable {
     }
     if ((before & LOOSE) !== 0) this.#countLoose(watcher, -(path.length + WATCH_BYTES));
     this.#size -= 1;
+    this.#bytes -= watchers.bytes;
     watchers.delete(watcher);
+    this.#bytes += watchers.bytes;
     if (watchers.size === 0) this.#byPath.delete(path);
     const paths = this.#byWatcher.get(watcher);
     paths?.delete(path);
@@ -161,6 +170,10 @@ export class Watches {
 
   constructor(deliver: (watcher: WatcherId, event: WatchEvent) => void) {
     this.#deliver = deliver;
+  }
+
+  get bytes(): number {
+    return this.data.bytes + this.child.bytes;
   }
 
   created(path: string, zxid: Zxid, acl: readonly AclEntry[], parentAcl: readonly AclEntry[]): void {

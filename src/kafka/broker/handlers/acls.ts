@@ -1,12 +1,13 @@
-import { must } from "../../../lib/assert.ts";
 import { errorCode, toError } from "../../../lib/error.ts";
 import { onCluster } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
-import { aclFromFields, aclToFields, filterFromFields } from "../../protocol/acl-fields.ts";
+import { aclFromFields, aclToFields, filterFromFields, type AclFields } from "../../protocol/acl-fields.ts";
+import { aclOf, PATTERN_TYPE_CODES, RESOURCE_TYPE_CODES } from "../../protocol/acls.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { createAcls } from "../../protocol/messages/create-acls.ts";
 import { deleteAcls } from "../../protocol/messages/delete-acls.ts";
 import { describeAcls } from "../../protocol/messages/describe-acls.ts";
+import type { PatternAcls } from "../../security/acl/acl-index.ts";
 import type { AclStore } from "../../security/acl/acl-store.ts";
 
 interface Outcome {
@@ -37,10 +38,9 @@ export function aclRoutes(store?: AclStore): Route[] {
         if (store === undefined) return { throttleTimeMs: 0, ...DISABLED, resources: [] };
         const filter = parsed(filterFromFields, request);
         if (filter instanceof Error) return { throttleTimeMs: 0, ...outcomeOf(filter), resources: [] };
-        const resources = await pace.map(await pace.run(store.find(filter)), (entries) => {
-          pace.spend(entries.length);
-          const acls = entries.map(aclToFields);
-          return { ...must(acls[0], "a pattern's first ACL"), acls };
+        const resources = await pace.map(await pace.run(store.find(filter)), (found) => {
+          pace.spend(found.entries.length);
+          return new DescribedResource(found);
         });
         return { throttleTimeMs: 0, ...outcomeOf(undefined), resources };
       },
@@ -79,6 +79,26 @@ export function aclRoutes(store?: AclStore): Route[] {
       },
     ),
   ];
+}
+
+/** Its ACLs are converted while the response is encoded, because a second copy of all ACLs may not fit in memory. */
+class DescribedResource {
+  readonly resourceType: number;
+  readonly resourceName: string;
+  readonly patternType: number;
+  readonly #found: PatternAcls;
+
+  constructor(found: PatternAcls) {
+    this.resourceType = RESOURCE_TYPE_CODES[found.pattern.resourceType];
+    this.resourceName = found.pattern.name;
+    this.patternType = PATTERN_TYPE_CODES[found.pattern.patternType];
+    this.#found = found;
+  }
+
+  get acls(): AclFields[] {
+    const { pattern, entries } = this.#found;
+    return entries.map((entry) => aclToFields(aclOf(pattern, entry)));
+  }
 }
 
 function parsed<Fields, T>(parse: (fields: Fields) => T, fields: Fields): T | Error {

@@ -1,4 +1,4 @@
-import { PRODUCER_ENTRY_BYTES } from "../../log/producers/producer-memory.ts";
+import { PRODUCER_ENTRY_BYTES } from "../../log/producers/producer-entry.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
 import type { StateLimit } from "../../../host/state-limits.ts";

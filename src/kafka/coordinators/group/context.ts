@@ -68,9 +68,8 @@ export type PendingAppend =
       readonly kind: "commit";
       readonly group: Group;
       readonly ticket: number;
-      /** Parallel arrays: `values[i]` is the offset being appended for `entries[i]`. */
-      readonly entries: readonly OffsetEntry[];
-      readonly values: readonly CommittedOffset[];
+      /** The offset being appended for each entry. */
+      readonly values: ReadonlyMap<OffsetEntry, CommittedOffset>;
       /** One per partition of the request: the validation error, or NONE if it waits for the append. */
       readonly errors: ErrorCode[];
     }
@@ -102,7 +101,7 @@ export class GroupContext {
     this.effects.push({ kind: "log", level, message, fields });
   }
 
-  /** Tokens are allocated before the append, so that the entries being appended can refer to theirs. */
+  /** Tokens are allocated before the append, so that what is being appended can refer to its token. */
   newToken(): number {
     return this.#nextToken++;
   }

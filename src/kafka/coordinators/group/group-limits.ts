@@ -1,7 +1,8 @@
 import type { StateClient } from "../../../host/state-holders.ts";
 import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
+import { textBytes } from "../../../lib/heap-bytes.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { Bytes, protocolBytes, textBytes } from "../sizes.ts";
+import { Bytes, protocolBytes } from "../sizes.ts";
 import type { Refusal } from "./consumer/types.ts";
 import type { GroupCore } from "./group-core.ts";
 import type { CommitRequest, JoinRequest } from "./types.ts";

@@ -1,19 +1,53 @@
+import { stringBytes } from "../../../lib/heap-bytes.ts";
 import { LazyMap } from "../../../lib/lazy-map.ts";
+import type { Long } from "../../../lib/long.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
-import { Bytes, textBytes } from "../sizes.ts";
+import { Bytes } from "../sizes.ts";
 import type { CommittedOffset, LoadedGroup, LoadedOffset } from "./types.ts";
 
-/** A group's offset state for one topic partition. */
-export interface OffsetEntry extends TopicPartition {
-  /** What OffsetFetch returns: the latest commit whose append succeeded. */
-  committed: CommittedOffset | undefined;
-  /** Base offset of the batch that holds it; -1 while there is none. */
-  appendedOffset: number;
+/** A group's offset state for one topic partition. A broker may have millions, so the commit is not a separate object. */
+export class OffsetEntry implements TopicPartition {
+  readonly topic: string;
+  readonly partition: number;
+  /** Base offset of the batch that holds `committed`; -1 while there is none. */
+  appendedOffset = -1;
   /** The number of commits still being appended. */
-  pendingCommits: number;
-  /** The token of the latest such append, and this partition's index among its records. */
-  lastToken: number;
-  lastIndex: number;
+  pendingCommits = 0;
+  #offset: Long | undefined;
+  #leaderEpoch = -1;
+  #metadata = "";
+  #commitWallMs: Long = 0;
+  #expireWallMs: Long | undefined;
+
+  constructor(topic: string, partition: number) {
+    this.topic = topic;
+    this.partition = partition;
+  }
+
+  /** What OffsetFetch returns: the latest commit whose append succeeded. */
+  get committed(): CommittedOffset | undefined {
+    if (this.#offset === undefined) return undefined;
+    return {
+      offset: this.#offset,
+      leaderEpoch: this.#leaderEpoch,
+      metadata: this.#metadata,
+      commitWallMs: this.#commitWallMs,
+      expireWallMs: this.#expireWallMs,
+    };
+  }
+
+  get bytes(): number {
+    return Bytes.offset + stringBytes(this.#metadata) + (this.#expireWallMs === undefined ? 0 : Bytes.time);
+  }
+
+  commit(committed: CommittedOffset, appendedOffset: number): void {
+    this.#offset = committed.offset;
+    this.#leaderEpoch = committed.leaderEpoch;
+    this.#metadata = committed.metadata;
+    this.#commitWallMs = committed.commitWallMs;
+    this.#expireWallMs = committed.expireWallMs;
+    this.appendedOffset = appendedOffset;
+  }
 }
 
 const FEW_ENTRIES = 8;
@@ -60,9 +94,11 @@ export class GroupOffsets {
   }
 
   /** Adds an offset to the producer's open transaction. */
-  stage(producerId: number, offset: LoadedOffset): void {
+  stage(producerId: number, { topic, partition, committed, appendedOffset }: LoadedOffset): void {
+    // An object that a spread has made may have a hidden class of its own, which is larger than the object.
+    const offset = { topic, partition, committed, appendedOffset };
     const open = this.transactional.get(producerId) ?? new Map<string, LoadedOffset>();
-    const key = keyOf(offset.topic, offset.partition);
+    const key = keyOf(topic, partition);
     this.#bytes += bytesOf(offset) - bytesOf(open.get(key));
     this.transactional.set(producerId, open.set(key, offset));
   }
@@ -88,9 +124,10 @@ export class GroupOffsets {
   entry(topic: string, partition: number): OffsetEntry {
     const known = this.find(topic, partition);
     if (known !== undefined) return known;
-    const entry = newEntry(topic, partition);
+    const shared = this.#sharedName(topic);
+    const entry = new OffsetEntry(shared ?? topic, partition);
     this.#size++;
-    this.#bytes += bytesOf(entry);
+    this.#bytes += entry.bytes + (shared === undefined ? stringBytes(topic) : 0);
     if (this.#topics === undefined && this.#size <= FEW_ENTRIES) {
       const last = this.#few.findLastIndex((other) => other.topic === topic);
       this.#few = this.#few.toSpliced(last < 0 ? this.#few.length : last + 1, 0, entry);
@@ -159,19 +196,24 @@ export class GroupOffsets {
   }
 
   #commit(entry: OffsetEntry, committed: CommittedOffset, appendedOffset: number): void {
-    const grown = textBytes(committed.metadata) - textBytes(entry.committed?.metadata ?? "");
+    const { bytes } = entry;
+    entry.commit(committed, appendedOffset);
+    const grown = entry.bytes - bytes;
     if (grown !== 0 && this.find(entry.topic, entry.partition) === entry) this.#bytes += grown;
-    entry.committed = committed;
-    entry.appendedOffset = appendedOffset;
   }
 
   #forget(entry: OffsetEntry): void {
     if (this.find(entry.topic, entry.partition) !== entry) return;
     this.#size--;
-    this.#bytes -= bytesOf(entry);
     const partitions = this.#topics?.get(entry.topic);
     if (partitions === undefined) this.#few = this.#few.toSpliced(this.#few.indexOf(entry), 1);
     else if (partitions.delete(entry.partition) && partitions.size === 0) this.#topics?.delete(entry.topic);
+    this.#bytes -= entry.bytes + (this.#sharedName(entry.topic) === undefined ? stringBytes(entry.topic) : 0);
+  }
+
+  /** The one copy of its name that a topic's entries share, if it has any. */
+  #sharedName(topic: string): string | undefined {
+    return (this.#topics?.get(topic)?.values().next().value ?? this.#few.find((one) => one.topic === topic))?.topic;
   }
 
   #isInTransaction(topic: string, partition: number): boolean {
@@ -180,14 +222,10 @@ export class GroupOffsets {
   }
 }
 
-function bytesOf(offset: OffsetEntry | LoadedOffset | undefined): number {
-  return offset === undefined ? 0 : Bytes.offset + offset.topic.length + textBytes(offset.committed?.metadata ?? "");
+function bytesOf(offset: LoadedOffset | undefined): number {
+  return offset === undefined ? 0 : Bytes.stagedOffset + offset.topic.length + stringBytes(offset.committed.metadata);
 }
 
 function keyOf(topic: string, partition: number): string {
   return `${partition}/${topic}`;
-}
-
-function newEntry(topic: string, partition: number): OffsetEntry {
-  return { topic, partition, committed: undefined, appendedOffset: -1, pendingCommits: 0, lastToken: 0, lastIndex: -1 };
 }

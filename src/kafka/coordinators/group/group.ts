@@ -1,8 +1,9 @@
 import { assert, must } from "../../../lib/assert.ts";
+import { textBytes } from "../../../lib/heap-bytes.ts";
 import { LazyMap } from "../../../lib/lazy-map.ts";
 import { subscribedTopics } from "../../protocol/consumer-protocol.ts";
 import type { DeadlineHandle } from "../deadlines.ts";
-import { Bytes, textBytes } from "../sizes.ts";
+import { Bytes } from "../sizes.ts";
 import type { ConsumerGroup } from "./consumer/consumer-group.ts";
 import { GroupOffsets } from "./group-offsets.ts";
 import type { Member } from "./member.ts";

@@ -1,6 +1,7 @@
 import { must } from "../../../lib/assert.ts";
+import { textBytes } from "../../../lib/heap-bytes.ts";
 import type { DeadlineHandle } from "../deadlines.ts";
-import { Bytes, protocolBytes, textBytes } from "../sizes.ts";
+import { Bytes, protocolBytes } from "../sizes.ts";
 import type { GroupProtocol, StoredMember } from "./types.ts";
 
 export const noBytes = Buffer.alloc(0);
@@ -30,8 +31,8 @@ export class Member {
   expiresAtMs = Infinity;
   /** The timer that checks `expiresAtMs`. It never fires later than that, but often earlier. */
   deadline: DeadlineHandle | undefined;
-  #protocols: readonly GroupProtocol[] = [];
-  #metadata: ReadonlyMap<string, Buffer> = new Map();
+  /** In order of preference. Once the member is in a group, only `Group` may set them, because it counts them. */
+  protocols: readonly GroupProtocol[] = [];
 
   constructor(
     member: Pick<
@@ -50,39 +51,30 @@ export class Member {
   /** An estimate of its memory. Its id repeats one of the two names. */
   get bytes(): number {
     const names = 2 * (textBytes(this.clientId) + textBytes(this.instanceId));
-    return Bytes.member + names + protocolBytes(this.#protocols) + this.assignment.length;
+    return Bytes.member + names + protocolBytes(this.protocols) + this.assignment.length;
   }
 
   get isStatic(): boolean {
     return this.instanceId !== null;
   }
 
-  /** In order of preference. Once the member is in a group, only `Group` may set them, because it counts them. */
-  get protocols(): readonly GroupProtocol[] {
-    return this.#protocols;
-  }
-
-  set protocols(protocols: readonly GroupProtocol[]) {
-    this.#protocols = protocols;
-    const metadata = new Map<string, Buffer>();
-    for (const protocol of protocols) if (!metadata.has(protocol.name)) metadata.set(protocol.name, protocol.metadata);
-    this.#metadata = metadata;
-  }
-
   /** Without duplicates, even if the client's list has some. */
   get protocolNames(): Iterable<string> {
-    return this.#metadata.keys();
+    return new Set(this.protocols.map(({ name }) => name));
   }
 
   metadataFor(protocol: string): Buffer {
-    return must(this.#metadata.get(protocol), `metadata of member ${this.id} for protocol ${protocol}`);
+    return must(
+      this.protocols.find(({ name }) => name === protocol)?.metadata,
+      `metadata of member ${this.id} for protocol ${protocol}`,
+    );
   }
 
   /** Whether `protocols` equals the current list in names, order and metadata bytes. */
   matches(protocols: readonly GroupProtocol[]): boolean {
-    if (protocols.length !== this.#protocols.length) return false;
+    if (protocols.length !== this.protocols.length) return false;
     return protocols.every((protocol, at) => {
-      const known = this.#protocols[at];
+      const known = this.protocols[at];
       return known?.name === protocol.name && known.metadata.equals(protocol.metadata);
     });
   }
@@ -90,7 +82,7 @@ export class Member {
   /** The first of its protocols that is among the candidates. */
   vote(candidates: ReadonlySet<string>): string {
     return must(
-      this.#protocols.find(({ name }) => candidates.has(name)),
+      this.protocols.find(({ name }) => candidates.has(name)),
       `protocol that member ${this.id} has in common with its group`,
     ).name;
   }

@@ -1,4 +1,3 @@
-import { must } from "../../../lib/assert.ts";
 import { addLongs, type Long } from "../../../lib/long.ts";
 import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
 import { commitAppendError } from "./append-errors.ts";
@@ -61,8 +60,7 @@ function store(context: GroupContext, group: Group, request: CommitRequest, tick
   const expireWallMs = retentionMs === undefined ? undefined : expiryTime(now, retentionMs);
   const token = context.newToken();
   const errors: ErrorCode[] = Array.from(partitions, () => ErrorCode.NONE);
-  const entries: OffsetEntry[] = [];
-  const values: CommittedOffset[] = [];
+  const values = new Map<OffsetEntry, CommittedOffset>();
   for (const [at, { topic, partition, offset, leaderEpoch, metadata, commitWallMs }] of partitions.entries()) {
     if (metadata.length > context.rules.offsetMetadataCharsMax) {
       errors[at] = ErrorCode.OFFSET_METADATA_TOO_LARGE;
@@ -71,28 +69,21 @@ function store(context: GroupContext, group: Group, request: CommitRequest, tick
     const value = { offset, leaderEpoch, metadata, commitWallMs: commitWallMs ?? now.wallMs, expireWallMs };
     const entry = group.offsets.entry(topic, partition);
     // A partition listed twice in the request gets one record, with the last value.
-    if (entry.lastToken === token) {
-      values[entry.lastIndex] = value;
-      continue;
-    }
-    entry.lastToken = token;
-    entry.lastIndex = values.length;
-    entry.pendingCommits++;
-    entries.push(entry);
-    values.push(value);
+    if (!values.has(entry)) entry.pendingCommits++;
+    values.set(entry, value);
   }
-  if (entries.length === 0) {
+  if (values.size === 0) {
     context.effects.push({ kind: "committed", ticket, errors });
     return;
   }
-  const records = entries.map(({ topic, partition }, at): StoredRecord => ({
+  const records = Array.from(values, ([{ topic, partition }, value]): StoredRecord => ({
     kind: "offset",
     groupId: group.id,
     topic,
     partition,
-    value: must(values[at], "offset"),
+    value,
   }));
-  context.append(group.home.partition, records, token, { kind: "commit", group, ticket, entries, values, errors });
+  context.append(group.home.partition, records, token, { kind: "commit", group, ticket, values, errors });
 }
 
 /** The offsets are staged once the driver has appended them, and take effect with the transaction's commit marker. */
@@ -142,8 +133,7 @@ export function onCommitStored(
   const { group, ticket, errors } = commit;
   const failed = error !== ErrorCode.NONE;
   if (commit.kind === "commit")
-    for (const [at, entry] of commit.entries.entries())
-      group.offsets.settle(entry, must(commit.values[at], "offset"), failed ? undefined : baseOffset);
+    for (const [entry, value] of commit.values) group.offsets.settle(entry, value, failed ? undefined : baseOffset);
   if (failed) {
     const clientError = commitAppendError(error);
     context.log("info", "Failed to commit offsets", {

@@ -1,13 +1,14 @@
 import type { LogFields } from "../../../host/log.ts";
 import { SLICE_ITEMS } from "../../../host/request-pacer.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";
+import { textBytes } from "../../../lib/heap-bytes.ts";
 import type { Steps } from "../../../lib/steps.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { Deadlines, type DeadlineHandle } from "../deadlines.ts";
 import { partitionForKey } from "../../protocol/internal-topics.ts";
 import { fits } from "../record-codec.ts";
-import { Bytes, textBytes } from "../sizes.ts";
+import { Bytes } from "../sizes.ts";
 import { Sweeps } from "../sweeps.ts";
 import {
   addPartitions,
@@ -65,7 +66,7 @@ interface Entry {
   write: Write | undefined;
   markers: Markers | undefined;
   /** Requests that wait for `write` or `markers`, oldest first. */
-  held: Held[];
+  held: readonly Held[];
 }
 
 interface Write {
@@ -99,6 +100,7 @@ type DeadlineEvent =
 export const HOLD_MS_MAX = 1000;
 /** A producer has one request at a time, so more than a few come only from competing producers. */
 const HELD_REQUESTS_MAX = 16;
+const NONE_HELD: readonly Held[] = [];
 const RETRY_STEP_MS = 20;
 const RETRY_MS_MAX = 500;
 /** Markers are expected to fail during an election, so only this many failures are worth a warning. */
@@ -289,11 +291,11 @@ export class TransactionCore {
   #hold(entry: Entry, held: Held, now: Now): void {
     if (entry.held.length >= HELD_REQUESTS_MAX) return this.#respond(held.ticket, ErrorCode.CONCURRENT_TRANSACTIONS);
     held.deadline ??= this.#deadlines.set(now.ms + HOLD_MS_MAX, { kind: "held", entry, held });
-    entry.held.push(held);
+    entry.held = [...entry.held, held];
   }
 
   #resumeHeld(entry: Entry, now: Now): void {
-    for (const held of entry.held.splice(0)) this.#handle(entry, held, now);
+    for (const held of takeHeld(entry)) this.#handle(entry, held, now);
   }
 
   #failWaiting(entry: Entry, error: ErrorCode): void {
@@ -302,7 +304,7 @@ export class TransactionCore {
       this.#respond(write.ticket, error);
       write.ticket = undefined;
     }
-    for (const { ticket, deadline } of entry.held.splice(0)) {
+    for (const { ticket, deadline } of takeHeld(entry)) {
       this.#deadlines.cancel(deadline);
       this.#respond(ticket, error);
     }
@@ -535,7 +537,13 @@ function openBytes(value: StoredTransaction | undefined): number {
 }
 
 function newEntry(id: string, home: Home): Entry {
-  return { id, home, value: undefined, bumpedBy: undefined, write: undefined, markers: undefined, held: [] };
+  return { id, home, value: undefined, bumpedBy: undefined, write: undefined, markers: undefined, held: NONE_HELD };
+}
+
+function takeHeld(entry: Entry): readonly Held[] {
+  const { held } = entry;
+  entry.held = NONE_HELD;
+  return held;
 }
 
 function decide({ value, bumpedBy, write }: Entry, request: TransactionRequest, wallMs: number): Transition {

@@ -1,3 +1,4 @@
+import { MAP_ENTRY_BYTES } from "../../../lib/heap-bytes.ts";
 import type { Long } from "../../../lib/long.ts";
 import { NO_PRODUCER_EPOCH, NO_SEQUENCE, NO_TIMESTAMP, addToSequence } from "../../records/batch.ts";
 
@@ -7,6 +8,14 @@ export const NO_OFFSET = -1;
 /** The fields of an AppendedBatch. */
 const FIELDS = 4;
 const EARLIER_LENGTH = (RETAINED_BATCHES - 1) * FIELDS;
+const UNUSED_PLACE: readonly Long[] = Array<Long>(FIELDS).fill(NO_OFFSET);
+
+/** Estimates of the memory: of an entry with one batch, of the list of earlier ones, and of what transactions add. */
+export const PRODUCER_ENTRY_BYTES = 136 + MAP_ENTRY_BYTES;
+const EARLIER_BYTES = 48;
+const FIELD_BYTES = 8;
+const MARKER_BYTES = 16 + MAP_ENTRY_BYTES;
+const OPEN_TXN_BYTES = 40 + MAP_ENTRY_BYTES;
 
 export interface AppendedBatch {
   readonly lastSequence: number;
@@ -42,11 +51,25 @@ export class ProducerEntry implements StoredProducer {
   #offsetDelta = 0;
   /** Set once a marker has replaced `lastTimestamp`. */
   #batchTimestamp: Long | undefined;
-  /** The fields of the batches before the newest, oldest first. Unused places come first, and hold -1. */
+  /** The fields of the batches before the newest, oldest first. */
   #earlier: Long[] | undefined;
 
   constructor(producerId: number) {
     this.producerId = producerId;
+  }
+
+  get bytes(): number {
+    return (
+      PRODUCER_ENTRY_BYTES +
+      (this.#earlier === undefined ? 0 : EARLIER_BYTES + this.#earlier.length * FIELD_BYTES) +
+      (this.coordinatorEpoch < 0 ? 0 : MARKER_BYTES) +
+      (this.currentTxnFirstOffset === NO_OFFSET ? 0 : OPEN_TXN_BYTES)
+    );
+  }
+
+  /** Whether it has a batch, and no place yet for all that it may retain. */
+  get canGrow(): boolean {
+    return this.lastOffset !== NO_OFFSET && (this.#earlier?.length ?? 0) < EARLIER_LENGTH;
   }
 
   get batches(): AppendedBatch[] {
@@ -55,7 +78,7 @@ export class ProducerEntry implements StoredProducer {
     const timestamp = this.#batchTimestamp ?? this.lastTimestamp;
     const batches = [{ lastSequence, lastOffset, offsetDelta: this.#offsetDelta, timestamp }];
     const earlier = this.#earlier ?? [];
-    for (let at = earlier.length - FIELDS; at >= 0 && earlier[at + 1] !== NO_OFFSET; at -= FIELDS)
+    for (let at = earlier.length - FIELDS; at >= 0; at -= FIELDS)
       batches.unshift({
         lastSequence: earlier[at] as number,
         lastOffset: earlier[at + 1] as number,
@@ -68,7 +91,7 @@ export class ProducerEntry implements StoredProducer {
   /** Allocates nothing for a batch that is new. */
   findBatch(firstSequence: number, lastSequence: number): AppendedBatch | undefined {
     let mayMatch = this.lastSequence === lastSequence;
-    for (let at = 0; at < EARLIER_LENGTH; at += FIELDS) mayMatch ||= this.#earlier?.[at] === lastSequence;
+    for (let at = 0; at < (this.#earlier?.length ?? 0); at += FIELDS) mayMatch ||= this.#earlier?.[at] === lastSequence;
     if (!mayMatch) return undefined;
     return this.batches.find(
       (one) => one.lastSequence === lastSequence && addToSequence(lastSequence, -one.offsetDelta) === firstSequence,
@@ -84,11 +107,14 @@ export class ProducerEntry implements StoredProducer {
     this.#earlier = undefined;
   }
 
-  addBatch(lastSequence: number, lastOffset: number, offsetDelta: number, timestamp: Long): void {
-    if (this.lastOffset !== NO_OFFSET) {
-      const earlier = (this.#earlier ??= Array<Long>(EARLIER_LENGTH).fill(NO_OFFSET));
+  /** Unless the entry `grows`, the batch replaces its oldest. */
+  addBatch(lastSequence: number, lastOffset: number, offsetDelta: number, timestamp: Long, grows = this.canGrow): void {
+    // Unlike push and a spread, concat allocates no spare room.
+    if (grows) this.#earlier = UNUSED_PLACE.concat(this.#earlier ?? []);
+    const earlier = this.#earlier;
+    if (earlier !== undefined) {
       let at = 0;
-      for (; at < EARLIER_LENGTH - FIELDS; at++) earlier[at] = earlier[at + FIELDS] as Long;
+      for (; at < earlier.length - FIELDS; at++) earlier[at] = earlier[at + FIELDS] as Long;
       earlier[at] = this.lastSequence;
       earlier[at + 1] = this.lastOffset;
       earlier[at + 2] = this.#offsetDelta;

@@ -6,12 +6,14 @@ import { isExpired, type ProducerEntry } from "./producer-entry.ts";
 import { ProducerState, type ProducerCounter } from "./producer-state.ts";
 import type { SnapshotFiles } from "./snapshot-files.ts";
 
-/** With all its batches, which an entry gains without asking. */
-export const PRODUCER_ENTRY_BYTES = 360;
 /** Idle producers are dropped above the first fill, down to the second. */
 const SHED_FILL = { from: 0.75, to: 0.65 } as const;
 /** A start that finds more than this has replayed producers that were dropped before, or that predate the limit. */
 const LOADED_FILL_MAX = 1.05;
+/** Entries gain batches without asking, which can double them. That ends here, beyond all that is admitted. */
+const EXHAUSTED_FILL = Fill.reserve + 0.05;
+/** A Map holds at most 2^24 entries, deleted ones included, however large the heap is. */
+const PARTITION_PRODUCERS_MAX = 2 ** 23;
 /** In a partition with no more producers than this, timestamps are never taken as a sign of idleness. */
 const FEW_PRODUCERS = 32;
 
@@ -36,12 +38,13 @@ export class ProducerMemory implements ProducerCounter {
   /** The sweep that each entry beyond the reserve advances. */
   #overrun: Steps<void> | undefined;
   #wasOverrun = false;
+  #bytes = 0;
 
   constructor(host: MemoryHost, pool: StatePool, idleMsMin: number) {
     this.#host = host;
     this.#idleMsMin = idleMsMin;
     this.limit = pool.add("producers", {
-      bytes: () => this.entries * PRODUCER_ENTRY_BYTES,
+      bytes: () => this.#bytes,
       reclaim: () => this.#shedOverrun(Infinity),
     });
     this.#shedding = new Condition(host, host.log.child("memory"), { lasting: true, recurring: true });
@@ -66,11 +69,20 @@ export class ProducerMemory implements ProducerCounter {
     if (state === undefined) return;
     this.#states.delete(log);
     this.removed(state.producers.size);
+    this.resized(-state.bytes);
     state.counter = undefined;
   }
 
   wallMs(): number {
     return this.#host.clock.wallMs();
+  }
+
+  get isExhausted(): boolean {
+    return this.#bytes > this.limit.bytesAt(EXHAUSTED_FILL);
+  }
+
+  resized(bytes: number): void {
+    this.#bytes += bytes;
   }
 
   added(count: number): void {
@@ -113,6 +125,8 @@ export class ProducerMemory implements ProducerCounter {
     this.#wasOverrun = false;
     this.#overrun = undefined;
     const before = this.expiredEarly;
+    for (const state of this.#states.values())
+      if (state.producers.size > PARTITION_PRODUCERS_MAX) yield* this.#shedOlderHalf(state, false);
     if (fill > SHED_FILL.from) yield* this.#shed(false);
     if (isOverrun && this.limit.fill > Fill.near) yield* this.#shed(true);
     if (this.expiredEarly > before)

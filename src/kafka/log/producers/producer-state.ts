@@ -32,6 +32,10 @@ export interface ProducerCounter {
   /** May drop idle entries, of this state too. */
   added(count: number): void;
   removed(count: number): void;
+  /** Reports each change of a state's `bytes`. */
+  resized(bytes: number): void;
+  /** Entries then retain no more batches than they have. A retry of an older one fails, but is never stored twice. */
+  readonly isExhausted: boolean;
 }
 
 export interface CompletedTxn {
@@ -79,6 +83,12 @@ export class ProducerState {
   /** The batches from this offset on came straight from their producers, so the time of their arrival is known. */
   ledFromOffset = Infinity;
   counter: ProducerCounter | undefined;
+  #bytes = 0;
+
+  /** An estimate of the entries' memory. */
+  get bytes(): number {
+    return this.#bytes;
+  }
 
   get producers(): ReadonlyMap<number, ProducerEntry> {
     return this.#producers;
@@ -157,8 +167,10 @@ export class ProducerState {
     const entry = this.#entryOf(producerId, wallMs);
     const offset = batchBaseOffset(batch, at);
     const firstOffset = entry.currentTxnFirstOffset === NO_OFFSET ? offset : entry.currentTxnFirstOffset;
+    const { bytes } = entry;
     entry.setEpoch(batchProducerEpoch(batch, at));
     entry.addMarker(marker.coordinatorEpoch, marker.timestamp);
+    this.#resize(entry.bytes - bytes);
     this.#open.delete(firstOffset);
     this.#lastMarkers.set(producerId, offset);
     this.#unreplicated.push({ firstOffset, lastOffset: offset });
@@ -184,12 +196,27 @@ export class ProducerState {
   #applyData(entry: ProducerEntry, batch: Buffer, at: number): void {
     const firstOffset = batchBaseOffset(batch, at);
     const lastOffset = batchLastOffset(batch, at);
+    const { bytes } = entry;
     entry.setEpoch(batchProducerEpoch(batch, at));
-    entry.addBatch(batchLastSequence(batch, at), lastOffset, lastOffset - firstOffset, batchMaxTimestamp(batch, at));
+    const grows = entry.canGrow && this.counter?.isExhausted !== true;
+    entry.addBatch(
+      batchLastSequence(batch, at),
+      lastOffset,
+      lastOffset - firstOffset,
+      batchMaxTimestamp(batch, at),
+      grows,
+    );
     if (batchIsTransactional(batch, at) && entry.currentTxnFirstOffset === NO_OFFSET) {
       entry.currentTxnFirstOffset = firstOffset;
       this.#open.set(firstOffset, { producerId: entry.producerId, firstOffset });
     }
+    this.#resize(entry.bytes - bytes);
+  }
+
+  #resize(bytes: number): void {
+    if (bytes === 0) return;
+    this.#bytes += bytes;
+    this.counter?.resized(bytes);
   }
 
   #entryOf(producerId: number, wallMs: number): ProducerEntry {
@@ -198,6 +225,7 @@ export class ProducerState {
       this.counter?.added(1);
       entry = new ProducerEntry(producerId);
       this.#producers.set(producerId, entry);
+      this.#resize(entry.bytes);
     }
     entry.seenWallSeconds = Math.floor(wallMs / 1000);
     return entry;
@@ -223,7 +251,9 @@ export class ProducerState {
     const entry = this.#producers.get(producerId);
     if (entry === undefined || entry.lastOffset >= offset) return;
     this.#open.delete(entry.currentTxnFirstOffset);
+    const { bytes } = entry;
     entry.currentTxnFirstOffset = NO_OFFSET;
+    this.#resize(entry.bytes - bytes);
   }
 
   /** Drops the producers that `isIdle` selects, unless they have an open transaction. Returns how many. */
@@ -234,6 +264,7 @@ export class ProducerState {
         this.#producers.delete(entry.producerId);
         this.#lastMarkers.delete(entry.producerId);
         this.counter?.removed(1);
+        this.#resize(-entry.bytes);
         dropped++;
       }
       if (++seen % STEP_ENTRIES === 0) yield STEP_ITEMS;
@@ -261,6 +292,7 @@ export class ProducerState {
   /** Resets the state to the entries of a snapshot taken at `offset`. */
   reset(offset: number, entries: Iterable<StoredProducer> = []): void {
     this.counter?.removed(this.#producers.size);
+    this.#resize(-this.#bytes);
     this.#producers.clear();
     this.#open.clear();
     this.#lastMarkers.clear();
@@ -273,6 +305,7 @@ export class ProducerState {
       entry.seenWallSeconds = seenWallSeconds;
       this.#producers.set(entry.producerId, entry);
     }
+    for (const { bytes } of this.#producers.values()) this.#resize(bytes);
     this.counter?.added(this.#producers.size);
     const open: OpenTxn[] = [];
     for (const entry of this.#producers.values()) {

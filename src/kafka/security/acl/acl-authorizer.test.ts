@@ -122,8 +122,7 @@ test.each<[AclFilter, string]>([
   ]);
   expect(
     runSteps(authorizer.find(filter))
-      .flat()
-      .map(({ patternType, name }) => `${patternType}:${name}`)
+      .map(({ pattern: { patternType, name } }) => `${patternType}:${name}`)
       .join(" "),
   ).toBe(expected);
 });

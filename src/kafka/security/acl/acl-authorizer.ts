@@ -10,7 +10,7 @@ import {
 } from "../../network/authorizer.ts";
 import { aclHost, type Acl, type AclFilter, type AclPattern, type Operation } from "../../protocol/acls.ts";
 import type { AclsRead } from "../../znodes/acl-changes.ts";
-import { AclIndex, EVERY_OPERATION, operationBit, type Operations } from "./acl-index.ts";
+import { AclIndex, EVERY_OPERATION, operationBit, type Operations, type PatternAcls } from "./acl-index.ts";
 import type { DenialLog } from "./denial-log.ts";
 
 export interface AclAuthorizerOptions {
@@ -56,11 +56,15 @@ export class AclAuthorizer implements Authorizer {
     return this.#index.bytes;
   }
 
+  get(pattern: AclPattern): PatternAcls | undefined {
+    return this.#index.get(pattern);
+  }
+
   has(acl: Acl): boolean {
     return this.#index.has(acl);
   }
 
-  find(filter: AclFilter): Steps<Acl[][]> {
+  find(filter: AclFilter): Steps<PatternAcls[]> {
     return this.#index.find(filter);
   }
 

@@ -1,6 +1,6 @@
+import { MAP_ENTRY_BYTES, stringBytes } from "../../../lib/heap-bytes.ts";
 import type { Steps } from "../../../lib/steps.ts";
 import {
-  aclOf,
   ANY_PRINCIPAL,
   matchesEntry,
   matchesPattern,
@@ -35,14 +35,19 @@ const IMPLIED: Readonly<Partial<Record<AclOperation, Operation>>> = {
 };
 
 /** Estimates of the memory, without the names. */
-const PATTERN_BYTES = 500;
-const ENTRY_BYTES = 350;
+const PATTERN_BYTES = 260;
+const ENTRY_BYTES = 64;
+/** So few entries are searched one by one, which saves the memory of an index. */
+const FEW_ENTRIES = 32;
 
-interface Indexed {
-  readonly bytes: number;
+export interface PatternAcls {
   readonly pattern: AclPattern;
-  /** Undefined if the pattern's ACLs could not be read. Since they may deny, it then denies everything. */
-  readonly byPrincipal: ReadonlyMap<string, readonly AclEntry[]> | undefined;
+  readonly entries: readonly AclEntry[];
+}
+
+/** It has no entries if they could not be read. Since they may deny, it then denies everything. */
+interface Indexed extends PatternAcls {
+  readonly byPrincipal: ReadonlyMap<string, AclEntry | readonly AclEntry[]> | undefined;
 }
 
 /** All ACLs, arranged so that a decision does not depend on their number. Source: AclAuthorizer.authorizeAction. */
@@ -64,13 +69,11 @@ export class AclIndex {
   set(pattern: AclPattern, entries: readonly AclEntry[] | "unreadable"): void {
     const key = patternKey(pattern);
     const before = this.#patterns.size;
-    this.#bytes -= this.#patterns.get(key)?.bytes ?? 0;
-    const bytes = PATTERN_BYTES + 2 * key.length;
-    if (entries === "unreadable") this.#patterns.set(key, { pattern, bytes, byPrincipal: undefined });
+    this.#bytes -= bytesOf(this.#patterns.get(key));
+    if (entries === "unreadable") this.#patterns.set(key, { pattern, entries: [], byPrincipal: undefined });
     else if (entries.length === 0) this.#patterns.delete(key);
-    else
-      this.#patterns.set(key, { pattern, bytes: bytes + bytesOf(entries), byPrincipal: groupedByPrincipal(entries) });
-    this.#bytes += this.#patterns.get(key)?.bytes ?? 0;
+    else this.#patterns.set(key, { pattern, entries, byPrincipal: indexByPrincipal(entries) });
+    this.#bytes += bytesOf(this.#patterns.get(key));
     if (pattern.patternType !== "Prefixed") return;
     const { length } = pattern.name;
     const count = (this.#prefixLengths.get(length) ?? 0) + this.#patterns.size - before;
@@ -78,20 +81,26 @@ export class AclIndex {
     else this.#prefixLengths.set(length, count);
   }
 
+  get(pattern: AclPattern): PatternAcls | undefined {
+    return this.#patterns.get(patternKey(pattern));
+  }
+
   has(acl: Acl): boolean {
-    const entries = this.#patterns.get(patternKey(acl))?.byPrincipal?.get(acl.principal) ?? [];
+    const entries = entriesOf(this.#patterns.get(patternKey(acl)), acl.principal);
     return entries.some(
       (one) => one.host === acl.host && one.operation === acl.operation && one.permission === acl.permission,
     );
   }
 
   /** The matching ACLs of each pattern that has some, as they were at the first step. */
-  *find(filter: AclFilter): Steps<Acl[][]> {
-    const found: Acl[][] = [];
-    for (const { pattern, byPrincipal } of Array.from(this.#patterns.values())) {
-      const entries = matchesPattern(filter, pattern) ? [...(byPrincipal?.values() ?? [])].flat() : [];
-      const acls = entries.filter((entry) => matchesEntry(filter, entry)).map((entry) => aclOf(pattern, entry));
-      if (acls.length > 0) found.push(acls);
+  *find(filter: AclFilter): Steps<PatternAcls[]> {
+    const found: PatternAcls[] = [];
+    for (const indexed of Array.from(this.#patterns.values())) {
+      const { pattern } = indexed;
+      const entries = matchesPattern(filter, pattern) ? indexed.entries : [];
+      const matching = entries.filter((entry) => matchesEntry(filter, entry));
+      if (matching.length > 0)
+        found.push(matching.length === entries.length ? indexed : { pattern, entries: matching });
       yield 1 + entries.length;
     }
     return found;
@@ -102,10 +111,10 @@ export class AclIndex {
     const applying = this.#applyingTo(resourceType, name);
     if (applying.length === 0) return undefined;
     let [allowed, denied] = [0, 0];
-    for (const { byPrincipal } of applying) {
-      if (byPrincipal === undefined) return 0;
+    for (const indexed of applying) {
+      if (indexed.entries.length === 0) return 0;
       for (const who of [principal, ANY_PRINCIPAL]) {
-        for (const { host: from, operation, permission } of byPrincipal.get(who) ?? []) {
+        for (const { host: from, operation, permission } of entriesOf(indexed, who)) {
           if (from !== host && from !== WILDCARD) continue;
           if (permission === "Deny") denied |= operationBit(operation);
           else allowed |= operationBit(operation) | operationBit(IMPLIED[operation] ?? operation);
@@ -120,8 +129,12 @@ export class AclIndex {
     // No pattern's name contains this character.
     const other = "\0";
     const names = [other];
-    for (const { pattern, byPrincipal } of this.#patterns.values()) {
-      if (pattern.resourceType === resourceType && [principal, ANY_PRINCIPAL].some((who) => byPrincipal?.has(who)))
+    for (const indexed of this.#patterns.values()) {
+      const { pattern } = indexed;
+      if (
+        pattern.resourceType === resourceType &&
+        [principal, ANY_PRINCIPAL].some((who) => entriesOf(indexed, who).length > 0)
+      )
         names.push(pattern.patternType === "Literal" ? pattern.name : pattern.name + other);
     }
     return names;
@@ -139,16 +152,29 @@ export class AclIndex {
   }
 }
 
-function bytesOf(entries: readonly AclEntry[]): number {
-  return entries.reduce((sum, { principal, host }) => sum + ENTRY_BYTES + principal.length + host.length, 0);
+function bytesOf(indexed: Indexed | undefined): number {
+  if (indexed === undefined) return 0;
+  const { pattern, entries, byPrincipal } = indexed;
+  let bytes = PATTERN_BYTES + 2 * stringBytes(pattern.name);
+  for (const { principal, host } of entries) bytes += ENTRY_BYTES + stringBytes(principal) + stringBytes(host);
+  return bytes + (byPrincipal === undefined ? 0 : entries.length * MAP_ENTRY_BYTES);
 }
 
-function groupedByPrincipal(entries: readonly AclEntry[]): Map<string, AclEntry[]> {
-  const groups = new Map<string, AclEntry[]>();
+function entriesOf(indexed: Indexed | undefined, principal: string): readonly AclEntry[] {
+  if (indexed?.byPrincipal === undefined) return indexed?.entries.filter((one) => one.principal === principal) ?? [];
+  const found = indexed.byPrincipal.get(principal) ?? [];
+  return "principal" in found ? [found] : found;
+}
+
+function indexByPrincipal(entries: readonly AclEntry[]): Indexed["byPrincipal"] {
+  if (entries.length <= FEW_ENTRIES) return undefined;
+  const index = new Map<string, AclEntry | AclEntry[]>();
   for (const entry of entries) {
-    const group = groups.get(entry.principal) ?? [];
-    groups.set(entry.principal, group);
-    group.push(entry);
+    const known = index.get(entry.principal);
+    if (Array.isArray(known)) known.push(entry);
+    else index.set(entry.principal, known === undefined ? entry : [known, entry]);
   }
-  return groups;
+  // A list that has grown has spare room, and its copy has none.
+  for (const [principal, known] of index) if (Array.isArray(known)) index.set(principal, known.slice());
+  return index;
 }

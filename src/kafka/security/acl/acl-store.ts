@@ -14,6 +14,7 @@ import { ACL_CHANGE_ROOTS } from "../../znodes/acl.ts";
 import type { Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { AclAuthorizer } from "./acl-authorizer.ts";
+import type { PatternAcls } from "./acl-index.ts";
 
 const RETRY_MS = 1000;
 
@@ -26,7 +27,7 @@ export interface AclStoreOptions {
   readonly authorizer: AclAuthorizer;
 }
 
-const TYPICAL_ACL_BYTES = 400;
+const TYPICAL_ACL_BYTES = 200;
 
 /**
  * Keeps an authorizer's ACLs equal to those in ZooKeeper, and changes them there. While ZooKeeper is unavailable, the
@@ -35,7 +36,7 @@ const TYPICAL_ACL_BYTES = 400;
 export class AclStore {
   readonly #limit: StateLimit;
   readonly #options: AclStoreOptions;
-  readonly #reader = new AclChangeReader();
+  readonly #reader = new AclChangeReader((pattern) => this.#options.authorizer.get(pattern)?.entries);
   readonly #outdated: Condition;
   #unlisten: (() => void) | undefined;
   #retry: Timer | undefined;
@@ -72,7 +73,7 @@ export class AclStore {
     this.#outdated.close();
   }
 
-  find(filter: AclFilter): Steps<Acl[][]> {
+  find(filter: AclFilter): Steps<PatternAcls[]> {
     return this.#options.authorizer.find(filter);
   }
 

@@ -1,6 +1,7 @@
 import { assert, must } from "../../../../lib/assert.ts";
+import { textBytes } from "../../../../lib/heap-bytes.ts";
 import { LazyMap } from "../../../../lib/lazy-map.ts";
-import { Bytes, protocolBytes, textBytes } from "../../sizes.ts";
+import { Bytes, protocolBytes } from "../../sizes.ts";
 import { assignmentOf, hold, isSameAssignment, type Holdings, type TopicKey } from "./assignment.ts";
 import { assignors, type AssignorName } from "./assignors.ts";
 import { ConsumerMember } from "./member.ts";
@@ -133,7 +134,7 @@ export class ConsumerGroup {
   #count(member: ConsumerMember, change: 1 | -1): void {
     const { instanceId, assignor, classic, clientId, rackId } = member.details;
     const names = textBytes(member.id) + textBytes(instanceId) + textBytes(clientId) + textBytes(rackId);
-    this.#memberBytes += change * (Bytes.member + names + protocolBytes(classic?.protocols ?? []));
+    this.#memberBytes += change * (Bytes.consumerMember + names + protocolBytes(classic?.protocols ?? []));
     if (instanceId !== null && change > 0) this.#staticMembers.set(instanceId, member);
     if (instanceId !== null && change < 0) this.#staticMembers.delete(instanceId);
     if (assignor !== null) count(this.#assignorVotes, assignor, change);

@@ -1,5 +1,6 @@
+import { textBytes } from "../../../../lib/heap-bytes.ts";
 import { LazyMap } from "../../../../lib/lazy-map.ts";
-import { Bytes, textBytes } from "../../sizes.ts";
+import { Bytes } from "../../sizes.ts";
 import { nameOf, topicKey } from "./assignment.ts";
 import type { ConsumerMember, Subscription } from "./member.ts";
 import type { AssignableTopic } from "./pools.ts";
