@@ -27,10 +27,7 @@ export class GroupLimits {
   refuseJoin({ groupId, memberId, instanceId, protocols = [] }: Joining, client?: StateClient): Refusal | undefined {
     const group = this.#core().find(groupId);
     if (typeof group === "number") return undefined;
-    if (group === undefined) {
-      if (!this.#groups.admits(client, "new", groupBytes(groupId)))
-        return { error: ErrorCode.POLICY_VIOLATION, message: this.#groups.refusal };
-    } else {
+    if (group !== undefined) {
       const replaced =
         instanceId === null
           ? undefined
@@ -39,9 +36,11 @@ export class GroupLimits {
     }
     // This lets the consumers of an application restart while another one at the same address leaks them.
     const isModest = group !== undefined && group.memberBytes <= this.#members.bytes / 4;
-    if (this.#members.admits(client, isModest ? "more" : "new", Bytes.member + protocolBytes(protocols)))
-      return undefined;
-    return { error: ErrorCode.GROUP_MAX_SIZE_REACHED, message: this.#members.refusal };
+    const addedBytes = Bytes.member + protocolBytes(protocols) + (group?.hasMembers === true ? 0 : Bytes.activeGroup);
+    if (!this.#members.admits(client, isModest ? "more" : "new", addedBytes))
+      return { error: ErrorCode.GROUP_MAX_SIZE_REACHED, message: this.#members.refusal };
+    if (group !== undefined || this.#groups.admits(client, "new", groupBytes(groupId))) return undefined;
+    return { error: ErrorCode.POLICY_VIOLATION, message: this.#groups.refusal };
   }
 
   admitsCommit({ groupId, partitions }: CommitRequest, client?: StateClient): boolean {
