@@ -1,5 +1,6 @@
 import { OperationalError } from "../lib/error.ts";
 import type { Environment } from "../lib/java-options.ts";
+import { parseSize } from "../lib/size.ts";
 
 const MIB = 2 ** 20;
 /** What a server takes before it has clients: code, stacks and young generations. */
@@ -17,18 +18,22 @@ export interface Memory {
   liveHeapBytes?(): number;
 }
 
-/** ODRADEK_MEMORY in bytes. bin/heap-option reads it too, because a running process cannot change its heap. */
+/** ODRADEK_MEMORY in bytes, rounded down to whole MiB. Throws ERR_CONFIG. */
 export function memorySetting(environment: Environment): number | undefined {
   const text = environment["ODRADEK_MEMORY"] ?? "";
   if (text === "") return undefined;
-  const [, count, unit] = /^([1-9]\d{0,5})([mg])$/.exec(text.toLowerCase()) ?? [];
-  const mib = Number(count) * (unit === "g" ? 1024 : 1);
+  const mib = Math.floor((parseSize(text) ?? 0) / MIB);
   if (mib >= SETTING_MIB_MIN) return mib * MIB;
   throw new OperationalError(
     "ERR_CONFIG",
-    `ODRADEK_MEMORY is ${JSON.stringify(text)}: set it to a whole number of MiB or GiB, such as 512m or 4g, ` +
-      `and to at least ${SETTING_MIB_MIN}m`,
+    `ODRADEK_MEMORY is ${JSON.stringify(text)}: set it to a size such as 512m or 4g, and to at least ${SETTING_MIB_MIN}m`,
   );
+}
+
+/** The Node.js option that gives half of ODRADEK_MEMORY to the heap, or "" if that is not set. */
+export function heapOption(environment: Environment): string {
+  const bytes = memorySetting(environment);
+  return bytes === undefined ? "" : `--max-old-space-size=${Math.floor(bytes / 2 / MIB)}`;
 }
 
 export function memoryOf(bytes: number, heapBytesMax = Infinity): Memory {

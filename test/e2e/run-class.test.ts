@@ -1,6 +1,7 @@
 import { copyFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { heapOption } from "../../src/host/memory.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
 const SCRIPT = resolve(import.meta.dirname, "../../bin/kafka-run-class.sh");
@@ -46,4 +47,18 @@ test.each([
   writeFileSync(join(directory.path, expected.split("|")[0] ?? ""), echo, { mode: 0o755 });
   const args = line.split(" ").map((word) => word.replace("_", " "));
   expect((await run(join(directory.path, "kafka-run-class.sh"), args)).stdout).toBe(expected);
+});
+
+test.each([
+  ["1.5 GiB", heapOption({ ODRADEK_MEMORY: "1536m" })],
+  ["much", ""],
+  ["", ""],
+])("the launchers turn ODRADEK_MEMORY=%j into %j", async (ODRADEK_MEMORY, option) => {
+  const script = 'base=$0; . "$base/bin/heap-option"; printf %s "$heap"';
+  const env = { ...process.env, ODRADEK_MEMORY };
+  expect(await run("sh", ["-euc", script, resolve(SCRIPT, "../..")], { env })).toMatchObject({
+    code: 0,
+    stdout: option,
+    stderr: "",
+  });
 });

@@ -3,6 +3,7 @@ import type { Admin } from "../../admin/admin.ts";
 import { Mover, type Progress } from "../../admin/rebalance/execute.ts";
 import type { Goal } from "../../admin/rebalance/plan.ts";
 import { moveToGoal, THROTTLE_DEFAULT, THROTTLE_MIN, type Executed } from "../../admin/rebalance/reach.ts";
+import { parseSize } from "../../lib/size.ts";
 import { counted, sizeText } from "../../lib/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { planLines } from "../print/plan.ts";
@@ -25,9 +26,8 @@ export function addMoveOptions(command: Command): Command {
 }
 
 export function rate(text: string): number {
-  const [, digits, unit = ""] = /^(\d+)([KMG])?$/.exec(text.toUpperCase()) ?? [];
-  const value = Number(digits) * 1024 ** ["", "K", "M", "G"].indexOf(unit);
-  if (!Number.isSafeInteger(value) || value < THROTTLE_MIN)
+  const value = parseSize(text);
+  if (value === undefined || value < THROTTLE_MIN)
     throw new InvalidArgumentError("expected bytes per second, at least 1K and below 2^53, such as 500K, 50M or 1G.");
   return value;
 }

@@ -159,6 +159,10 @@ describe("a mistake is reported with line and key", () => {
     [`${HOSTS}settings:\n  default.replication.factor: 4`, "c.yaml:3: default.replication.factor: expected at most 3"],
     [`${HOSTS}zookeeperSettings:\n  tickTime: x`, "c.yaml:3: tickTime=x: expected a whole number"],
     [`${HOSTS}zookeeperSettings:\n  4lw.commands.whitelist: *`, "c.yaml:3: 4lw.commands.whitelist: "],
+    [
+      `${HOSTS}environment:\n  zookeeper:\n    ODRADEK_MEMORY: 128m`,
+      'c.yaml:4: environment.zookeeper.ODRADEK_MEMORY: ODRADEK_MEMORY is "128m": set it to a size such as 512m or 4g, and to at least 256m',
+    ],
     [`${HOSTS}environment:\n  kafka:\n    A: "1\\n2"`, "c.yaml:4: environment.kafka.A: expected one line"],
     [`${HOSTS}settings: &a\n  b: *a`, "c.yaml: Values are nested more than 20 deep"],
   ])("%j", (text, expected) => {

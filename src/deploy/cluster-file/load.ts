@@ -5,6 +5,7 @@ import { errorCode, OperationalError, plainMessage, toError } from "../../lib/er
 import { pushAll } from "../../lib/lists.ts";
 import { mergeProperties, type Properties } from "../../lib/properties.ts";
 import { decodeText } from "../../lib/text-file.ts";
+import { checkEnvironment } from "./check-environment.ts";
 import { checkLayout } from "./check-layout.ts";
 import { checkSettings } from "./check-settings.ts";
 import { checkSharedHosts } from "./check-shared-hosts.ts";
@@ -74,6 +75,7 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
       source.addProblem(path, "this needs kraft: true; docs/operate/kafka-4.md has the stages that lead there");
   }
   checkLayout(spec, source);
+  checkEnvironment(spec, source);
   // The settings are checked as part of the finished files, which a faulty layout would make faulty too.
   source.throwIfInvalid();
   const { problems, warnings } = checkSettings(spec);

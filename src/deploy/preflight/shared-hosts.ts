@@ -1,7 +1,6 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { partitionsWhere } from "../../admin/health/predicates.ts";
 import { memorySetting } from "../../host/memory.ts";
-import { OperationalError } from "../../lib/error.ts";
 import { shellWord } from "../../lib/shell-word.ts";
 import { counted, someOf } from "../../lib/wording.ts";
 import { furtherBrokers, hostOfBroker, isFurther, numberOf } from "../cluster-file/brokers.ts";
@@ -36,20 +35,15 @@ export function checkFurtherDisks(spec: ClusterSpec, { node, facts }: Server): F
 
 export function checkMemory({ engine, environment, file }: ClusterSpec, { node, facts }: Server): Finding[] {
   if (node.brokers === 1 || engine !== "odradek" || facts.memoryBytes === undefined) return [];
-  try {
-    const bytes = memorySetting(Object.fromEntries(environment.kafka)) ?? 0;
-    if (bytes * node.brokers <= facts.memoryBytes) return [];
-    return [
-      warning(
-        "memory-overcommitted",
-        `its ${node.brokers} brokers have an ODRADEK_MEMORY of ${bytes / MIB} MiB each, and the server has ${Math.floor(facts.memoryBytes / MIB)} MiB.`,
-        `Lower it in ${file}, or remove it, so that the brokers share half of the server's memory.`,
-      ),
-    ];
-  } catch (error) {
-    if (!(error instanceof OperationalError)) throw error;
-    return [problem("config-error", `${error.message}.`, `Correct it in ${file}.`)];
-  }
+  const bytes = memorySetting(Object.fromEntries(environment.kafka)) ?? 0;
+  if (bytes * node.brokers <= facts.memoryBytes) return [];
+  return [
+    warning(
+      "memory-overcommitted",
+      `its ${node.brokers} brokers have an ODRADEK_MEMORY of ${bytes / MIB} MiB each, and the server has ${Math.floor(facts.memoryBytes / MIB)} MiB.`,
+      `Lower it in ${file}, or remove it, so that the brokers share half of the server's memory.`,
+    ),
+  ];
 }
 
 /** Whether the hosts can get from the brokers that they have to those of the file. */
