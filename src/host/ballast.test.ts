@@ -67,3 +67,10 @@ test("with ample space there is no ballast in the first minute", async () => {
   await world.run({ forMs: 20_000 });
   expect(size()).toBe(16 * MIB);
 });
+
+test("the ballast is small on a large disk that is nearly full", async () => {
+  const { world, node, size } = await started(10_000 * MIB);
+  node.disk.files.usedBytes = (10_000 - 192) * MIB;
+  await world.run({ forMs: 70_000 });
+  expect(size()).toBe(3 * MIB);
+});

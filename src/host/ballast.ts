@@ -2,7 +2,6 @@ import { isOperational, plainMessage, toError } from "../lib/error.ts";
 import { TaskGroup } from "../lib/task-group.ts";
 import type { Timer } from "./clock.ts";
 import type { Disk } from "./disk.ts";
-import { replaceFile } from "./durable-file.ts";
 import type { Host } from "./host.ts";
 import { retryingWhenFull } from "./retry-when-full.ts";
 
@@ -14,6 +13,8 @@ const GIB = 1024 ** 3;
 const CHUNK_BYTES = 128 * 1024;
 const CHUNKS_MAX = 128;
 const DISK_SHARE = 1 / 64;
+/** The share is of the free space, because a local cluster has nine files on one disk. Less counts as this much. */
+const FREE_BYTES_MIN = GIB / 8;
 /** A stop or a recovery writes up to five small files for a log, each of which takes a block. */
 const BYTES_PER_LOG = 5 * 4096;
 /** The file is written anew when it grows, so it grows in steps. */
@@ -22,7 +23,7 @@ const LOGS_DISK_SHARE = 1 / 8;
 const CHECK_MS = 10_000;
 /** A cluster that lives only for a test should not pay for the files, unless space is short already. */
 const YOUNG_MS = 60_000;
-const AMPLE_BYTES = { young: 2 * GIB, later: 512 * GIB };
+const AMPLE_BYTES = { young: GIB / 2, later: 512 * GIB };
 
 /**
  * Holds some space in a file in each of a server's directories, and gives it up when a write finds the disk full. So
@@ -70,15 +71,17 @@ export class Ballast {
     const path = `${directory}/${BALLAST_FILE}`;
     try {
       const { totalBytes, usableBytes } = await disk.space(directory);
-      const base = Math.min(CHUNKS_MAX, Math.floor((totalBytes * DISK_SHARE) / CHUNK_BYTES));
+      const roomBytes = Math.min(totalBytes, Math.max(usableBytes, FREE_BYTES_MIN));
+      const base = Math.min(CHUNKS_MAX, Math.floor((roomBytes * DISK_SHARE) / CHUNK_BYTES));
       const forLogs = Math.min((logs - (logs % LOGS_PER_STEP)) * BYTES_PER_LOG, totalBytes * LOGS_DISK_SHARE);
       let length = base + Math.floor(forLogs / CHUNK_BYTES);
       while (length > base && usableBytes < 4 * length * CHUNK_BYTES) length = Math.floor((base + length) / 2);
       const bytes = length * CHUNK_BYTES;
       if (usableBytes >= ampleBytes || usableBytes < 4 * bytes || ((await disk.stat(path))?.size ?? 0) >= bytes) return;
-      const chunks = Array.from<Buffer>({ length }).fill(random.bytes(CHUNK_BYTES));
       try {
-        await replaceFile(disk, directory, BALLAST_FILE, chunks);
+        await writeInPieces(disk, `${path}.tmp`, bytes, random.bytes(CHUNK_BYTES));
+        await disk.rename(`${path}.tmp`, path);
+        await disk.syncDirectory(directory);
       } finally {
         await disk.remove(`${path}.tmp`);
       }
@@ -97,7 +100,7 @@ export class Ballast {
     try {
       const size = disk.statSync(path)?.size;
       if (size === undefined) return false;
-      const leftBytes = size > CHUNK_BYTES ? Math.floor(size / 2) : 0;
+      const leftBytes = halfOf(size);
       if (leftBytes === 0) disk.removeSync(path);
       else truncate(disk, path, leftBytes);
       log.warn("The disk is full; released space from the ballast file", { path, leftBytes });
@@ -112,6 +115,27 @@ export class Ballast {
   #ignore(error: unknown, path: string): void {
     if (!isOperational(error)) throw error;
     this.#host.log.debug("Failed to resize the ballast file", { path, reason: plainMessage(toError(error)) });
+  }
+}
+
+/** In whole chunks, because a copy-on-write file system needs space to cut a block. */
+function halfOf(bytes: number): number {
+  return Math.floor(bytes / 2 / CHUNK_BYTES) * CHUNK_BYTES;
+}
+
+/** btrfs frees only whole extents, and a sync ends one. So this syncs at each size to which the file will be cut. */
+async function writeInPieces(disk: Disk, path: string, bytes: number, chunk: Buffer): Promise<void> {
+  const ends: number[] = [];
+  for (let end = bytes; end > 0; end = halfOf(end)) ends.unshift(end);
+  const file = await disk.open(path, "truncate");
+  try {
+    for (const end of ends) {
+      const start = halfOf(end);
+      await file.write(Array.from<Buffer>({ length: (end - start) / CHUNK_BYTES }).fill(chunk), start);
+      await file.sync();
+    }
+  } finally {
+    await file.close();
   }
 }
 

@@ -1,8 +1,12 @@
+import { randomBytes } from "node:crypto";
+import { existsSync, statfsSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
+import { Ballast, BALLAST_FILE } from "../../src/host/ballast.ts";
+import { realHost } from "../../src/host/real/host.ts";
 import { eventually, freePort, run, ServerProcess } from "../support/harness/processes.ts";
-import { canMountExt4, canMountSmallDisk, SmallDisk } from "../support/harness/small-disk.ts";
+import { canMountBtrfs, canMountExt4, canMountSmallDisk, SmallDisk } from "../support/harness/small-disk.ts";
 
 const BIN = resolve(import.meta.dirname, "../../bin");
 
@@ -95,3 +99,57 @@ test.for(["tmpfs", "ext4"] as const)(
     expect(await read(1)).toBe("c\n");
   },
 );
+
+test(
+  "on btrfs with compression, the ballast holds its space and frees half at a time",
+  { timeout: 60_000 },
+  async ({ skip }) => {
+    skip(!canMountBtrfs());
+    const disk = await SmallDisk.mount(200, "btrfs");
+    onTestFinished(() => disk.remove());
+    const directory = disk.outsidePath;
+    const path = `${directory}/${BALLAST_FILE}`;
+    const freeBytes = async () => {
+      await run("sync", ["-f", directory]);
+      const { bavail, bsize } = statfsSync(directory);
+      return bavail * bsize;
+    };
+    const before = await freeBytes();
+    const ballast = new Ballast(realHost({ logLevel: "error" }), [directory]);
+    ballast.start();
+    await eventually("the ballast is written", () => existsSync(path));
+    await ballast.close();
+    const { size } = statSync(path);
+    expect(before - (await freeBytes())).toBeGreaterThanOrEqual(size);
+
+    for (const left of [size / 2, size / 4]) {
+      const filled = await run("sh", [
+        "-c",
+        `cd ${directory} && for i in 1 2; do sync -f .; cat /dev/urandom >>other; done`,
+      ]);
+      expect(filled.stderr).toContain("No space");
+      const file = await ballast.disk.open(`${directory}/data-${left}`, "write");
+      try {
+        await file.write([randomBytes(256 * 1024)], 0);
+        await file.sync();
+      } finally {
+        await file.close();
+      }
+      expect(statSync(path).size).toBe(left);
+    }
+  },
+);
+
+test("a test cluster takes writes on a large disk with 200 MB free", { timeout: 60_000 }, async ({ skip }) => {
+  skip(!canMountBtrfs());
+  const disk = await SmallDisk.mount(40_000, "btrfs");
+  onTestFinished(() => disk.remove());
+  const { bavail, bsize } = statfsSync(disk.outsidePath);
+  expect(await run("fallocate", ["-l", String(bavail * bsize - 200e6), `${disk.outsidePath}/other`])).toMatchObject({
+    code: 0,
+  });
+  const script = `require(process.argv[1]).startCluster({ topics: ["t"] }).then((cluster) =>
+    cluster.produce("t", "one").finally(() => cluster.close()))`;
+  const args = [`TMPDIR=${disk.path}`, process.execPath, "-e", script, resolve(BIN, "..")];
+  expect(await run(...disk.command("env", args))).toMatchObject({ code: 0, stderr: "" });
+});

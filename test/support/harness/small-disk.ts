@@ -19,6 +19,14 @@ export function canMountExt4(): boolean {
   return can;
 }
 
+export function canMountBtrfs(): boolean {
+  const check = "losetup -f && mkfs.btrfs -V && { grep -qw btrfs /proc/filesystems || modinfo btrfs; }";
+  const can = process.getuid?.() === 0 && spawnSync("sh", ["-c", check]).status === 0;
+  if (!can)
+    reportSkipped("what needs a small btrfs disk: it takes root, a loop device, mkfs.btrfs and a kernel with btrfs");
+  return can;
+}
+
 /**
  * A file system of a few megabytes, visible only to processes started with `command`. It exists until
  * `remove`.
@@ -35,14 +43,15 @@ export class SmallDisk {
     this.#holder = holder;
   }
 
-  static async mount(megabytes: number, type: "tmpfs" | "ext4" = "tmpfs"): Promise<SmallDisk> {
+  static async mount(megabytes: number, type: "tmpfs" | "ext4" | "btrfs" = "tmpfs"): Promise<SmallDisk> {
     const directory = temporaryDirectory();
     const path = `${directory.path}/disk`;
     mkdirSync(path);
-    const mount =
-      type === "tmpfs"
-        ? `mount -t tmpfs -o size=${megabytes}m none ${path}`
-        : `mkfs.ext4 -q -b 4096 ${path}.img ${megabytes}m && mount -o loop ${path}.img ${path}`;
+    const mount = {
+      tmpfs: `mount -t tmpfs -o size=${megabytes}m none ${path}`,
+      ext4: `mkfs.ext4 -q -b 4096 ${path}.img ${megabytes}m && mount -o loop ${path}.img ${path}`,
+      btrfs: `truncate -s ${megabytes}M ${path}.img && mkfs.btrfs -q ${path}.img && mount -o loop,compress=zstd ${path}.img ${path}`,
+    }[type];
     const holder = new ServerProcess("unshare", [
       type === "tmpfs" ? "-rm" : "-m",
       "sh",
@@ -67,13 +76,18 @@ export class SmallDisk {
     if (code !== 0) throw new Error(stderr);
   }
 
+  /** The mount point, as this process reaches it. */
+  get outsidePath(): string {
+    return `/proc/${this.#holder.child.pid}/root${this.path}`;
+  }
+
   /** Lists a directory of the disk from this process. */
   names(path = ""): string[] {
-    return readdirSync(`/proc/${this.#holder.child.pid}/root${this.path}${path}`);
+    return readdirSync(this.outsidePath + path);
   }
 
   read(path: string): Buffer {
-    return readFileSync(`/proc/${this.#holder.child.pid}/root${this.path}${path}`);
+    return readFileSync(this.outsidePath + path);
   }
 
   async remove(): Promise<void> {

@@ -40,7 +40,7 @@ export const ownKeys = {
   }),
   "odradek.disk.reserve.bytes": long(null, {
     min: 0,
-    doc: "Free space on a log directory's disk below which produce requests are refused; if unset, a twentieth of the disk, from 16 MiB to 1 GiB; 0 lets the disk fill, as in Apache Kafka",
+    doc: "Free space on a log directory's disk below which produce requests are refused; if unset, a twentieth of the directory's logs and the free space together, from 64 MiB (less on a small disk) to 1 GiB; 0 lets the disk fill, as in Apache Kafka",
   }),
   "odradek.set.aside.max.bytes": long(null, {
     min: 0,

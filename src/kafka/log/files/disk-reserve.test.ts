@@ -3,8 +3,16 @@ import { defaultReserveBytes, DiskReserve } from "./disk-reserve.ts";
 
 const MIB = 1024 ** 2;
 
-test("the default reserve grows with the disk, up to 1 GiB", () => {
-  expect([96, 200, 2000, 4_000_000].map((size) => defaultReserveBytes(size * MIB) / MIB)).toEqual([12, 16, 100, 1024]);
+test.each([
+  [96, 96, 0, 12],
+  [200, 200, 0, 16],
+  [2000, 2000, 0, 100],
+  [2000, 100, 1900, 100],
+  [4_000_000, 800, 3_000_000, 1024],
+  [500_000, 800, 0, 64],
+  [500_000, 800, 3200, 200],
+])("a disk of %i MiB with %i free and %i of logs has a reserve of %i", (total, free, logs, reserve) => {
+  expect(defaultReserveBytes({ totalBytes: total * MIB, usableBytes: free * MIB }, logs * MIB)).toBe(reserve * MIB);
 });
 
 test("producers stop before followers, and both resume above the reserve", () => {

@@ -1,6 +1,9 @@
 import type { DiskSpace } from "../../../host/disk.ts";
 
 const MIB = 1024 ** 2;
+const DEFAULT_BYTES_MAX = 1024 * MIB;
+/** With this much free, the size of the logs makes no difference to the reserve. */
+export const FULL_RESERVE_FROM_BYTES = 20 * DEFAULT_BYTES_MAX;
 
 // The levels, as multiples of the reserve.
 const RESUME_AT = 1.25;
@@ -11,9 +14,13 @@ const DATA_STOPS_AT = 0.25;
 /** Others write to the same disk, so the estimate is trusted for only this much. */
 const MEASURE_EVERY = 1 / 16;
 
-/** A twentieth of the disk, from 16 MiB to 1 GiB, but never more than an eighth. */
-export function defaultReserveBytes(totalBytes: number): number {
-  return Math.floor(Math.min(Math.max(totalBytes / 20, 16 * MIB), 1024 * MIB, totalBytes / 8));
+/**
+ * A twentieth of the space that the logs have or could take, from 64 MiB to 1 GiB. Other programs' files don't count, so a
+ * broker with little data works on a large disk that is nearly full. A small disk has a smaller minimum.
+ */
+export function defaultReserveBytes({ totalBytes, usableBytes }: DiskSpace, logBytes: number): number {
+  const ofDisk = Math.min(Math.max(totalBytes / 20, 16 * MIB), DEFAULT_BYTES_MAX, totalBytes / 8);
+  return Math.floor(Math.min(ofDisk, Math.max((logBytes + usableBytes) / 20, 64 * MIB)));
 }
 
 /**
@@ -64,9 +71,9 @@ export class DiskReserve {
     this.#unmeasuredBytes = this.#unwrittenBytes;
   }
 
-  measured({ totalBytes, usableBytes }: DiskSpace): void {
-    this.reserveBytes = this.#configuredBytes ?? defaultReserveBytes(totalBytes);
-    this.#setFree(usableBytes - this.#unmeasuredBytes);
+  measured(space: DiskSpace, logBytes = 0): void {
+    this.reserveBytes = this.#configuredBytes ?? defaultReserveBytes(space, logBytes);
+    this.#setFree(space.usableBytes - this.#unmeasuredBytes);
   }
 
   /** A write found no space, whatever was measured. */

@@ -1,5 +1,6 @@
 import { Condition } from "../../../host/condition.ts";
 import { spaceOf } from "../../../host/space-probe.ts";
+import { FULL_RESERVE_FROM_BYTES } from "../files/disk-reserve.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
 import type { LogStore } from "./log-store.ts";
 
@@ -26,7 +27,8 @@ export class SpaceWatch {
     if (this.#isMeasuring) return;
     this.#isMeasuring = true;
     reserve.measuring();
-    reserve.measured(await spaceOf(this.#store.context.disk, path));
+    const space = await spaceOf(this.#store.context.disk, path);
+    reserve.measured(space, space.usableBytes < FULL_RESERVE_FROM_BYTES ? this.#logBytes() : 0);
     this.#isMeasuring = false;
     if (!reserve.isFull) return this.#full.end("Log directory has free space again", { directory: path });
     this.#full.holds(() => ({
@@ -36,6 +38,10 @@ export class SpaceWatch {
       fields: { directory: path, freeBytes: reserve.freeBytes, resumesAtBytes: reserve.resumeBytes },
     }));
     this.#store.removeDeleted(path);
+  }
+
+  #logBytes(): number {
+    return this.#store.logsIn(this.#directory.path).reduce((sum, log) => sum + log.sizeBytes, 0);
   }
 
   close(): void {
