@@ -1,4 +1,5 @@
 import { mapGroups, type DescribedGroup, type ListedGroup } from "../kafka/client/group-admin.ts";
+import { deleteInSteps } from "../kafka/client/group-deletion.ts";
 import { brokerError } from "../kafka/client/kafka-client.ts";
 import type { OffsetSpec } from "../kafka/client/partition-offsets.ts";
 import { decodeAssignment } from "../kafka/protocol/consumer-protocol.ts";
@@ -212,6 +213,26 @@ export function partitionsOf({ memberAssignment }: DescribedGroup["members"][num
 export async function deleteGroups({ groups }: Admin, groupIds: readonly string[]): Promise<DeletedGroup[]> {
   const codes = await groups.delete(groupIds);
   return groupIds.map((group, index) => ({ group, error: errorOf(codes[index]) }));
+}
+
+export async function deleteListedGroups({ client }: Admin, listed: readonly ListedGroup[]): Promise<DeletedGroup[]> {
+  const codes = await deleteInSteps(client, listed);
+  return listed.map(({ groupId }, index) => ({ group: groupId, error: errorOf(codes[index]) }));
+}
+
+/** What `deleteGroups` would return to a user who may delete them. */
+export async function previewDeletion({ groups }: Admin, groupIds: readonly string[]): Promise<DeletedGroup[]> {
+  const described = await groups.describe(groupIds);
+  return described.map((one) => ({
+    group: one.groupId,
+    error: errorOf(one.errorCode) ?? deletionError(one.groupState),
+  }));
+}
+
+/** Why a group in this state can't be deleted. */
+export function deletionError(state: string): string | undefined {
+  if (state === "Empty") return undefined;
+  return errorName(state === "Dead" ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.NON_EMPTY_GROUP);
 }
 
 export interface DeletedOffsets {

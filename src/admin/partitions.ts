@@ -1,6 +1,12 @@
 import type { Outcome } from "../kafka/client/cluster-admin.ts";
 import { perTopic } from "../kafka/client/group-offsets.ts";
-import { brokerError, isLeaderMoving, type KafkaClient } from "../kafka/client/kafka-client.ts";
+import {
+  brokerError,
+  isControllerMoving,
+  isLeaderMoving,
+  retryCause,
+  type KafkaClient,
+} from "../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { deleteRecords } from "../kafka/protocol/messages/delete-records.ts";
 import { electLeaders } from "../kafka/protocol/messages/elect-leaders.ts";
@@ -38,7 +44,12 @@ export async function electPartitionLeaders(
       : perTopic(wanted, ({ partition }) => partition).map(({ name, partitions }) => ({ topic: name, partitions }));
   const { code, results } = await client.retry(
     {
-      again: (reply) => [reply, ...reply.results].some((one) => one.code === ErrorCode.NOT_CONTROLLER),
+      again: (reply) =>
+        retryCause(
+          "failed to elect leaders",
+          [reply, ...reply.results].map((one) => one.code),
+          isControllerMoving,
+        ),
       onAgain: () => client.forgetController(),
     },
     async () => {
@@ -86,7 +97,13 @@ export async function deletePartitionRecords(
   const resultOf = (at: TopicPartition): DeletionResult =>
     results.get(partitionName(at)) ?? failed(at, ErrorCode.UNKNOWN_SERVER_ERROR);
   let remaining = deletions;
-  await client.retry({ again: () => remaining.length > 0 }, async () => {
+  const again = (): Error | false =>
+    retryCause(
+      "failed to delete records",
+      remaining.map((one) => resultOf(one).code),
+      isLeaderMoving,
+    );
+  await client.retry({ again }, async () => {
     await client.metadata([...new Set(remaining.map(({ topic }) => topic))]);
     const perLeader = new Map<number, Deletion[]>();
     for (const deletion of remaining) {

@@ -1,5 +1,5 @@
 import { buildFetch, FETCH_VERSIONS, readFetch } from "../../kafka/client/fetch-request.ts";
-import { isLeaderMoving, type KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { isLeaderMoving, retryCause, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { fetch } from "../../kafka/protocol/messages/fetch.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
@@ -95,7 +95,10 @@ export class ReplicaReader {
     let reason = unreachable.get(this.broker);
     try {
       if (reason === undefined) {
-        const code = await client.retry({ again: isLeaderMoving }, () => this.#fetch(true));
+        const what = `failed to read ${this.#at.topic}-${this.#at.partition} on broker ${this.broker}`;
+        const code = await client.retry({ again: (last) => retryCause(what, [last], isLeaderMoving) }, () =>
+          this.#fetch(true),
+        );
         if (code === ErrorCode.CORRUPT_MESSAGE) this.stop = { kind: "corrupt" };
         else if (code !== ErrorCode.NONE) reason = `the broker returned ${errorName(code)}`;
       }

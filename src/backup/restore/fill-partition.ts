@@ -95,6 +95,7 @@ export async function fillPartition(
       );
     reached(bounds.end, 0);
     if (clock.monotonicMs() - progressMs >= options.timeoutMs) throw failure;
+    client.reportWait(failure, progressMs, options.timeoutMs);
   }
 }
 

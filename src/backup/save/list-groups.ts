@@ -38,7 +38,7 @@ export async function listAllGroups(client: KafkaClient, partitions: number): Pr
     for (const [index, partition] of led.entries())
       coordinators[partition] = codes instanceof Error ? codes : coordinatorOr(broker, must(codes[index], "a code"));
   };
-  await client.retry({ again: () => unlisted().length > 0 }, async () => {
+  await client.retry({ again: () => coordinators.find((one) => one instanceof Error) ?? false }, async () => {
     if (coordinators.length > 0) await orFailure(client.metadata([GROUP_METADATA_TOPIC]));
     await Promise.all([...new Set(unlisted().map(leaderOf))].map(listAt));
   });

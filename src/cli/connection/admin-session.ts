@@ -6,6 +6,7 @@ import type { Address } from "../../lib/address.ts";
 import { multiline, printable, type Printable } from "../../lib/printable.ts";
 import { waitForCluster } from "./bootstrap.ts";
 import type { CommandIo } from "../io/command-io.ts";
+import { waitReporter } from "./wait-reporter.ts";
 
 /** The environment of an admin command. `out` and `err` take lines without a trailing newline. */
 export interface AdminIo extends CommandIo {
@@ -31,6 +32,7 @@ export async function withAdmin<T>(
   { bootstrap, security, clientId, requestTimeoutMs, totalTimeoutMs, poolResponses }: SessionOptions,
   work: (admin: Admin) => Promise<T>,
 ): Promise<T> {
+  const reportWait = waitReporter(io.host, io.err);
   const client = new KafkaClient({
     host: io.host,
     bootstrap,
@@ -39,6 +41,10 @@ export async function withAdmin<T>(
     requestTimeoutMs,
     retryTimeoutMs: totalTimeoutMs,
     poolResponses,
+    onWait(cause, retryTimeoutMs) {
+      // A step with a shorter limit is one that the command can do without.
+      if (retryTimeoutMs >= totalTimeoutMs) reportWait(cause, retryTimeoutMs);
+    },
     keepsBroker: true,
     random: io.host.random,
   });

@@ -4,6 +4,7 @@ import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { UsageError } from "../../lib/error.ts";
 import { errorReporter, parseBootstrap } from "../connection/bootstrap.ts";
 import { ClientConfig, readProperties } from "../connection/client-properties.ts";
+import { waitReporter } from "../connection/wait-reporter.ts";
 import { RecordCounter } from "../perf/record-counter.ts";
 import { metricsTable, MIB, perSecond, Report } from "../perf/report.ts";
 import { dateFormat } from "../print/date-format.ts";
@@ -101,6 +102,7 @@ export const consumerPerfTest = streamingScript(SCRIPT, async (options, io) => {
     security: await config.security(host),
     clientId,
     requestTimeoutMs: config.number("request.timeout.ms", 1) ?? 30_000,
+    onWait: waitReporter(io.host, io.err),
     random: host.random,
   });
   const counter = new RecordCounter(options.number("messages") ?? 0);

@@ -5,6 +5,7 @@ import { UsageError } from "../../lib/error.ts";
 import { javaPattern } from "../../lib/java-pattern.ts";
 import { errorReporter, parseBootstrap, waitForCluster } from "../connection/bootstrap.ts";
 import { ClientConfig, readProperties } from "../connection/client-properties.ts";
+import { waitReporter } from "../connection/wait-reporter.ts";
 import { LoadProducer, RECORD_OVERHEAD_BYTES, type LoadSettings } from "../perf/load-producer.ts";
 import { awaitTopic, initTransactions, newProducerIdentity, produceLoad, type Load } from "../perf/produce-load.ts";
 import { ProduceStats } from "../perf/produce-stats.ts";
@@ -98,7 +99,15 @@ export const producerPerfTest = streamingScript(SCRIPT, async (options, io) => {
   const report = new Report(io);
   const { requestTimeoutMs } = settings;
   const security = await config.security(host);
-  const client = new KafkaClient({ host, bootstrap, security, clientId, requestTimeoutMs, random: host.random });
+  const client = new KafkaClient({
+    host,
+    bootstrap,
+    security,
+    clientId,
+    requestTimeoutMs,
+    onWait: waitReporter(host, io.err),
+    random: host.random,
+  });
   let producer: LoadProducer | undefined;
 
   const measure = async (load: Load): Promise<number> => {

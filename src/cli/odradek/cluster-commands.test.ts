@@ -189,3 +189,28 @@ test("prints every digit of a 64-bit committed offset in JSON", async () => {
     '{"group":"g","executed":false,"offsets":[{"topic":"t","partition":0,"offset":9007199254740993}]}\n',
   );
 });
+
+test("deletes groups by pattern only with --regex, and nothing in a dry run", async () => {
+  const { brokers, odradek } = await setUp();
+  await odradek("topics create t --partitions 1");
+  const groups = new GroupAdmin(brokers.client());
+  for (const id of ["job.*", "job-1", "job-22", "job-333", "my-job-1"])
+    await brokers.world.settle(groups.resetOffsets(id, [{ topic: "t", partition: 0, offset: 0 }]));
+  expect(await odradek("groups delete job.* none --dry-run")).toEqual([
+    1,
+    "would delete group job.*\n",
+    "group none can't be deleted: GROUP_ID_NOT_FOUND\nwould delete 1 of 2 groups\n",
+  ]);
+  expect(await odradek("groups delete job.*")).toEqual([0, "deleted group job.*\n", ""]);
+  const line = "groups delete --regex job-[0-9]{1,2}";
+  expect(await odradek(`${line} --dry-run --json`)).toEqual([
+    0,
+    '[{"group":"job-1"},{"group":"job-22"}]\n',
+    "would delete 2 of 2 groups\n",
+  ]);
+  expect(await odradek(line)).toEqual([0, "deleted group job-1\ndeleted group job-22\n", "deleted 2 of 2 groups\n"]);
+  expect(await odradek(line)).toEqual([1, "", "no group matches job-[0-9]{1,2}\n"]);
+  for (const wrong of ["--regex *", "--regex a)|(.*", "job-333 --offsets --topic t --dry-run"])
+    expect((await odradek(`groups delete ${wrong}`))[0]).toBe("ERR_USAGE");
+  expect(await odradek("groups list")).toEqual([0, "job-333\nmy-job-1\n", ""]);
+});

@@ -1,8 +1,6 @@
 import type { Command } from "commander";
 import { parseResetPlan } from "../../admin/csv.ts";
 import {
-  deleteGroups,
-  deleteOffsets,
   groupMemberRows,
   groupOffsetRows,
   groupStateRows,
@@ -12,22 +10,14 @@ import {
 } from "../../admin/groups.ts";
 import { warningText, type ResetScenario } from "../../admin/reset-plan.ts";
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
-import { must } from "../../lib/assert.ts";
 import { errorCode, isOperational, toError, UsageError } from "../../lib/error.ts";
 import { decodeText } from "../../lib/text-file.ts";
 import { exactJson } from "../../lib/long-text.ts";
 import { printText, type AdminIo } from "../connection/admin-session.ts";
 import { resetScenario, SCENARIO_FLAGS } from "../options/reset-scenario.ts";
-import {
-  deletedOffsetRows,
-  groupMembers,
-  groupOffsets,
-  groupState,
-  groupStates,
-  groupTypes,
-  resetRows,
-} from "../print/groups.ts";
+import { groupMembers, groupOffsets, groupState, groupStates, groupTypes, resetRows } from "../print/groups.ts";
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
+import { deleteNamedGroups, type DeleteGroupsOptions } from "./delete-groups.ts";
 import { ExitCode } from "../io/command-io.ts";
 
 export interface ListGroupsOptions extends ClusterOptions {
@@ -199,39 +189,6 @@ async function scopeOf({ topic, allTopics, fromFile }: ResetGroupOptions, { host
   return topic === undefined ? { kind: "committed" } : { kind: "topics", topics: topic };
 }
 
-export interface DeleteGroupsOptions extends ClusterOptions {
-  readonly offsets?: boolean;
-  readonly topic?: readonly string[];
-}
-
-/** Deletes empty groups or, with --offsets, one group's offsets for some topics. Exits with 1 on any failure. */
-export async function deleteNamedGroups(
-  names: readonly string[],
-  options: DeleteGroupsOptions,
-  io: AdminIo,
-): Promise<number> {
-  if ((options.offsets === true) !== (options.topic !== undefined))
-    throw new UsageError("--offsets and --topic must be used together");
-  const [first, ...others] = names;
-  if (options.offsets === true) {
-    if (others.length > 0) throw new UsageError("--offsets requires exactly one group");
-    const { error, rows } = await withCluster(options, io, (admin) =>
-      deleteOffsets(admin, must(first, "group"), options.topic ?? []),
-    );
-    if (options.json === true) io.out(JSON.stringify(rows));
-    else printText(io.out, deletedOffsetRows(rows));
-    if (error !== undefined) io.err(`offsets of group ${first} can't be deleted: ${error}`);
-    return error !== undefined || rows.some((row) => row.error !== undefined) ? ExitCode.failed : ExitCode.ok;
-  }
-  const results = await withCluster(options, io, (admin) => deleteGroups(admin, names));
-  if (options.json === true) io.out(JSON.stringify(results));
-  for (const { group, error } of results) {
-    if (error !== undefined) io.err(`group ${group} can't be deleted: ${error}`);
-    else if (options.json !== true) io.out(`deleted group ${group}`);
-  }
-  return results.some(({ error }) => error !== undefined) ? ExitCode.failed : ExitCode.ok;
-}
-
 export function addGroups(program: Command, directory: string, run: RunAdmin): void {
   const groups = program.command("groups").description("list, describe, reset or delete consumer groups");
   clusterCommand(groups, "list", "list consumer groups", directory)
@@ -259,6 +216,8 @@ export function addGroups(program: Command, directory: string, run: RunAdmin): v
     .option("--execute", "commit the new offsets (default: only print them)")
     .action((name: string, options: ResetGroupOptions) => run((io) => resetNamedGroup(name, options, io)));
   clusterCommand(groups, "delete <group...>", "delete groups that have no active members", directory)
+    .option("--regex", "treat each name as a regular expression that must match the whole group name")
+    .option("--dry-run", "only print what would be deleted")
     .option("--offsets", "delete only the group's committed offsets for --topic")
     .option("--topic <topic>", "with --offsets: a topic, or only some partitions (topic:0,1); repeatable", collect)
     .action((names: readonly string[], options: DeleteGroupsOptions) =>

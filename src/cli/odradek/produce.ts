@@ -48,7 +48,8 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
         batchBytes: 131_072,
         bufferBytes: 33_554_432,
         recordBytesMax: 1_048_576,
-        retries: Math.ceil(timeout / RETRY_MS),
+        retries: Infinity,
+        giveUpAfterMs: timeout,
         retryBackoffMs: RETRY_MS,
         requestTimeoutMs: timeout,
         metadataTimeoutMs: timeout,
@@ -126,7 +127,7 @@ export function addProduce(program: Command, directory: string, run: (command: T
     .option("--schema-version <n>", "the version of --subject (default: the latest)", positive)
     .option("--message <name>", "the Protobuf message of --subject (default: the first)")
     .option("--key-subject <subject>", "each key is JSON, to be encoded with this subject's latest schema")
-    .option("--timeout <ms>", "how long to wait for a broker's response", milliseconds, 30_000)
+    .option("--timeout <ms>", "how long to wait for the cluster", milliseconds, 30_000)
     .option("--key-separator <text>", "split each line into key and value at the first occurrence of this text")
     .option("--headers", "each line starts with headers (a:1,b:2) followed by a tab")
     .option("--null <text>", "text that represents a null key, value or header value, or no headers")

@@ -1,5 +1,11 @@
 import { nextTurn } from "../../host/wait.ts";
-import { brokerError, isCoordinatorMoving, isLeaderMoving, type KafkaClient } from "../../kafka/client/kafka-client.ts";
+import {
+  brokerError,
+  isCoordinatorMoving,
+  isLeaderMoving,
+  retryCause,
+  type KafkaClient,
+} from "../../kafka/client/kafka-client.ts";
 import { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { initProducerId } from "../../kafka/protocol/messages/init-producer-id.ts";
@@ -93,17 +99,21 @@ export async function initTransactions(
 
 /** Loads the topic's metadata into the client. A broker that creates topics on demand creates this one. */
 export async function awaitTopic(client: KafkaClient, topic: string, retryTimeoutMs: number): Promise<void> {
-  const code = await client.retry({ again: isLeaderMoving, retryTimeoutMs }, async () => {
-    const { topics } = await client.metadata([topic], { create: true });
-    const reported = topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-    return reported || (client.partitionsOf(topic).length === 0 ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.NONE);
-  });
+  const code = await client.retry(
+    { again: (last: number) => retryCause(`cannot write to topic ${topic}`, [last], isLeaderMoving), retryTimeoutMs },
+    async () => {
+      const { topics } = await client.metadata([topic], { create: true });
+      const reported = topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+      return reported || (client.partitionsOf(topic).length === 0 ? ErrorCode.LEADER_NOT_AVAILABLE : ErrorCode.NONE);
+    },
+  );
   if (code !== ErrorCode.NONE) throw brokerError(`cannot write to topic ${topic}`, code);
 }
 
 export async function newProducerIdentity(client: KafkaClient): Promise<ProducerIdentity> {
-  const { response } = await client.retry({ again: (reply) => isCoordinatorMoving(reply.response.errorCode) }, () =>
-    client.send("any", initProducerId, () => ({ transactionalId: null, transactionTimeoutMs: 0 })),
+  const { response } = await client.retry(
+    { again: (reply) => retryCause("failed to get a producer ID", [reply.response.errorCode], isCoordinatorMoving) },
+    () => client.send("any", initProducerId, () => ({ transactionalId: null, transactionTimeoutMs: 0 })),
   );
   if (response.errorCode !== ErrorCode.NONE) throw brokerError("failed to get a producer ID", response.errorCode);
   return response;

@@ -5,6 +5,7 @@ import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import { errorReporter } from "../connection/bootstrap.ts";
+import { waitReporter } from "../connection/wait-reporter.ts";
 import { unlessAborted, type ToolIo } from "../io/tool-io.ts";
 
 export interface ConsumeRequest {
@@ -44,7 +45,15 @@ const CLOSE_MS_MAX = 5000;
 export async function consume(request: ConsumeRequest, io: ToolIo): Promise<ConsumeOutcome> {
   const { bootstrap, security, clientId, requestTimeoutMs, recordsMax, idleMs } = request;
   const { host, interrupt, err } = io;
-  const client = new KafkaClient({ host, bootstrap, security, clientId, requestTimeoutMs, random: host.random });
+  const client = new KafkaClient({
+    host,
+    bootstrap,
+    security,
+    clientId,
+    requestTimeoutMs,
+    onWait: waitReporter(host, err),
+    random: host.random,
+  });
   const report = errorReporter(host, err);
   const where = bootstrap.map(formatAddress).join(", ");
   const onRetriableError = (error: Error): void => {

@@ -7,6 +7,7 @@ import type { Address } from "../../lib/address.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import { textLayout } from "../../lib/text-file.ts";
 import { waitForCluster, errorReporter } from "../connection/bootstrap.ts";
+import { waitReporter } from "../connection/wait-reporter.ts";
 import { asUtf8, splitLines } from "../io/lines.ts";
 import { endTransaction } from "./produce-transaction.ts";
 import { parseLine, type LineRecord, type LineRules } from "./record-line.ts";
@@ -52,6 +53,8 @@ export async function produce(request: ProduceRequest, io: ToolIo): Promise<Prod
     security: request.security,
     clientId,
     requestTimeoutMs: options.requestTimeoutMs,
+    retryTimeoutMs: options.giveUpAfterMs,
+    onWait: waitReporter(host, err),
     random: host.random,
   });
   try {
@@ -89,20 +92,22 @@ export async function produce(request: ProduceRequest, io: ToolIo): Promise<Prod
 
 /** Resolves when it stops reading. The result's `failed` goes on counting until all records have completed. */
 async function sendLines(
-  producer: Pick<Producer, "send" | "bufferFull" | "drained">,
+  producer: Pick<Producer, "send" | "bufferFull" | "drained"> & { readonly hasGivenUp?: boolean },
   { topic, rules, encode, sync, transaction }: ProduceRequest,
   io: ToolIo,
 ): Promise<ProduceOutcome> {
   const { interrupt, err } = io;
   const outcome: { ended: ProduceOutcome["ended"]; failed: number } = { ended: "input", failed: 0 };
   const doomed = new AbortController();
-  const stop = AbortSignal.any([interrupt, doomed.signal]);
+  const givenUp = new AbortController();
+  const stop = AbortSignal.any([interrupt, doomed.signal, givenUp.signal]);
   const fail = (record: LineRecord, thrown: unknown): void => {
     outcome.failed++;
     // In a transaction, all later records fail because of the first.
     if (doomed.signal.aborted || errorCode(thrown) === "ERR_TRANSACTION_ABORTED") return;
     err(failureLine(topic, record, toError(thrown)));
     if (transaction !== undefined) doomed.abort();
+    if (producer.hasGivenUp === true && !givenUp.signal.aborted) givenUp.abort();
   };
   const prompt = async (): Promise<void> => {
     if (io.interactive) await io.output.write(PROMPT);
@@ -137,6 +142,7 @@ async function sendLines(
     if (producer.bufferFull) await producer.drained();
     await prompt();
   }
+  if (givenUp.signal.aborted && !sync) err("gave up: the rest of the input was not sent");
   return outcome;
 }
 

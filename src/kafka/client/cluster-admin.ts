@@ -11,7 +11,7 @@ import { describeConfigs } from "../protocol/messages/describe-configs.ts";
 import { incrementalAlterConfigs } from "../protocol/messages/incremental-alter-configs.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { VersionBounds } from "./api-negotiation.ts";
-import type { ClusterMetadata, KafkaClient } from "./kafka-client.ts";
+import { retryCause, type ClusterMetadata, type KafkaClient } from "./kafka-client.ts";
 import { partitionOffsets, type OffsetOptions, type OffsetSpec, type OffsetResult } from "./partition-offsets.ts";
 import { movesInProgress, type Reassignment } from "./reassignments.ts";
 
@@ -206,7 +206,7 @@ export class ClusterAdmin {
       }),
       ({ responses }) => {
         for (const result of responses) outcomes.set(result.name ?? "", outcomeOf(result));
-        left = responses.filter(isRetried).map(({ name }) => name ?? "");
+        left = responses.filter((one) => isRetried(one.errorCode)).map(({ name }) => name ?? "");
         return responses;
       },
     );
@@ -317,7 +317,12 @@ export class ClusterAdmin {
     const client = this.#client;
     return client.retry(
       {
-        again: (results) => results.some(isRetried),
+        again: (results) =>
+          retryCause(
+            `${api.name} failed`,
+            results.map((one) => one.errorCode),
+            isRetried,
+          ),
         onAgain: () => client.forgetController(),
       },
       async () => {
@@ -347,7 +352,7 @@ export function describedTopics({ topics }: ClusterMetadata, moves: readonly Rea
   return described.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-function isRetried({ errorCode: code }: { readonly errorCode: number }): boolean {
+function isRetried(code: number): boolean {
   return code === ErrorCode.NOT_CONTROLLER || code === ErrorCode.THROTTLING_QUOTA_EXCEEDED;
 }
 

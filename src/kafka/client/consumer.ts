@@ -77,6 +77,7 @@ interface PartitionState extends TopicPartition {
   start: OffsetSpec | "committed" | "none";
   /** The cached leader is stale; fetching pauses until metadata is refreshed. */
   leaderStale: boolean;
+  failingSinceMs: number | undefined;
   fetching: boolean;
   buffered: readonly ConsumedRecord[];
 }
@@ -395,6 +396,7 @@ export class Consumer {
       leaderEpoch: -1,
       start: position === undefined ? start : this.#options.reset,
       leaderStale: false,
+      failingSinceMs: undefined,
       fetching: false,
       buffered: [],
     });
@@ -493,7 +495,7 @@ export class Consumer {
       }
     }
     for (const [leader, states] of perLeader) {
-      if (leader < 0) this.#markLeadersStale(states);
+      if (leader < 0) this.#awaitLeaders(states, ErrorCode.LEADER_NOT_AVAILABLE);
       else if (!full.has(leader)) this.#run(`fetch ${leader}`, () => this.#fetch(leader, states));
     }
   }
@@ -565,7 +567,7 @@ export class Consumer {
       );
       [state.position, state.start] = [undefined, this.#options.reset];
     } else if (isLeaderMoving(code)) {
-      this.#markLeadersStale([state]);
+      this.#awaitLeaders([state], code);
     } else if (code !== ErrorCode.NONE) {
       throw brokerError(`failed to fetch ${name} at offset ${position}`, code);
     } else if (divergingEpoch.endOffset >= 0) {
@@ -576,6 +578,7 @@ export class Consumer {
       ];
     } else {
       const { records, next, leaderEpoch, problem } = (this.#options.read ?? readFetched)(result);
+      state.failingSinceMs = undefined;
       state.position = next;
       state.leaderEpoch = leaderEpoch ?? state.leaderEpoch;
       state.buffered = records;
@@ -595,6 +598,13 @@ export class Consumer {
       return buffered;
     }
     return [];
+  }
+
+  #awaitLeaders(states: readonly PartitionState[], code: number): void {
+    const first = must(states[0], "partition state");
+    first.failingSinceMs ??= this.#client.host.clock.monotonicMs();
+    this.#client.reportWait(brokerError(`cannot read ${first.topic}-${first.partition}`, code), first.failingSinceMs);
+    this.#markLeadersStale(states);
   }
 
   /** Schedules a metadata refresh after a backoff. */

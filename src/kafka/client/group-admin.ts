@@ -12,7 +12,7 @@ import { listGroups } from "../protocol/messages/list-groups.ts";
 import { offsetDelete } from "../protocol/messages/offset-delete.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { commitOffsets, fetchOffsets, perTopic, type OffsetToCommit, type PartitionOffset } from "./group-offsets.ts";
-import { brokerError, type KafkaClient } from "./kafka-client.ts";
+import { brokerError, isCoordinatorMoving, retryCause, type KafkaClient, type RetryOptions } from "./kafka-client.ts";
 
 export interface ListedGroup {
   readonly groupId: string;
@@ -70,16 +70,12 @@ export class GroupAdmin {
     await client.metadata([]);
     const perBroker = await Promise.all(
       client.brokerIds.map(async (id) => {
+        const what = `failed to list the groups of broker ${id}`;
         const { response } = await client.retry(
-          {
-            again: (reply) =>
-              reply.response.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ||
-              reply.response.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE,
-          },
+          { again: (reply) => retryCause(what, [reply.response.errorCode], isCoordinatorMoving) },
           () => client.send(id, listGroups, () => ({ statesFilter: [], typesFilter: [] })),
         );
-        if (response.errorCode !== ErrorCode.NONE)
-          throw brokerError(`failed to list the groups of broker ${id}`, response.errorCode);
+        if (response.errorCode !== ErrorCode.NONE) throw brokerError(what, response.errorCode);
         return response.groups.map(({ groupId, protocolType, groupState: state, groupType }): ListedGroup => ({
           groupId,
           protocolType,
@@ -101,28 +97,29 @@ export class GroupAdmin {
 
   /** Returns results in the order of `groupIds`. An unknown group is reported as Dead, with no members. */
   describe(groupIds: readonly string[]): Promise<DescribedGroup[]> {
-    return mapGroups(groupIds, async (groupId) => {
-      const described = await this.#describeConsumerGroup(groupId);
+    return askForEach(groupIds, async (groupId, options): Promise<DescribedGroup> => {
+      const described = await this.#describeConsumerGroup(groupId, options);
       if (described !== undefined) return asClassic(described);
       const { response } = await this.#client.sendToCoordinator(
         groupId,
         describeGroups,
         () => ({ groups: [groupId], includeAuthorizedOperations: false }),
         ({ groups }) => groups[0]?.errorCode ?? ErrorCode.NONE,
-        { versions: { last: UNKNOWN_IS_DEAD_UP_TO } },
+        { ...options, versions: { last: UNKNOWN_IS_DEAD_UP_TO } },
       );
       return must(response.groups[0], `the description of group ${groupId}`);
     });
   }
 
   /** Undefined if the group does not use the consumer protocol, or its coordinator lacks that. */
-  async #describeConsumerGroup(groupId: string): Promise<ConsumerGroup | undefined> {
+  async #describeConsumerGroup(groupId: string, options: RetryOptions): Promise<ConsumerGroup | undefined> {
     try {
       const { response } = await this.#client.sendToCoordinator(
         groupId,
         consumerGroupDescribe,
         () => ({ groupIds: [groupId], includeAuthorizedOperations: false }),
         ({ groups }) => groups[0]?.errorCode ?? ErrorCode.NONE,
+        options,
       );
       const group = must(response.groups[0], `the description of group ${groupId}`);
       return NO_CONSUMER_GROUP.has(group.errorCode) ? undefined : group;
@@ -133,16 +130,18 @@ export class GroupAdmin {
   }
 
   /** Error codes in the order of `groupIds`. */
-  delete(groupIds: readonly string[]): Promise<number[]> {
-    return mapGroups(groupIds, async (groupId) => {
+  async delete(groupIds: readonly string[]): Promise<number[]> {
+    const deleted = await askForEach(groupIds, async (groupId, options) => {
       const { response } = await this.#client.sendToCoordinator(
         groupId,
         deleteGroups,
         () => ({ groupsNames: [groupId] }),
         ({ results }) => results[0]?.errorCode ?? ErrorCode.NONE,
+        options,
       );
-      return must(response.results[0], `the result for group ${groupId}`).errorCode;
+      return must(response.results[0], `the result for group ${groupId}`);
     });
+    return deleted.map(({ errorCode }) => errorCode);
   }
 
   /** All of the group's committed offsets. */
@@ -226,6 +225,19 @@ function asClassic(group: ConsumerGroup): DescribedGroup {
       };
     }),
   };
+}
+
+/** Once a group has used up the time for retries, the later ones get one attempt, so that the waits do not add up. */
+function askForEach<R extends { readonly errorCode: number }>(
+  groupIds: readonly string[],
+  ask: (groupId: string, options: RetryOptions) => Promise<R>,
+): Promise<R[]> {
+  let options: RetryOptions = {};
+  return mapGroups(groupIds, async (groupId) => {
+    const result = await ask(groupId, options);
+    if (isCoordinatorMoving(result.errorCode)) options = { retryTimeoutMs: 0 };
+    return result;
+  });
 }
 
 /** With all of a cluster's groups at once, the last requests would time out behind the others. */

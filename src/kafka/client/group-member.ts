@@ -1,6 +1,6 @@
 import type { Decoded } from "../../codec/schema.ts";
 import { assert, must } from "../../lib/assert.ts";
-import { errorCode } from "../../lib/error.ts";
+import { errorCode, toError } from "../../lib/error.ts";
 import {
   decodeAssignment,
   encodeAssignment,
@@ -91,6 +91,7 @@ export class GroupMember {
    * code: FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED, INCONSISTENT_GROUP_PROTOCOL, INVALID_…
    */
   async join(): Promise<Assignment> {
+    let failingSinceMs: number | undefined;
     for (;;) {
       try {
         const assignment = await this.#joinOnce();
@@ -99,6 +100,8 @@ export class GroupMember {
         const kind = this.#client.isRetriable(error) ? kindOf(error) : "final";
         if (kind === "final") throw error;
         if (kind === "failure") this.#client.forgetCoordinator(this.#options.groupId);
+        failingSinceMs ??= this.#client.host.clock.monotonicMs();
+        this.#client.reportWait(toError(error), failingSinceMs);
         await this.#client.pause(RETRY_MS);
       }
     }

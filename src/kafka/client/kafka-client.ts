@@ -4,7 +4,7 @@ import type { Host } from "../../host/host.ts";
 import { Backoff, Sleeper } from "../../host/wait.ts";
 import { formatAddress, type Address } from "../../lib/address.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode, ignoreOperational, isOperational, OperationalError } from "../../lib/error.ts";
+import { errorCode, ignoreOperational, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { pushAll } from "../../lib/lists.ts";
 import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
 import type { Api } from "../protocol/api.ts";
@@ -23,13 +23,15 @@ export interface KafkaClientOptions {
   /** The timeout for one request, and for establishing a connection. */
   readonly requestTimeoutMs: number;
   /** The total time allowed for retries. Defaults to twice `requestTimeoutMs`. */
-  readonly retryTimeoutMs?: number;
+  readonly retryTimeoutMs?: number | undefined;
   /** Plaintext without authentication if undefined. */
   readonly security?: ClientSecurity | undefined;
   /** Reads large responses into the host's pooled buffers, which the caller may release. */
   readonly poolResponses?: boolean | undefined;
   /** Until the next pause, prefers the broker that last responded, so that one that hangs does not delay a command. */
   readonly keepsBroker?: boolean;
+  /** Told why an operation is still being retried, at each retry after the first seconds. */
+  readonly onWait?: (cause: Error, retryTimeoutMs: number) => void;
   /** Used to pick a broker when any will do. */
   readonly random: { below(bound: number): number };
 }
@@ -52,8 +54,8 @@ interface MetadataOptions extends Omit<SendOptions, "versions"> {
 }
 
 export interface RetryPolicy<T> {
-  /** Whether to retry after this result. */
-  readonly again: (result: T) => boolean;
+  /** Whether to retry after this result. An error means yes, and gives the cause (see `retryCause`). */
+  readonly again: (result: T) => Error | boolean;
   readonly onAgain?: () => void;
   /** Called before retrying after a rejection. Defaults to `onAgain`. */
   readonly onFailure?: () => void;
@@ -78,6 +80,8 @@ export type CoordinatorKey = string | { readonly transactionalId: string };
 export type ClusterMetadata = Decoded<typeof metadataApi.response>;
 
 const RETRY_MS = 100;
+/** Shorter waits are part of an election or of creating a topic, and are not reported. */
+const USUAL_WAIT_MS = 2000;
 
 /** Retriable partition errors: the leader has moved, is about to, or may succeed later. */
 const LEADER_ELSEWHERE = new Set<number>([
@@ -104,6 +108,10 @@ export function isLeaderMoving(code: number): boolean {
 /** Whether the request may succeed with the next coordinator, or a little later. */
 export function isCoordinatorMoving(code: number): boolean {
   return COORDINATOR_ELSEWHERE.has(code) || code === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+}
+
+export function isControllerMoving(code: number): boolean {
+  return code === ErrorCode.NOT_CONTROLLER;
 }
 
 interface KnownTopic {
@@ -206,7 +214,8 @@ export class KafkaClient {
   ): Promise<VersionedResponse<A>> {
     return this.retry(
       {
-        again: (result) => LEADER_ELSEWHERE.has(codeOf(result.response)),
+        again: ({ response }) =>
+          retryCause(`${api.name} failed for ${at.topic}-${at.partition}`, [codeOf(response)], isLeaderMoving),
         onAgain: () => this.#staleTopics.add(at.topic),
         retryTimeoutMs: options.retryTimeoutMs,
         firstBackoffMs: options.firstBackoffMs,
@@ -226,10 +235,11 @@ export class KafkaClient {
     codeOf: (response: Decoded<A["response"]>, version: number) => number,
     options: RetryOptions = {},
   ): Promise<VersionedResponse<A>> {
-    const again = ({ response, version }: VersionedResponse<A>): boolean => {
+    const again = ({ response, version }: VersionedResponse<A>): Error | false => {
       const code = codeOf(response, version);
       this.forgetCoordinatorIfMoved(key, code);
-      return isCoordinatorMoving(code) || code === ErrorCode.CONCURRENT_TRANSACTIONS;
+      const isRetried = isCoordinatorMoving(code) || code === ErrorCode.CONCURRENT_TRANSACTIONS;
+      return isRetried && brokerError(`${api.name} failed for ${describeKey(key)}`, code);
     };
     return this.retry(
       {
@@ -254,20 +264,29 @@ export class KafkaClient {
     attempt: () => Promise<T>,
   ): Promise<T> {
     const { clock } = this.host;
-    const untilMs = clock.monotonicMs() + retryTimeoutMs;
+    const sinceMs = clock.monotonicMs();
+    const untilMs = sinceMs + retryTimeoutMs;
     let backoff: Backoff | undefined;
     for (;;) {
       try {
         const result = await attempt();
-        if (!again(result) || clock.monotonicMs() + RETRY_MS >= untilMs) return result;
+        const cause = again(result);
+        if (cause === false || clock.monotonicMs() + RETRY_MS >= untilMs) return result;
+        if (cause !== true) this.reportWait(cause, sinceMs, retryTimeoutMs);
         onAgain?.();
       } catch (error) {
         if (!this.isRetriable(error) || clock.monotonicMs() + RETRY_MS >= untilMs) throw error;
+        this.reportWait(toError(error), sinceMs, retryTimeoutMs);
         onFailure?.();
       }
       backoff ??= new Backoff(firstBackoffMs, RETRY_MS);
       await this.pause(backoff.next());
     }
+  }
+
+  /** A loop that does not use `retry` calls this before each pause. */
+  reportWait(cause: Error, sinceMs: number, retryTimeoutMs = Infinity): void {
+    if (this.host.clock.monotonicMs() - sinceMs >= USUAL_WAIT_MS) this.#options.onWait?.(cause, retryTimeoutMs);
   }
 
   /** Whether a retry may succeed, as after a broken connection or a timeout. */
@@ -531,6 +550,16 @@ export function brokerError(what: string, code: number, message?: string | null)
     `${what}: the broker returned ${errorName(code)}` +
       (message === undefined || message === null || message === "" ? "" : ` (${message})`),
   );
+}
+
+/** For `RetryPolicy.again`: the error of the first code that is retried, or false. */
+export function retryCause(
+  what: string,
+  codes: readonly number[],
+  isRetried: (code: number) => boolean,
+): Error | false {
+  const code = codes.find(isRetried);
+  return code !== undefined && brokerError(what, code);
 }
 
 function describeKey(key: CoordinatorKey): string {

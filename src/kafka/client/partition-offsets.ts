@@ -3,7 +3,7 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import { listOffsets } from "../protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { perTopic } from "./group-offsets.ts";
-import { isLeaderMoving, type KafkaClient } from "./kafka-client.ts";
+import { isLeaderMoving, retryCause, type KafkaClient } from "./kafka-client.ts";
 
 /** A number selects the first record whose timestamp is at or after it, in milliseconds since the epoch. */
 export type OffsetSpec = "earliest" | "latest" | "max-timestamp" | Long;
@@ -43,6 +43,7 @@ export async function partitionOffsets(
   { readCommitted = false, retryTimeoutMs }: OffsetOptions = {},
 ): Promise<OffsetResult[]> {
   const results = new Map<OffsetQuery, OffsetResult>();
+  const codeOf = (query: OffsetQuery): number => results.get(query)?.code ?? ErrorCode.NONE;
   let remaining = queries;
   const round = async (): Promise<void> => {
     if (remaining.length > 0) await client.metadata([...new Set(remaining.map(({ topic }) => topic))]);
@@ -59,10 +60,18 @@ export async function partitionOffsets(
         for (const [index, result] of reported.entries()) results.set(requested[index] as OffsetQuery, result);
       }),
     );
-    remaining = remaining.filter((query) => shouldRetry(results.get(query)?.code ?? ErrorCode.NONE));
+    remaining = remaining.filter((query) => shouldRetry(codeOf(query)));
   };
   await client.retry(
-    { again: () => remaining.length > 0, ...(retryTimeoutMs !== undefined && { retryTimeoutMs }) },
+    {
+      again: () =>
+        retryCause(
+          `failed to list the offsets of ${remaining[0]?.topic}-${remaining[0]?.partition}`,
+          remaining.map(codeOf),
+          shouldRetry,
+        ),
+      ...(retryTimeoutMs !== undefined && { retryTimeoutMs }),
+    },
     round,
   );
   return queries.map((query) => results.get(query) ?? failed(query, ErrorCode.NETWORK_EXCEPTION));

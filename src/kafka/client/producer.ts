@@ -11,7 +11,7 @@ import { produce } from "../protocol/messages/produce.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { addToSequence, BATCH_HEADER_BYTES, NO_PRODUCER_EPOCH, NO_PRODUCER_ID, NO_SEQUENCE } from "../records/batch.ts";
 import { buildBatch, type RecordToWrite } from "../records/build.ts";
-import { brokerError, isCoordinatorMoving, isLeaderMoving, type KafkaClient } from "./kafka-client.ts";
+import { brokerError, isCoordinatorMoving, isLeaderMoving, retryCause, type KafkaClient } from "./kafka-client.ts";
 import { partitionFor, StickyPartition } from "./partitioner.ts";
 import { buildProduce, produceVersions, readProduce, type ProduceResult } from "./produce-request.ts";
 
@@ -29,6 +29,11 @@ export interface ProducerOptions {
   readonly recordBytesMax: number;
   /** The maximum number of retries per batch. */
   readonly retries: number;
+  /**
+   * How long a batch is retried after its first failure. Then the producer gives up: the batches behind it fail too, and
+   * no other batch is retried. Such waits are reported to the client's `onWait`, instead of `onRetriableError`.
+   */
+  readonly giveUpAfterMs?: number;
   readonly retryBackoffMs: number;
   readonly requestTimeoutMs: number;
   /** How long to wait for a topic to become available. */
@@ -166,6 +171,7 @@ export class Producer {
   #incomplete = 0;
   /** The number of flushes in progress. Batches do not linger while it is positive. */
   #flushing = 0;
+  #hasGivenUp = false;
   #closed = false;
 
   constructor(client: KafkaClient, options: ProducerOptions, transaction?: TransactionLink) {
@@ -180,6 +186,11 @@ export class Producer {
   /** Whether the caller should wait for `drained` before sending more. */
   get bufferFull(): boolean {
     return this.#bufferedBytes >= this.#options.bufferBytes;
+  }
+
+  /** Whether a batch, or a topic's first metadata, has failed for good under `giveUpAfterMs`. */
+  get hasGivenUp(): boolean {
+    return this.#hasGivenUp;
   }
 
   /** Resolves as soon as the buffer has room. */
@@ -270,9 +281,13 @@ export class Producer {
 
   async #refreshMetadata(topic: Topic): Promise<void> {
     const client = this.#client;
+    const what = `cannot write to topic ${topic.name}`;
     try {
       const code = await client.retry(
-        { again: isLeaderMoving, onFailure: () => undefined, retryTimeoutMs: this.#options.metadataTimeoutMs },
+        {
+          again: (last: number) => retryCause(what, [last], isLeaderMoving),
+          retryTimeoutMs: this.#options.metadataTimeoutMs,
+        },
         async () => {
           const { topics } = await client.metadata([topic.name], { create: true });
           const result = topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
@@ -281,12 +296,13 @@ export class Producer {
             : result;
         },
       );
-      if (code !== ErrorCode.NONE) throw brokerError(`cannot write to topic ${topic.name}`, code);
+      if (code !== ErrorCode.NONE) throw brokerError(what, code);
       topic.partitions = client.partitionsOf(topic.name);
       topic.refreshedMs = client.host.clock.monotonicMs();
       for (const waiting of topic.waiting.splice(0)) this.#append(topic, topic.partitions, waiting);
     } catch (error) {
       if (!isOperational(error)) throw error;
+      if (topic.waiting.length > 0 && this.#options.giveUpAfterMs !== undefined) this.#hasGivenUp = true;
       // Keep using the cached metadata; only records waiting for the first response fail.
       for (const { pending } of topic.waiting.splice(0)) this.#settle(pending, () => pending.reject(toError(error)));
     } finally {
@@ -392,9 +408,10 @@ export class Producer {
 
   /** Retries until the batch is acknowledged, fails permanently or runs out of retries. */
   async #deliver(queue: Queue, batch: Batch): Promise<void> {
-    const { retries, retryBackoffMs, onRetriableError } = this.#options;
+    const { retries, retryBackoffMs, giveUpAfterMs, onRetriableError } = this.#options;
     const client = this.#client;
     let uncertain = false;
+    let failingSinceMs: number | undefined;
     for (let attempt = 0; ; attempt++) {
       let error: Error;
       try {
@@ -423,8 +440,19 @@ export class Producer {
       }
       if (attempt >= retries || this.#transaction?.isDoomed() === true)
         return this.#failBatch(queue, batch, error, uncertain);
-      onRetriableError?.(error);
+      const nowMs = client.host.clock.monotonicMs();
+      failingSinceMs ??= nowMs;
+      const isOutOfTime = nowMs + retryBackoffMs - failingSinceMs >= (giveUpAfterMs ?? Infinity);
+      if (isOutOfTime || this.#hasGivenUp) return this.#giveUp(queue, batch, error, uncertain);
+      if (giveUpAfterMs === undefined) onRetriableError?.(error);
+      else client.reportWait(error, failingSinceMs, giveUpAfterMs);
     }
+  }
+
+  #giveUp(queue: Queue, batch: Batch, error: Error, uncertain: boolean): void {
+    this.#hasGivenUp = true;
+    queue.ready = 0;
+    for (const failed of [batch, ...queue.batches.splice(0)]) this.#failBatch(queue, failed, error, uncertain);
   }
 
   async #attempt(queue: Queue, batch: Batch): Promise<ProduceResult> {
@@ -473,13 +501,18 @@ export class Producer {
 
   async #newIdentity(): Promise<Identity> {
     const client = this.#client;
-    const { response } = await client.retry({ again: (answer) => isCoordinatorMoving(answer.response.errorCode) }, () =>
-      client.send("any", initProducerId, () => ({
-        transactionalId: null,
-        transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
-      })),
+    const what = "failed to get a producer ID";
+    // The batch is retried too, and only one of the two may spend its time.
+    const retryTimeoutMs = this.#options.giveUpAfterMs === undefined ? undefined : 0;
+    const { response } = await client.retry(
+      { again: (reply) => retryCause(what, [reply.response.errorCode], isCoordinatorMoving), retryTimeoutMs },
+      () =>
+        client.send("any", initProducerId, () => ({
+          transactionalId: null,
+          transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
+        })),
     );
-    if (response.errorCode !== ErrorCode.NONE) throw brokerError("failed to get a producer ID", response.errorCode);
+    if (response.errorCode !== ErrorCode.NONE) throw brokerError(what, response.errorCode);
     return { producerId: response.producerId, producerEpoch: response.producerEpoch };
   }
 

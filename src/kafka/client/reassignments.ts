@@ -6,7 +6,7 @@ import { alterPartitionReassignments } from "../protocol/messages/alter-partitio
 import { listPartitionReassignments } from "../protocol/messages/list-partition-reassignments.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { perTopic } from "./group-offsets.ts";
-import { brokerError, type KafkaClient, type RetryOptions } from "./kafka-client.ts";
+import { brokerError, isControllerMoving, retryCause, type KafkaClient, type RetryOptions } from "./kafka-client.ts";
 
 /** Partition reassignment (KIP-455). Both requests follow the controller, and reject on a top-level error code. */
 
@@ -48,7 +48,8 @@ export async function listReassignments(
 ): Promise<Reassignment[]> {
   const { response } = await client.retry(
     {
-      again: (reply) => reply.response.errorCode === ErrorCode.NOT_CONTROLLER,
+      again: (reply) =>
+        retryCause("failed to list partition reassignments", [reply.response.errorCode], isControllerMoving),
       onAgain: () => client.forgetController(),
       retryTimeoutMs: options.retryTimeoutMs,
     },
@@ -83,8 +84,10 @@ export async function alterReassignments(
   const { response } = await client.retry(
     {
       again: ({ response: reply }) =>
-        [reply, ...reply.responses.flatMap(({ partitions }) => partitions)].some(
-          ({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER,
+        retryCause(
+          "failed to reassign partitions",
+          [reply, ...reply.responses.flatMap(({ partitions }) => partitions)].map(({ errorCode }) => errorCode),
+          isControllerMoving,
         ),
       onAgain: () => client.forgetController(),
     },

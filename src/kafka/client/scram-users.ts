@@ -3,7 +3,7 @@ import { alterUserScramCredentials } from "../protocol/messages/alter-user-scram
 import { describeUserScramCredentials } from "../protocol/messages/describe-user-scram-credentials.ts";
 import type { ScramMechanism } from "../security/sasl/mechanism.ts";
 import { saltPassword, scramCode, scramMechanismOf } from "../security/sasl/scram-credential.ts";
-import { brokerError, type KafkaClient } from "./kafka-client.ts";
+import { brokerError, isControllerMoving, retryCause, type KafkaClient } from "./kafka-client.ts";
 
 /** The SCRAM credential APIs (KIP-554). Errors have the name of the broker's error code as their `code`. */
 
@@ -56,7 +56,12 @@ export async function alterScramUser(
   );
   const { response } = await client.retry(
     {
-      again: (reply) => reply.response.results.some(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER),
+      again: (reply) =>
+        retryCause(
+          "failed to change credentials",
+          reply.response.results.map(({ errorCode }) => errorCode),
+          isControllerMoving,
+        ),
       onAgain: () => client.forgetController(),
     },
     () => client.send("controller", alterUserScramCredentials, () => ({ deletions, upsertions })),

@@ -11,7 +11,7 @@ import { writeTxnMarkers } from "../protocol/messages/write-txn-markers.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { OUTCOMES, type Outcome } from "../protocol/undecided.ts";
 import { perTopic } from "./group-offsets.ts";
-import { brokerError, isCoordinatorMoving, isLeaderMoving, type KafkaClient } from "./kafka-client.ts";
+import { brokerError, isCoordinatorMoving, isLeaderMoving, retryCause, type KafkaClient } from "./kafka-client.ts";
 import type { Identity } from "./producer.ts";
 
 export interface ListedTransaction {
@@ -75,8 +75,9 @@ export class TransactionAdmin {
     const request = { stateFilters: states, producerIdFilters: producerIds, durationFilter: durationMs };
     const perBroker = await Promise.all(
       (brokerIds ?? client.brokerIds).map(async (coordinator) => {
+        const what = `failed to list the transactions of broker ${coordinator}`;
         const { response } = await client
-          .retry({ again: (reply) => isCoordinatorMoving(reply.response.errorCode) }, () =>
+          .retry({ again: (reply) => retryCause(what, [reply.response.errorCode], isCoordinatorMoving) }, () =>
             client.send(coordinator, listTransactions, (version) => {
               if (version > 0 || durationMs < 0) return request;
               throw new OperationalError("ERR_UNSUPPORTED_VERSION", "ListTransactions v0 has no duration filter");
@@ -87,8 +88,7 @@ export class TransactionAdmin {
               ? tooOld(`broker ${coordinator}`, "list transactions")
               : tooOld(`broker ${coordinator}`, "list transactions by duration", "3.8"),
           );
-        if (response.errorCode !== ErrorCode.NONE)
-          throw brokerError(`failed to list the transactions of broker ${coordinator}`, response.errorCode);
+        if (response.errorCode !== ErrorCode.NONE) throw brokerError(what, response.errorCode);
         return response.transactionStates.map(({ transactionalId, producerId, transactionState: state }) => ({
           transactionalId,
           coordinator,
@@ -135,7 +135,15 @@ export class TransactionAdmin {
     for (let from = 0; from < partitions.length; from += PARTITIONS_PER_REQUEST) {
       const some = partitions.slice(from, from + PARTITIONS_PER_REQUEST);
       const results = await client.retry(
-        { again: (all) => brokerId === undefined && all.some(({ errorCode: code }) => isLeaderMoving(code)) },
+        {
+          again: (all) =>
+            brokerId === undefined &&
+            retryCause(
+              "failed to describe producers",
+              all.map((one) => one.errorCode),
+              isLeaderMoving,
+            ),
+        },
         () => this.#askForProducers(some, brokerId),
       );
       for (const { topic, partitionIndex: partition, errorCode: code, errorMessage, activeProducers } of results) {
