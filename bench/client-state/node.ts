@@ -3,7 +3,6 @@ import { realHost } from "../../src/host/real/host.ts";
 import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { ZooKeeperClient } from "../../src/zookeeper/client/client.ts";
-import { PROMETHEUS_PROVIDER } from "../../src/zookeeper/config/member-keys.ts";
 import { eventually, freePort, temporaryDirectory } from "../../test/support/harness/processes.ts";
 import { commit, createTopic, initProducer, PARTITIONS, TOPIC, type Clients } from "./kinds.ts";
 import { ProbedServer, WAIT_MS_MAX, type Engine } from "./probed-server.ts";
@@ -29,7 +28,7 @@ export async function withNode<T>(engine: Engine, use: (node: Node) => Promise<T
     clientPortAddress: LOOPBACK,
     maxClientCnxns: 0,
     "admin.enableServer": "false",
-    "metricsProvider.className": PROMETHEUS_PROVIDER,
+    "metricsProvider.className": "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
     "metricsProvider.httpHost": LOOPBACK,
     "metricsProvider.httpPort": memberMetrics,
   });

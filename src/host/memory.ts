@@ -12,7 +12,10 @@ const SETTING_MIB_MIN = 256;
 export interface Memory {
   /** For the whole process. */
   readonly bytes: number;
-  /** The part for long-lived objects. */
+  /**
+   * The part for long-lived objects. The hard limit is half as much again, because some state is briefly held twice: a
+   * member's tree while it loads the leader's, and a partition's producers while its log is truncated.
+   */
   readonly heapBytes: number;
   /** What this thread's heap held after the last full garbage collection. */
   liveHeapBytes?(): number;
@@ -30,15 +33,15 @@ export function memorySetting(environment: Environment): number | undefined {
   );
 }
 
-/** The Node.js option that gives half of ODRADEK_MEMORY to the heap, or "" if that is not set. */
+/** The Node.js option that fits the heap's hard limit to ODRADEK_MEMORY, or "" if that is not set. */
 export function heapOption(environment: Environment): string {
   const bytes = memorySetting(environment);
-  return bytes === undefined ? "" : `--max-old-space-size=${Math.floor(bytes / 2 / MIB)}`;
+  return bytes === undefined ? "" : `--max-old-space-size=${(bytes - BASE_BYTES) / MIB}`;
 }
 
-export function memoryOf(bytes: number, heapBytesMax = Infinity): Memory {
-  const heapBytes = Math.max(HEAP_BYTES_MIN, Math.min(bytes / 2, ((bytes - BASE_BYTES) * 2) / 3));
-  return { bytes, heapBytes: Math.floor(Math.min(heapBytes, heapBytesMax)) };
+export function memoryOf(bytes: number, hardLimitBytes = Infinity): Memory {
+  const heapBytes = (Math.min(bytes - BASE_BYTES, hardLimitBytes) * 2) / 3;
+  return { bytes, heapBytes: Math.floor(Math.max(HEAP_BYTES_MIN, heapBytes)) };
 }
 
 /** A buffer or cache has its full size on a server with this much memory, and shrinks in proportion below it. */

@@ -66,7 +66,7 @@ export function heapOptionAdvice(environment: Environment): string | undefined {
   const mib = Number(count) * 1024 ** (["", "k", "m", "g"].indexOf(unit.toLowerCase()) - 2);
   return (
     `Instead of ${option}, set ODRADEK_MEMORY=${Math.max(256, Math.ceil(2 * mib))}m: ` +
-    "that is the server's whole memory, and half of it is heap (docs/operate/sizing.md)"
+    "that is the server's whole memory, not only its heap (docs/operate/sizing.md)"
   );
 }
 

@@ -6,7 +6,7 @@ import { run } from "../support/harness/processes.ts";
 
 // An estimate that is too low lets clients crash a server, and one that is too high refuses them needlessly.
 test("the estimates of client state are close to the heap that it takes", async () => {
-  const program = join(packageRoot, "dist/bench/client-state/estimates.js");
+  const program = join(packageRoot, "dist/test/support/harness/state-estimates.js");
   const { stdout, stderr } = await run(process.execPath, ["--expose-gc", "--single-threaded", program]);
   expect(stderr).toBe("");
   const ratios = JSON.parse(stdout) as { ratio: number }[];

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { heapOptionAdvice } from "../../lib/java-options.ts";
-import { heapOption, memorySetting } from "../memory.ts";
+import { heapOption, memoryOf, memorySetting } from "../memory.ts";
 
 test.each([
   ["512m", 512],
@@ -11,9 +11,9 @@ test.each([
   ["1.5g", 1536],
   ["1.1G", 1126],
   ["1073741824", 1024],
-])("ODRADEK_MEMORY=%s gives half to the heap", (text, mib) => {
+])("ODRADEK_MEMORY=%s limits the heap", (text, mib) => {
   expect(memorySetting({ ODRADEK_MEMORY: text })).toBe(mib * 2 ** 20);
-  expect(heapOption({ ODRADEK_MEMORY: text })).toBe(`--max-old-space-size=${mib / 2}`);
+  expect(heapOption({ ODRADEK_MEMORY: text })).toBe(`--max-old-space-size=${mib - 128}`);
 });
 
 test.each(["512", "1,5g", "8m", "0.1g", "-1g", "2ib", "50%", "g", "99999999t"])(
@@ -22,6 +22,11 @@ test.each(["512", "1,5g", "8m", "0.1g", "-1g", "2ib", "50%", "g", "99999999t"])(
     expect(() => memorySetting({ ODRADEK_MEMORY: text })).toThrow("such as 512m or 4g");
   },
 );
+
+test("the planned heap leaves room below the hard limit, whoever has set that", () => {
+  expect(memoryOf(512 * 2 ** 20).heapBytes).toBe(256 * 2 ** 20);
+  expect(memoryOf(2 ** 32, 300 * 2 ** 20).heapBytes).toBe(200 * 2 ** 20);
+});
 
 test("-Xmx is explained in terms of ODRADEK_MEMORY, unless that is set", () => {
   expect(heapOptionAdvice({ KAFKA_HEAP_OPTS: "-Xms1G -Xmx1G" })).toContain("-Xmx1G, set ODRADEK_MEMORY=2048m");

@@ -1,6 +1,6 @@
 import { textBytes } from "../../lib/heap-bytes.ts";
 
-/** Estimated memory in bytes, without names and metadata. bench/client-state compares them with the heap. */
+/** Estimated memory in bytes, without names and metadata. state-estimates.test.ts compares them with the heap. */
 export const Bytes = {
   group: 580,
   /** More for a group of the consumer protocol. */
@@ -14,11 +14,11 @@ export const Bytes = {
   /** More for a group while it has members. */
   activeGroup: 600,
   member: 550,
-  consumerMember: 1000,
+  consumerMember: 1200,
   pendingMember: 270,
   protocol: 200,
   subscribedTopic: 250,
-  assignedPartition: 85,
+  assignedPartition: 75,
   transactionalId: 265,
   openTransaction: 200,
   transactionPartition: 28,

@@ -143,9 +143,11 @@ export class Database {
     return this.#logStart;
   }
 
-  /** Creates an empty tree, to load another member's snapshot into. */
+  /** Creates an empty tree, for a snapshot that will replace the current one. */
   newTree(): DataTree {
-    return this.#options.newTree();
+    const tree = this.#options.newTree();
+    tree.predecessor = this.#tree;
+    return tree;
   }
 
   /** Sets or clears the listener for durability notifications. */
@@ -418,7 +420,7 @@ export class Database {
     await removeUnfinishedSnapshots(this.#host.disk, this.#snapshotDirectory);
     const snapshot = await loadNewestSnapshot(this.#host, this.#snapshotDirectory, {
       fieldBytesMax: limits.fieldBytesMax,
-      newTree: () => this.#options.newTree(),
+      newTree: () => this.newTree(),
     });
     const logs = await listFiles(this.#host.disk, this.#logDirectory, "log");
     this.#tree = snapshot?.tree ?? this.#options.newTree();

@@ -89,6 +89,8 @@ export class DataTree {
   readonly snapshotTrackers = new Set<SnapshotTracker>();
   /** The last transaction applied. */
   lastZxid: Zxid = ZXID_ZERO;
+  /** The tree that this one will replace once it is loaded. Both are in memory until then, so they share strings. */
+  predecessor: DataTree | undefined;
   readonly #listener: TreeListener;
   readonly #ephemerals = new Map<SessionId, Set<Znode>>();
   readonly #quotas = new QuotaPaths();
@@ -303,7 +305,11 @@ export class DataTree {
   /** Inserts a znode and indexes it by owner. Used by `create` and when loading a snapshot. */
   attach(parent: Znode, path: string, data: Buffer | null, acl: Acl, owner: bigint, numbers: StatNumbers): Znode {
     const ownership = ownershipOf(owner, this.options);
-    const node = new Znode(parent, packName(nameOf(path)), packData(data), acl, owner, this.stats.allocate(numbers));
+    const former = this.predecessor?.find(path);
+    const name = former?.name ?? packName(nameOf(path));
+    const packed = packData(data);
+    const shared = former?.data === packed ? former.data : packed;
+    const node = new Znode(parent, name, shared, acl, owner, this.stats.allocate(numbers));
     this.#nodeBytes += bytesOf(node) + (parent.children === undefined ? CHILDREN_BYTES : 0);
     parent.children ??= new NameMap();
     this.listings.forget(parent.children.shardOf(node.name));
@@ -320,6 +326,7 @@ export class DataTree {
   /** Call after a snapshot's znodes are loaded. Registers the quotas and recomputes their usage. */
   finishLoading(lastZxid: Zxid): void {
     this.lastZxid = lastZxid;
+    this.predecessor = undefined;
     const quotas = this.find(QUOTA_PATH);
     if (quotas === undefined) return;
     const limited: string[] = [];

@@ -59,6 +59,9 @@ test.each<[string, Partial<Acl>[], string]>([
   ["a denial for another host", [{}, { host: "10.0.0.2", permission: "Deny" }], "Read Describe"],
 ])("decides: %s", (_, acls, expected) => {
   expect(allowed(authorizerOf(acls))).toBe(expected);
+  // A pattern with many entries has an index.
+  const others = acls.flatMap((acl) => Array.from({ length: 40 }, (__, at) => ({ ...acl, principal: `User:${at}` })));
+  expect(allowed(authorizerOf([...others, ...acls]))).toBe(expected);
 });
 
 test("a super user is never denied", () => {

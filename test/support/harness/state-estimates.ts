@@ -1,22 +1,22 @@
 // Prints, as JSON, the estimate of each shape of client state divided by the heap that it takes. It needs
 // `node --expose-gc --single-threaded`, since V8's background threads allocate and keep objects alive.
 import { getHeapStatistics } from "node:v8";
-import type { Now } from "../../src/kafka/coordinators/deadlines.ts";
-import { GroupCore } from "../../src/kafka/coordinators/group/group-core.ts";
-import { GroupLoad } from "../../src/kafka/coordinators/group/group-load.ts";
-import { encodeRecord } from "../../src/kafka/coordinators/group/group-records.ts";
-import { testEnvironment } from "../../src/kafka/coordinators/group/testing/consumer-environment.ts";
-import { TransactionCore } from "../../src/kafka/coordinators/transaction/transaction-core.ts";
-import { decodeSnapshot, encodeSnapshot } from "../../src/kafka/log/producers/producer-snapshot.ts";
-import { ProducerState } from "../../src/kafka/log/producers/producer-state.ts";
-import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
-import { buildBatch } from "../../src/kafka/records/build.ts";
-import { AclIndex } from "../../src/kafka/security/acl/acl-index.ts";
-import { decodeAcls, encodeAcls } from "../../src/kafka/znodes/acl.ts";
-import { must } from "../../src/lib/assert.ts";
-import { ZXID_ZERO } from "../../src/zookeeper/protocol/ids.ts";
-import { DataTree } from "../../src/zookeeper/tree/tree.ts";
-import { WatchMode, WatchTable } from "../../src/zookeeper/tree/watches.ts";
+import type { Now } from "../../../src/kafka/coordinators/deadlines.ts";
+import { GroupCore } from "../../../src/kafka/coordinators/group/group-core.ts";
+import { GroupLoad } from "../../../src/kafka/coordinators/group/group-load.ts";
+import { encodeRecord } from "../../../src/kafka/coordinators/group/group-records.ts";
+import { testEnvironment } from "../../../src/kafka/coordinators/group/testing/consumer-environment.ts";
+import { TransactionCore } from "../../../src/kafka/coordinators/transaction/transaction-core.ts";
+import { decodeSnapshot, encodeSnapshot } from "../../../src/kafka/log/producers/producer-snapshot.ts";
+import { ProducerState } from "../../../src/kafka/log/producers/producer-state.ts";
+import { ErrorCode } from "../../../src/kafka/protocol/error-codes.ts";
+import { buildBatch } from "../../../src/kafka/records/build.ts";
+import { AclIndex } from "../../../src/kafka/security/acl/acl-index.ts";
+import { decodeAcls, encodeAcls } from "../../../src/kafka/znodes/acl.ts";
+import { must } from "../../../src/lib/assert.ts";
+import { ZXID_ZERO } from "../../../src/zookeeper/protocol/ids.ts";
+import { DataTree } from "../../../src/zookeeper/tree/tree.ts";
+import { WatchMode, WatchTable } from "../../../src/zookeeper/tree/watches.ts";
 
 interface State {
   readonly bytes: number;
@@ -86,7 +86,7 @@ function groups(count: number, steps: readonly GroupStep[], { name = usual, isLo
     offsetMetadataCharsMax: 4096,
     offsetsRetentionMs: 900_000,
   };
-  const core = new GroupCore({ rules, consumers: testEnvironment(), partitionCount: 1 });
+  const core = new GroupCore({ rules, consumers: testEnvironment({ events: 48 }), partitionCount: 1 });
   core.loading(0, 0);
   core.loaded(0, 0, [], now());
   const load = new GroupLoad();
@@ -169,6 +169,31 @@ const sync: GroupStep = (core, groupId) => {
   );
 };
 
+function heartbeat(members: number, memberEpoch = 0): GroupStep {
+  return (core, groupId) => {
+    for (const index of range(members))
+      core.consumerHeartbeat(
+        {
+          groupId,
+          memberId: usual(index),
+          memberEpoch,
+          instanceId: null,
+          rackId: null,
+          clientId: usual(index),
+          clientHost: decoded("/10.0.0.1"),
+          rebalanceTimeoutMs: 900_000,
+          topicNames: ["events"],
+          pattern: null,
+          assignor: null,
+          owned: [],
+          match: undefined,
+        },
+        1,
+        now(),
+      );
+  };
+}
+
 function acls(each: number, name = usual): State {
   const index = new AclIndex();
   const stored = encodeAcls(
@@ -216,6 +241,9 @@ const STATES: Record<string, () => State> = {
   "loaded groups with one member": () => groups(750, [join(1), sync], { isLoaded: true }),
   "joining members": () => groups(50, [join(48)]),
   "pending members": () => groups(100, [join(48, true)]),
+  "consumer protocol groups with one member": () => groups(100, [heartbeat(1)]),
+  "consumer protocol members": () => groups(20, [heartbeat(24)]),
+  "empty consumer protocol groups": () => groups(200, [heartbeat(1), heartbeat(1, -1), commit(1)]),
   "resources with one ACL": () => acls(1),
   "resources with ten ACLs": () => acls(10),
   "resources with many ACLs": () => acls(100),
