@@ -17,7 +17,7 @@ import { isAuthProviderKey } from "../../zookeeper/config/security-keys.ts";
 import { kraftConflict, PROTOCOL, withMembers } from "../kraft/settings.ts";
 import { lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
 import { furtherSettings } from "../node-files/further-brokers.ts";
-import { brokerSettings, listenersOf, memberSettings } from "../node-files/settings.ts";
+import { brokerSettings, enablesReconfig, listenersOf, memberSettings } from "../node-files/settings.ts";
 import { brokerServices } from "./brokers.ts";
 import { acceptsUnsignedTokens, conflictWithSecurity, hidesTopics, listenerProblem } from "./check-security.ts";
 import { membersOf, type ClusterSpec } from "./spec.ts";
@@ -92,13 +92,8 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
         (spec.security ? conflictWithSecurity(property) : undefined) ??
         kraftConflict(spec, property, hidesTopics(spec, all));
       if (decider !== undefined) problems.add(about(property, `this follows from ${decider}: remove the line`));
-      else if (key === "reconfigEnabled" && known?.parse(value)?.value === true)
-        problems.add(
-          about(
-            property,
-            "members would rewrite the files in which deploy lists them: remove the line, and change members under hosts",
-          ),
-        );
+      else if (enablesReconfig(property))
+        warnings.add(about(property, "has no effect, because deploy lists the members: change them under hosts"));
       else if (conflict !== undefined) problems.add(about(property, conflict));
       else if (known === undefined && section === BROKER && whyKeyIsIgnored(key) !== undefined) {
         // Odradek's reader warns that it has no effect.

@@ -1,6 +1,7 @@
 import { homedir } from "node:os";
 import { resolve } from "node:path";
 import { describe, expect, test } from "vitest";
+import { memberSettings } from "../node-files/settings.ts";
 import { loadClusterFile, parseClusterFile } from "./load.ts";
 import { clusterFileText } from "./template.ts";
 
@@ -149,7 +150,6 @@ describe("a mistake is reported with line and key", () => {
     [`${HOSTS}settings:\n  num.partition: 3`, "c.yaml:3: num.partition: unknown setting: did you mean num.partitions?"],
     [`${HOSTS}settings:\n  num.partitions: many`, "c.yaml:3: num.partitions=many: expected a whole number"],
     [`${HOSTS}settings:\n  tickTime: 9`, "c.yaml:3: tickTime: unknown setting: it belongs under zookeeperSettings"],
-    [`${HOSTS}zookeeperSettings:\n  reconfigEnabled: true`, "c.yaml:3: reconfigEnabled: members would rewrite"],
     [`${HOSTS}settings:\n  broker.id: 9`, "c.yaml:3: broker.id: this follows from the host's id"],
     [`${HOSTS}settings:\n  listeners: PLAINTEXT://:9093`, "c.yaml:3: listeners: none is on ports.kafka (9092)"],
     [
@@ -181,6 +181,13 @@ describe("a mistake is reported with line and key", () => {
       expect(found[0]).not.toContain("hunter2");
     },
   );
+});
+
+test("reconfigEnabled is ignored with a warning", () => {
+  const spec = parseClusterFile(`${HOSTS}zookeeperSettings:\n  reconfigEnabled: true\n  snapCount: 500`, "c.yaml");
+  expect(spec.warnings).toEqual([expect.stringContaining("c.yaml:3: reconfigEnabled: has no effect")]);
+  const settings = memberSettings(spec, spec.nodes[0], spec.nodes);
+  expect([settings.has("reconfigEnabled"), settings.has("snapCount")]).toEqual([false, true]);
 });
 
 test("Apache's engine takes settings that only it acts on", () => {

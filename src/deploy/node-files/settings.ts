@@ -1,10 +1,11 @@
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { parseEndpoints, parseProtocolMap } from "../../kafka/config/listeners.ts";
 import type { Endpoint } from "../../kafka/protocol/endpoint.ts";
-import type { Properties } from "../../lib/properties.ts";
+import type { Properties, Property } from "../../lib/properties.ts";
 import { nodeSettings } from "../../node/config/settings.ts";
 import type { NodeSpec } from "../../node/config/spec.ts";
 import { secureBrokerSettings, securityIn } from "../../node/security/settings.ts";
+import { memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { rackOf } from "../cluster-file/brokers.ts";
 import { separatorOf } from "../cluster-file/setting-lists.ts";
 import type { ClusterSpec, HostSpec, MemberSpec, Service } from "../cluster-file/spec.ts";
@@ -80,7 +81,12 @@ export function memberSettings(spec: ClusterSpec, node: HostSpec, members: reado
     client: { port: ports.zookeeper },
     ensemble: members.map(({ id, address }) => ({ id, host: address, ...peerPorts })),
     metricsPort: spec.engine === "odradek" ? ports.zookeeperMetrics : undefined,
-    settings: node.zookeeperSettings,
+    settings: new Map([...node.zookeeperSettings].filter(([, property]) => !enablesReconfig(property))),
   };
   return memberAtStage(spec, node, nodeSettings({ ...commonSpec(spec, node, "zookeeper"), member }, "member"));
+}
+
+/** Such a setting is left out, because the member would rewrite the file in which deploy lists the members. */
+export function enablesReconfig({ key, value }: Property): boolean {
+  return key === "reconfigEnabled" && memberKeys.reconfigEnabled.parse(value)?.value === true;
 }
