@@ -17,14 +17,15 @@ export function mentionsOf(text: string): string[] {
   return text.replaceAll(/https?:\/\/\S+/g, "").match(/\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/g) ?? [];
 }
 
-/** The anchors that GitHub gives a page's headings. */
+/** The anchors that GitHub gives a page's headings, and those that it sets itself. */
 function anchorsOf(text: string): string[] {
-  return (withoutCodeBlocks(text).match(/(?<=^#+ ).+/gm) ?? []).map((heading) =>
+  const headings = (withoutCodeBlocks(text).match(/(?<=^#+ ).+/gm) ?? []).map((heading) =>
     heading
       .toLowerCase()
       .replaceAll(/[^\p{L}\p{N}_ -]/gu, "")
       .replaceAll(" ", "-"),
   );
+  return [...headings, ...(text.match(/(?<=<a id=")[^"]+/g) ?? [])];
 }
 
 export function isBroken(root: string, target: string): boolean {
