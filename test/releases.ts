@@ -1,6 +1,7 @@
 /**
  * The releases whose programs and data every later one must keep working. Each has fixtures that it wrote, with the test
  * that opens each, and tests that upgrade it while it runs. test/house/releases.test.ts checks that.
+ * test/promise runs their own tests on today's build.
  */
 export const RELEASES = [
   {

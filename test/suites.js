@@ -25,6 +25,17 @@ const PEERS = ["kcat", "zookeeper", "python3-confluent-kafka", "maven", "default
 const OTHER_CLIENTS = ["kazoo", "kafka", "snappy", "lz4", "zstandard", "xxhash", "pip"].map((one) => `python3-${one}`);
 const BARE_SERVERS = ["iproute2", "debootstrap", "debian-archive-keyring", "xz-utils"];
 const ARM64_EMULATOR = ["qemu-user", "libc6-arm64-cross", "libstdc++6-arm64-cross"];
+const CONTAINER_PACKAGES = [
+  ...PEERS,
+  ...BARE_SERVERS,
+  ..."runc iptables libdevmapper1.02.1 dnsmasq-base slirp4netns podman containernetworking-plugins".split(" "),
+  ..."git python3-pip netcat-openbsd curl".split(" "),
+];
+const CONTAINER_TOOLS = [
+  "compose docker-compose",
+  "go go-nocgo",
+  "kubernetes kubernetes-helm kubernetes-server=1.34 kubernetes-client etcd",
+];
 const SWEEP = 'node dist/sim/main.js --stop --jobs "$(nproc)"';
 
 /**
@@ -166,18 +177,24 @@ export const SUITES = [
     vitest: { testTimeout: 180_000, hookTimeout: 600_000 },
     minutes: 90,
     root: true,
-    packages: [
-      ...PEERS,
-      ...BARE_SERVERS,
-      ..."runc iptables libdevmapper1.02.1 dnsmasq-base slirp4netns podman containernetworking-plugins".split(" "),
-      ..."git python3-pip netcat-openbsd curl".split(" "),
-    ],
-    conda: [
-      "compose docker-compose",
-      "go go-nocgo",
-      "kubernetes kubernetes-helm kubernetes-server=1.34 kubernetes-client etcd",
-    ],
+    packages: CONTAINER_PACKAGES,
+    conda: CONTAINER_TOOLS,
     setup: ["unpack_docker", "find_node24"],
+  },
+  {
+    name: "promise",
+    about: "the black-box tests of earlier releases, unchanged, on today's build",
+    files: ["test/promise/**/*.test.ts"],
+    // Each test runs a whole file, and may build the image first.
+    vitest: { testTimeout: 3_600_000 },
+    minutes: 180,
+    root: true,
+    packages: [
+      ...CONTAINER_PACKAGES,
+      ..."e2fsprogs python3-venv buildah podman-compose golang-github-containernetworking-plugin-dnsname".split(" "),
+    ],
+    conda: CONTAINER_TOOLS,
+    setup: ["find_chromium", "unpack_prometheus", "unpack_docker", "find_node24"],
   },
   {
     name: "node24",

@@ -44,7 +44,7 @@ jobs:
       # limits need the runner's control groups, since one that holds the job's processes cannot delegate a controller.
       options: >-
         --init --shm-size 1g --volume /tmp ${{ matrix.root && '--privileged --volume /dev:/dev' || '' }}
-        ${{ matrix.name == 'containers' && '--cgroupns host' || '' }}
+        ${{ (matrix.name == 'containers' || matrix.name == 'promise') && '--cgroupns host' || '' }}
     steps:
       - uses: actions/checkout@v4
         with:

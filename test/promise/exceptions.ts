@@ -1,0 +1,56 @@
+export interface Exception {
+  /** Each is COMMIT:PATH. */
+  readonly files: readonly string[];
+  /** A part of the test's title. */
+  readonly title: string;
+  /** Matches the error with its stack, so that another failure of the same test is not excused. */
+  readonly failure: RegExp;
+  readonly kind: "corrected result" | "wording";
+  readonly reason: string;
+}
+
+/** The released tests that must fail today. Any other failure is a break: fix the product. */
+export const EXCEPTIONS: readonly Exception[] = [
+  {
+    files: ["bc76ada:src/deploy/cluster-file/load.test.ts"],
+    title: "Apache's engine takes settings that only it acts on",
+    failure: /load\.test\.ts:187:/,
+    kind: "wording",
+    reason: "The message names a page of the manual that has moved.",
+  },
+  {
+    files: ["bc76ada:src/deploy/cluster-file/load.test.ts", "0613c27:src/deploy/cluster-file/load.test.ts"],
+    title: "reconfigEnabled",
+    failure: /expected \[\] to/,
+    kind: "corrected result",
+    reason: "Refusing this key broke the cluster files of earlier releases. It is ignored with a warning again.",
+  },
+  {
+    files: ["bc76ada:src/container/translate.test.ts"],
+    title: "KAFKA_CONTROLLER_QUORUM_VOTERS: '1@a:1,2@b:1,3@c:1'",
+    failure: /to throw an error/,
+    kind: "corrected result",
+    reason: "The image refused a valid file: a secured KRaft cluster with a plaintext controller listener.",
+  },
+  {
+    files: ["bc76ada:test/e2e/start-failures.test.ts"],
+    title: "Windows",
+    failure: /XXX/,
+    kind: "corrected result",
+    reason: "Nodes refused to start on Windows, where they now run.",
+  },
+  {
+    files: ["bc76ada:test/system/full-disk.test.ts"],
+    title: "stops a broker with a clear message",
+    failure: /XXX/,
+    kind: "corrected result",
+    reason: "A broker exited when producers filled its disk. It now refuses their records and serves consumers.",
+  },
+  {
+    files: ["bc76ada:test/system/registry.test.ts"],
+    title: "two instances register concurrently",
+    failure: /registry\.test\.ts:48:/,
+    kind: "corrected result",
+    reason: "The response lacked the field guid of Confluent's API, and the test allows no further field.",
+  },
+];

@@ -1,0 +1,84 @@
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import process from "node:process";
+import { afterAll, beforeAll, describe, expect, onTestFailed, onTestFinished, test } from "vitest";
+import { RELEASES } from "../releases.ts";
+import { isBroken, mentionsOf } from "../support/harness/links.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { temporaryDirectory } from "../support/harness/processes.ts";
+import { EXCEPTIONS } from "./exceptions.ts";
+import { problemsOf } from "./judge.ts";
+import { ReleasedTests } from "./released-tests.ts";
+import { blackBoxTests, withoutRepeats } from "./selection.ts";
+
+/** The tests of this release and of every later one run. */
+const FIRST = RELEASES.findIndex(({ commit }) => commit === "bc76ada");
+/** Beginnings of COMMIT:PATH. */
+const WANTED = (process.env["RELEASED_FILES"] ?? "").split(",");
+const TITLES = process.env["RELEASED_TITLES"];
+
+/** With this file of today's product emptied, a released test that passed must fail. */
+const BREAKS = [
+  { product: "dist/bundle/kafka-tools.js", file: "test/e2e/run-class.test.ts", titles: "runs a tool by its class" },
+  { product: "dist/bundle/index.mjs", file: "test/e2e/start-cluster.test.ts", titles: "by the package's name" },
+  { product: "src/deploy/cluster-file/template.ts", file: "src/deploy/cluster-file/load.test.ts" },
+];
+
+const directory = temporaryDirectory();
+// Some tests run the programs as another user.
+chmodSync(directory.path, 0o755);
+afterAll(() => directory.remove());
+
+const releases = await Promise.all(
+  RELEASES.slice(FIRST).map(({ commit }) => ReleasedTests.extract(commit, directory.path)),
+);
+const files = releases
+  .toReversed()
+  .flatMap((release) => release.files.map((file) => ({ ...file, release, name: `${release.commit}:${file.path}` })));
+const distinct = withoutRepeats(files, blackBoxTests(packageRoot));
+const selectedBy = (start: string) =>
+  files.filter((file) => file.name === start || (distinct.includes(file) && file.name.startsWith(start)));
+const selected = [...new Set(WANTED.flatMap(selectedBy))];
+
+test("every selection has a file to run", () => {
+  expect(WANTED.filter((start) => selectedBy(start).length === 0)).toEqual([]);
+});
+
+test("every exception is for a file that the stage runs", () => {
+  const names = new Set(distinct.map(({ name }) => name));
+  expect(EXCEPTIONS.flatMap((one) => one.files).filter((name) => !names.has(name))).toEqual([]);
+});
+
+describe.each(releases)("release $commit", (release) => {
+  beforeAll(() => release.createCheckout());
+
+  test("its alerts and units link to pages of today's manual", () => {
+    const copied = ["config/monitoring/alerts.yml", "systemd/kafka.service", "systemd/zookeeper.service"];
+    for (const path of copied) {
+      const links = mentionsOf(readFileSync(join(release.root, path), "utf8"));
+      expect(links).not.toEqual([]);
+      expect(links.filter((link) => isBroken(packageRoot, link))).toEqual([]);
+    }
+  });
+
+  const isWhole = WANTED.some((start) => release.commit.startsWith(start));
+  test.runIf(isWhole).each(BREAKS)("notices a deliberate break of $product", async ({ product, file, titles }) => {
+    expect(problemsOf(await release.run(file, titles), [])).toEqual([]);
+    const path = join(release.checkout, product);
+    const original = readFileSync(path, "utf8");
+    expect(original === readFileSync(join(packageRoot, product), "utf8"), `${product} is today's`).toBe(true);
+    onTestFinished(() => writeFileSync(path, original));
+    writeFileSync(path, "");
+    expect(problemsOf(await release.run(file, titles), [])).toContainEqual(expect.stringContaining('" failed: '));
+  });
+
+  const own = selected.filter((file) => file.release === release);
+  test.each(own.map(({ name, path }) => [name, path]))("%s", async (name, path) => {
+    const outcome = await release.run(path, TITLES);
+    onTestFailed(() => console.error(outcome.output));
+    const exceptions = EXCEPTIONS.filter((one) => one.files.includes(name)).filter(
+      ({ title }) => TITLES === undefined || outcome.tests.some((one) => one.title.includes(title)),
+    );
+    expect(problemsOf(outcome, exceptions)).toEqual([]);
+  });
+});

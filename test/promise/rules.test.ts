@@ -1,0 +1,32 @@
+import { expect, test } from "vitest";
+import { problemsOf } from "./judge.ts";
+import { withoutRepeats } from "./selection.ts";
+
+const EXCEPTION = { files: [], title: "lists", failure: /old text/, kind: "wording", reason: "" } as const;
+const STALE = '"lists" does not fail as its exception says';
+const excused = { title: "lists topics", failure: "expected the old text" };
+
+test.each([
+  ["the excused failure", [excused], false, []],
+  ["an exception that passes", [{ ...excused, failure: undefined }], false, [STALE]],
+  ["another failure of that test", [{ ...excused, failure: "crash" }], false, ['"lists topics" failed: crash', STALE]],
+  ["that failure in another test", [excused, { title: "b", failure: "old text" }], false, ['"b" failed: old text']],
+  ["a failed hook", [excused], true, ["Something failed outside the tests"]],
+  ["no test", [], false, ["No test ran", STALE]],
+])("judges a run with %s", (_, tests, hasOtherError, problems) => {
+  expect(problemsOf({ tests, hasOtherError, output: "" }, [EXCEPTION])).toEqual(problems);
+});
+
+const file = (path: string, fingerprint: string, helper: string) => ({ path, fingerprint, helpers: [helper] });
+
+test("runs each version of a test, and of a helper, once", () => {
+  const released = [
+    file("as today", "a", "new"),
+    file("its helper runs with another", "a", "old"),
+    file("changed", "b", "old"),
+    file("as in a later release", "b", "old"),
+    file("changed helper", "a", "oldest"),
+  ];
+  const chosen = withoutRepeats(released, [file("today", "a", "new")]);
+  expect(chosen.map(({ path }) => path)).toEqual(["changed", "changed helper"]);
+});

@@ -1,0 +1,120 @@
+import { createHash } from "node:crypto";
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { transformSync } from "esbuild";
+
+/** These call the readers of the image's variables and of cluster.yaml, so they run beside today's source. */
+const READER_TESTS = ["src/container/translate.test.ts", "src/deploy/cluster-file/load.test.ts"];
+
+/** What is taken from a release: its tests, and the files that its users have copied from. */
+export const RELEASED_PATHS = [
+  "test",
+  ...READER_TESTS,
+  "README.md",
+  "docs",
+  "examples",
+  "container/compose.yaml",
+  "container/compose.cluster.yaml",
+];
+
+/** The beginnings of the paths of black-box tests. */
+const SELECTED = [
+  ...READER_TESTS,
+  "test/e2e/",
+  "test/system/",
+  "test/console/",
+  "test/monitoring/",
+  "test/install/examples.",
+  "test/install/tooling.",
+  "test/containers/",
+];
+
+const LEFT_OUT = [
+  // They test modules, or the inside of the build.
+  "test/console/server.",
+  "test/e2e/bundle.",
+  "test/e2e/zookeeper-client.",
+  "test/e2e/zookeeper-member.",
+  "test/system/deploy-scripts.",
+  "test/system/disk-space.",
+  // They check that a list of the release is complete, which every addition would fail.
+  "test/monitoring/alert-rules.",
+  "test/console/api-docs.",
+  "test/system/deploy-options.",
+  // Today's tests open the data of every release.
+  "test/system/released-",
+];
+
+const IMPORT = /^import [^;]*? from "(\.[^"]+)";$/gm;
+
+function filesIn(root: string, path: string): string[] {
+  const stats = statSync(join(root, path), { throwIfNoEntry: false });
+  if (stats === undefined || basename(path) === "node_modules") return [];
+  return stats.isFile() ? [path] : readdirSync(join(root, path)).flatMap((name) => filesIn(root, join(path, name)));
+}
+
+export interface TestFile {
+  readonly path: string;
+  /** A hash of its code and fixtures. */
+  readonly fingerprint: string;
+  /** The code of the helpers that it imports, directly or not. */
+  readonly helpers: readonly string[];
+}
+
+/** The black-box tests in the files of a commit, or in this checkout. */
+export function blackBoxTests(root: string): TestFile[] {
+  const paths = RELEASED_PATHS.flatMap((path) => filesIn(root, path));
+  const tests = paths.filter((path) => path.endsWith(".test.ts") && !LEFT_OUT.some((start) => path.startsWith(start)));
+  return SELECTED.flatMap((start) => {
+    const found = tests.filter((path) => path.startsWith(start));
+    if (found.length === 0) throw new Error(`No test's path starts with ${start} in ${root}`);
+    return found.map((path) => {
+      const [code, ...helpers] = codeWithHelpers(root, path);
+      const allCode = code + helpers.join("");
+      const hash = createHash("sha256").update(code);
+      for (const other of paths) if (isFixture(other, allCode)) hash.update(readFileSync(join(root, other)));
+      return { path, fingerprint: hash.digest("hex"), helpers };
+    });
+  });
+}
+
+/**
+ * The released tests that add something to today's, given those of the newest release first. A changed helper can hide a
+ * break too, so each version of a helper runs with at least one test.
+ */
+export function withoutRepeats<File extends TestFile>(released: readonly File[], today: readonly TestFile[]): File[] {
+  const covered = new Set(today.flatMap(({ fingerprint, helpers }) => [fingerprint, ...helpers]));
+  const chosen: File[] = [];
+  const choose = (file: File): void => {
+    chosen.push(file);
+    for (const part of [file.fingerprint, ...file.helpers]) covered.add(part);
+  };
+  for (const file of released) if (!covered.has(file.fingerprint)) choose(file);
+  for (const file of released) if (file.helpers.some((helper) => !covered.has(helper))) choose(file);
+  return chosen;
+}
+
+/** Leaves out types, comments, layout, and what changes when files move: imports, and the "../" of paths. */
+function codeWithHelpers(root: string, test: string): string[] {
+  const modules = new Set([test]);
+  const texts: string[] = [];
+  for (const path of modules) {
+    const source = readFileSync(join(root, path), "utf8");
+    for (const [statement, specifier] of source.matchAll(IMPORT)) {
+      const imported = join(dirname(path), specifier);
+      if (imported.startsWith("test/") && !statement.startsWith("import type ")) modules.add(imported);
+    }
+    const { code } = transformSync(source.replaceAll(IMPORT, ""), { loader: "ts", minifyWhitespace: true });
+    texts.push(code.replaceAll("../", ""));
+  }
+  return texts;
+}
+
+/** Whether the code names the file, or a folder of fixtures that holds it. */
+function isFixture(path: string, code: string): boolean {
+  if (path.startsWith("examples/")) return !path.endsWith(".md") && /["`]examples\b/.test(code);
+  if (path.endsWith(".ts")) return false;
+  if (!path.startsWith("test/")) return code.includes(`"${path}"`);
+  const folder = /^test\/(?!support\/)[^/]+\/([^/]+)\//.exec(path)?.[1];
+  return code.includes(basename(path)) || (folder !== undefined && code.includes(`"${folder}"`));
+}
