@@ -114,7 +114,7 @@ export const SUITES = [
     files: ["test/{system,console,monitoring}/**/*.test.ts"],
     minutes: 90,
     root: true,
-    packages: [...PEERS, "git", "curl", "e2fsprogs", "iproute2", "python3-pip"],
+    packages: [...PEERS, "git", "curl", "e2fsprogs", "btrfs-progs", "iproute2", "python3-pip"],
     setup: ["find_chromium", "unpack_prometheus"],
     gate: ["suite system test/console/smoke.test.ts test/system/{guide,released-{format,secure,repairs}}.test.ts"],
   },
@@ -191,7 +191,8 @@ export const SUITES = [
     root: true,
     packages: [
       ...CONTAINER_PACKAGES,
-      ..."e2fsprogs python3-venv buildah podman-compose golang-github-containernetworking-plugin-dnsname".split(" "),
+      ..."e2fsprogs btrfs-progs python3-venv".split(" "),
+      ..."buildah podman-compose golang-github-containernetworking-plugin-dnsname".split(" "),
     ],
     conda: CONTAINER_TOOLS,
     setup: ["find_chromium", "unpack_prometheus", "unpack_docker", "find_node24"],
