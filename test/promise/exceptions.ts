@@ -54,3 +54,16 @@ export const EXCEPTIONS: readonly Exception[] = [
     reason: "The response lacked the field guid of Confluent's API, and the test allows no further field.",
   },
 ];
+
+/** Files, or groups of tests in them, that cannot reach today's product. */
+export const NOT_RUN: readonly { readonly file: string; readonly group?: string; readonly reason: string }[] = [
+  {
+    file: "0613c27:test/containers/chart-updates.test.ts",
+    reason: "Its stand-in for the kubelet cannot run the pod of the hook that replaced a stop's wait of 12 hours.",
+  },
+  {
+    file: "0613c27:test/containers/entry-point.test.ts",
+    group: "claim-data",
+    reason: "It calls an internal script of the image. compose.test.ts tests host folders from outside.",
+  },
+];

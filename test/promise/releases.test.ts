@@ -6,7 +6,7 @@ import { RELEASES } from "../releases.ts";
 import { isBroken, mentionsOf } from "../support/harness/links.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { temporaryDirectory } from "../support/harness/processes.ts";
-import { EXCEPTIONS } from "./exceptions.ts";
+import { EXCEPTIONS, NOT_RUN } from "./exceptions.ts";
 import { problemsOf } from "./judge.ts";
 import { ReleasedTests } from "./released-tests.ts";
 import { blackBoxTests, withoutRepeats } from "./selection.ts";
@@ -35,7 +35,8 @@ const releases = await Promise.all(
 const files = releases
   .toReversed()
   .flatMap((release) => release.files.map((file) => ({ ...file, release, name: `${release.commit}:${file.path}` })));
-const distinct = withoutRepeats(files, blackBoxTests(packageRoot));
+const runnable = files.filter(({ name }) => !NOT_RUN.some(({ file, group }) => file === name && group === undefined));
+const distinct = withoutRepeats(runnable, blackBoxTests(packageRoot));
 const selectedBy = (start: string) =>
   files.filter((file) => file.name === start || (distinct.includes(file) && file.name.startsWith(start)));
 const selected = [...new Set(WANTED.flatMap(selectedBy))];
@@ -74,7 +75,9 @@ describe.each(releases)("release $commit", (release) => {
 
   const own = selected.filter((file) => file.release === release);
   test.each(own.map(({ name, path }) => [name, path]))("%s", async (name, path) => {
-    const outcome = await release.run(path, TITLES);
+    const groups = NOT_RUN.flatMap(({ file, group }) => (file === name ? (group ?? []) : []));
+    const outsideGroups = groups.map((group) => `(?!${group} )`).join("");
+    const outcome = await release.run(path, `^${outsideGroups}[^]*(${TITLES ?? ""})`);
     onTestFailed(() => console.error(outcome.output));
     const exceptions = EXCEPTIONS.filter((one) => one.files.includes(name)).filter(
       ({ title }) => TITLES === undefined || outcome.tests.some((one) => one.title.includes(title)),
