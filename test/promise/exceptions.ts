@@ -35,14 +35,15 @@ export const EXCEPTIONS: readonly Exception[] = [
   {
     files: ["bc76ada:test/e2e/start-failures.test.ts"],
     title: "Windows",
-    failure: /XXX/,
+    failure: /start-failures\.test\.ts:51:/,
     kind: "corrected result",
     reason: "Nodes refused to start on Windows, where they now run.",
   },
   {
     files: ["bc76ada:test/system/full-disk.test.ts"],
     title: "stops a broker with a clear message",
-    failure: /XXX/,
+    // This is how vitest reports a timeout: the test waits for the exit.
+    failure: /STACK_TRACE_ERROR/,
     kind: "corrected result",
     reason: "A broker exited when producers filled its disk. It now refuses their records and serves consumers.",
   },
