@@ -21,7 +21,11 @@ const TITLES = process.env["RELEASED_TITLES"];
 const BREAKS = [
   { product: "dist/bundle/kafka-tools.js", file: "test/e2e/run-class.test.ts", titles: "runs a tool by its class" },
   { product: "dist/bundle/index.mjs", file: "test/e2e/start-cluster.test.ts", titles: "by the package's name" },
-  { product: "src/deploy/cluster-file/template.ts", file: "src/deploy/cluster-file/load.test.ts" },
+  {
+    product: "src/deploy/cluster-file/template.ts",
+    file: "src/deploy/cluster-file/load.test.ts",
+    titles: "that init writes",
+  },
 ];
 
 const directory = temporaryDirectory();
