@@ -1,5 +1,6 @@
 import { isBrokerKey, parseListenerKey } from "../../kafka/config/listener-keys.ts";
 import { splitList } from "../../kafka/config/listeners.ts";
+import { listenerReads } from "../../kafka/config/ssl-config.ts";
 import { usesSasl, usesTls } from "../../kafka/protocol/security-protocol.ts";
 import { handlerClasses, NO_JAVA } from "../../kafka/security/sasl/login-keys.ts";
 import { checkJaas } from "../../kafka/security/sasl/login-modules.ts";
@@ -116,16 +117,19 @@ export function apacheMemberSecurity(property: Property, { all, jvmOptions }: Co
 
 /** What reading the cluster file does not find: the content of JAAS settings, and dynamic configs. */
 export function odradekSecurity(property: Property, { all }: Context): EngineProblem | undefined {
-  const { key, hasTls, hasSasl } = scopeOf(property, all);
+  const { key, listeners, hasTls, hasSasl } = scopeOf(property, all);
   const value = property.value.trim();
   // A password that is stored in ZooKeeper has no value here, and that of a config provider is on the server.
   if (value === "" || /\$\{[^}]*:/.test(value) || !isBrokerKey(key)) return undefined;
+  const interBroker = all.get("inter.broker.listener.name") ?? all.get("security.inter.broker.protocol");
+  const interBrokerName = interBroker?.value.trim().toUpperCase() ?? "PLAINTEXT";
+  const isRead = listeners.some((listener) => listenerReads(listener, property, all, interBrokerName));
   const reason =
     key === "sasl.jaas.config" && hasSasl
       ? jaasProblem(value)
       : key === "principal.builder.class" && (hasTls || hasSasl) && !value.endsWith(".DefaultKafkaPrincipalBuilder")
         ? NO_JAVA
-        : hasTls
+        : hasTls && isRead
           ? unsupportedSslValue(key, value)
           : undefined;
   return reason === undefined ? undefined : error(`Odradek refuses this: ${reason}`);

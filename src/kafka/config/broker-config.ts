@@ -56,6 +56,8 @@ interface Derived {
   readonly metricsGroupOffsetsMax: number;
   readonly fastFailoverEnable: boolean;
   readonly oneReplicaPerRack: boolean;
+  readonly offsetsTopicPreferredReplicas: number;
+  readonly transactionStateLogPreferredReplicas: number;
   /** False if replica.lag.time.max.ms is set, and gives a follower longer than its demotion takes. */
   readonly evictsDemoted: boolean;
   /** Undefined if it is disabled. */
@@ -134,7 +136,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
   checkSasl(reading, properties, endpoints, listenerOverrides);
   checkNumbers(reading);
   checkConsumerGroupKeys(reading);
-  checkSslConfigs(properties, endpoints.listeners, reading);
+  checkSslConfigs(properties, endpoints, reading);
   reading.expect(logDirs.length > 0, ["log.dirs", "log.dir"], "at least one log directory is required");
   reading.expect(
     repeated(logDirs.map((directory) => normalize(`${directory}/`))).size === 0,
@@ -175,6 +177,8 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
         ? undefined
         : { host: own.values.odradekMetricsHost, port: own.values.odradekMetricsPort },
     metricsGroupOffsetsMax: own.values.odradekMetricsGroupOffsetsMax,
+    offsetsTopicPreferredReplicas: own.values.odradekOffsetsTopicPreferredReplicas,
+    transactionStateLogPreferredReplicas: own.values.odradekTransactionStateLogPreferredReplicas,
     oneReplicaPerRack: own.values.odradekOneReplicaPerRack,
     fastFailoverEnable: own.values.odradekFastFailoverEnable,
     evictsDemoted:

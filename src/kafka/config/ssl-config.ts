@@ -3,17 +3,23 @@ import type { Properties, Property } from "../../lib/properties.ts";
 import type { Endpoint } from "../protocol/endpoint.ts";
 import { usesTls } from "../protocol/security-protocol.ts";
 import { parseMappingRules } from "../security/tls/principal-mapping.ts";
-import { unsupportedSslValue } from "../security/tls/supported-values.ts";
+import { isTypeOfAbsentStore, unsupportedSslValue } from "../security/tls/supported-values.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { isBrokerKey, parseListenerKey, type Notes } from "./listener-keys.ts";
 
 const DEFAULT_PRINCIPAL_BUILDER = "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
 
+interface Endpoints {
+  readonly listeners: readonly Endpoint[];
+  readonly interBrokerListenerName: string;
+}
+
 /**
  * A TLS config that a listener uses and that can't be honoured stops the start. One that no listener uses only gets a
  * warning, so a plaintext broker starts whatever its file says about TLS.
  */
-export function checkSslConfigs(properties: Properties, listeners: readonly Endpoint[], notes: Notes): void {
+export function checkSslConfigs(properties: Properties, endpoints: Endpoints, notes: Notes): void {
+  const { listeners, interBrokerListenerName } = endpoints;
   for (const property of properties.values()) {
     const prefixed = parseListenerKey(property.key);
     const key = prefixed?.key ?? property.key;
@@ -30,15 +36,39 @@ export function checkSslConfigs(properties: Properties, listeners: readonly Endp
         property,
         "has no effect on SASL_SSL listeners, as in Kafka: set listener.name.<name>.ssl.client.auth",
       );
-    else if (isUsed) check(key, property, notes);
-    else if (!key.startsWith("ssl.")) notes.warn(property, "has no effect: Java classes can't be loaded");
+    else if (isUsed) {
+      const problem = problemOf(key, text);
+      if (problem === undefined) continue;
+      const isRead = concerned.some((listener) =>
+        listenerReads(listener, property, properties, interBrokerListenerName),
+      );
+      if (isRead) notes.addProblem(property, problem);
+      else notes.warn(property, `has no effect, because no connection uses it: ${problem}`);
+    } else if (!key.startsWith("ssl.")) notes.warn(property, "has no effect: Java classes can't be loaded");
     else notes.warn(property, `has no effect: no listener ${prefixed === undefined ? "" : "of this name "}uses TLS`);
   }
 }
 
-function check(key: string, property: Property, notes: Notes): void {
-  const problem = problemOf(key, property.value.trim());
-  if (problem !== undefined) notes.addProblem(property, problem);
+/** Apache Kafka rejects a value only when a listener reads it. */
+export function listenerReads(
+  { listenerName, securityProtocol }: Endpoint,
+  property: Property,
+  properties: Properties,
+  interBrokerListenerName: string,
+): boolean {
+  const key: string = parseListenerKey(property.key)?.key ?? property.key;
+  if (!key.startsWith("ssl.")) return true;
+  const inEffect = (name: string): Property | undefined =>
+    properties.get(`listener.name.${listenerName.toLowerCase()}.${name}`) ?? properties.get(name);
+  const isOverridden = property.key === key && (inEffect(key) ?? property).key !== key;
+  if (!usesTls(securityProtocol) || isOverridden) return false;
+  if (key === "ssl.principal.mapping.rules") return securityProtocol === "SSL";
+  if (key === "ssl.endpoint.identification.algorithm") {
+    // Only the side that connects checks a host name.
+    const controlPlane = properties.get("control.plane.listener.name")?.value.trim().toUpperCase();
+    return listenerName === interBrokerListenerName || listenerName === controlPlane;
+  }
+  return !isTypeOfAbsentStore(key, (name) => inEffect(name)?.value.trim());
 }
 
 function problemOf(key: string, text: string): string | undefined {

@@ -25,6 +25,16 @@ export const ownKeys = {
   "odradek.replication.auto": boolean(false, {
     doc: "Whether unset replication factors and minimum ISR sizes follow the number of servers in zookeeper.connect, up to 3 and 2",
   }),
+  "odradek.offsets.topic.preferred.replicas": int(1, {
+    min: 1,
+    max: 32_767,
+    doc: "If above offsets.topic.replication.factor, the offsets topic is created with a replica for each live broker, up to this number; in its first 10 s, a broker waits for that many",
+  }),
+  "odradek.transaction.state.log.preferred.replicas": int(1, {
+    min: 1,
+    max: 32_767,
+    doc: "Like odradek.offsets.topic.preferred.replicas, for the transaction topic; if this gives it three replicas or more, its minimum ISR size is at least 2",
+  }),
   "odradek.one.replica.per.rack": boolean(false, {
     doc: "Whether topics and partitions are refused if they have more replicas than there are racks with a live broker; if false, racks then get several replicas, as in Kafka. Explicit assignments are not checked",
   }),

@@ -4,7 +4,7 @@ import { ALLOW_WEAK } from "../../../host/tls/keys.ts";
 import { Secret } from "../../../lib/config/key.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { fileSource, loadCredentials, pemSource, verifiesHostName, type SslSettings } from "./ssl-settings.ts";
-import { checkedSslKeys, unsupportedSslValue } from "./supported-values.ts";
+import { checkedSslKeys, isTypeOfAbsentStore, unsupportedSslValue } from "./supported-values.ts";
 
 /** librdkafka's names for a client's files and PEM texts. Its other names are the same as Java's. */
 const LIBRDKAFKA_KEY_FILES = ["ssl.key.location", "ssl.certificate.location"];
@@ -53,7 +53,7 @@ export async function clientTlsOf(
   const secret = (key: string): Secret | undefined => (properties.has(key) ? new Secret(text(key) ?? "") : undefined);
   for (const key of clientTlsKeys) {
     const value = text(key);
-    const problem = value === undefined ? undefined : problemOf(key, value);
+    const problem = value === undefined || isTypeOfAbsentStore(key, text) ? undefined : problemOf(key, value);
     if (problem !== undefined) throw new OperationalError("ERR_CONFIG", `${key}: ${problem}`);
   }
   const ssl: SslSettings = {

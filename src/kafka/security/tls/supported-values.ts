@@ -34,3 +34,8 @@ export function unsupportedSslValue(key: string, text: string): string | undefin
   const choices = values.map((value) => (value === "" ? "an empty value" : value));
   return `not supported, since TLS is that of Node.js and Java classes can't be loaded: expected ${choices.join(" or ")}`;
 }
+
+/** Whether `key` is the type of a store that has no file. Java never looks at such a type. */
+export function isTypeOfAbsentStore(key: string, valueOf: (key: string) => string | undefined): boolean {
+  return /^ssl\.(key|trust)store\.type$/.test(key) && (valueOf(key.replace(/type$/, "location")) ?? "") === "";
+}
