@@ -45,7 +45,7 @@ interface RenderedFamily {
 export class MemberThread implements Observed {
   readonly name = "member";
   readonly #worker: Worker;
-  /** Resolves with the thread's exit code. */
+  /** Resolves with the thread's exit code. After `close`, a DNS look-up may keep the idle thread for longer. */
   readonly ended: Promise<number>;
   /** Pending `observe` calls, oldest first. */
   readonly #pending: ((observation: Observation) => void)[] = [];
@@ -57,12 +57,14 @@ export class MemberThread implements Observed {
 
   private constructor(worker: Worker) {
     this.#worker = worker;
-    this.ended = new Promise((resolve) => worker.once("exit", resolve));
+    this.ended = new Promise((resolve) => {
+      worker.once("exit", resolve).on("message", ({ kind }: MemberReport) => kind === "stopped" && resolve(0));
+    });
     worker.on("message", (report: MemberReport) => {
       if (report.kind === "observed") this.#observed(report);
       else if (report.kind === "faults set") this.#settingFaults.shift()?.();
     });
-    worker.once("exit", () => {
+    void this.ended.finally(() => {
       this.#over = true;
       for (const settle of this.#pending.splice(0)) settle(GONE);
     });

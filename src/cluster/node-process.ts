@@ -1,5 +1,6 @@
 import process from "node:process";
 import { markDisposable } from "../host/real/disposable.ts";
+import { skipLookupsAtExit } from "../host/real/exit.ts";
 import { realHost, type RealHost } from "../host/real/host.ts";
 import { logLevelOf } from "../host/real/log-settings.ts";
 import { acceptTermination } from "../host/real/terminate.ts";
@@ -57,6 +58,7 @@ function fail(thrown: unknown): void {
   report({ kind: "failed", message }, () => process.exit(1));
 }
 
+skipLookupsAtExit();
 acceptTermination();
 // systemd and pkill signal the supervisor too, so wait briefly for its command.
 process.on("SIGTERM", () => {

@@ -2,6 +2,7 @@ import type { Socket } from "node:net";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { createAdaptorServer } from "@hono/node-server";
+import { skipLookupsAtExit } from "../host/real/exit.ts";
 import { realHost } from "../host/real/host.ts";
 import { OperationalError, relayed, toError } from "../lib/error.ts";
 import type { ConsoleSettings, Controls, FromConsole, ToConsole } from "./messages.ts";
@@ -76,6 +77,7 @@ function serve(
   return { accept: (socket) => server.emit("connection", socket), close: async () => (await opened).context.close() };
 }
 
+skipLookupsAtExit();
 process.on("message", (message: ToConsole, socket) => {
   if (message.kind === "start") served = serve(message.settings, message.controls);
   else if (message.kind === "stop") stop();

@@ -1,5 +1,6 @@
 import type { Socket } from "node:net";
 import process from "node:process";
+import { skipLookupsAtExit } from "../host/real/exit.ts";
 import { realHost } from "../host/real/host.ts";
 import { logStyleOf } from "../host/real/log-settings.ts";
 import { boundedThread } from "../host/real/threads.ts";
@@ -16,6 +17,7 @@ function tell(message: FromRegistry, then?: () => void): void {
   process.send?.(message, undefined, undefined, () => then?.());
 }
 
+skipLookupsAtExit();
 process.on("message", (message: ToRegistry, handle) => {
   if (message.kind === "start") {
     const host = realHost({

@@ -1,4 +1,5 @@
 import process from "node:process";
+import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/exit.ts";
 import { mentionsSecret } from "../../lib/secrets.ts";
 import { toolNamed, unknownClassMessage } from "../kafka/tools.ts";
 import { processIo } from "../io/tool-process.ts";
@@ -12,5 +13,6 @@ if (tool === undefined) {
   processIo().err(unknownClassMessage(name));
   process.exitCode = 1;
 } else {
-  void tool.run(argv);
+  skipLookupsAtExit();
+  void tool.run(argv).finally(exitIfLookingUp);
 }

@@ -1,5 +1,6 @@
 import process from "node:process";
 import { CommanderError } from "commander";
+import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/exit.ts";
 import { errorCode, errorText, toError } from "../../lib/error.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { withLogsFile } from "../odradek/deploy-commands.ts";
@@ -7,13 +8,17 @@ import { io, program } from "../odradek/program.ts";
 
 /** The odradek command: runs a local cluster, and administers any cluster. */
 
-program.parseAsync(withLogsFile(process.argv)).catch((thrown: unknown) => {
-  if (thrown instanceof CommanderError) {
-    // Commander has already printed the message.
-    process.exitCode = thrown.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
-  } else {
-    const error = toError(thrown);
-    io.err(errorText(error));
-    process.exitCode = errorCode(error) === "ERR_USAGE" ? ExitCode.usage : ExitCode.failed;
-  }
-});
+skipLookupsAtExit();
+program
+  .parseAsync(withLogsFile(process.argv))
+  .catch((thrown: unknown) => {
+    if (thrown instanceof CommanderError) {
+      // Commander has already printed the message.
+      process.exitCode = thrown.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
+    } else {
+      const error = toError(thrown);
+      io.err(errorText(error));
+      process.exitCode = errorCode(error) === "ERR_USAGE" ? ExitCode.usage : ExitCode.failed;
+    }
+  })
+  .finally(exitIfLookingUp);

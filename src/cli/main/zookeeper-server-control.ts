@@ -1,4 +1,5 @@
 import process from "node:process";
+import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/exit.ts";
 import { realHost } from "../../host/real/host.ts";
 import { fail } from "../server/process.ts";
 import { processIo } from "../io/tool-process.ts";
@@ -7,7 +8,7 @@ import { controlMember } from "../zookeeper/server-control.ts";
 /** Run by zkServer.sh: COMMAND CONFIG-FILE START-SCRIPT */
 const [command = "", configPath = "", startScript = ""] = process.argv.slice(2);
 const io = { ...processIo(), host: realHost({ logLevel: "silent" }) };
-controlMember(command, { configPath, startScript, environment: process.env }, io).then(
-  (code) => void (process.exitCode = code),
-  fail,
-);
+skipLookupsAtExit();
+controlMember(command, { configPath, startScript, environment: process.env }, io)
+  .then((code) => void (process.exitCode = code), fail)
+  .finally(exitIfLookingUp);

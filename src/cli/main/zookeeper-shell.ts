@@ -1,4 +1,5 @@
 import process from "node:process";
+import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/exit.ts";
 import { fail, usage } from "../server/process.ts";
 import { parseShellArguments } from "../zookeeper/arguments.ts";
 import { runShellProcess } from "../zookeeper/terminal.ts";
@@ -9,4 +10,7 @@ async function main(argv: readonly string[]): Promise<number> {
   return runShellProcess({ ...parseShellArguments(argv), banner: true });
 }
 
-main(process.argv.slice(2)).then((code) => void (process.exitCode = code), fail);
+skipLookupsAtExit();
+main(process.argv.slice(2))
+  .then((code) => void (process.exitCode = code), fail)
+  .finally(exitIfLookingUp);

@@ -1,4 +1,5 @@
 import process from "node:process";
+import { skipLookupsAtExit } from "../../host/real/exit.ts";
 import { Startup } from "../../node/startup.ts";
 import { checkSystem } from "../../cluster/system.ts";
 import { PRIORITY } from "../../host/log-text.ts";
@@ -35,12 +36,16 @@ export interface Running {
 
 /**
  * Runs a server until SIGTERM, SIGINT or SIGHUP: then stops it and exits with 0, or by SIGHUP. A failure to start is one
- * line (a stack trace only for an unexpected error) and exit code 1.
+ * line (a stack trace only for an unexpected error) and exit code 1. `askedAgain` aborts at a second signal.
  */
-export async function runServer(start: (signal: AbortSignal) => Promise<Running>): Promise<void> {
+export async function runServer(
+  start: (signal: AbortSignal, askedAgain: AbortSignal) => Promise<Running>,
+): Promise<void> {
+  skipLookupsAtExit();
   let stopping = false;
+  const askedAgain = new AbortController();
   const stop = (signal: NodeJS.Signals): void => {
-    if (stopping) return;
+    if (stopping) return askedAgain.abort();
     stopping = true;
     startup
       .abort()
@@ -56,7 +61,7 @@ export async function runServer(start: (signal: AbortSignal) => Promise<Running>
   process.on("SIGHUP", process.env["ODRADEK_NOHUP"] === "yes" ? () => undefined : stop);
   const startup = new Startup(async (signal) => {
     checkSystem();
-    return start(signal);
+    return start(signal, askedAgain.signal);
   });
   await startup.server.catch((error: unknown) => stopping || fail(error));
 }

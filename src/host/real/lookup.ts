@@ -1,5 +1,7 @@
 import dns from "node:dns";
 import type { LookupFunction } from "node:net";
+import process from "node:process";
+import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 
 type Callback = Parameters<LookupFunction>[2];
 
@@ -23,4 +25,20 @@ export function sharingLookup(lookup: LookupFunction): LookupFunction {
   };
 }
 
-export const sharedLookup = sharingLookup((name, options, callback) => dns.lookup(name, options, callback));
+const COUNTER = "odradek.lookups";
+/** Counts the shared look-ups in progress. Worker threads inherit it. */
+const inProgress = (getEnvironmentData(COUNTER) as Int32Array | undefined) ?? new Int32Array(new SharedArrayBuffer(4));
+setEnvironmentData(COUNTER, inProgress);
+
+export const sharedLookup = sharingLookup((name, options, callback) => {
+  dns.lookup(name, options, (...result) => {
+    Atomics.sub(inProgress, 0, 1);
+    callback(...result);
+  });
+  Atomics.add(inProgress, 0, 1);
+});
+
+/** Whether a shared look-up is in progress in any thread, or one of another kind, such as for HTTP, in this thread. */
+export function isLookingUp(): boolean {
+  return Atomics.load(inProgress, 0) > 0 || process.getActiveResourcesInfo().includes("GetAddrInfoReqWrap");
+}

@@ -58,3 +58,8 @@ export function fragmentSize(path: string): Promise<number | undefined> {
     });
   });
 }
+
+/** Ends the process without waiting for its threads. Throws ERR_NATIVE_MODULE. */
+export function exitAtOnce(code: number): void {
+  koffi().load(null).func("void _exit(int status)")(code);
+}
