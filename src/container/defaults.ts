@@ -44,7 +44,15 @@ export function replicationOf(
   if (broker.has("odradek.replication.auto")) return undefined;
   const stated = broker.get("offsets.topic.replication.factor") ?? broker.get("default.replication.factor");
   const size = /^\d+$/.test(stated ?? "") && !isOwn ? Number(stated) : brokers;
-  if (size === undefined)
+  // Files for one broker and for three use cp-kafka's volume, and nothing in a broker's settings tells them apart.
+  if (size === undefined && variables.machine.mountPoints.has("/var/lib/kafka/data")) {
+    for (const topic of ["offsets.topic", "transaction.state.log"])
+      if (!broker.has(`${topic}.replication.factor`)) broker.setDefault(`odradek.${topic}.preferred.replicas`, 3);
+    variables.notices.push(
+      "Consumer offsets and transactions get a replica on each broker that runs at their first use, up to three: " +
+        "set KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR for a fixed number",
+    );
+  } else if (size === undefined)
     variables.warnings.push(
       "Consumer offsets and transactions are stored on one broker: in a cluster of three or more, " +
         "set KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3 before its first start",

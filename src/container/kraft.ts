@@ -100,6 +100,30 @@ export function replaceKraft({ variables, broker, member }: Given): Kraft | unde
   return { hasBroker, hasMember, memberId: place === -1 ? undefined : place + 1, isShared: true, controllerAddresses };
 }
 
+/** The name of a setting that lists more than one voter. Call it before `replaceKraft`, which removes them. */
+export function severalVoters({ variables, broker }: Given): string | undefined {
+  const keys = ["controller.quorum.voters", "controller.quorum.bootstrap.servers"].filter((key) => broker.has(key));
+  return [
+    ...keys.map((key) => ({ name: broker.originOf(key), value: broker.get(key) ?? "" })),
+    ...variables.unused(/^KAFKA_(CFG_)?INITIAL_CONTROLLERS$/),
+  ].find(({ value }) => splitList(value).length > 1)?.name;
+}
+
+/** Each such container would be healthy, and hold other records than the rest. */
+export function refuseLoneVoter(
+  { variables, broker }: Given,
+  { hasBroker, hasMember, servers }: Roles,
+  origin: string,
+): void {
+  const isOwnCluster = hasBroker && hasMember && servers.length <= 1 && !broker.has("zookeeper.connect");
+  if (isOwnCluster)
+    variables.refuse(
+      origin,
+      "lists several voters, but this container would be a cluster of its own. To join them, set KAFKA_PROCESS_ROLES, " +
+        "KAFKA_NODE_ID and KAFKA_CONTROLLER_QUORUM_VOTERS, and use empty volumes. To run alone, remove the list",
+    );
+}
+
 /** The users of `kafka-storage.sh format --add-scram 'SCRAM-SHA-256=[name=alice,password=secret]'`. */
 export function formattedUsers(variables: Variables): Login[] {
   const origin = "kafka-storage.sh --add-scram";

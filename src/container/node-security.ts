@@ -15,7 +15,11 @@ export interface ContainerSecurity extends NodeSecurity {
 /** The security of `odradek up --secure`, from the files of a Kubernetes TLS Secret and three passwords. */
 export function readSecurity(variables: Variables, runDirectory: string): ContainerSecurity | undefined {
   const directory = variables.take(DIRECTORY)?.value;
-  if (directory === undefined) return undefined;
+  if (directory === undefined) {
+    for (const { name } of variables.takeAll(/^ODRADEK_(ADMIN|BROKER|ENCODER)_PASSWORD$/))
+      variables.refuse(name, `secures nothing without ${DIRECTORY}: set that too, or remove this`);
+    return undefined;
+  }
   const password = (name: string): string => {
     const value = variables.take(name)?.value ?? "";
     if (!PASSWORD.test(value))

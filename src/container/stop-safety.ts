@@ -41,7 +41,7 @@ export function costOfStopping(
 }
 
 /** The time from the first running node's request to the last one's; Infinity if one has not been asked. */
-export function allAskedWithinMs(
+function allAskedWithinMs(
   { members, brokers }: Pick<ClusterFacts, "members" | "brokers">,
   stopping: readonly StopRequest[],
 ): number {

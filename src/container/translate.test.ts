@@ -1,3 +1,5 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { readBrokerConfig } from "../kafka/config/broker-config.ts";
 import { parseJaasFile } from "../lib/jaas.ts";
@@ -77,7 +79,7 @@ describe("ODRADEK_TLS_DIR", () => {
     [{ ODRADEK_ADMIN_PASSWORD: "" }, "ODRADEK_ADMIN_PASSWORD: expected 16 to 256"],
     [{ ODRADEK_BROKER_PASSWORD: `${"b".repeat(16)}\n` }, "ODRADEK_BROKER_PASSWORD: expected 16 to 256"],
     [{ ODRADEK_TLS_DIR: "/other" }, "ODRADEK_TLS_DIR: cannot read /other/tls.key"],
-    [{ ODRADEK_TLS_DIR: "" }, "ODRADEK_ADMIN_PASSWORD: unknown security setting"],
+    [{ ODRADEK_TLS_DIR: "" }, "ODRADEK_ADMIN_PASSWORD: secures nothing without"],
     [{ KAFKA_LISTENERS: "" }, "ODRADEK_TLS_DIR: needs a SASL_SSL listener"],
   ])("refuses %j", ([changed, message]) => {
     expect(() => plan({ ...secure, ...changed }, { files })).toThrow(message);
@@ -183,10 +185,25 @@ describe("listeners", () => {
     [{}, "1"],
     [{ KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka:9092" }, "1"],
     [{ KAFKA_ADVERTISED_LISTENERS: "PLAINTEXT://kafka:9092", KAFKA_LISTENERS: "" }, "3"],
-  ])("with %o and cp-kafka's volume, offsets have %s replicas", ([environment, replicas]) => {
+  ])("with %o and cp-kafka's volume, offsets have at least %s replicas", ([environment, replicas]) => {
     const common = { KAFKA_ZOOKEEPER_CONNECT: "zookeeper:2181", KAFKA_LISTENERS: "PLAINTEXT://:9092" };
     const { brokerKeys } = plan({ ...common, ...environment }, { mounts: ["/var/lib/kafka/data"] });
     expect(brokerKeys?.["offsets.topic.replication.factor"]).toBe(replicas);
+  });
+
+  test.for<[Values, (string | undefined)[]]>([
+    [{}, ["3", "3"]],
+    [{ KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: "1" }, ["3", undefined]],
+    [{ KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: "1" }, [undefined, undefined]],
+    [{ ODRADEK_BROKERS: "1" }, [undefined, undefined]],
+  ])("with %o and cp-kafka's volume, the internal topics prefer %o replicas", ([environment, replicas]) => {
+    const { brokerKeys } = plan(
+      { KAFKA_ZOOKEEPER_CONNECT: "zk:2181", ...environment },
+      { mounts: ["/var/lib/kafka/data"] },
+    );
+    expect(
+      ["offsets.topic", "transaction.state.log"].map((topic) => brokerKeys?.[`odradek.${topic}.preferred.replicas`]),
+    ).toEqual(replicas);
   });
 
   test.for<[Values, number | undefined]>([
@@ -459,4 +476,47 @@ test("a member that stands in for a ZooKeeper image has the AdminServer on loopb
   expect(admin(member, { hasHostNetwork: true })).toEqual([]);
   for (const environment of [{}, { ODRADEK_ROLES: "member" }, { ...member, ZOO_PORT: "8080" }])
     expect(admin(environment)).toEqual([]);
+});
+
+describe("a container that lists several voters", () => {
+  const voters = { KAFKA_CONTROLLER_QUORUM_VOTERS: "1@a:9093,2@b:9093,3@c:9093" };
+  test.for<Values>([
+    voters,
+    { ...voters, ODRADEK_ROLES: "broker,member" },
+    { KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: "a:9093,b:9093" },
+    { ...KRAFT, KAFKA_INITIAL_CONTROLLERS: "1@a:9093:x,2@b:9093:y" },
+  ])("does not run alone with %o", (environment) => {
+    expect(() => plan(environment)).toThrow("lists several voters");
+  });
+
+  test.for<Values>([KRAFT, { KAFKA_ZOOKEEPER_CONNECT: "b:2181" }, { ODRADEK_SERVERS: "kafka,b,c" }])(
+    "joins the others with %o",
+    (environment) => {
+      expect(plan({ ...environment, ...voters }).brokerKeys?.["zookeeper.connect"]).toContain("b:2181");
+    },
+  );
+});
+
+test("a stop waits for five minutes at most", () => {
+  expect(plan({ ODRADEK_STOP_WAIT_SECONDS: "20" }).broker?.stopWaitMs).toBe(20_000);
+  expect(plan({ ODRADEK_STOP_WAIT_SECONDS: "43200" }).broker?.stopWaitMs).toBe(300_000);
+});
+
+test("no variable that one of our programs reads is called unknown", () => {
+  const names = ["src", "bin", "container/bin"]
+    .flatMap((directory) =>
+      readdirSync(join(import.meta.dirname, "../..", directory), { recursive: true, withFileTypes: true }),
+    )
+    .filter((file) => file.isFile() && !file.name.endsWith(".test.ts"))
+    .flatMap((file) => readFileSync(join(file.parentPath, file.name), "utf8").match(/\bODRADEK_[A-Z_]*[A-Z]\b/g) ?? []);
+  const unknown = [...new Set(names)].filter((name) => {
+    try {
+      return plan({ [name]: "1" }).said.includes("unknown");
+    } catch (error) {
+      return String(error).includes("unknown");
+    }
+  });
+  expect(names).toContain("ODRADEK_MEMORY");
+  // Two prefixes and a listener, which are no variables.
+  expect(unknown.filter((name) => !/^ODRADEK_(DETAILED|HOST|SELF)$/.test(name))).toEqual([]);
 });

@@ -12,7 +12,7 @@ import { clientPortOf, replicationOf, setMemoryDefaults, zookeeperOf } from "./d
 import { placeData, refuseKraftData } from "./directories.ts";
 import { checkGrowth } from "./ensemble-growth.ts";
 import type { Given, Roles } from "./given.ts";
-import { formattedUsers, replaceKraft, type Kraft } from "./kraft.ts";
+import { formattedUsers, refuseLoneVoter, replaceKraft, severalVoters, type Kraft } from "./kraft.ts";
 import { completeListeners, interBrokerListenerOf, isForBitnami, isSecured, protocolsOf } from "./listeners.ts";
 import type { Login } from "./logins.ts";
 import type { Machine } from "./machine.ts";
@@ -61,6 +61,8 @@ export interface BrokerPlan extends ServerPlan {
   readonly mayBeAlone: boolean;
   /** Whether its health check waits a while for enough brokers for groups. */
   readonly checksGroups: boolean;
+  /** Whether it is a StatefulSet's pod, whose readiness paces updates and evictions. */
+  readonly isPod: boolean;
   /** How long a stop may wait until the cluster can spare this node. */
   readonly stopWaitMs: number | undefined;
   readonly scramUsers: readonly Login[];
@@ -76,7 +78,9 @@ const BROKER_VARIABLE =
 const ONLY_JAVA = /^(KAFKA|ZOO|ZOOKEEPER)_\w*(JMX|LOG4J|JVM|HEAP|GC_LOG)|^(JMX_PORT|ZOO_LOG_DIR)$/;
 /** The servers and commands read these themselves. */
 const PASSED_ON =
-  /^(KAFKA_OPTS|JVMFLAGS|ODRADEK_(LOG_LEVEL|LOG_FORMAT|CONSOLE_TOKEN|COMMAND_CONFIG|JAVA_OPTIONS|REDIRECTS))$/;
+  /^(KAFKA_OPTS|JVMFLAGS|ODRADEK_(LOG_(LEVEL|FORMAT)|CONSOLE_TOKEN|COMMAND_CONFIG|JAVA_OPTIONS|REDIRECTS|MEMORY|NOHUP|DETAILED_EXIT_CODES|DISPOSABLE_DIRECTORY|REGISTRY_(URL|LOGIN)|SUDO_PASSWORD))$/;
+/** Kubernetes cannot shorten a grace period that has begun, so a long wait would hold drains and repairs. */
+const STOP_WAIT_SECONDS_MAX = 300;
 
 /** Translates a container's environment into configuration. Throws ERR_CONFIG, which lists every variable at fault. */
 export function translate(machine: Machine): ContainerPlan {
@@ -99,10 +103,12 @@ export function translate(machine: Machine): ContainerPlan {
   const metadataDirectory = broker.get("metadata.log.dir");
   if (metadataDirectory !== undefined)
     refuseKraftData(variables, broker.originOf("metadata.log.dir"), metadataDirectory);
+  const votersOrigin = severalVoters(given);
   const kraft = replaceKraft(given);
   const roles = decideRoles(given, kraft);
-  // A process cannot exit during a look-up, and an engine passes the names of stopped containers to the outside DNS.
-  // If that is silent, the usual 10 s would outlast the engine's grace period.
+  if (votersOrigin !== undefined) refuseLoneVoter(given, roles, votersOrigin);
+  // An engine passes the names of stopped containers to the outside DNS. If that is silent, each look-up would take one
+  // of the few threads for the usual 10 s, and a node that returns would be found late.
   if (roles.servers.length > 1)
     environment["RES_OPTIONS"] = machine.environment["RES_OPTIONS"] ?? "timeout:1 attempts:2";
   const dataDirectories = placeData(given, roles);
@@ -241,7 +247,6 @@ function planBroker(context: Context): BrokerPlan {
     );
   if (machine.memoryBytes !== undefined) setMemoryDefaults(broker, machine.memoryBytes);
   setAsideProtocols(variables, broker);
-  const stopWaitSeconds = variables.count("ODRADEK_STOP_WAIT_SECONDS");
   return {
     path: `${directory}/server.properties`,
     properties: broker.properties,
@@ -251,12 +256,21 @@ function planBroker(context: Context): BrokerPlan {
     mayBeAlone: roles.servers.length <= 1 && (statedBrokers ?? 1) === 1,
     // The stated brokers may each be started only when the one before is healthy.
     checksGroups: statedBrokers === undefined,
-    stopWaitMs: stopWaitSeconds === undefined ? undefined : stopWaitSeconds * 1000,
+    isPod: variables.take("ODRADEK_NODE_ID")?.value === "ordinal",
+    stopWaitMs: readStopWaitMs(variables),
     scramUsers: [...formattedUsers(variables), ...security.scramUsers],
     topics: readTopics(variables),
     console: readConsole(context),
     registryPort: readRegistryPort(context),
   };
+}
+
+function readStopWaitMs(variables: Variables): number | undefined {
+  const seconds = variables.count("ODRADEK_STOP_WAIT_SECONDS");
+  if (seconds === undefined) return undefined;
+  if (seconds > STOP_WAIT_SECONDS_MAX)
+    variables.notices.push(`ODRADEK_STOP_WAIT_SECONDS is lowered to its maximum, ${STOP_WAIT_SECONDS_MAX}`);
+  return Math.min(seconds, STOP_WAIT_SECONDS_MAX) * 1000;
 }
 
 function readTopics(variables: Variables): NewTopic[] {

@@ -112,6 +112,13 @@ describe.runIf(await Engine.isAvailable("compose files"))("a compose file", () =
     await expectRoundTrip(Client.inContainer(engine, "kafka:9092"));
   });
 
+  test("of three brokers that names no replication factor keeps three replicas of the offsets", async () => {
+    await engine.up(file("three-brokers"));
+    const client = Client.inContainer(engine, "kafka:9092");
+    await expectRoundTrip(client);
+    expect(await client.metadata()).toMatch(/"__consumer_offsets".*\n.*replicas: \d,\d,\d,/);
+  });
+
   test("with a limit of 256 MB takes more than that from producers with four codecs at once", async () => {
     const [codecs, rounds, records] = [["gzip", "snappy", "lz4", "zstd"], 2, 60_000];
     const lines = engine.path("lines");

@@ -4,6 +4,7 @@ import { MemberThread } from "../../cluster/member-thread.ts";
 import type { Brokers } from "../../cluster/readiness.ts";
 import { hostClientTest, withHostAddresses } from "../../container/host-clients.ts";
 import { HOST_LISTENER } from "../../container/listeners.ts";
+import { podReadiness } from "../../container/pod-readiness.ts";
 import { translate, type BrokerPlan, type ContainerPlan } from "../../container/translate.ts";
 import type { Logger } from "../../host/log.ts";
 import type { RealHost } from "../../host/real/host.ts";
@@ -37,7 +38,7 @@ import { createTopics } from "./topics.ts";
 import { storeScramUsers } from "./users.ts";
 
 /** Starts what the container's environment asks for. `signal` aborts when the container is asked to stop. */
-export async function runContainer(signal: AbortSignal): Promise<Running> {
+export async function runContainer(signal: AbortSignal, askedAgain: AbortSignal): Promise<Running> {
   const { machine, network } = await inspectContainer();
   const user = process.getuid?.();
   const plan = leaveRoot(translate(machine));
@@ -64,12 +65,13 @@ export async function runContainer(signal: AbortSignal): Promise<Running> {
 
   const checks: Parts["checks"] = [];
   let isStarted = false;
+  let asPod: ReturnType<typeof podReadiness> | undefined;
   await serveHealth(`${plan.runDirectory}/${plan.broker === undefined ? "member" : "broker"}.sock`, async () => {
-    for (const check of checks) {
-      const reason = await check();
-      if (reason !== undefined) return reason;
-    }
-    return signal.aborted ? "it is stopping" : isStarted ? undefined : "it is starting";
+    let reason: string | undefined;
+    for (const check of checks) reason ??= await check();
+    if (signal.aborted) return "it is stopping";
+    if (!isStarted) return reason ?? "it is starting";
+    return asPod === undefined ? reason : asPod(reason);
   });
   shareFiles();
   const stops: Parts["stops"] = [];
@@ -102,6 +104,7 @@ export async function runContainer(signal: AbortSignal): Promise<Running> {
     const running = (await node.broker)?.broker;
     if (running !== undefined && broker !== undefined && loaded !== undefined) {
       checks.push(() => running.unready && `the broker: ${running.unready}`);
+      if (broker.isPod) asPod = podReadiness(running);
       publishRedirects(plan.runDirectory, loaded.config);
       await serveBeside(
         brokerHost,
@@ -115,7 +118,7 @@ export async function runContainer(signal: AbortSignal): Promise<Running> {
       if (waitMs !== undefined) {
         const zookeeperSecurity = await loadZooKeeperSecurity(host, loaded.static, loaded.environment ?? {});
         const own = { ...(await access()), zookeeperSecurity, id: running.brokerId, waitMs };
-        stops.push(() => waitUntilSpare(brokerHost, loaded.config, own));
+        stops.push(() => waitUntilSpare(brokerHost, loaded.config, own, askedAgain));
       }
       announceStart(plan, running.brokerId);
     }
@@ -198,6 +201,7 @@ async function serveBeside(
   }
   const isSecure = nodeProperties.has("security.protocol");
   if (plan.registryPort !== undefined) {
+    const followsBrokers = loaded.config.offsetsTopicPreferredReplicas > loaded.config.offsetsTopicReplicationFactor;
     const registry = await listenForRegistry({
       host: "0.0.0.0",
       ports: [plan.registryPort],
@@ -209,7 +213,7 @@ async function serveBeside(
         properties: [...nodeProperties],
         environment: {},
         topic: DEFAULT_TOPIC,
-        replicationFactor: loaded.config.offsetsTopicReplicationFactor,
+        replicationFactor: followsBrokers ? undefined : loaded.config.offsetsTopicReplicationFactor,
         identity: isSecure ? pemOf((await clientTlsOf(host, nodeProperties)).credentials.identity) : undefined,
         anonymous: isSecure ? "none" : "write",
         allowedHosts: undefined,

@@ -1,7 +1,8 @@
+import { once } from "node:events";
 import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { Brokers } from "../../cluster/readiness.ts";
-import { allAskedWithinMs, costOfStopping, type StopRequest } from "../../container/stop-safety.ts";
+import { costOfStopping, type StopRequest } from "../../container/stop-safety.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { withLevels } from "../../host/log-levels.ts";
@@ -23,8 +24,6 @@ const REQUEST_MS_MAX = 3000;
 const RETRY_MS = 1000;
 /** Longer than an election. A cluster that is silent for this long has no quorum left to protect. */
 const SILENCE_MS_MAX = 30_000;
-/** Once every running node has been asked to stop, a node that is down gets this long to come back. */
-const ALL_ASKED_MS_MAX = 60_000;
 const PARENT = "/admin";
 const PREFIX = "odradek_stopping_";
 const pathOf = (id: number): string => `${PARENT}/${PREFIX}${id}`;
@@ -36,14 +35,16 @@ interface StopOptions extends Brokers {
 }
 
 /**
- * Waits until the cluster can spare this node, for at most `waitMs`. The session is left to expire, so that the node
- * keeps its place among those that are stopping until its process has ended.
+ * Waits until the cluster can spare this node, for at most `waitMs` or until `askedAgain`. The session is left to expire,
+ * so that the node keeps its place among those that are stopping until its process has ended.
  */
 export async function waitUntilSpare(
   host: Host,
   config: BrokerConfig,
   { id, waitMs, zookeeperSecurity, bootstrap, security }: StopOptions,
+  askedAgain: AbortSignal,
 ): Promise<void> {
+  if (askedAgain.aborted) return;
   const log = host.log.child("container");
   const target = {
     bootstrap,
@@ -55,43 +56,45 @@ export async function waitUntilSpare(
   let session: ZooKeeperSession | undefined;
   // Each survey opens a session, and would log that.
   const quietHost = { ...host, log: withLevels(host.log, "WARN") };
-  const look = async (): Promise<{ cost: string | undefined; areAllAsked: boolean } | undefined> => {
+  const look = async (): Promise<{ cost: string | undefined } | undefined> => {
     session ??= await openSession(config, client);
     const stopping = await session.run(joinStopping(id));
     const facts = await surveyCluster(quietHost, target, { timeoutMs: REQUEST_MS_MAX, thorough: false });
     const probes = new BrokerProbes(host, REQUEST_MS_MAX, security);
     const topics = await probes.topics(must(bootstrap[0], "the broker's address"), { thorough: true });
     if (topics === undefined || facts.registry === undefined) return undefined;
-    return {
-      cost: costOfStopping({ ...facts, topics }, id, stopping),
-      areAllAsked: allAskedWithinMs(facts, stopping) < Infinity,
-    };
+    return { cost: costOfStopping({ ...facts, topics }, id, stopping) };
   };
 
   const ended = new AbortController();
   const removed = untilMembersAreRemoved(host, target.zookeeper.servers, zookeeperSecurity, ended.signal).then(() => {
     if (!ended.signal.aborted) log.info("Stopping at once: too few members' names exist for a quorum");
-    return { cost: undefined, areAllAsked: true };
+    return { cost: undefined };
+  });
+  const interrupted = once(askedAgain, "abort").then(() => {
+    if (!ended.signal.aborted) log.warn("Stopping at once: a second signal has ended the wait");
+    return { cost: undefined };
   });
   const waiting = new Condition(host, log, { lasting: true });
   const now = (): number => host.clock.monotonicMs();
   const limit = now() + waitMs;
   let until = Math.min(limit, now() + SILENCE_MS_MAX);
-  let allAskedLimit = Infinity;
   let reason = "";
   try {
     while (now() < until) {
-      const seen = await within(host.timers, until - now(), Promise.race([removed, look().catch(ignoreOperational)]));
+      const seen = await within(
+        host.timers,
+        until - now(),
+        Promise.race([interrupted, removed, look().catch(ignoreOperational)]),
+      );
       if (seen !== undefined && seen.cost === undefined) return;
-      if (seen !== undefined) {
-        allAskedLimit = seen.areAllAsked ? Math.min(allAskedLimit, now() + ALL_ASKED_MS_MAX) : Infinity;
-        until = Math.min(limit, allAskedLimit, now() + SILENCE_MS_MAX);
-      }
+      if (seen !== undefined) until = Math.min(limit, now() + SILENCE_MS_MAX);
       reason = seen?.cost ?? "the cluster does not respond";
       waiting.holds(() => ({
         message: "Waiting to stop until the cluster can spare this node",
         reason,
-        action: "Bring back the nodes that odradek status names, or kill this one",
+        action:
+          "Bring back the nodes that odradek status names, or end the wait with a second signal: run kill 1 in this container",
       }));
       await sleep(host.timers, RETRY_MS);
     }

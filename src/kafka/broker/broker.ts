@@ -3,6 +3,7 @@ import type { Family } from "../../lib/metrics.ts";
 import type { GroupCoordinator } from "../coordinators/group/group-coordinator.ts";
 import type { TransactionView } from "../coordinators/transaction/transaction-coordinator.ts";
 import type { Partition } from "../replication/partition.ts";
+import type { MetadataCache } from "./metadata/metadata-cache.ts";
 import { ShutdownSteps } from "./startup/shutdown-steps.ts";
 import { startBroker, type BrokerOptions, type StartedBroker } from "./startup/start.ts";
 
@@ -32,6 +33,10 @@ export class Broker {
   /** The online partitions that have a replica on this broker. */
   get partitions(): readonly Partition[] {
     return this.#parts.replicas.partitions;
+  }
+
+  get metadata(): Pick<MetadataCache, "controllerId" | "topics" | "partitions"> {
+    return this.#parts.metadata;
   }
 
   /** The broker's metric families. They can be read until the broker has stopped. */

@@ -74,6 +74,7 @@ export interface StartedBroker {
   readonly brokerId: number;
   readonly clusterId: string;
   readonly listeners: Pick<ListenerSet, "bound">;
+  readonly metadata: MetadataCache;
   readonly replicas: ReplicaManager;
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
@@ -273,5 +274,16 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
       timeoutMsMax: context.config.transactionMaxTimeoutMs,
     }),
   );
-  return { brokerId, clusterId, listeners, replicas, groups, transactions, families, state, unready };
+  return {
+    brokerId,
+    clusterId,
+    listeners,
+    metadata: context.metadata,
+    replicas,
+    groups,
+    transactions,
+    families,
+    state,
+    unready,
+  };
 }

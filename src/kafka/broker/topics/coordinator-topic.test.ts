@@ -15,7 +15,7 @@ const OFFSETS = "__consumer_offsets";
 
 async function setUp(
   brokers: readonly TestBroker[],
-  config: { readonly partitions?: number; readonly replicas?: number } = {},
+  config: { readonly partitions?: number; readonly replicas?: number; readonly spec?: object } = {},
 ) {
   const world = new World({ seed: 5 });
   const node = world.addNode("one");
@@ -48,6 +48,7 @@ async function setUp(
   const sizes = {
     offsetsTopicNumPartitions: config.partitions ?? 5,
     offsetsTopicReplicationFactor: config.replicas ?? 2,
+    offsetsTopicPreferredReplicas: 1,
     offsetsTopicSegmentBytes: 4096,
   };
   const offsetsTopic = new CoordinatorTopic({
@@ -55,7 +56,7 @@ async function setUp(
     zookeeper,
     metadata,
     topics,
-    spec: offsetsTopicSpec(sizes),
+    spec: { ...offsetsTopicSpec(sizes), ...config.spec },
     log: host.log,
   });
   const lines = (): string[] => node.log.lines().filter((line) => line.includes(OFFSETS));
@@ -79,6 +80,22 @@ test("creates the topic compacted and with the broker's config, and reports it o
   updateCache(metadata, THREE, { [OFFSETS]: [1, 2, 3, 1, 2] });
   expect(await offsetsTopic.ensure()).toBe(ErrorCode.NONE);
   expect(lines().length).toBe(1);
+});
+
+test.for([
+  { brokers: 4, afterMs: 1, replicas: 3, minIsr: "2" },
+  { brokers: 2, afterMs: 10_001, replicas: 2, minIsr: "1" },
+  { brokers: 1, afterMs: 10_001, replicas: 1, minIsr: "1" },
+])("with three preferred replicas, $brokers brokers get $replicas", async ({ brokers, afterMs, replicas, minIsr }) => {
+  const spec = { preferredReplicas: 3, configs: { "min.insync.replicas": "1" } };
+  const { world, zk, offsetsTopic, metadata, lines } = await setUp([{ id: 1 }], { replicas: 1, spec });
+  expect(await offsetsTopic.ensure()).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
+  expect(lines()).toEqual([]);
+  updateCache(metadata, [...THREE, { id: 4 }].slice(0, brokers), {});
+  await world.run({ forMs: afterMs });
+  await offsetsTopic.ensure();
+  expect(zk.json(paths.topic(OFFSETS))).toHaveProperty("partitions.0.length", replicas);
+  expect(zk.json(paths.config("topics", OFFSETS))).toMatchObject({ config: { "min.insync.replicas": minIsr } });
 });
 
 test("concurrent callers create it once", async () => {

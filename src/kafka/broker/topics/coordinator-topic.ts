@@ -9,11 +9,16 @@ import { isOutage, type RunOptions, type ZooKeeperSession } from "../../znodes/z
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicAdmin } from "./topic-admin.ts";
 
+/** Long enough for brokers that are started together to register. */
+const PREFERRED_WAIT_MS = 10_000;
+
 /** How an internal topic is created, and the log messages about it. */
 export interface CoordinatorTopicSpec {
   readonly name: string;
   readonly numPartitions: number;
   readonly replicationFactor: number;
+  /** The topic gets up to this many replicas if there are brokers for them. */
+  readonly preferredReplicas: number;
   readonly configs: Readonly<Record<string, string>>;
   readonly creatingMessage: string;
   /** The condition of having fewer live brokers than replicas, and the two ways in which it ends. */
@@ -39,13 +44,17 @@ export interface CoordinatorTopicOptions {
 export function offsetsTopicSpec(
   config: Pick<
     BrokerConfig,
-    "offsetsTopicNumPartitions" | "offsetsTopicReplicationFactor" | "offsetsTopicSegmentBytes"
+    | "offsetsTopicNumPartitions"
+    | "offsetsTopicReplicationFactor"
+    | "offsetsTopicPreferredReplicas"
+    | "offsetsTopicSegmentBytes"
   >,
 ): CoordinatorTopicSpec {
   return {
     name: GROUP_METADATA_TOPIC,
     numPartitions: config.offsetsTopicNumPartitions,
     replicationFactor: config.offsetsTopicReplicationFactor,
+    preferredReplicas: config.offsetsTopicPreferredReplicas,
     configs: {
       "segment.bytes": String(config.offsetsTopicSegmentBytes),
       "compression.type": "producer",
@@ -68,6 +77,7 @@ export function transactionTopicSpec(config: BrokerConfig): CoordinatorTopicSpec
     name: TRANSACTION_STATE_TOPIC,
     numPartitions: config.transactionStateLogNumPartitions,
     replicationFactor: config.transactionStateLogReplicationFactor,
+    preferredReplicas: config.transactionStateLogPreferredReplicas,
     configs: {
       "segment.bytes": String(config.transactionStateLogSegmentBytes),
       "compression.type": "uncompressed",
@@ -88,6 +98,12 @@ export function transactionTopicSpec(config: BrokerConfig): CoordinatorTopicSpec
   };
 }
 
+/** A minimum ISR size of 1 that was chosen for fewer replicas rises with them. */
+function configsFor({ configs, replicationFactor }: CoordinatorTopicSpec, replicas: number): typeof configs {
+  const isRaised = replicas > replicationFactor && replicas >= 3 && configs["min.insync.replicas"] === "1";
+  return isRaised ? { ...configs, "min.insync.replicas": "2" } : configs;
+}
+
 /**
  * A coordinator's internal topic, which the first broker that needs it creates.
  * Source: KafkaApis.createInternalTopic, GroupMetadataManager.getGroupMetadataTopicPartitionCount.
@@ -96,6 +112,7 @@ export class CoordinatorTopic {
   readonly name: string;
   readonly #options: CoordinatorTopicOptions;
   readonly #tooFewBrokers: Condition;
+  readonly #startedMs: number;
   #count: number | undefined;
   #creation: Promise<ErrorCode> | undefined;
   #isWatching = false;
@@ -103,6 +120,7 @@ export class CoordinatorTopic {
   constructor(options: CoordinatorTopicOptions) {
     this.name = options.spec.name;
     this.#options = options;
+    this.#startedMs = options.host.clock.monotonicMs();
     this.#tooFewBrokers = new Condition(options.host, options.log, { lasting: true });
   }
 
@@ -166,13 +184,17 @@ export class CoordinatorTopic {
   }
 
   async #create(): Promise<ErrorCode> {
-    const { metadata, topics, spec, log } = this.#options;
-    const { name, numPartitions, replicationFactor } = spec;
-    if (metadata.brokers.length < replicationFactor) {
+    const { host, metadata, topics, spec, log } = this.#options;
+    const { name, numPartitions, preferredReplicas } = spec;
+    const brokers = metadata.brokers.length;
+    if (brokers < spec.replicationFactor) {
       this.#reportTooFewBrokers();
       return ErrorCode.INVALID_REPLICATION_FACTOR;
     }
-    const configs = Object.entries(spec.configs).map(([key, value]) => ({ name: key, value }));
+    const mayOthersBeStarting = host.clock.monotonicMs() < this.#startedMs + PREFERRED_WAIT_MS;
+    if (brokers < preferredReplicas && mayOthersBeStarting) return ErrorCode.LEADER_NOT_AVAILABLE;
+    const replicationFactor = Math.max(spec.replicationFactor, Math.min(brokers, preferredReplicas));
+    const configs = Object.entries(configsFor(spec, replicationFactor)).map(([key, value]) => ({ name: key, value }));
     const outcome = await topics.autoCreate({ name, numPartitions, replicationFactor, assignments: [], configs });
     if (outcome === ErrorCode.NONE)
       log.info(spec.creatingMessage, { partitions: numPartitions, replicas: replicationFactor });
