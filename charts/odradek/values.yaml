@@ -9,7 +9,9 @@ image:
 
 # The number of pods. Each is a broker, whose id is its ordinal plus one.
 replicas: 3
-# To lower replicas: the ids of the brokers that go, once odradek rebalance --drain has emptied them.
+# Whether helm upgrade first checks that the cluster is healthy, and that the brokers that it removes are empty.
+upgradeCheck: true
+# To lower replicas without that check: the ids of the brokers that odradek rebalance --drain has emptied.
 drained: []
 # How many of the first pods are also ZooKeeper members. It cannot change after the installation.
 members: 3
@@ -49,8 +51,8 @@ podSecurityContext:
 
 # How long an update waits after a pod is ready. Kubernetes ignores it before 1.34.
 minReadySeconds: 30
-# How long a pod may delay its stop while the quorum or an in-sync minimum depends on it. 0 for no delay.
-stopWaitSeconds: 43200
+# How long a pod may delay its stop while the quorum or an in-sync minimum depends on it: from 0 to 300.
+stopWaitSeconds: 300
 # How long the shutdown itself may take.
 terminationGracePeriodSeconds: 120
 

@@ -1,13 +1,13 @@
 import { join } from "node:path";
 import process from "node:process";
-import { expect } from "vitest";
+import { expect, onTestFailed } from "vitest";
 import { createSecrets, issueIdentity } from "../../src/node/security/credentials.ts";
 import { ODRADEK } from "../support/clusters/local-cluster.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, run, ServerProcess } from "../support/harness/processes.ts";
 import { startControlPlane } from "./control-plane.ts";
 import { Kubelet } from "./kubelet.ts";
-import { onServer, site } from "./kubernetes.ts";
+import { CHART, onServer, site } from "./kubernetes.ts";
 
 const DOMAIN = "kafka-nodes.default.svc.cluster.local";
 const CLIENTS_SERVER = 2;
@@ -17,7 +17,7 @@ const SLOW_MS = 120_000;
 
 /** The release `kafka`, not yet installed, under Kubernetes' own controllers. */
 export async function chartCluster(values: Record<string, unknown>) {
-  const where = await site(16);
+  const where = await site(17);
   const plane = await startControlPlane(where, ["statefulset", "endpointslice", "garbagecollector"]);
   const own = await createSecrets(Date.now());
   const identity = await issueIdentity(own, [`*.${DOMAIN}`], Date.now());
@@ -27,6 +27,7 @@ export async function chartCluster(values: Record<string, unknown>) {
     passwords: { admin: own.adminPassword, broker: own.brokerPassword, encoder: own.encoderSecret },
   };
   const kubelet = new Kubelet({ ...where, secrets }, plane, CLIENTS_SERVER + 1);
+  onTestFailed(() => console.error(kubelet.hooks));
   const brokers = [0, 1, 2].map((ordinal) => `kafka-${ordinal}.${DOMAIN}:9092`).join(",");
   const asClient = (...command: string[]): [string, string[]] => {
     const [program = "", ...args] = onServer(where, CLIENTS_SERVER, "client", command);
@@ -46,10 +47,23 @@ export async function chartCluster(values: Record<string, unknown>) {
     anonymous: (words: string) => run(...asClient(ODRADEK, ...words.split(" "), `--bootstrap=${brokers}`)),
 
     /** Without a pause between pods, as Kubernetes updates them before 1.34. */
-    async deploy(tag: number): Promise<void> {
+    async deploy(tag: number, ...flags: readonly string[]): Promise<void> {
       const image = { repository: "odradek", tag };
-      expect(await plane.install("kafka", { ...values, image, minReadySeconds: 0 })).toMatchObject({ code: 0 });
+      const result = await plane.install("kafka", { ...values, image, minReadySeconds: 0 }, CHART, ...flags);
+      expect(result).toMatchObject({ code: 0 });
     },
+
+    /** Expects the hook to stop an upgrade before anything has changed, and returns what it printed. */
+    async refused(setting: string): Promise<string> {
+      const spec = async () => (await plane.api("GET", "apps/v1", "statefulsets/kafka")).spec;
+      const before = await spec();
+      const { stderr } = await plane.helm(`upgrade kafka ${CHART} --reuse-values --set ${setting}`);
+      expect(stderr).toContain("pre-upgrade hooks failed");
+      expect(await spec()).toEqual(before);
+      return kubelet.hooks.at(-1)!.stdout;
+    },
+
+    readiness: async (name: string) => (await pod(name).exec(pod(name).spec.readinessProbe.exec.command)).stdout.trim(),
 
     async rolledOut(): Promise<void> {
       await settled(
@@ -71,7 +85,8 @@ export async function chartCluster(values: Record<string, unknown>) {
     /** Waits for the pods to go, and returns what they logged. */
     async emptied(): Promise<string> {
       const processes = [...kubelet.containers.values()].map((each) => each.process);
-      await eventually("no pod is left", async () => (await plane.api("GET", "v1", "pods")).items.length === 0);
+      const servers = "pods?labelSelector=app.kubernetes.io/name=odradek";
+      await eventually("no pod is left", async () => (await plane.api("GET", "v1", servers)).items.length === 0);
       return processes.map(({ output }) => output).join("");
     },
 

@@ -2,10 +2,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
 import { TOGETHER_MS } from "../../src/container/stop-safety.ts";
 import { ServerNetwork } from "../nemesis/server-network.ts";
+import { earlierRelease } from "../support/harness/earlier-release.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { chartCluster } from "./chart-cluster.ts";
-import { hasTools, SECURE } from "./kubernetes.ts";
+import { CHART, hasTools, SECURE } from "./kubernetes.ts";
 
 const noNetwork = await ServerNetwork.unavailableReason();
 if (noNetwork !== undefined) reportSkipped(`the chart's pods: ${noNetwork}`);
@@ -43,7 +45,8 @@ describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' control
     expect(kubelet.stops.splice(0)).toEqual(inTurn(2, 1, 0));
 
     await kubelet.fail("kafka-0");
-    await cluster.deploy(3);
+    expect(await cluster.refused("image.tag=3")).toMatch(/kafka-0.* down/);
+    await cluster.deploy(3, "--no-hooks");
     await cluster.waits("kafka-2", NO_QUORUM);
     await producer.progresses();
     expect(await cluster.inPod("topics create during --replication-factor 2")).toMatchObject({ code: 0 });
@@ -93,20 +96,104 @@ describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' control
     expect(await cluster.emptied()).not.toContain(GAVE_UP);
   });
 
-  test("pods that hold an update stop when they are scaled to zero", async () => {
-    const cluster = await chartCluster({});
+  test("an update waits for a pod to catch up, and a lost quorum leaves the last pod ready", async () => {
+    const cluster = await chartCluster({ stopWaitSeconds: 0 });
+    const { kubelet } = cluster;
+    await cluster.deploy(1);
+    await cluster.rolledOut();
+    const script = async (line: string) => {
+      const command = `PATH=${packageRoot}/bin:$PATH; ${line} --bootstrap-server localhost:9092`;
+      expect(await cluster.pod("kafka-1").exec(["bash", "-c", command])).toMatchObject({ code: 0 });
+    };
+    const throttle = "kafka-configs.sh --alter --entity-type brokers --entity-name 3";
+    await script("kafka-topics.sh --create --topic single --partitions 3 --replication-factor 1");
+    await script(
+      "kafka-topics.sh --create --topic big --partitions 1 --config 'follower.replication.throttled.replicas=*'",
+    );
+    await script(`${throttle} --add-config follower.replication.throttled.rate=1`);
+    const first = cluster.pod("kafka-2");
+    kubelet.down.add("kafka-2");
+    await cluster.deploy(2);
+    await eventually("kafka-2 has stopped", () => kubelet.stops.length === 1);
+    await script("head -c 30M /dev/urandom | base64 -w 100000 | odradek produce big");
+    kubelet.down.clear();
+    await eventually(
+      "kafka-2 is back",
+      () => cluster.pod("kafka-2") !== first && cluster.pod("kafka-2").process.output !== "",
+    );
+    await eventually("it is behind", async () => (await cluster.readiness("kafka-2")).includes("catching up on big-0"));
+    expect(await cluster.refused("image.tag=3")).toContain("under-replicated: 1 (big-0)");
+    expect(kubelet.stops).toHaveLength(1);
+    await script(`${throttle} --delete-config follower.replication.throttled.rate`);
+    await cluster.rolledOut();
+    expect(kubelet.stops).toEqual(inTurn(2, 1, 0));
+
+    await Promise.all([kubelet.fail("kafka-0"), kubelet.fail("kafka-2")]);
+    const askServers = [
+      "bash",
+      "-c",
+      String.raw`exec 3<>/dev/tcp/127.0.0.1/9404; printf 'GET /ready HTTP/1.0\r\n\r\n' >&3; cat <&3`,
+    ];
+    await eventually("kafka-1 has lost ZooKeeper", async () =>
+      (await cluster.pod("kafka-1").exec(askServers)).stdout.includes("not connected to ZooKeeper"),
+    );
+    expect(await cluster.readiness("kafka-1")).toBe("ready");
+  });
+
+  test("a pod that the cluster cannot spare stops after stopWaitSeconds", async () => {
+    const cluster = await chartCluster({ stopWaitSeconds: 10 });
     const { kubelet } = cluster;
     await cluster.deploy(1);
     await cluster.rolledOut();
     await kubelet.fail("kafka-0");
-    await cluster.deploy(2);
-    await cluster.waits("kafka-2", NO_QUORUM);
-    await sleep(TOGETHER_MS);
+    const { process: asked } = cluster.pod("kafka-2");
+    await cluster.deploy(2, "--set=upgradeCheck=false");
+    await eventually("it stops", () => kubelet.stops.length > 0, 60_000);
+    expect(kubelet.stops[0]).toMatchObject({ name: "kafka-2", code: 0 });
+    expect(asked.output).toContain(GAVE_UP);
+  });
+
+  test("only an empty broker is removed, and a cluster at zero is upgraded without a check", async () => {
+    const cluster = await chartCluster({ ...SECURE, members: 1, replicas: 4 });
+    const { kubelet } = cluster;
+    await cluster.deploy(1);
+    await cluster.rolledOut();
+    expect(await cluster.inPod("topics create orders --partitions 4")).toMatchObject({ code: 0 });
+    expect(await cluster.refused("replicas=3")).toContain("odradek rebalance --drain 4 --execute");
+    expect(await cluster.inPod("rebalance --drain 4 --execute")).toMatchObject({ code: 0 });
+    await cluster.deploy(1, "--set=replicas=3");
+    await eventually("kafka-3 stops", () => kubelet.stops.length === 1);
+
     expect(await cluster.kubectl("scale statefulset kafka --replicas=0")).toMatchObject({ code: 0 });
-    await cluster.waits("kafka-1", NO_QUORUM);
-    expect(cluster.pod("kafka-2").process.output.split("Waiting to stop")[1]).not.toContain("Connected to ZooKeeper");
-    await eventually("the waiting pods stop", () => kubelet.stops.length === 2, 120_000);
-    expect(kubelet.stops.map(({ code }) => code)).toEqual([0, 0]);
+    await eventually("all stop", () => kubelet.stops.length === 4, 120_000);
+    await cluster.emptied();
+    await cluster.deploy(2, "--set=replicas=3", "--force-conflicts");
+    await cluster.rolledOut();
+    expect(kubelet.hooks).toHaveLength(2);
+  });
+
+  test.for([
+    ["bc76ada", "chart"],
+    ["bc76ada", "image"],
+    ["0613c27", "chart"],
+  ] as const)("a secure cluster of %s is upgraded with its values, the %s first", async ([commit, first]) => {
+    const released = await earlierRelease(commit);
+    const releasedChart = `${released}/charts/odradek`;
+    const cluster = await chartCluster(SECURE);
+    cluster.kubelet.images.set("odradek:1", released);
+    const values = { ...SECURE, image: { repository: "odradek", tag: 1 }, minReadySeconds: 0 };
+    expect(await cluster.install("kafka", values, releasedChart)).toMatchObject({ code: 0 });
+    await cluster.rolledOut();
+    expect(await cluster.inPod("topics create orders")).toMatchObject({ code: 0 });
+    const newImage = "--set image.tag=2";
+    for (const step of [first === "chart" ? CHART : `${releasedChart} ${newImage}`, `${CHART} ${newImage}`]) {
+      const result = await cluster.helm(`upgrade kafka ${step} --reuse-values`);
+      expect(result).toMatchObject({ code: 0 });
+      await cluster.rolledOut();
+      expect(cluster.kubelet.stops.splice(0).map(({ code }) => code)).toEqual([0, 0, 0]);
+      expect((await cluster.inPod("topics list")).stdout).toContain("orders");
+      expect(await cluster.anonymous("topics list --timeout 2000")).toMatchObject({ code: 1 });
+    }
   });
 
   test("secure pods, one of them no member, hold an update while one is down, and scale to zero", async () => {
@@ -124,7 +211,7 @@ describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' control
 
     const producer = await cluster.startProducer();
     await kubelet.fail("kafka-0");
-    await cluster.deploy(2);
+    await cluster.deploy(2, "--no-hooks");
     await cluster.waits("kafka-3", "fewer in-sync replicas");
     await producer.progresses();
     kubelet.down.clear();

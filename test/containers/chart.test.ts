@@ -39,11 +39,18 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
     expect(await contextOf({ podSecurityContext: stated }, openShift)).toEqual({ ...rest, ...stated });
   });
 
-  test("gives a pod time to wait and then to shut down, but no time to wait if it hangs", async () => {
-    const { spec } = (await render({})).find(({ kind }) => kind === "StatefulSet").spec.template;
-    expect(spec.containers[0].env).toContainEqual({ name: "ODRADEK_STOP_WAIT_SECONDS", value: "43200" });
-    expect(spec.terminationGracePeriodSeconds).toBe(43_320);
-    expect(spec.containers[0].livenessProbe.terminationGracePeriodSeconds).toBe(120);
+  test.for([{}, { stopWaitSeconds: 43_200 }])(
+    "with %j, lets a pod wait for 5 minutes unless it hangs",
+    async (values) => {
+      const { spec } = (await render(values)).find(({ kind }) => kind === "StatefulSet").spec.template;
+      expect(spec.containers[0].env).toContainEqual({ name: "ODRADEK_STOP_WAIT_SECONDS", value: "300" });
+      expect(spec.terminationGracePeriodSeconds).toBe(420);
+      expect(spec.containers[0].livenessProbe.terminationGracePeriodSeconds).toBe(120);
+    },
+  );
+
+  test("has no hook under helm template, whose users would run it before the first start", async () => {
+    expect((await render({}, "--is-upgrade")).map(({ kind }) => kind)).not.toContain("Pod");
   });
 
   test.each([

@@ -38,7 +38,7 @@ export async function startControlPlane({ network, directory, started }: Site, c
   };
   const env = { KUBECONFIG: file("kubeconfig", JSON.stringify(config)), HOME: directory, NO_PROXY: address };
   const call = (name: string, words: readonly string[], input: object = {}) =>
-    run(nsenter, [namespace, tool(name), ...words], { env, input: JSON.stringify(input) });
+    run(nsenter, [namespace, tool(name), ...words], { env, input: JSON.stringify(input), timeoutMs: 120_000 });
   const kubectl = (words: string, input?: object) => call("kubectl", words.split(" "), input);
   const restrict = "label namespace default pod-security.kubernetes.io/enforce=restricted";
   await eventually("the API server serves", async () => (await kubectl(restrict)).code === 0, 90_000);
@@ -52,8 +52,8 @@ export async function startControlPlane({ network, directory, started }: Site, c
   return {
     kubectl,
     helm: (words: string) => call("helm", words.split(" ")),
-    install: (release: string, values: object, chart = CHART) =>
-      call("helm", ["upgrade", "--install", release, chart, "--values", "-"], { ...IMAGE, ...values }),
+    install: (release: string, values: object, chart = CHART, ...flags: readonly string[]) =>
+      call("helm", ["upgrade", "--install", release, chart, "--values", "-", ...flags], { ...IMAGE, ...values }),
     /** For polling, where kubectl would cost too much. `path` is within the default namespace of `group`. */
     api: async (method: string, group: string, path: string, body?: object): Promise<ApiObject> => {
       const text = body === undefined ? "" : JSON.stringify(body);

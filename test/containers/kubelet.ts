@@ -30,6 +30,11 @@ export class Kubelet {
   readonly stops: { name: string; code: number | null; left: string[] }[] = [];
   /** The pods whose Kubernetes node is down: they neither start nor finish their deletion. */
   readonly down = new Set<string>();
+  /** The checkouts that images other than the current one stand for. */
+  readonly images = new Map<string, string>();
+  /** How each pod of a hook ended. */
+  readonly hooks: Finished[] = [];
+  readonly #hookServer: number;
   readonly #site: Site & PodSite;
   readonly #api: ControlPlane["api"];
   /** The line that each hosts file has for its own machine, by the file's directory. */
@@ -40,7 +45,7 @@ export class Kubelet {
   #isClosed = false;
 
   constructor(site: Site & PodSite, { api }: ControlPlane, firstServer: number) {
-    [this.#site, this.#api, this.#nextServer] = [site, api, firstServer];
+    [this.#site, this.#api, this.#hookServer, this.#nextServer] = [site, api, firstServer, firstServer + 1];
     this.#addHosts(site.directory, "");
     onTestFinished(() => void (this.#isClosed = true));
     this.#inBackground(this.#watch());
@@ -97,6 +102,7 @@ export class Kubelet {
 
   async #runPod({ metadata: { name, uid }, spec }): Promise<void> {
     await this.#api("POST", "v1", `pods/${name}/binding`, { metadata: { name }, target: { name: `node-${name}` } });
+    if (spec.restartPolicy === "Never") return this.#runHook(name, spec);
     const deadline = () => this.#pods.find(({ metadata }) => metadata.uid === uid).metadata.deletionTimestamp;
     for (const volume of spec.volumes)
       if (volume.emptyDir) rmSync(join(this.#site.directory, name, volume.name), { recursive: true, force: true });
@@ -106,6 +112,24 @@ export class Kubelet {
       await this.#runContainer(name, spec, deadline);
     }
     await this.#api("DELETE", "v1", `pods/${name}`, { gracePeriodSeconds: 0, preconditions: { uid } });
+  }
+
+  #pathOf({ containers: [{ image }] }: ApiObject): string {
+    const bin = install(join(this.#site.directory, image.replace(/\W/g, "-")), this.images.get(image));
+    return `${bin}:${process.env["PATH"]}`;
+  }
+
+  async #runHook(name: string, spec): Promise<void> {
+    const { env, command } = preparePod(this.#site, name, spec, "");
+    const [program = "", ...args] = onServer(this.#site, this.#hookServer, name, command);
+    const finished = await run(program, args, {
+      env: { ...env, PATH: this.#pathOf(spec) },
+      timeoutMs: spec.activeDeadlineSeconds * 1000,
+    });
+    this.hooks.push(finished);
+    await this.#api("PATCH", "v1", `pods/${name}/status`, {
+      status: { phase: finished.code === 0 ? "Succeeded" : "Failed" },
+    });
   }
 
   async #runContainer(name: string, spec, deadline: () => string | undefined): Promise<void> {
@@ -152,7 +176,7 @@ export class Kubelet {
     const address = network.addresses[server - 1];
     if (address === undefined) throw new Error("The site has no unused server left");
     const pod = preparePod(this.#site, name, spec, address);
-    const env = { ...pod.env, PATH: `${install(join(directory, "installed"))}:${process.env["PATH"]}` };
+    const env = { ...pod.env, PATH: this.#pathOf(spec) };
     // A kubelet puts the pod's own name in its /etc/hosts, where it outlasts the Service.
     const etc = join(directory, `etc-${server}`);
     mkdirSync(etc);

@@ -66,14 +66,15 @@ export function preparePod({ directory, secrets }: Omit<PodSite, "network">, nam
   return { env: { ...env, HOSTNAME: name }, command: container.command.map(expand) };
 }
 
-/** Lays the checkout out as the image does, and returns the directory of its commands. */
-export function install(base: string): string {
+/** Lays a checkout out as the image does, and returns the directory of its commands. */
+export function install(base: string, checkout = packageRoot): string {
   if (!existsSync(base)) {
-    cpSync(join(packageRoot, "container/bin"), join(base, "bin"), { recursive: true });
+    cpSync(join(checkout, "container/bin"), join(base, "bin"), { recursive: true });
     cpSync(join(packageRoot, "bin/heap-option"), join(base, "bin/heap-option"));
     mkdirSync(join(base, "runtime/bin"), { recursive: true });
     symlinkSync(process.execPath, join(base, "runtime/bin/node"));
-    symlinkSync(join(packageRoot, "dist"), join(base, "dist"));
+    symlinkSync(join(checkout, "dist"), join(base, "dist"));
+    if (!existsSync(join(base, "bin/odradek"))) symlinkSync(join(checkout, "bin/odradek"), join(base, "bin/odradek"));
   }
   return join(base, "bin");
 }

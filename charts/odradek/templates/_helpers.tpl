@@ -23,9 +23,48 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 members={{ .Values.members }} secure={{ not (empty .Values.security.tlsSecret) }}
 {{- end }}
 
-{{/* helm upgrade --reuse-values leaves out the defaults that are new. */}}
+{{- define "odradek.image" -}}
+{{ printf "%s:%s" .Values.image.repository (toJson .Values.image.tag | trimAll "\"") | quote }}
+{{- end }}
+
+{{/* helm upgrade --reuse-values leaves out the defaults that are new, and keeps the earlier default of 12 hours. */}}
 {{- define "odradek.stopWait" -}}
-{{ ternary .Values.stopWaitSeconds 43200 (hasKey .Values "stopWaitSeconds") | int }}
+{{ ternary .Values.stopWaitSeconds 300 (hasKey .Values "stopWaitSeconds") | int | min 300 }}
+{{- end }}
+
+{{/* Not empty if the hook runs. Without a ready pod there is nothing to protect, and helm template finds no pod. */}}
+{{- define "odradek.checksUpgrade" -}}
+{{- $existing := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- if and (dig "status" "readyReplicas" 0 $existing) (ne (toString .Values.upgradeCheck) "false") }}true{{ end }}
+{{- end }}
+
+{{/* The ids of the brokers that this upgrade removes, separated by commas. */}}
+{{- define "odradek.removed" -}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name | dig "spec" "replicas" 0 }}
+{{- untilStep (add1 .Values.replicas | int) (add1 $installed | int) 1 | join "," }}
+{{- end }}
+
+{{/* What the servers' pods and the hook's pod have in common. */}}
+{{- define "odradek.pod" -}}
+automountServiceAccountToken: false
+# A Service named kafka would set KAFKA_PORT.
+enableServiceLinks: false
+securityContext: {{- include "odradek.podSecurityContext" . | nindent 2 }}
+nodeSelector: {{- toYaml .Values.nodeSelector | nindent 2 }}
+tolerations: {{- toYaml .Values.tolerations | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+volumes:
+  - name: run
+    emptyDir: { medium: Memory, sizeLimit: 16Mi }
+  {{- with .Values.security.tlsSecret }}
+  - name: tls
+    secret: { secretName: {{ quote . }}, defaultMode: 288 } # 0440
+  {{- end }}
 {{- end }}
 
 {{/* OpenShift assigns the ids from each namespace's own range, and refuses the default ones. */}}
@@ -70,10 +109,9 @@ members={{ .Values.members }} secure={{ not (empty .Values.security.tlsSecret) }
 {{- end }}
 {{- $drained = append $drained (int .) }}
 {{- end }}
-{{- $removed := untilStep (add1 $v.replicas | int) (dig "spec" "replicas" 0 $existing | add1 | int) 1 }}
-{{- range $removed }}
-{{- if not (has . $drained) }}
-{{- $ids := join "," $removed }}
+{{- $ids := include "odradek.removed" . }}
+{{- range splitList "," $ids | compact }}
+{{- if not (or (has (int .) $drained) (include "odradek.checksUpgrade" $)) }}
 {{- fail (printf "this would remove brokers with their replicas: run kubectl exec %s-0 -- odradek rebalance --drain %s --execute, and then add --set 'drained={%s}'" $.Release.Name $ids $ids) }}
 {{- end }}
 {{- end }}

@@ -9,8 +9,8 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "odradek.name" . }}-nodes
-  # No pod is ready before a majority of the members runs. With this policy, an update does not wait for unready pods,
-  # so each pod delays its own stop until the cluster can spare it.
+  # No pod is ready before a majority of the members runs. With this policy, an update waits only for the pods that it
+  # has replaced, so upgrade-check.yaml checks the others first.
   podManagementPolicy: Parallel
   minReadySeconds: {{ .Values.minReadySeconds }}
   selector:
@@ -20,20 +20,9 @@ spec:
       labels: {{- include "odradek.labels" . | nindent 8 }}
       annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
     spec:
-      automountServiceAccountToken: false
-      # A Service named kafka would set KAFKA_PORT.
-      enableServiceLinks: false
+      {{- include "odradek.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: {{ add .Values.terminationGracePeriodSeconds (include "odradek.stopWait" .) }}
-      securityContext: {{- include "odradek.podSecurityContext" . | nindent 8 }}
-      nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
-      tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
       topologySpreadConstraints: {{- toYaml .Values.topologySpreadConstraints | nindent 8 }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ quote . }}
-        {{- end }}
-      {{- end }}
       {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "odradek.selector" . | fromYaml)) }}
       affinity:
         podAntiAffinity:
@@ -44,12 +33,16 @@ spec:
           {{- end }}
       containers:
         - name: odradek
-          image: {{ printf "%s:%s" .Values.image.repository (toJson .Values.image.tag | trimAll "\"") | quote }}
+          image: {{ include "odradek.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command:
             - bash
             - -c
-            - | {{- .Files.Get "files/start.sh" | replace "$" "$$" | nindent 14 }}
+            - |
+              {{- if .Values.security.tlsSecret }}
+              {{- .Files.Get "files/secure-0.5.sh" | replace "$" "$$" | nindent 14 }}
+              {{- end }}
+              {{- .Files.Get "files/start.sh" | replace "$" "$$" | nindent 14 }}
           env: {{- include "odradek.env" . | nindent 12 }}
           ports:
             - { name: kafka, containerPort: 9092 }
@@ -87,13 +80,6 @@ spec:
             {{- if .Values.security.tlsSecret }}
             - { name: tls, mountPath: /etc/odradek/tls, readOnly: true }
             {{- end }}
-      volumes:
-        - name: run
-          emptyDir: { medium: Memory, sizeLimit: 16Mi }
-        {{- with .Values.security.tlsSecret }}
-        - name: tls
-          secret: { secretName: {{ quote . }}, defaultMode: 288 } # 0440
-        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

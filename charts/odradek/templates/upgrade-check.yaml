@@ -1,0 +1,58 @@
+{{- if include "odradek.checksUpgrade" . }}
+{{- $bootstrap := list }}
+{{- range until (int .Values.members) }}
+{{- $bootstrap = append $bootstrap (printf "%s-%d.%s:9092" $.Release.Name . (include "odradek.domain" $)) }}
+{{- end }}
+apiVersion: v1
+kind: Pod
+metadata:
+  name: {{ include "odradek.name" . }}-upgrade-check
+  # Not the servers' labels, which the Services and the disruption budget select.
+  labels:
+    app.kubernetes.io/name: odradek-upgrade-check
+    app.kubernetes.io/instance: {{ .Release.Name | quote }}
+    app.kubernetes.io/managed-by: {{ .Release.Service }}
+  annotations:
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+    {{- with .Values.podAnnotations }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  {{- include "odradek.pod" . | nindent 2 }}
+  restartPolicy: Never
+  activeDeadlineSeconds: 240
+  containers:
+    - name: check
+      image: {{ include "odradek.image" . }}
+      imagePullPolicy: {{ .Values.image.pullPolicy }}
+      command:
+        - bash
+        - -c
+        - | {{- .Files.Get "files/upgrade-check.sh" | replace "$" "$$" | nindent 10 }}
+      terminationMessagePolicy: FallbackToLogsOnError
+      env:
+        - { name: BOOTSTRAP, value: {{ join "," $bootstrap | quote }} }
+        {{- with include "odradek.removed" . }}
+        - { name: REMOVED_BROKERS, value: {{ quote . }} }
+        {{- end }}
+        {{- if .Values.security.tlsSecret }}
+        - { name: RUN_DIRECTORY, value: /run/odradek }
+        - { name: TLS_DIRECTORY, value: /etc/odradek/tls }
+        - name: BROKER_PASSWORD
+          valueFrom: { secretKeyRef: { name: {{ quote .Values.security.passwordSecret }}, key: broker } }
+        {{- end }}
+      resources:
+        requests: { cpu: 100m, memory: 128Mi }
+        limits: { cpu: "1", memory: 512Mi }
+      securityContext:
+        allowPrivilegeEscalation: false
+        readOnlyRootFilesystem: true
+        capabilities: { drop: [ALL] }
+      volumeMounts:
+        - { name: run, mountPath: /run/odradek }
+        {{- if .Values.security.tlsSecret }}
+        - { name: tls, mountPath: /etc/odradek/tls, readOnly: true }
+        {{- end }}
+{{- end }}
