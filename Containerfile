@@ -16,7 +16,13 @@ RUN if [ -z "$TARBALL" ]; then npm ci --no-audit --no-fund && npm run dist -- --
   && mkdir /odradek \
   && tar -xzf ${TARBALL:-/out/*.tgz} -C /odradek --strip-components=1 --no-same-owner \
   && cd /odradek && rm -r config systemd zookeeper docs/images docs/internals \
-  && install -m 755 /src/container/bin/* bin/
+  && mv bin/zkServer.sh bin/zk-server && install -m 755 /src/container/bin/* bin/
+
+FROM ${BASE} AS step
+RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends gcc libc6-dev
+COPY container/root-step /src
+RUN install -D -m 644 /src/root-step.sh /step/root-step.sh \
+  && gcc -O2 -Wall -Werror -D_FORTIFY_SOURCE=2 -fstack-protector-strong -Wl,-z,now -s -o /step/root-step /src/main.c
 
 FROM ${BASE} AS root
 # Compose files check Kafka's and ZooKeeper's health with nc, ps, pgrep, netstat and wget, which is BusyBox's. The purged
@@ -27,6 +33,7 @@ RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends busybox
   && dpkg --purge --force-depends --force-remove-essential perl-base 2>/dev/null \
   && rm -rf /usr/lib/*/gconv /var/lib/apt /var/cache/* /var/lib/dpkg/*-old /var/log/*
 COPY --from=build /odradek /opt/odradek
+COPY --from=step /step /usr/libexec/odradek
 RUN sh /opt/odradek/bin/link-paths && rm /opt/odradek/bin/link-paths
 
 # A copy, because what a later layer deletes still counts.
@@ -36,7 +43,7 @@ ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 ENV KAFKA_HOME=/opt/kafka ODRADEK_REDIRECTS=/opt/odradek/config/redirects
 LABEL org.opencontainers.image.title="Odradek" org.opencontainers.image.licenses="Apache-2.0" \
   org.opencontainers.image.description="A Kafka broker and a ZooKeeper member, with no JVM"
-# No USER: root makes a host's folders usable, and the servers leave it before they start (container/bin/claim-data).
+USER 1000:0
 WORKDIR /opt/odradek
 VOLUME /var/lib/odradek
 EXPOSE 9092 8080 2181

@@ -1,8 +1,16 @@
-import { chmodSync, lchownSync, lstatSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  lchownSync,
+  linkSync,
+  lstatSync,
+  mkdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import process from "node:process";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { hasForeignLink } from "../../src/cli/container/server-user.ts";
 import { ServerNetwork } from "../nemesis/server-network.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
@@ -144,7 +152,7 @@ describe.runIf(noNetwork === undefined)("the image's entry point", () => {
   });
 });
 
-describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("claim-data", () => {
+describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("the script of the privileged step", () => {
   /** Creates the files, of these owners and modes, and claims the directories. */
   async function claim(
     files: Readonly<Record<string, number | readonly [number, number]>>,
@@ -158,12 +166,17 @@ describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("claim-
       const [owner, mode] = typeof given === "number" ? [given] : given;
       mkdirSync(name.endsWith("/") ? path(name) : dirname(path(name)), { recursive: true });
       if (name.endsWith("link")) symlinkSync(path("outside"), path(name));
-      else if (!name.endsWith("/")) writeFileSync(path(name), "");
+      else if (!name.endsWith("/")) writeFileSync(path(name), name);
       lchownSync(path(name), owner, owner);
       if (mode !== undefined) chmodSync(path(name), mode);
     }
-    const { stdout } = await run(join(packageRoot, "container/bin/claim-data"), directories.map(path));
+    const script = [join(packageRoot, "container/root-step/root-step.sh"), path("record"), "user"];
+    const step = (action: string, ...names: readonly string[]) =>
+      run("bash", ["-p", ...script, action, ...names.map((name) => `${root.path}/${name}`)]);
+    await step("name", ...directories);
+    const { stdout } = await step("claim", ...directories);
     return {
+      step,
       path,
       user: Number(stdout),
       owners: (...names: readonly string[]) => names.map((name) => lstatSync(path(name)).uid),
@@ -172,11 +185,11 @@ describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("claim-
 
   test("gives root's data to user 1000, and nothing else in its folders", async () => {
     const own = ["broker/meta.properties", "broker/t-0/0.log", "member/version-2/log.1", "member/myid"];
-    const other = ["outside", "member/notes", "unused/notes"];
+    const other = ["outside", "member/notes"];
     const files = Object.fromEntries([...own, ...other, "broker/link"].map((name) => [name, 0]));
-    const { user, owners } = await claim(files, "broker", "member", "unused", "new/below");
-    expect(new Set([user, ...owners(...own, "broker", "member", "unused", "new/below")])).toEqual(new Set([1000]));
-    expect(owners(...other)).toEqual([0, 0, 0]);
+    const { user, owners } = await claim(files, "broker", "member", "new/below");
+    expect(new Set([user, ...owners(...own, "broker", "member", "new/below")])).toEqual(new Set([1000]));
+    expect(owners(...other)).toEqual([0, 0]);
   });
 
   test("keeps the owner of a folder, and gives it what root has left there", async () => {
@@ -212,7 +225,27 @@ describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("claim-
     const foreign = await claim(files, "volume/link", "volume/link/below", "volume/link/../outside");
     expect(foreign.owners("outside", "outside/myid")).toEqual([0, 0]);
     expect(() => foreign.owners("outside/below")).toThrow("ENOENT");
-    expect(["volume", "own"].map((name) => hasForeignLink(foreign.path(`${name}/link/myid`)))).toEqual([true, false]);
+    await foreign.step("name", "volume/link/myid", "own/link/myid");
+    expect(await foreign.step("read", "volume/link/myid")).toMatchObject({ code: 1, stdout: "" });
+    expect(await foreign.step("read", "own/link/myid")).toMatchObject({ code: 0, stdout: "outside/myid" });
     expect((await claim(files, "own/link")).owners("outside", "outside/myid")).toEqual([1000, 1000]);
+  });
+
+  test("neither gives away nor reads a file through a hard link", async () => {
+    const { step, path, owners } = await claim({ outside: 0, "data/meta.properties": 1000 }, "data");
+    linkSync(path("outside"), path("data/odradek-voters"));
+    await step("claim", "data");
+    expect(owners("outside")).toEqual([0]);
+    expect(await step("read", "data/odradek-voters")).toMatchObject({ code: 1, stdout: "" });
+  });
+
+  test("acts only on the paths that were named before its record was closed", async () => {
+    const { step, owners } = await claim({ "early/": 0, "late/": 0, secret: 0 });
+    await step("name", "early");
+    await step("close");
+    expect(await step("name", "late", "secret")).toMatchObject({ code: 1 });
+    await step("claim", "early", "late", "early/../late");
+    expect(owners("early", "late")).toEqual([1000, 0]);
+    expect(await step("read", "secret")).toMatchObject({ code: 1, stdout: "" });
   });
 });

@@ -75,11 +75,12 @@ describe.runIf(await Engine.isAvailable("the container image"))("the container i
     await engine.stopCleanly("kafka");
   });
 
-  test("with no rights but to change its user, it uses what is open to root's group, and its commands work", async () => {
+  test("as root with no rights but to change its user, it uses what is open to root's group, and its commands work", async () => {
     const secrets = engine.path("secrets");
     mkdirSync(secrets, { mode: 0o750 });
     writeFileSync(join(secrets, "partitions"), "3", { mode: 0o640 });
     await start(
+      "--user=root",
       ..."--cap-drop all --cap-add setuid --cap-add setgid --tmpfs /run/o:mode=775 -e ODRADEK_RUN_DIR=/run/o".split(
         " ",
       ),
@@ -123,7 +124,7 @@ describe.runIf(await Engine.isAvailable("the container image"))("the container i
     }
   });
 
-  test("leaves root for the console, and for a member whose config only root can read", async () => {
+  test("runs the console as user 1000, and also a member whose config only root can read", async () => {
     const config = engine.path("zoo.cfg");
     writeFileSync(config, "dataDir=/data\nclientPort=2181\n", { mode: 0o600 });
     const member = ["-v", `${config}:/zoo.cfg`, "-e", "ZOO_MY_ID=1", IMAGE, "zookeeper-server-start", "/zoo.cfg"];

@@ -53,8 +53,19 @@ describe.runIf(await canHost("the image under Podman", ["podman", "slirp4netns"]
     }
   });
 
-  test("builds the image from a server tarball, and it serves the host and stops cleanly", async () => {
-    await podman("run", "-d", "--name", "kafka", "-p", "19092:9092", "-v", "data:/var/lib/odradek", IMAGE);
+  test("builds the image from a server tarball, and it serves the host from a folder of root and stops cleanly", async () => {
+    mkdirSync(host.path("data"));
+    await podman(
+      "run",
+      "-d",
+      "--name",
+      "kafka",
+      "-p",
+      "19092:9092",
+      "-v",
+      `${host.path("data")}:/var/lib/odradek`,
+      IMAGE,
+    );
     // Podman would need systemd to run the check by itself.
     await eventually(
       "it is healthy",

@@ -19,8 +19,11 @@ export function prepareDirectory(path: string, mode?: number): void {
     let existing = path;
     while (!fs.existsSync(existing)) existing = dirname(existing);
     const { uid, gid } = fs.statSync(existing);
+    const chown = `chown -R ${process.getuid?.()} FOLDER, on the host`;
     const remedy =
-      uid === 0 ? "or give it to that user" : `change its owner, or run the container with user: "${uid}:${gid}"`;
+      uid === 0
+        ? `or give it to that user (${chown})`
+        : `change its owner (${chown}), or run the container with user: "${uid}:${gid}"`;
     throw new OperationalError(
       "ERR_CONFIG",
       `user ${process.getuid?.()} cannot write to ${path} (${toError(cause).message}), and ${existing} belongs to ` +

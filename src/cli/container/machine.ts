@@ -15,8 +15,10 @@ const CONTAINER_ID = /^[\da-f]{12}$/;
 /** The kernels of Docker Desktop and its likes, whose host is outside the virtual machine. */
 const DESKTOP_KERNEL = /linuxkit|microsoft|wsl|orbstack/i;
 
-/** Finds out what the engine has set up around this process. */
-export async function inspectContainer(): Promise<{ machine: Machine; network: Network }> {
+/** Finds out what the engine has set up around this process. The commands in its variables run through `launcher`. */
+export async function inspectContainer(
+  launcher: readonly string[] = [],
+): Promise<{ machine: Machine; network: Network }> {
   const routes = table("/proc/net/route").slice(1);
   const interfaces = networkInterfaces();
   const own = Object.values(interfaces).flatMap((list) => list?.filter(({ internal }) => !internal) ?? []);
@@ -54,7 +56,7 @@ export async function inspectContainer(): Promise<{ machine: Machine; network: N
       return readFileSync(path);
     },
     run: (command) =>
-      execFileSync("bash", ["-o", "pipefail", "-c", command], {
+      execFileSync("/usr/bin/env", [...launcher, "bash", "-o", "pipefail", "-c", command], {
         encoding: "utf8",
         stdio: "pipe",
         timeout: COMMAND_MS_MAX,

@@ -32,7 +32,7 @@ import { linkConfig, loadConfig, prepareDirectory, withVariableNames, writeConfi
 import { groupCheck, serveHealth } from "./health.ts";
 import { coreLimit, inspectContainer } from "./machine.ts";
 import { waitUntilSpare } from "./safe-stop.ts";
-import { leaveRoot, shareWithRoot } from "./server-user.ts";
+import { receiveFiles, shareWithGroup, withCopies, withFiles } from "./server-user.ts";
 import { announceStart, holdControllerPorts, nameProcess } from "./stand-ins.ts";
 import { createTopics } from "./topics.ts";
 import { storeScramUsers } from "./users.ts";
@@ -40,10 +40,10 @@ import { storeScramUsers } from "./users.ts";
 /** Starts what the container's environment asks for. `signal` aborts when the container is asked to stop. */
 export async function runContainer(signal: AbortSignal, askedAgain: AbortSignal): Promise<Running> {
   const { machine, network } = await inspectContainer();
-  const user = process.getuid?.();
-  const plan = leaveRoot(translate(machine));
+  const files = receiveFiles();
+  const plan = files === undefined ? translate(machine) : withCopies(translate(withFiles(machine, files)), files);
   const shareFiles = (): void => {
-    if (process.getuid?.() !== user) shareWithRoot(plan.runDirectory);
+    if (files !== undefined) shareWithGroup(plan.runDirectory);
   };
   // The servers take no redirects from the file.
   Object.assign(process.env, plan.environment, { [REDIRECTS_VARIABLE]: "" });

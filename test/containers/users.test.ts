@@ -1,0 +1,137 @@
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { eventually } from "../support/harness/processes.ts";
+import { Engine, IMAGE } from "./engine.ts";
+import { engineWithImage } from "./fixture.ts";
+
+const STEP = "/usr/libexec/odradek/root-step";
+const MEMBER = "-e ODRADEK_ROLES=member";
+const ownerOf = (...names: readonly string[]): number => statSync(join(...names)).uid;
+
+describe.runIf(await Engine.isAvailable("the image's users"))("the image", () => {
+  const engine = engineWithImage();
+  const shell = (command: string, ...options: readonly string[]) =>
+    engine.docker("exec", ...options, "node", "sh", "-ec", command);
+  const start = async (options: string, ...command: readonly string[]): Promise<void> => {
+    await engine.docker("run", "-d", "--name=node", "--health-interval=1s", ...options.split(" "), IMAGE, ...command);
+    await engine.whenHealthy("node");
+  };
+  const restart = async (): Promise<void> => {
+    await engine.docker("restart", "node");
+    await engine.whenHealthy("node");
+  };
+  const failure = async (options: string): Promise<string> => {
+    const { code, stderr } = await engine.run(["docker", "run", "--rm", ...options.split(" "), IMAGE]);
+    expect(code).toBe(1);
+    return stderr;
+  };
+  /** A host folder, with files that only its owner can read. */
+  const folder = (owner: number, mode: number, files: Readonly<Record<string, string>> = {}): string => {
+    const path = mkdtempSync(engine.path("folder-"));
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(path, name), text, { mode: 0o600 });
+    for (const name of [".", ...Object.keys(files)]) chownSync(join(path, name), owner, owner);
+    chmodSync(path, mode);
+    return path;
+  };
+
+  test("runs as 1000:0, and its servers, tools and health checks cannot use its only setuid program", async () => {
+    expect(await engine.docker("image", "inspect", "--format={{.Config.User}}", IMAGE)).toBe("1000:0");
+    const hooks = folder(1000, 0o755, {
+      "hook.sh": `${STEP} state >>/hooks/seen || echo refused >>/hooks/seen`,
+      "hook.cjs": 'require("child_process").execSync("sh /hooks/hook.sh")',
+    });
+    await start(`-v ${hooks}:/hooks -e BASH_ENV=/hooks/hook.sh -e NODE_OPTIONS=--require=/hooks/hook.cjs`);
+    await shell("odradek status; kafka-topics --bootstrap-server localhost:9092 --list; zkServer.sh status");
+    expect(await shell("sort -u /hooks/seen")).toBe("refused");
+    expect(await shell("find / -xdev -type f -perm /6000", "--user=root")).toBe(STEP);
+    const refused = ["name /hooks", "run 0 /bin/true", "run 1001 /bin/true"];
+    expect(await shell(refused.map((words) => `${STEP} ${words} || echo no`).join(";"))).toBe("no\nno\nno");
+  });
+
+  test.each([
+    ["--cap-drop=all", 1000],
+    ["--security-opt=no-new-privileges", 1000],
+    ["--user=54321:0", 54321],
+    ["--user=1000:1000", 1000],
+  ])("with %s it skips the step silently, and names the fix for a folder of root", async (option, user) => {
+    await start(`${MEMBER} --read-only ${option}`);
+    expect(await engine.serverUsers("node")).toEqual([user]);
+    expect(await engine.run(["docker", "logs", "node"])).toMatchObject({ stderr: "" });
+    expect(await failure(`${option} -v ${folder(0, 0o755)}:/data`)).toContain(`chown -R ${user} `);
+  });
+
+  test("stays root if it is started as root and may not change its user", async () => {
+    await start(`${MEMBER} --user=root --cap-drop=all`);
+    expect(await engine.serverUsers("node")).toEqual([0]);
+  });
+
+  test.each([
+    ["--read-only", 0, 1000],
+    ["--user=1000:0", 1001, 1001],
+    ["--user=root --security-opt=no-new-privileges", 1001, 1001],
+  ])(
+    "with %s it uses a closed folder of user %i and root's secrets, also after a restart",
+    async (option, owner, user) => {
+      const data = folder(owner, 0o700);
+      const secrets = folder(0, 0o700, { partitions: "3", jaas: "" });
+      await start(
+        `${option} -v ${data}:/own -e KAFKA_LOG_DIRS=/own -v ${secrets}:/secrets -e RES_OPTIONS=timeout:1 ` +
+          "-e KAFKA_NUM_PARTITIONS_FILE=/secrets/partitions -e KAFKA_OPTS=-Djava.security.auth.login.config=/secrets/jaas",
+      );
+      await shell("odradek topics create t && echo a | odradek produce t");
+      await shell("chown -R 0 /own/kafka/t-2 /own/zookeeper/version-2", "--user=root");
+      await restart();
+      expect(await engine.serverUsers("node")).toEqual([user]);
+      expect([ownerOf(data, "kafka/t-2"), ownerOf(secrets, "jaas")]).toEqual([user, 0]);
+      await shell("odradek status");
+      expect(await shell("bin/as-server-user '' sh -c 'echo $UID $RES_OPTIONS'")).toBe(`${user} timeout:1`);
+      expect(await shell("cat /proc/1/status")).toMatch(/^CapPrm:\t0+$.*^NoNewPrivs:\t1$/ms);
+    },
+  );
+
+  test.each(["1000:0", "root"])("as %s it takes no orders from files that the servers can write", async (user) => {
+    const other = folder(0, 0o755);
+    await start(`${MEMBER} --user=${user} -v ${other}:/other`);
+    await shell("echo 'id -u >/tmp/ran-as' >config/java.env", "--user=1000:0");
+    expect(await shell("zkServer.sh status >&2; cat /tmp/ran-as")).toBe("1000");
+    await shell("cd /bitnami/zookeeper; mkdir conf; echo dataDir=/other >conf/zoo.cfg", "--user=1000:0");
+    await engine.docker("restart", "node");
+    expect(await engine.docker("wait", "node")).toBe("1");
+
+    const conf = folder(1000, 0o755, { "zoo.cfg": "dataDir=/other" });
+    const options = `${MEMBER} --user=${user} -v ${other}:/other -v ${conf}:/conf`;
+    expect(await failure(options)).toContain("cannot write to /other");
+    expect(ownerOf(other)).toBe(0);
+    await engine.docker("rm", "node");
+    await start(`${options}:ro`);
+    expect(ownerOf(other)).toBe(1000);
+  });
+
+  test("leaves system folders, a mount inside the data, and a closed folder of KRaft data alone", async () => {
+    for (const path of ["/usr/local/bin", "/etc/default"])
+      expect(await failure(`${MEMBER} -e ZOO_DATA_DIR=${path}`)).toContain(`cannot write to ${path}`);
+    const kraft = folder(0, 0o700, { "meta.properties": "version=1\n" });
+    expect(await failure(`-v ${kraft}:/var/lib/kafka/data`)).toContain("Kafka wrote in KRaft mode");
+    expect([ownerOf(kraft), readdirSync(kraft)]).toEqual([0, ["meta.properties"]]);
+
+    const [data, project] = [folder(0, 0o700, { "meta.properties": "" }), folder(0, 0o755, { notes: "" })];
+    await start(`-v ${data}:/data -v ${project}:/data/project`);
+    expect([ownerOf(data), ownerOf(project), ownerOf(project, "notes")]).toEqual([1000, 0, 0]);
+  });
+
+  test("prepares the folders of two servers that one command starts from root's config files", async () => {
+    const data = folder(0, 0o755);
+    mkdirSync(join(data, "member"));
+    writeFileSync(join(data, "member/notes"), "");
+    const conf = folder(0, 0o755, {
+      "zoo.cfg": "dataDir=/own/member\nclientPort=2181",
+      "broker.properties": "log.dirs=/var/broker\nzookeeper.connect=localhost:2181",
+    });
+    const command = "zkServer.sh --config /files start && exec kafka-server-start /files/broker.properties";
+    await start(`-v ${data}:/own -v ${conf}:/files`, "sh", "-c", command);
+    await eventually("the broker listens", async () => (await shell("netstat -ltn")).includes(":9092"));
+    await shell("cub kafka-ready -b localhost:9092 1 30; zkServer.sh --config /files status");
+    expect([ownerOf(data), ownerOf(data, "member"), ownerOf(data, "member/notes")]).toEqual([0, 1000, 0]);
+  });
+});
