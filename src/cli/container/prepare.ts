@@ -28,6 +28,7 @@ interface Needs {
  */
 export async function prepare(configFile: string | undefined): Promise<{ user: number; files: PreparedFiles }> {
   // With `user: root` too, only the step opens files as root.
+  attempt(() => process.setegid?.(0));
   attempt(() => process.seteuid?.(IMAGE_USER));
   const confined = [join(installationDirectory(), "bin/as-server-user"), String(IMAGE_USER)];
   const files = new Map<string, string>();
