@@ -54,6 +54,20 @@ export const EXCEPTIONS: readonly Exception[] = [
     kind: "corrected result",
     reason: "The response lacked the field guid of Confluent's API, and the test allows no further field.",
   },
+  {
+    files: ["0613c27:src/container/translate.test.ts"],
+    title: "ODRADEK_TLS_DIR: ''",
+    failure: /but got 'ODRADEK_ADMIN_PASSWORD: secures/,
+    kind: "wording",
+    reason: "The refusal called a known variable unknown.",
+  },
+  {
+    files: ["0613c27:test/containers/chart.test.ts"],
+    title: "gives a pod time to wait",
+    failure: /chart\.test\.ts:44:/,
+    kind: "corrected result",
+    reason: "A pod could delay its stop for 12 hours, and nobody could end that. It now waits for 5 minutes at most.",
+  },
 ];
 
 /** Files, or groups of tests in them, that cannot reach today's product. */

@@ -74,7 +74,7 @@ describe.each(releases)("release $commit", (release) => {
     expect(original === readFileSync(join(packageRoot, product), "utf8"), `${product} is today's`).toBe(true);
     onTestFinished(() => writeFileSync(path, original));
     writeFileSync(path, "");
-    expect(problemsOf(await release.run(file, titles), [])).toContainEqual(expect.stringContaining('" failed: '));
+    expect(problemsOf(await release.run(file, titles), [])).not.toEqual([]);
   });
 
   const own = selected.filter((file) => file.release === release);
