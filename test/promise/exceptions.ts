@@ -56,8 +56,8 @@ export const EXCEPTIONS: readonly Exception[] = [
   },
   {
     files: ["0613c27:src/container/translate.test.ts"],
-    title: "ODRADEK_TLS_DIR: ''",
-    failure: /but got 'ODRADEK_ADMIN_PASSWORD: secures/,
+    title: 'refuses {"ODRADEK_TLS_DIR":""}',
+    failure: /unknown secur.* but got /,
     kind: "wording",
     reason: "The refusal called a known variable unknown.",
   },
@@ -67,6 +67,14 @@ export const EXCEPTIONS: readonly Exception[] = [
     failure: /chart\.test\.ts:44:/,
     kind: "corrected result",
     reason: "A pod could delay its stop for 12 hours, and nobody could end that. It now waits for 5 minutes at most.",
+  },
+  {
+    files: ["0613c27:test/containers/image.test.ts"],
+    title: "with no rights but to change its user",
+    failure: /image\.test\.ts:97:/,
+    kind: "corrected result",
+    reason:
+      "Starting as root broke the containers of 0.5.0. Start commands run as user 1000 again, and may edit the start files.",
   },
 ];
 
