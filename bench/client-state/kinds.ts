@@ -3,7 +3,6 @@ import type { StateKind } from "../../src/host/state-limits.ts";
 import type { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
-import { isOperational } from "../../src/lib/error.ts";
 import type { ZooKeeperClient } from "../../src/zookeeper/client/client.ts";
 
 export const CLIENTS_AT_ONCE = 20;
@@ -195,13 +194,8 @@ export const GROWTHS: readonly Growth[] = [
     sample: 1500,
     kind: "connections",
     async add({ connect }) {
-      try {
-        await (await connect()).send(apis.heartbeat, 0, { groupId: "", memberId: "", generationId: 0 });
-        return true;
-      } catch (error) {
-        if (!isOperational(error)) throw error;
-        return false;
-      }
+      await (await connect()).send(apis.heartbeat, 0, { groupId: "", memberId: "", generationId: 0 });
+      return true;
     },
   },
   {

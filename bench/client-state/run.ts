@@ -115,7 +115,8 @@ async function measure(growth: Growth, node: Node): Promise<number> {
   return Math.max(...holds.map(({ clockMs }) => clockMs));
 }
 
-const rows = GROWTHS.filter(({ name }) => new RegExp(options.only).test(name));
+// A broker refuses no connection: it closes idle ones instead.
+const rows = GROWTHS.filter(({ name, kind }) => kind !== "connections" && new RegExp(options.only).test(name));
 assert(rows.length > 0, `--only ${options.only} matches no row`);
 console.log(
   `ODRADEK_MEMORY=${options.memory}, Node.js ${process.version}. The last four columns are the longest hold in ms (in CPU time).\n`,

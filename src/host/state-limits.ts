@@ -29,7 +29,7 @@ export const STATE_KINDS = {
 export type StateKind = keyof typeof STATE_KINDS;
 
 /** The pool's part of the heap that an idle server leaves free. */
-const POOL_PART = 0.66;
+const POOL_PART = 0.7;
 const IDLE_HEAP_BYTES = 24 * 2 ** 20;
 
 /** Fractions of the pool. Between `full` and `reserve`, those who hold little are still served. */
