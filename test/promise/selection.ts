@@ -72,7 +72,7 @@ export function blackBoxTests(root: string): TestFile[] {
       const [code, ...helpers] = codeWithHelpers(root, path);
       const allCode = code + helpers.join("");
       const hash = createHash("sha256").update(code);
-      for (const other of paths) if (isFixture(other, allCode)) hash.update(readFileSync(join(root, other)));
+      for (const other of paths) if (isFixture(other, code, allCode)) hash.update(readFileSync(join(root, other)));
       return { path, fingerprint: hash.digest("hex"), helpers };
     });
   });
@@ -110,11 +110,13 @@ function codeWithHelpers(root: string, test: string): string[] {
   return texts;
 }
 
-/** Whether the code names the file, or a folder of fixtures that holds it. */
-function isFixture(path: string, code: string): boolean {
-  if (path.startsWith("examples/")) return !path.endsWith(".md") && /["`]examples\b/.test(code);
+/** Whether a test or its helpers name the file, or the test names a folder of fixtures that holds it. */
+function isFixture(path: string, code: string, allCode: string): boolean {
+  if (path.startsWith("examples/")) return !path.endsWith(".md") && /["`]examples\b/.test(allCode);
   if (path.endsWith(".ts")) return false;
   if (!path.startsWith("test/")) return code.includes(`"${path}"`);
-  const folder = /^test\/(?!support\/)[^/]+\/([^/]+)\//.exec(path)?.[1];
-  return code.includes(basename(path)) || (folder !== undefined && code.includes(`"${folder}"`));
+  const folder = basename(dirname(path));
+  // Tests also write files of this name themselves.
+  if (basename(path) === "go.mod") return allCode.includes(folder);
+  return allCode.includes(basename(path)) || code.includes(`import.meta.dirname,"${folder}"`);
 }
