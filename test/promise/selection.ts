@@ -116,7 +116,7 @@ function isFixture(path: string, code: string, allCode: string): boolean {
   if (path.endsWith(".ts")) return false;
   if (!path.startsWith("test/")) return code.includes(`"${path}"`);
   const folder = basename(dirname(path));
-  // Tests also write files of this name themselves.
-  if (basename(path) === "go.mod") return allCode.includes(folder);
+  // Tests also write files of these names themselves.
+  if (["go.mod", "go.sum", "main.go"].includes(basename(path))) return allCode.includes(folder);
   return allCode.includes(basename(path)) || code.includes(`import.meta.dirname,"${folder}"`);
 }
