@@ -4,6 +4,7 @@ import { brokerError } from "../kafka/client/kafka-client.ts";
 import type { OffsetSpec } from "../kafka/client/partition-offsets.ts";
 import { decodeAssignment } from "../kafka/protocol/consumer-protocol.ts";
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
+import { GROUP_METADATA_TOPIC } from "../kafka/protocol/internal-topics.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { must } from "../lib/assert.ts";
 import { errorCode, OperationalError, UsageError } from "../lib/error.ts";
@@ -213,6 +214,12 @@ export function partitionsOf({ memberAssignment }: DescribedGroup["members"][num
 export async function deleteGroups({ groups }: Admin, groupIds: readonly string[]): Promise<DeletedGroup[]> {
   const codes = await groups.delete(groupIds);
   return groupIds.map((group, index) => ({ group, error: errorOf(codes[index]) }));
+}
+
+/** How many partitions of the offsets topic have no leader. Their groups are missing from a list, without an error. */
+export async function unlistedPartitions({ client }: Admin): Promise<number> {
+  const { topics } = await client.metadata([GROUP_METADATA_TOPIC]);
+  return topics[0]?.partitions.filter(({ leaderId }) => leaderId < 0).length ?? 0;
 }
 
 export async function deleteListedGroups({ client }: Admin, listed: readonly ListedGroup[]): Promise<DeletedGroup[]> {

@@ -22,7 +22,7 @@ export interface Network {
 
 export interface ListenOptions {
   /** Called at the open-file limit. Returns whether it has closed a connection, whose place the new one then takes. */
-  readonly makeRoom?: () => boolean;
+  readonly makeRoom?: (remoteHost: string) => boolean;
   readonly host?: string | undefined;
   readonly port: number;
 }

@@ -1,3 +1,5 @@
+import { crc32 } from "node:zlib";
+
 /** Who asks for a new entry. */
 export interface StateClient {
   readonly clientId: string | null;
@@ -5,72 +7,97 @@ export interface StateClient {
   readonly principal?: { readonly name: string };
 }
 
+/** What a client asks to add. */
+export interface StateEntry {
+  /** The same whenever this entry is added. */
+  readonly key: string;
+  readonly bytes: number;
+  /** It is kept as long as the entry, so it must not hold on to a request. */
+  exists(): boolean;
+}
+
 export interface Holder {
   /** The user, or the address of a client that has not logged in. A careless client often has a new id each time. */
   readonly name: string;
   bytes: number;
+  /** The part of `bytes` that was added to a full pool. */
+  reserveBytes: number;
   lastHost: string;
   lastClientId: string | null;
 }
 
-const HOLDERS_MAX = 1000;
-/** Long enough that nearly all admitted entries have been stored. */
-const RECONCILE_INTERVAL_MS = 1000;
-/** Once the state has shrunk to this part of its peak, the counts no longer tell whose entries are left. */
-const FORGET_BELOW_PEAK = 0.75;
+interface Sample {
+  readonly entry: StateEntry;
+  readonly holder: Holder;
+  /** How much state it stands for. */
+  readonly bytes: number;
+  readonly addedMs: number;
+  isInReserve: boolean;
+}
+
+/** Also the time that an admitted entry has to come into existence. */
+const CHECK_INTERVAL_MS = 2000;
 
 /**
- * Estimates how much of one kind of state each user or address holds. Kafka's formats store no owner, so this counts
- * what each has added. What is removed is taken from the smallest holders first, so that a client that keeps replacing
- * a few entries does not come to look large.
+ * Estimates how much of one kind of state each user or address holds. An owner in every entry would cost much memory,
+ * so this remembers the owners of a sample, with about one entry for every `sampleBytes`, for as long as they exist.
  */
 export class StateHolders {
+  readonly #sampleBytes: number;
   readonly #holders = new Map<string, Holder>();
-  /** The size that the state would have if nothing had been removed since the last reconciliation. */
-  #expectedBytes = 0;
-  #peakBytes = 0;
-  #reconciledMs = -Infinity;
+  /** By the hash of the key, so that an entry that is removed and added again counts once. */
+  readonly #samples = new Map<number, Sample>();
+  #checkedMs = -Infinity;
 
-  bytesOf(client: StateClient): number {
-    return this.#holders.get(holderName(client))?.bytes ?? 0;
+  constructor(sampleBytes: number) {
+    this.#sampleBytes = Math.ceil(sampleBytes);
+  }
+
+  find(client: StateClient): Readonly<Holder> | undefined {
+    return this.#holders.get(holderName(client));
   }
 
   largestFirst(): Holder[] {
     return [...this.#holders.values()].toSorted((a, b) => b.bytes - a.bytes);
   }
 
-  add(client: StateClient, addedBytes: number): void {
+  add(client: StateClient, entry: StateEntry, isInReserve: boolean, nowMs: number): void {
+    const hash = crc32(entry.key);
+    const isSampled = hash / 2 ** 32 < entry.bytes / this.#sampleBytes;
+    if (!isSampled) return;
+    this.#remove(hash);
     const name = holderName(client);
-    const bytes = this.bytesOf(client) + addedBytes;
-    this.#holders.set(name, { name, bytes, lastHost: client.clientHost, lastClientId: client.clientId });
-    this.#expectedBytes += addedBytes;
-    if (this.#holders.size <= HOLDERS_MAX) return;
-    for (const small of this.largestFirst().slice(HOLDERS_MAX / 2)) this.#holders.delete(small.name);
+    const holder = this.#holders.get(name) ?? { name, bytes: 0, reserveBytes: 0, lastHost: "", lastClientId: null };
+    const bytes = Math.max(Math.ceil(entry.bytes), this.#sampleBytes);
+    holder.bytes += bytes;
+    if (isInReserve) holder.reserveBytes += bytes;
+    holder.lastHost = client.clientHost;
+    holder.lastClientId = client.clientId;
+    this.#holders.set(name, holder);
+    this.#samples.set(hash, { entry, holder, bytes, addedMs: nowMs, isInReserve });
   }
 
-  /** Accounts for removed entries, given the size of the whole state. */
-  reconcile(bytes: number, nowMs: number): void {
-    if (nowMs - this.#reconciledMs < RECONCILE_INTERVAL_MS) return;
-    this.#reconciledMs = nowMs;
-    if (bytes < FORGET_BELOW_PEAK * this.#peakBytes) {
-      this.#holders.clear();
-      this.#peakBytes = 0;
+  /** At intervals, forgets the entries that are gone, and who used the reserve if that is free again. */
+  check(nowMs: number, isReserveFree: () => boolean): void {
+    if (nowMs - this.#checkedMs < CHECK_INTERVAL_MS) return;
+    this.#checkedMs = nowMs;
+    for (const [hash, { entry, addedMs }] of this.#samples)
+      if (nowMs - addedMs >= CHECK_INTERVAL_MS && !entry.exists()) this.#remove(hash);
+    if (!isReserveFree()) return;
+    for (const sample of this.#samples.values()) {
+      sample.isInReserve = false;
+      sample.holder.reserveBytes = 0;
     }
-    if (bytes < this.#expectedBytes) this.#remove(this.#expectedBytes - bytes);
-    this.#expectedBytes = bytes;
-    this.#peakBytes = Math.max(this.#peakBytes, bytes);
   }
 
-  #remove(removedBytes: number): void {
-    let left = removedBytes;
-    for (const holder of this.largestFirst().toReversed()) {
-      if (holder.bytes > left) {
-        holder.bytes -= left;
-        return;
-      }
-      left -= holder.bytes;
-      this.#holders.delete(holder.name);
-    }
+  #remove(hash: number): void {
+    const sample = this.#samples.get(hash);
+    if (sample === undefined) return;
+    const { holder, bytes, isInReserve } = sample;
+    this.#samples.delete(hash);
+    holder.bytes -= bytes;
+    if (isInReserve) holder.reserveBytes -= bytes;
+    if (holder.bytes === 0) this.#holders.delete(holder.name);
   }
 }
 

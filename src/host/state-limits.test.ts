@@ -11,13 +11,22 @@ function setUp() {
   const host = { ...world.addNode("server").host, memory: { bytes: 2 ** 30, heapBytes: 8_000_000 } };
   const pool = new StatePool(host);
   const kind = (name) => {
+    let nextKey = 0;
+    const owners = new Map();
     const state = {
       bytes: 0,
       limit: pool.add(name, { bytes: () => state.bytes }),
       add(client, demand = "new") {
-        const isAdmitted = state.limit.admits(client, demand, ENTRY);
-        if (isAdmitted) state.bytes += ENTRY;
-        return isAdmitted;
+        const key = `entry-${nextKey++}`;
+        if (!state.limit.admits(client, demand, { key, bytes: ENTRY, exists: () => owners.has(key) })) return false;
+        owners.set(key, client.principal.name);
+        state.bytes += ENTRY;
+        return true;
+      },
+      remove(owner, count = Infinity) {
+        const keys = [...owners.keys()].filter((key) => owners.get(key) === owner).slice(0, count);
+        for (const key of keys) owners.delete(key);
+        state.bytes -= keys.length * ENTRY;
       },
       flood(clientOf, demand = "new") {
         for (let count = 0; state.add(clientOf(count), demand); count++);
@@ -25,7 +34,7 @@ function setUp() {
     };
     return state;
   };
-  return { pool, kind, host, wait: () => world.run({ forMs: 1000 }) };
+  return { pool, kind, host, wait: () => world.run({ forMs: 2000 }) };
 }
 
 test.each(Object.keys(STATE_KINDS))("one client may fill the whole pool with %s", (name) => {
@@ -49,7 +58,7 @@ test("a flood of one kind does not stop other kinds from the same client", () =>
   kind("transactional_ids").flood(() => user("apps"));
   const groups = kind("groups");
   groups.flood(() => user("apps"));
-  expect(groups.bytes).toBeGreaterThan(0.1 * pool.bytes);
+  expect(groups.bytes).toBeGreaterThan(0.03 * pool.bytes);
 });
 
 test("a flood from ever new addresses ends at the reserve", () => {
@@ -57,7 +66,16 @@ test("a flood from ever new addresses ends at the reserve", () => {
   const groups = kind("groups");
   groups.flood((count) => user("ANONYMOUS", `address-${count}`));
   expect(pool.fill).toBeCloseTo(Fill.reserve, 2);
-  expect(groups.limit.holders().length).toBeLessThanOrEqual(1000);
+  expect(groups.limit.holders()).toEqual([]);
+});
+
+test("a job that floods from ten addresses in turn leaves room, also for a client that holds a fifth", () => {
+  const { pool, kind } = setUp();
+  const groups = kind("groups");
+  while (pool.fill < 0.2) groups.add(user("bob"));
+  for (let pod = 0; pod < 10; pod++) groups.flood(() => user("ANONYMOUS", `10.0.1.${pod}`));
+  expect(pool.fill).toBeLessThan(Fill.reserve - 0.02);
+  expect(groups.add(user("bob"))).toBe(true);
 });
 
 test("a kind has its minimum when loaded state exceeds the pool", () => {
@@ -69,29 +87,34 @@ test("a kind has its minimum when loaded state exceeds the pool", () => {
   expect(acls.limit.refusal).toMatch(/acls is full, mostly with groups.*delete unused groups/);
 });
 
-test("a client that keeps replacing a few entries does not become the largest holder", async () => {
+test("a slow leak is told from a client that removes as much as it adds", async () => {
   const { kind, wait } = setUp();
-  const znodes = kind("znodes");
-  znodes.flood(() => user("alice"));
-  for (let second = 0; second < 200; second++) {
+  const groups = kind("groups");
+  for (let count = 0; count < 400; count++) groups.add(user("tidy"));
+  for (let round = 0; round < 100; round++) {
     await wait();
-    for (let lock = 0; lock < 50; lock++) expect(znodes.add(user("bob"))).toBe(true);
-    znodes.bytes -= 50 * ENTRY;
+    groups.remove("tidy", 40);
+    for (let count = 0; count < 40; count++) expect(groups.add(user("tidy"))).toBe(true);
+    for (let count = 0; count < 40; count++) groups.add(user("leak"));
   }
-  expect(znodes.add(user("alice"))).toBe(false);
+  expect(groups.add(user("leak"))).toBe(false);
+  const [leak, tidy] = groups.limit.holders();
+  expect([leak.name, tidy.name]).toEqual(["User:leak", "User:tidy"]);
+  expect(leak.bytes / (groups.bytes - 400 * ENTRY)).toBeCloseTo(1, 1);
 });
 
 test("the largest holders are reported, and forgotten once their state is deleted", async () => {
   const { pool, kind, host, wait } = setUp();
   const groups = kind("groups");
   const names = () => parsePressure(formatPressure(host.memory, pool))?.[0].holders.map(({ name }) => name);
-  groups.add(user("bob"));
+  while (pool.fill < 0.1) groups.add(user("bob"));
+  groups.add(user("small"));
   expect(names()).toBeUndefined();
   groups.flood(() => user("CN=Zoë, O=a b"));
   await wait();
   expect(names()).toEqual(["User:CN=Zoë, O=a b", "User:bob"]);
-  groups.bytes /= 2;
+  groups.remove("CN=Zoë, O=a b");
   await wait();
   groups.flood(() => user("carol"));
-  expect(names()).toEqual(["User:carol"]);
+  expect(names()).toEqual(["User:carol", "User:bob"]);
 });

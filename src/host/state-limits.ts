@@ -2,7 +2,7 @@ import { family, labels, type Family } from "../lib/metrics.ts";
 import { Condition, type ConditionReport } from "./condition.ts";
 import type { Host } from "./host.ts";
 import type { Memory } from "./memory.ts";
-import { StateHolders, type Holder, type StateClient } from "./state-holders.ts";
+import { StateHolders, type Holder, type StateClient, type StateEntry } from "./state-holders.ts";
 
 /** What clients can make a server keep: the part of the heap that each kind has outside the pool, and the remedy. */
 export const STATE_KINDS = {
@@ -36,17 +36,20 @@ const IDLE_HEAP_BYTES = 24 * 2 ** 20;
 export const Fill = { recovered: 0.7, near: 0.8, full: 1, reserve: 1.15 } as const;
 
 /**
- * Below `fillMax`, everyone is served. Above it, a holder may have `roomFactor` times what is left of the reserve. So
- * the largest holders are refused first, and each leaves room for smaller ones.
+ * Below `fillMax`, everyone is served. Above it, large holders are refused. Each other holder may have `roomFactor` times
+ * as much of the reserve as it leaves free, so that there is always some for the next one.
  */
 const DEMANDS = {
   /** A new group, id, topic or the like. */
-  new: { fillMax: Fill.full, roomFactor: 2 },
+  new: { fillMax: Fill.full, roomFactor: 0.2 },
   /** More for one that exists. */
-  more: { fillMax: 1.05, roomFactor: 4 },
+  more: { fillMax: 1.03, roomFactor: 0.4 },
   /** What a running application needs in order to go on as before. */
   ongoing: { fillMax: Fill.reserve, roomFactor: 0 },
 } as const;
+
+/** Parts of the pool: what a large holder has of one kind, what is worth naming, and what one sampled entry stands for. */
+const HOLDER_PART = { large: 0.25, named: 0.05, sample: 1 / 2000 } as const;
 
 export type Demand = keyof typeof DEMANDS;
 
@@ -110,7 +113,7 @@ export class StateLimit {
   readonly #host: PoolHost;
   readonly #pool: StatePool;
   readonly #minimumBytes: number;
-  readonly #holders = new StateHolders();
+  readonly #holders: StateHolders;
   readonly #near: Condition;
   readonly #full: Condition;
 
@@ -119,6 +122,7 @@ export class StateLimit {
     this.usage = usage;
     this.#host = host;
     this.#pool = pool;
+    this.#holders = new StateHolders(HOLDER_PART.sample * pool.bytes);
     this.#minimumBytes = STATE_KINDS[kind].minimum * freeHeapBytes(host.memory);
     const log = host.log.child("memory");
     this.#near = new Condition(host, log, { lasting: true, recurring: true });
@@ -158,11 +162,11 @@ export class StateLimit {
     return `The server's memory for ${stateName(this.kind)} is full${cause}. ${stateAction(largest)}.`;
   }
 
-  /** Whether the client may add about this much. If so, it counts as the holder. */
-  admits(client: StateClient | undefined, demand: Demand, addedBytes: number): boolean {
-    const { bytes } = this;
-    this.#holders.reconcile(bytes, this.#host.clock.monotonicMs());
-    const wantedBytes = bytes + addedBytes;
+  /** Whether the client may add the entry, of which it then counts as the holder. Without one, whether it has any room. */
+  admits(client: StateClient | undefined, demand: Demand, entry?: StateEntry): boolean {
+    this.#checkHolders();
+    const addedBytes = entry?.bytes ?? 0;
+    const wantedBytes = this.bytes + addedBytes;
     const needsPool = wantedBytes > this.#minimumBytes * this.#part;
     const isNear = needsPool && wantedBytes >= this.bytesAt(Fill.near);
     if (isNear && !this.#hasRoom(client, demand, addedBytes)) {
@@ -170,7 +174,10 @@ export class StateLimit {
       this.#full.holds(() => this.report("Refusing new client state at its memory limit"));
       return false;
     }
-    if (client !== undefined && addedBytes > 0) this.#holders.add(client, addedBytes);
+    if (needsPool && client !== undefined && entry !== undefined) {
+      const isInReserve = isNear && wantedBytes >= this.limitBytes;
+      this.#holders.add(client, entry, isInReserve, this.#host.clock.monotonicMs());
+    }
     if (isNear) this.#warnOfLargestKind();
     else if (!needsPool || wantedBytes < this.bytesAt(Fill.recovered)) {
       this.#full.end("Accepting new client state again", { kind: this.kind });
@@ -179,10 +186,11 @@ export class StateLimit {
     return true;
   }
 
-  /** Largest first. */
+  /** Largest first, without those who hold too little to be the cause of a shortage. */
   holders(): readonly Holder[] {
-    this.#holders.reconcile(this.bytes, this.#host.clock.monotonicMs());
-    return this.#holders.largestFirst();
+    this.#checkHolders();
+    const bytesMin = HOLDER_PART.named * this.#pool.bytes * this.#part;
+    return this.#holders.largestFirst().filter(({ bytes }) => bytes >= bytesMin);
   }
 
   /** Names the kind's largest holder. */
@@ -209,13 +217,19 @@ export class StateLimit {
     return this.usage.part?.() ?? 1;
   }
 
+  #checkHolders(): void {
+    this.#holders.check(this.#host.clock.monotonicMs(), () => this.#pool.fill < Fill.full);
+  }
+
   #hasRoom(client: StateClient | undefined, demand: Demand, addedBytes: number): boolean {
     const { fillMax, roomFactor } = DEMANDS[demand];
     const wantedBytes = this.bytes + addedBytes;
     if (wantedBytes < this.bytesAt(fillMax)) return true;
     if (client === undefined) return false;
+    const { bytes = 0, reserveBytes = 0 } = this.#holders.find(client) ?? {};
+    if (bytes >= HOLDER_PART.large * this.#pool.bytes * this.#part) return false;
     const roomBytes = this.bytesAt(Fill.reserve) - wantedBytes;
-    return this.#holders.bytesOf(client) + addedBytes < roomFactor * roomBytes;
+    return reserveBytes + addedBytes < roomFactor * roomBytes;
   }
 
   /** A warning about a smaller kind would name a client that is not the cause. */

@@ -22,7 +22,7 @@ test("reports a broker's state near its limit, who holds it, and its heap", asyn
     await cluster.createTopic(`t${count}`, [1]);
   expect(await findings(cluster.brokers)).toEqual([
     expect.stringMatching(
-      /^warning: Broker 1 uses 8\d % .* for partitions\. The largest holders .* "10\.[\d.]+" \([\d.]+ \w+\)\.$/,
+      /^warning: Broker 1 uses 8\d % .* for partitions\. The largest holders .* "10\.[\d.]+" \(about [\d.]+ \w+\)\.$/,
     ),
   ]);
   const node = cluster.brokers.node(1);
@@ -30,7 +30,7 @@ test("reports a broker's state near its limit, who holds it, and its heap", asyn
   await crash(cluster);
   expect(await findings(cluster.brokers)).toEqual([
     "problem: Broker 1 uses 90 % of its heap.",
-    expect.stringMatching(/^warning: .* for partitions\. It does not know who holds them/),
+    expect.stringMatching(/^warning: .* for partitions\. It knows no large holder/),
   ]);
 });
 

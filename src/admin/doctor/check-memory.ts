@@ -38,10 +38,10 @@ function findingOf(server: string, { kind, percent, holders }: MemoryPressure): 
       "Raise ODRADEK_MEMORY and restart it (docs/operate/sizing.md).",
     );
   const uses = `${server} uses ${percent} % of its memory for client state, much of it for ${stateName(kind)}`;
-  const named = holders.map(({ name, bytes }) => `${JSON.stringify(name)} (${sizeText(bytes)})`);
+  const named = holders.map(({ name, bytes }) => `${JSON.stringify(name)} (about ${sizeText(bytes)})`);
   const who =
     named.length === 0
-      ? "It does not know who holds them, as after a restart or a failover."
+      ? "It knows no large holder: they belong to many clients, or are from before a restart or a failover."
       : `The largest holders that it has seen are ${named.join(", ")}.`;
   const fix = `${stateAction(kind)}.`;
   return percent < 100

@@ -6,6 +6,7 @@ import {
   deletionError,
   listGroups,
   previewDeletion,
+  unlistedPartitions,
   type DeletedGroup,
 } from "../../admin/groups.ts";
 import { must } from "../../lib/assert.ts";
@@ -36,9 +37,10 @@ export async function deleteNamedGroups(
   if (offsets) return deleteGroupOffsets(names, options, io);
 
   const patterns = regex ? names.map(wholeName) : undefined;
-  const results = await withCluster(options, io, (admin) => {
-    if (patterns !== undefined) return deleteMatching(admin, patterns, dryRun);
-    return dryRun ? previewDeletion(admin, names) : deleteGroups(admin, names);
+  const { results, unlisted } = await withCluster(options, io, async (admin) => {
+    if (patterns === undefined)
+      return { unlisted: 0, results: await (dryRun ? previewDeletion : deleteGroups)(admin, names) };
+    return { unlisted: await unlistedPartitions(admin), results: await deleteMatching(admin, patterns, dryRun) };
   });
   const verb = dryRun ? "would delete" : "deleted";
   if (json) io.out(JSON.stringify(results));
@@ -46,13 +48,17 @@ export async function deleteNamedGroups(
     if (error !== undefined) io.err(`group ${group} can't be deleted: ${error}`);
     else if (!json) io.out(`${verb} group ${group}`);
   }
+  if (unlisted > 0)
+    io.err(
+      `more groups may match, in ${counted(unlisted, "partition")} of __consumer_offsets without a leader: run this again when odradek status passes`,
+    );
   if (results.length === 0) {
     io.err(`no group matches ${names.join(", ")}`);
     return ExitCode.failed;
   }
   const deleted = results.filter(({ error }) => error === undefined).length;
   if (regex || dryRun) io.err(`${verb} ${deleted} of ${counted(results.length, "group")}`);
-  return deleted < results.length ? ExitCode.failed : ExitCode.ok;
+  return deleted < results.length || unlisted > 0 ? ExitCode.failed : ExitCode.ok;
 }
 
 /** Unlike a topic's name, a group's may have commas, spaces and quotes, so they stand for themselves. */

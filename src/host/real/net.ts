@@ -49,7 +49,8 @@ export function createNetwork(
       const { host, port } = options;
       let open = 0;
       const accept = (socket: Socket): void => {
-        if (!limit.admits(open, socket.localPort, options.makeRoom)) {
+        const makeRoom = (): boolean => options.makeRoom?.(plainAddress(socket.remoteAddress ?? "")) ?? false;
+        if (!limit.admits(open, socket.localPort, makeRoom)) {
           socket.destroy();
           return;
         }

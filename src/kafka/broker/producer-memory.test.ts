@@ -44,7 +44,7 @@ test("at the limit new producers wait, known ones go on, and idle ones make room
   await jobs(limit - 1);
   expect(logOf(cluster)).toMatch(/near its memory limit.*producers.*clientId: 'test'/);
   expect(await init()).toBe("COORDINATOR_LOAD_IN_PROGRESS");
-  await jobs(0.04 * limit);
+  await jobs(0.02 * limit);
   await expect(jobs(0.02 * limit)).rejects.toThrow("POLICY_VIOLATION");
   expect(await write(10_000, { baseSequence: 1 })).toBe("NONE");
   await idle();
@@ -93,16 +93,16 @@ test("recent producers are all loaded, even far above the limit", async () => {
   expect(await write(10_000, { baseSequence: 1 })).toBe("NONE");
 });
 
-test("producers that all write again stop growing, and no retry is stored twice", async () => {
+test("producers that all write again stay within the pool, and their retries are recognized", async () => {
   const { cluster, limit, write, jobs, log } = await start();
   await jobs(limit);
   const last = 10_000 + Math.floor(0.6 * limit);
   for (let id = 10_000; id <= last; id++) expect(await write(id, { baseSequence: 1 })).toBe("NONE");
-  expect(stateMetric(cluster, "producers")).toBeLessThan(1.21 * limit * PRODUCER_ENTRY_BYTES);
+  expect(stateMetric(cluster, "producers")).toBeLessThan(1.01 * limit * PRODUCER_ENTRY_BYTES);
   const { endOffset } = log();
   expect(await write(10_000)).toBe("NONE");
   expect(await write(last, { baseSequence: 1 })).toBe("NONE");
-  expect(await write(last)).toBe("OUT_OF_ORDER_SEQUENCE_NUMBER");
+  expect(await write(last)).toBe("NONE");
   expect(log().endOffset).toBe(endOffset);
 });
 
@@ -128,3 +128,19 @@ test("producers that a recovery replays give way to the groups that are loaded a
   await crash(cluster);
   expect(stateMetric(cluster, "producers")).toBeLessThan(0.6 * limit * PRODUCER_ENTRY_BYTES);
 });
+
+test.each([
+  [[], "86400000"],
+  [["transactional.id.expiration.ms=864000000"], "864000000"],
+  [["transactional.id.expiration.ms=1000"], "86400000"],
+])(
+  "with %j in the file, producers expire after %s ms, whatever the ids' dynamic expiry",
+  async (settings, expected) => {
+    const { cluster } = await start(1, settings);
+    await setDefault(cluster, "transactional.id.expiration.ms", "259200000");
+    await cluster.brokers.world.run({ forMs: 1000 });
+    const resources = [{ resourceType: 4, resourceName: "1", configurationKeys: ["producer.id.expiration.ms"] }];
+    const { results } = await cluster.send("t", apis.describeConfigs, 1, { resources });
+    expect(results[0].configs[0].value).toBe(expected);
+  },
+);

@@ -167,7 +167,6 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
         ? Infinity
         : Math.max(values.queuedMaxRequestBytes, values.socketRequestMaxBytes),
     zookeeperConnectionTimeoutMs: values.zookeeperConnectionTimeoutMs ?? values.zookeeperSessionTimeoutMs,
-    producerIdExpirationMs: producerIdExpirationMs(reading),
     logDirs,
     interBrokerProtocolVersion,
     authorizer,
@@ -201,13 +200,6 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
 }
 
 type Reading = ConfigReading<typeof brokerKeys>;
-
-/** In Kafka 2.7.1 one key has both meanings, so an operator may have raised it for the sake of producers. */
-function producerIdExpirationMs(reading: Reading): number {
-  const { values } = reading;
-  const follows = reading.has("transactional.id.expiration.ms") && !reading.has("producer.id.expiration.ms");
-  return Math.max(values.producerIdExpirationMs, follows ? values.transactionalIdExpirationMs : 0);
-}
 
 const KRAFT_KEYS = [
   "process.roles",

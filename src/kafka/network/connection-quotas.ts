@@ -12,6 +12,7 @@ export interface CountedConnection {
   /** On a listener that is set apart for the brokers. It is never closed to make room. */
   readonly isProtected: boolean;
   idleSince: () => number;
+  hasRequested: () => boolean;
   destroy: () => void;
 }
 
@@ -45,7 +46,9 @@ export class ConnectionQuotas {
   add(connection: CountedConnection): void {
     const { address } = connection;
     const bytes = bytesOf(connection);
-    if (this.#memory?.admits({ clientHost: address, clientId: null }, "new", bytes) === false)
+    const countBefore = this.countOf(address);
+    const entry = { key: `${address} ${countBefore}`, bytes, exists: () => this.countOf(address) > countBefore };
+    if (this.#memory?.admits({ clientHost: address, clientId: null }, "new", entry) === false)
       this.#closeIdlest(this.#ofLargestAddress() ?? this.#unprotected().flat(), bytes);
     this.#bytes += bytes;
     this.#byAddress.set(address, (this.#byAddress.get(address) ?? new Set<CountedConnection>()).add(connection));
@@ -59,11 +62,17 @@ export class ConnectionQuotas {
     if (connections.size === 0) this.#byAddress.delete(connection.address);
   }
 
-  /** Closes some connections of the largest address that have been idle since that time. Returns whether it had any. */
-  closeLeaked(idleSinceMs: number): boolean {
-    const leaked = this.#ofLargestAddress()?.filter((connection) => connection.idleSince() <= idleSinceMs) ?? [];
-    this.#closeIdlest(leaked, 0);
-    return leaked.length > 0;
+  /**
+   * Closes some connections of the largest address, to make room for one from `address`. If that is the same, only
+   * connections that have been idle since the given time are closed. Returns false if those are few, as in a burst.
+   */
+  closeLeaked(address: string, idleSinceMs: number): boolean {
+    const leaked =
+      this.#ofLargestAddress()?.filter((one) => one.address !== address || one.idleSince() <= idleSinceMs) ?? [];
+    if (leaked.length <= FEW_CONNECTIONS) return false;
+    const unused = leaked.filter((one) => !one.hasRequested());
+    this.#closeIdlest(unused.length > 0 ? unused : leaked, 0);
+    return true;
   }
 
   /** By address. */

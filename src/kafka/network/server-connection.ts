@@ -223,6 +223,10 @@ export class ServerConnection {
     this.#end();
   }
 
+  get hasRequested(): boolean {
+    return this.#hasRequested;
+  }
+
   get bufferedBytes(): number {
     return this.#writer.bufferedBytes;
   }

@@ -62,7 +62,7 @@ export interface ServerOptions {
 }
 
 /** At the open-file limit, a connection that has been idle for this long may be closed in place of a new one. */
-const LEAKED_IDLE_MS = 5000;
+const LEAKED_IDLE_MS = 1000;
 
 /** One listener: accepts connections within its limits, secures them, and closes idle ones. */
 export class Server {
@@ -111,7 +111,8 @@ export class Server {
   /** Binds the port, by default waiting up to a minute for its address to exist. Requests wait for `process`. */
   async bind({ waitsForAddress = true } = {}): Promise<void> {
     const { host, port, quotas } = this.#options;
-    const makeRoom = (): boolean => quotas?.closeLeaked(this.#host.clock.monotonicMs() - LEAKED_IDLE_MS) ?? false;
+    const makeRoom = (remoteHost: string): boolean =>
+      quotas?.closeLeaked(remoteHost, this.#host.clock.monotonicMs() - LEAKED_IDLE_MS) ?? false;
     const address = { host, port, makeRoom };
     const accept = (connection: Connection): void => this.#accept(connection);
     this.#listener = await (waitsForAddress
@@ -158,6 +159,7 @@ export class Server {
       isTls: this.#options.tls !== undefined,
       isProtected: this.#options.isProtected === true,
       idleSince: () => acceptedMs,
+      hasRequested: () => false,
       destroy: () => this.#discard(connection, counted),
     };
     quotas?.add(counted);
@@ -231,6 +233,7 @@ export class Server {
       onDone: () => this.#connections.delete(served),
     });
     counted.idleSince = () => served.idleSince;
+    counted.hasRequested = () => served.hasRequested;
     counted.destroy = () => connection.destroy();
     this.#connections.add(served);
     served.start();

@@ -5,7 +5,7 @@ import type { Id } from "../protocol/records.ts";
 import type { Growth, Origin } from "../tree/prepare.ts";
 import type { ReadContext } from "../tree/read.ts";
 import type { DataTree } from "../tree/tree.ts";
-import type { Watches } from "../tree/watches.ts";
+import { WatchMode, type Watches } from "../tree/watches.ts";
 
 /** About what one more takes, without its path and data. */
 const ZNODE_BYTES = 160;
@@ -60,12 +60,24 @@ export class ZnodeLimit {
     if (fill < Fill.near) this.#operatorBytes = 0;
     if (fill < UNCOUNTED_FILL || isKafkaPath(path)) return true;
     if (bytes <= KAFKA_CONFIG_BYTES && KAFKA_CONFIG.test(path)) return true;
-    const addedBytes =
-      growth === "data" ? bytes - (this.#tree()?.find(path)?.data?.length ?? 0) : ZNODE_BYTES + path.length + bytes;
+    const dataBytesBefore = growth === "data" ? this.#dataBytes(path) : -1;
+    const addedBytes = growth === "data" ? bytes - dataBytesBefore : ZNODE_BYTES + path.length + bytes;
     if (addedBytes <= FREE_GROWTH_BYTES) return true;
     if (OPERATOR_PATH.test(path) && this.#admitsOperator(addedBytes)) return true;
     const client = clientOf(ids, sessionId, `writing ${path}`);
-    return this.#limit.admits(client, growth === "znode" ? "new" : "more", addedBytes);
+    // One key for all growth, so that data that shrinks and grows again does not add up.
+    const entry = {
+      key: `${growth} ${path}`,
+      bytes: addedBytes,
+      exists: () => this.#dataBytes(path) > dataBytesBefore,
+    };
+    return this.#limit.admits(client, growth === "znode" ? "new" : "more", entry);
+  }
+
+  /** -1 if the znode does not exist. */
+  #dataBytes(path: string): number {
+    const node = this.#tree()?.find(path);
+    return node === undefined ? -1 : (node.data?.length ?? 0);
   }
 
   #admitsOperator(addedBytes: number): boolean {
@@ -81,15 +93,22 @@ export class ZnodeLimit {
 export class WatchLimit {
   readonly #pool: StatePool;
   readonly #limit: StateLimit;
+  readonly #watches: () => Watches | undefined;
 
   constructor(pool: StatePool, watches: () => Watches | undefined) {
+    this.#watches = watches;
     this.#pool = pool;
     this.#limit = pool.add("watches", { bytes: () => watches()?.bytes ?? 0 });
   }
 
-  admits(path: string, { ids, session }: ReadContext): boolean {
+  admits(path: string, { ids, session, watcher }: ReadContext): boolean {
     if (this.#pool.fill < UNCOUNTED_FILL || isKafkaPath(path)) return true;
-    return this.#limit.admits(clientOf(ids, session, `watching ${path}`), "new", WATCH_BYTES);
+    const exists = (): boolean => {
+      const { data, child } = this.#watches() ?? {};
+      return [data, child].some((table) => table?.has(path, watcher, WatchMode.once) === true);
+    };
+    const entry = { key: `${session} ${path}`, bytes: WATCH_BYTES, exists };
+    return this.#limit.admits(clientOf(ids, session, `watching ${path}`), "new", entry);
   }
 }
 

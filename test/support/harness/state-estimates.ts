@@ -221,8 +221,6 @@ function watches(watchers: number, name = usual): State {
 }
 
 const STATES: Record<string, () => State> = {
-  "producers with one batch": () => producers(1),
-  "producers with two batches": () => producers(2),
   "producers with all their batches": () => producers(6),
   "loaded producers": () => producers(5, true),
   "transactional ids": () => transactions("new"),

@@ -1,5 +1,5 @@
 import type { StateClient } from "../../../host/state-holders.ts";
-import { Fill, type StateLimit } from "../../../host/state-limits.ts";
+import { Fill, type Demand, type StateLimit } from "../../../host/state-limits.ts";
 import { must } from "../../../lib/assert.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { FetchSessionCache, type SessionCacheOptions } from "../../replication/fetch-session-cache.ts";
@@ -78,10 +78,9 @@ export class ConsumerSessions {
     const sizeBefore = session.size;
     let fits = this.#fits(partitions) && this.#hasRoom(forgotten.length - sizeBefore);
     if (fits) session.update(partitions, forgotten);
-    const addedBytes = (session.size - sizeBefore) * PARTITION_BYTES;
     fits &&=
-      addedBytes <= 0 ||
-      (this.#hasRoom(session.size) && this.#options.limit?.admits(request.client, "more", addedBytes) !== false);
+      session.size <= sizeBefore ||
+      (this.#hasRoom(session.size) && this.#admits(request, "more", session.id, sizeBefore, session.size));
     if (fits && session.size > 0) return session;
     this.#cache.drop(session);
     return fits ? [] : ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
@@ -99,24 +98,23 @@ export class ConsumerSessions {
   /** Creates a session from a full fetch and its results, if it asks for one and there is room. Returns its id. */
   create(request: SessionRequest, results: readonly Fetched[]): number {
     const { sessionEpoch, partitions, byTopicId, nowMs } = request;
-    if (
-      sessionEpoch !== INITIAL_EPOCH ||
-      partitions.length === 0 ||
-      !this.#fits(partitions) ||
-      !this.#reserveMemory(request) ||
-      !this.#reserveSlot(request)
-    )
-      return NO_SESSION;
+    if (sessionEpoch !== INITIAL_EPOCH || partitions.length === 0 || !this.#fits(partitions)) return NO_SESSION;
+    this.#dropIdleIfShort(request);
+    if (!this.#reserveSlot(request)) return NO_SESSION;
     const session = this.#cache.add((id) => new ConsumerSession(id, byTopicId, nowMs, this.#options));
+    if (!this.#admits(request, "new", session.id, 0, partitions.length)) {
+      this.#cache.drop(session);
+      return NO_SESSION;
+    }
     for (const [index, requested] of partitions.entries()) session.add(requested, must(results[index], "a result"));
     session.endRequest();
     return session.id;
   }
 
   /** Sessions outlive their clients, so the idle ones go before they can cause a warning. */
-  #reserveMemory({ partitions, nowMs, client }: SessionRequest): boolean {
+  #dropIdleIfShort({ partitions, nowMs }: SessionRequest): void {
     const { limit } = this.#options;
-    if (limit === undefined) return true;
+    if (limit === undefined) return;
     const addedBytes = partitions.length * PARTITION_BYTES;
     let excess = limit.bytes + addedBytes - Fill.recovered * limit.limitBytes;
     for (const session of this.#cache.sessions) {
@@ -124,7 +122,12 @@ export class ConsumerSessions {
       excess -= SESSION_BYTES + session.size * PARTITION_BYTES;
       this.#cache.drop(session);
     }
-    return limit.admits(client, "new", addedBytes);
+  }
+
+  #admits({ client }: SessionRequest, demand: Demand, id: number, sizeBefore: number, size: number): boolean {
+    const exists = (): boolean => (this.#cache.get(id)?.size ?? 0) > sizeBefore;
+    const entry = { key: `${id} ${sizeBefore}`, bytes: (size - sizeBefore) * PARTITION_BYTES, exists };
+    return this.#options.limit?.admits(client, demand, entry) ?? true;
   }
 
   #reserveSlot(request: SessionRequest): boolean {

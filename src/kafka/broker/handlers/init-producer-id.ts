@@ -50,7 +50,7 @@ export function initProducerIdRoute(
       (transactionalId === null ||
         transactions.view.describe(transactionalId) === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND);
     // Every client retries this error, and there is room again once other producers are idle.
-    if (isNew && !producerLimit.admits(client, "new", 0)) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+    if (isNew && !producerLimit.admits(client, "new")) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
     if (transactionalId === null) return { producerId: await producerIds.next(), producerEpoch: 0 };
     const current = producerId === -1 ? undefined : { producerId, producerEpoch };
     return transactions.initProducer({ transactionalId, timeoutMs: transactionTimeoutMs, current }, client);

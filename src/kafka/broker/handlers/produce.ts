@@ -1,4 +1,3 @@
-import { PRODUCER_ENTRY_BYTES } from "../../log/producers/producer-entry.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
 import type { StateLimit } from "../../../host/state-limits.ts";
@@ -17,6 +16,7 @@ import {
   type RequestContext,
   type Route,
 } from "../../network/request.ts";
+import { PRODUCER_ENTRY_BYTES } from "../../log/producers/producer-entry.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import { produce, type produceResponse } from "../../protocol/messages/produce.ts";
@@ -277,12 +277,17 @@ class Appends {
    * InitProducerId holds new producers back first, but they may get their id from a broker that has room. The error is
    * final, because a later batch could overtake one that is retried.
    */
-  #refuseProducer({ log }: Partition, records: Buffer): Produced | undefined {
+  #refuseProducer({ log, topic, partition }: Partition, records: Buffer): Produced | undefined {
     const producerId = hasBatchHeader(records) ? batchProducerId(records, 0) : NO_PRODUCER_ID;
     if (producerId <= NO_PRODUCER_ID || log.producers.has(producerId)) return undefined;
-    const { producerLimit } = this.#services;
+    const { producerLimit, replicas } = this.#services;
+    const exists = (): boolean => {
+      const found = replicas.find(topic, partition);
+      return typeof found !== "number" && found.log.producers.has(producerId);
+    };
+    const entry = { key: `${log.name} ${producerId}`, bytes: PRODUCER_ENTRY_BYTES, exists };
     const continuesAfterExpiry = batchBaseSequence(records, 0) > 0;
-    return producerLimit.admits(this.#context, continuesAfterExpiry ? "ongoing" : "more", PRODUCER_ENTRY_BYTES)
+    return producerLimit.admits(this.#context, continuesAfterExpiry ? "ongoing" : "more", entry)
       ? undefined
       : failedProduce(ErrorCode.POLICY_VIOLATION, producerLimit.refusal);
   }

@@ -28,6 +28,23 @@ export interface SettingsObserver {
   changed?(): void;
 }
 
+interface FromFile {
+  readonly layers: BrokerLayers;
+  readonly config: BrokerConfig;
+}
+
+/** In Kafka 2.7.1 transactional.id.expiration.ms also applies to producers, so a file may set it for their sake. */
+function withProducerExpiry({ layers, config }: FromFile): FromFile {
+  const key = "producer.id.expiration.ms";
+  const given = layers.static.get("transactional.id.expiration.ms");
+  const isLonger = config.transactionalIdExpirationMs > config.producerIdExpirationMs;
+  if (given === undefined || layers.static.has(key) || !isLonger) return { layers, config };
+  return {
+    layers: { ...layers, static: new Map(layers.static).set(key, { ...given, key }) },
+    config: { ...config, producerIdExpirationMs: config.transactionalIdExpirationMs },
+  };
+}
+
 /**
  * This broker's current config: server.properties, overridden by the cluster default and then the per-broker config in
  * ZooKeeper. Components read `config` on each use where they can. Source: kafka/server/DynamicBrokerConfig.scala.
@@ -43,12 +60,8 @@ export class BrokerSettings {
   /** The first load comes before the listeners open, so it may change anything about them. */
   #isLoaded = false;
 
-  constructor(
-    brokerId: number,
-    { layers, config }: { readonly layers: BrokerLayers; readonly config: BrokerConfig },
-    log: Logger,
-    random: Random,
-  ) {
+  constructor(brokerId: number, fromFile: FromFile, log: Logger, random: Random) {
+    const { layers, config } = withProducerExpiry(fromFile);
     this.#random = random;
     this.#brokerId = brokerId;
     this.#log = log;

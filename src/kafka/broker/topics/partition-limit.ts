@@ -44,7 +44,8 @@ export class PartitionLimit {
     this.forget(topic);
     const part = replicationFactor / Math.max(replicationFactor, this.#metadata.brokers.length);
     const bytes = Math.round(added * (part * REPLICA_BYTES + PARTITION_BYTES));
-    if (!this.limit.admits(client, "new", bytes)) return false;
+    const exists = (): boolean => this.#metadata.partitionCount(topic) >= count || this.#pending.has(topic);
+    if (!this.limit.admits(client, "new", { key: `${topic} ${count}`, bytes, exists })) return false;
     this.#pending.set(topic, { count, bytes, untilMs: this.#host.clock.monotonicMs() + PENDING_MS_MAX });
     this.#pendingBytes += bytes;
     return true;

@@ -66,7 +66,7 @@ export const laterBrokerKeys = {
     since: "3.4",
     importance: "low",
     min: 1,
-    doc: "How long a partition remembers an idle producer id. If only transactional.id.expiration.ms is set, the longer of the two applies",
+    doc: "How long a partition remembers an idle producer id. If the file sets only transactional.id.expiration.ms, the longer of the two applies",
   }),
   "producer.id.expiration.check.interval.ms": int(600_000, {
     since: "3.4",

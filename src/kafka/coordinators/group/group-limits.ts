@@ -1,4 +1,4 @@
-import type { StateClient } from "../../../host/state-holders.ts";
+import type { StateClient, StateEntry } from "../../../host/state-holders.ts";
 import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
 import { textBytes } from "../../../lib/heap-bytes.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -37,9 +37,13 @@ export class GroupLimits {
     // This lets the consumers of an application restart while another one at the same address leaks them.
     const isModest = group !== undefined && group.memberBytes <= this.#members.bytes / 4;
     const addedBytes = Bytes.member + protocolBytes(protocols) + (group?.hasMembers === true ? 0 : Bytes.activeGroup);
-    if (!this.#members.admits(client, isModest ? "more" : "new", addedBytes))
+    if (!this.#members.admits(client, isModest ? "more" : "new", this.#growth(groupId, "memberBytes", addedBytes)))
       return { error: ErrorCode.GROUP_MAX_SIZE_REACHED, message: this.#members.refusal };
-    if (group !== undefined || this.#groups.admits(client, "new", groupBytes(groupId))) return undefined;
+    if (
+      group !== undefined ||
+      this.#groups.admits(client, "new", this.#growth(groupId, "countedBytes", groupBytes(groupId)))
+    )
+      return undefined;
     return { error: ErrorCode.POLICY_VIOLATION, message: this.#groups.refusal };
   }
 
@@ -53,8 +57,20 @@ export class GroupLimits {
       if (entry === undefined) addedBytes += Bytes.offset + addedChars;
       else if (addedChars > METADATA_GROWTH_CHARS) addedBytes += addedChars;
     }
-    if (group === undefined) return this.#groups.admits(client, "new", groupBytes(groupId) + addedBytes);
-    return addedBytes === 0 || this.#groups.admits(client, "more", addedBytes);
+    if (group === undefined) addedBytes += groupBytes(groupId);
+    if (addedBytes === 0) return true;
+    const demand = group === undefined ? "new" : "more";
+    return this.#groups.admits(client, demand, this.#growth(groupId, "countedBytes", addedBytes));
+  }
+
+  /** What is added to a group is known by the group's size before it, and exists while the group is larger than that. */
+  #growth(groupId: string, size: "countedBytes" | "memberBytes", bytes: number): StateEntry {
+    const sizeNow = (): number => {
+      const group = this.#core().find(groupId);
+      return typeof group === "object" ? group[size] : 0;
+    };
+    const sizeBefore = sizeNow();
+    return { key: `${groupId} ${Math.floor(sizeBefore / bytes)}`, bytes, exists: () => sizeNow() > sizeBefore };
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import type { StateClient } from "../../../host/state-holders.ts";
+import type { StateClient, StateEntry } from "../../../host/state-holders.ts";
 import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
 import { textBytes } from "../../../lib/heap-bytes.ts";
 import { assertNever } from "../../../lib/assert.ts";
@@ -17,6 +17,7 @@ import { Bytes } from "../sizes.ts";
 import { TransactionCore, type TransactionRules } from "./transaction-core.ts";
 import { TransactionLoad } from "./transaction-load.ts";
 import { encodeTransaction } from "./transaction-records.ts";
+import { isOpen } from "./transitions.ts";
 import type {
   AddRequest,
   EndRequest,
@@ -127,8 +128,8 @@ export class TransactionCoordinator {
   /** Rejects like `newProducerId`. */
   async initProducer(request: Omit<InitRequest, "kind">, client?: StateClient): Promise<Producer | ErrorCode> {
     const isNew = this.#core.describe(request.transactionalId) === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND;
-    const addedBytes = Bytes.transactionalId + textBytes(request.transactionalId);
-    if (isNew && !this.#idLimit.admits(client, "new", addedBytes)) return ErrorCode.POLICY_VIOLATION;
+    if (isNew && !this.#idLimit.admits(client, "new", this.#idEntry(request.transactionalId)))
+      return ErrorCode.POLICY_VIOLATION;
     let result = await this.#submit({ ...request, kind: "init" });
     while (result === "needs producer id")
       result = await this.#submit({ ...request, kind: "init", unusedProducerId: await this.#options.newProducerId() });
@@ -140,8 +141,8 @@ export class TransactionCoordinator {
     // Clients retry this error, and timeouts make room. A producer's first transaction is the first to wait.
     if (typeof stored !== "number") {
       const demand = stored.state === "Empty" ? "new" : "ongoing";
-      const addedBytes = Bytes.openTransaction + request.partitions.length * Bytes.transactionPartition;
-      if (!this.#openLimit.admits(client, demand, addedBytes)) return ErrorCode.CONCURRENT_TRANSACTIONS;
+      const entry = this.#openEntry(request.transactionalId, request.partitions.length);
+      if (!this.#openLimit.admits(client, demand, entry)) return ErrorCode.CONCURRENT_TRANSACTIONS;
     }
     return errorOf(await this.#submit({ ...request, kind: "add" }));
   }
@@ -149,6 +150,19 @@ export class TransactionCoordinator {
   /** Resolves once the outcome is replicated, which is before the markers are written. */
   async endTransaction(request: Omit<EndRequest, "kind">): Promise<ErrorCode> {
     return errorOf(await this.#submit({ ...request, kind: "end" }));
+  }
+
+  #idEntry(id: string): StateEntry {
+    const exists = (): boolean => typeof this.#core.describe(id) !== "number";
+    return { key: id, bytes: Bytes.transactionalId + textBytes(id), exists };
+  }
+
+  #openEntry(id: string, partitions: number): StateEntry {
+    const exists = (): boolean => {
+      const stored = this.#core.describe(id);
+      return typeof stored !== "number" && isOpen(stored);
+    };
+    return { key: id, bytes: Bytes.openTransaction + partitions * Bytes.transactionPartition, exists };
   }
 
   #submit(request: TransactionRequest): Promise<TransactionResult> {

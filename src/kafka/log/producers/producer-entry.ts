@@ -10,10 +10,8 @@ const FIELDS = 4;
 const EARLIER_LENGTH = (RETAINED_BATCHES - 1) * FIELDS;
 const UNUSED_PLACE: readonly Long[] = Array<Long>(FIELDS).fill(NO_OFFSET);
 
-/** Estimates of the memory: of an entry with one batch, of the list of earlier ones, and of what transactions add. */
-export const PRODUCER_ENTRY_BYTES = 136 + MAP_ENTRY_BYTES;
-const EARLIER_BYTES = 48;
-const FIELD_BYTES = 8;
+/** Estimates of the memory. An entry counts with all its batches, because it gains them without asking. */
+export const PRODUCER_ENTRY_BYTES = 312 + MAP_ENTRY_BYTES;
 const MARKER_BYTES = 16 + MAP_ENTRY_BYTES;
 const OPEN_TXN_BYTES = 40 + MAP_ENTRY_BYTES;
 
@@ -61,14 +59,13 @@ export class ProducerEntry implements StoredProducer {
   get bytes(): number {
     return (
       PRODUCER_ENTRY_BYTES +
-      (this.#earlier === undefined ? 0 : EARLIER_BYTES + this.#earlier.length * FIELD_BYTES) +
       (this.coordinatorEpoch < 0 ? 0 : MARKER_BYTES) +
       (this.currentTxnFirstOffset === NO_OFFSET ? 0 : OPEN_TXN_BYTES)
     );
   }
 
   /** Whether it has a batch, and no place yet for all that it may retain. */
-  get canGrow(): boolean {
+  get #canGrow(): boolean {
     return this.lastOffset !== NO_OFFSET && (this.#earlier?.length ?? 0) < EARLIER_LENGTH;
   }
 
@@ -107,10 +104,9 @@ export class ProducerEntry implements StoredProducer {
     this.#earlier = undefined;
   }
 
-  /** Unless the entry `grows`, the batch replaces its oldest. */
-  addBatch(lastSequence: number, lastOffset: number, offsetDelta: number, timestamp: Long, grows = this.canGrow): void {
+  addBatch(lastSequence: number, lastOffset: number, offsetDelta: number, timestamp: Long): void {
     // Unlike push and a spread, concat allocates no spare room.
-    if (grows) this.#earlier = UNUSED_PLACE.concat(this.#earlier ?? []);
+    if (this.#canGrow) this.#earlier = UNUSED_PLACE.concat(this.#earlier ?? []);
     const earlier = this.#earlier;
     if (earlier !== undefined) {
       let at = 0;

@@ -10,8 +10,6 @@ import type { SnapshotFiles } from "./snapshot-files.ts";
 const SHED_FILL = { from: 0.75, to: 0.65 } as const;
 /** A start that finds more than this has replayed producers that were dropped before, or that predate the limit. */
 const LOADED_FILL_MAX = 1.05;
-/** Entries gain batches without asking, which can double them. That ends here, beyond all that is admitted. */
-const EXHAUSTED_FILL = Fill.reserve + 0.05;
 /** A Map holds at most 2^24 entries, deleted ones included, however large the heap is. */
 const PARTITION_PRODUCERS_MAX = 2 ** 23;
 /** In a partition with no more producers than this, timestamps are never taken as a sign of idleness. */
@@ -75,10 +73,6 @@ export class ProducerMemory implements ProducerCounter {
 
   wallMs(): number {
     return this.#host.clock.wallMs();
-  }
-
-  get isExhausted(): boolean {
-    return this.#bytes > this.limit.bytesAt(EXHAUSTED_FILL);
   }
 
   resized(bytes: number): void {

@@ -34,8 +34,6 @@ export interface ProducerCounter {
   removed(count: number): void;
   /** Reports each change of a state's `bytes`. */
   resized(bytes: number): void;
-  /** Entries then retain no more batches than they have. A retry of an older one fails, but is never stored twice. */
-  readonly isExhausted: boolean;
 }
 
 export interface CompletedTxn {
@@ -198,14 +196,7 @@ export class ProducerState {
     const lastOffset = batchLastOffset(batch, at);
     const { bytes } = entry;
     entry.setEpoch(batchProducerEpoch(batch, at));
-    const grows = entry.canGrow && this.counter?.isExhausted !== true;
-    entry.addBatch(
-      batchLastSequence(batch, at),
-      lastOffset,
-      lastOffset - firstOffset,
-      batchMaxTimestamp(batch, at),
-      grows,
-    );
+    entry.addBatch(batchLastSequence(batch, at), lastOffset, lastOffset - firstOffset, batchMaxTimestamp(batch, at));
     if (batchIsTransactional(batch, at) && entry.currentTxnFirstOffset === NO_OFFSET) {
       entry.currentTxnFirstOffset = firstOffset;
       this.#open.set(firstOffset, { producerId: entry.producerId, firstOffset });

@@ -80,8 +80,11 @@ export class AclStore {
   /** At the memory limit, new ACLs fail with POLICY_VIOLATION. */
   async add(acls: readonly Acl[], client?: StateClient): Promise<(Error | undefined)[]> {
     const isNew = (acl: Acl): boolean => !this.#options.authorizer.has(acl);
-    const addedBytes = acls.filter(isNew).length * TYPICAL_ACL_BYTES;
-    if (addedBytes === 0 || this.#limit.admits(client, "new", addedBytes)) return this.#change(addAcls(acls));
+    const added = acls.filter(isNew);
+    const [first] = added;
+    if (first === undefined) return this.#change(addAcls(acls));
+    const entry = { key: JSON.stringify(first), bytes: added.length * TYPICAL_ACL_BYTES, exists: () => !isNew(first) };
+    if (this.#limit.admits(client, "new", entry)) return this.#change(addAcls(acls));
     const refusal = new OperationalError("POLICY_VIOLATION", this.#limit.refusal);
     return acls.map((acl) => (isNew(acl) ? refusal : undefined));
   }
