@@ -68,7 +68,7 @@ test("a member at both its limits refuses watches and large configs, but serves 
     expect(await works(operator.create(path, Buffer.alloc(1000, " ")))).toBe(true);
     expect(await works(operator.setData(path, Buffer.alloc(5000, " ")))).toBe(true);
   }
-  expect((await findings(brokers)).join()).toMatch(/znodes, and refuses new ones.*watches, and refuses new ones/);
+  expect((await findings(brokers)).join()).toMatch(/znodes, and refuses new ones.*largest holders.*"10\./);
 });
 
 test("a member at its limit refuses new znodes, is reported, and still serves Kafka", async () => {

@@ -214,3 +214,12 @@ test("deletes groups by pattern only with --regex, and nothing in a dry run", as
     expect((await odradek(`groups delete ${wrong}`))[0]).toBe("ERR_USAGE");
   expect(await odradek("groups list")).toEqual([0, "job-333\nmy-job-1\n", ""]);
 });
+
+test("deleting by pattern fails if some groups cannot be listed", async () => {
+  const { brokers, odradek } = await setUp();
+  expect((await odradek("topics create __consumer_offsets --partitions 2 --replication-factor 1"))[0]).toBe(0);
+  await brokers.stop(2);
+  await brokers.world.run({ forMs: 1000 });
+  const [code, , error] = await odradek("groups delete --regex job-.*");
+  expect([code, error]).toEqual([1, expect.stringContaining("more groups may match, in 1 partition")]);
+});
