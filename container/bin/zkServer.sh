@@ -18,5 +18,5 @@ if [[ $action != *start* ]]; then
   exec "$bin/as-server-user" "" "$bin/zk-server" "$@"
 fi
 # start-server replaces this argument if it has to copy the file.
-if [[ -e $config || ${2:-} == */* ]]; then exec "$bin/start-server" --file "$config" "$bin/zk-server" "$action" "$config"; fi
+if [[ -e $config || ${2:-} == */* ]]; then exec "$bin/start-server" --member "$config" "$bin/zk-server" "$action" "$config"; fi
 ODRADEK_ROLES=member exec "$bin/start-server" --variables "$bin/zk-server" "$@"

@@ -1,18 +1,52 @@
 // The image's only setuid program. See "The image's privileged step" in SECURITY.md.
 //   root-step run USER PROGRAM...   runs the program with no_new_privs, as a user that `claim` has chosen
-//   root-step ACTION PATH...        runs root-step.sh as root, without the caller's environment
+//   root-step ACTION ENTRY...       runs root-step.sh as root, without the caller's environment
 #define _GNU_SOURCE
 #include <linux/capability.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define HERE "/usr/libexec/odradek"
 enum { IMAGE_USER = 1000, REFUSED = 77 };
+
+// The caller, such as an init or a script, cannot signal another user's program. So this process stays as a relay, with
+// the caller's real id and the user's effective id. Neither process keeps a right of root.
+static int run(uid_t caller, uid_t user, char **command) {
+  if (setresuid(caller, user, user) != 0) return REFUSED;
+  int relayed[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
+  sigset_t awaited, before;
+  sigemptyset(&awaited);
+  for (size_t i = 0; i < sizeof relayed / sizeof *relayed; i++) sigaddset(&awaited, relayed[i]);
+  sigaddset(&awaited, SIGCHLD);
+  signal(SIGCHLD, SIG_DFL);
+  sigprocmask(SIG_BLOCK, &awaited, &before);
+
+  pid_t child = fork();
+  if (child < 0) return REFUSED;
+  if (child == 0) {
+    if (setresuid(user, user, user) != 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) != 0) return REFUSED;
+    sigprocmask(SIG_SETMASK, &before, NULL);
+    execv(command[0], command);
+    return REFUSED;
+  }
+
+  int status;
+  while (waitpid(child, &status, WNOHANG) != child) {
+    siginfo_t sent;
+    if (sigwaitinfo(&awaited, &sent) < 0 || sent.si_signo == SIGCHLD) continue;
+    // A terminal sends Ctrl-C to both processes.
+    if (sent.si_signo == SIGINT && sent.si_code == SI_KERNEL) continue;
+    kill(child, sent.si_signo);
+  }
+  return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
 
 int main(int count, char **words) {
   uid_t caller = getuid();
@@ -28,9 +62,8 @@ int main(int count, char **words) {
     uid_t user = strtoul(words[2], NULL, 10);
     char chosen[64];
     snprintf(chosen, sizeof chosen, "%s/user-%u", record, user);
-    if (user == 0 || access(chosen, F_OK) != 0 || setuid(user) != 0) return REFUSED;
-    execv(words[3], words + 3);
-    return REFUSED;
+    if (caller == 0 || user == 0 || access(chosen, F_OK) != 0) return REFUSED;
+    return run(caller, user, words + 3);
   }
 
   // With -p, bash reads no start-up file, even if its input is a socket.

@@ -1,94 +1,182 @@
-# What main.c runs as root: root-step.sh RECORD CALLER ACTION PATH... What it cannot do is left for the servers to report.
+# What main.c runs as root: root-step.sh RECORD CALLER ACTION ENTRY...
+# An entry is broker:DIRECTORY, member:DIRECTORY or file:PATH. What cannot be done is left for the servers to report.
 exec 2>/dev/null </dev/null
+shopt -s nullglob dotglob extglob
 record=$1 caller=$2 action=$3
 shift 3
-# The data directories of this image and the others, which need not be named.
-usual='^/(data|datalog|opt/zookeeper-3\.4\.13/data)$|^/(tmp/(kafka|kraft-combined)-logs|kafka(/kafka-logs[^/]*)?'
-usual+='|var/lib/odradek|(var/lib|bitnami)/(kafka|zookeeper)(/data|/log)?)(/kafka|/zookeeper)?$'
-system='^/(dev|etc|home|opt|opt/odradek|root|run|usr|usr/local|var|var/lib)?$'
-system+='|^/(proc|sys|usr(/local)?/(s?bin|lib[^/]*)|opt/odradek/(bin|dist|runtime|node_modules))(/|$)'
-# To the servers, who are in group 0.
-closed=(! -perm -o+x ! \( -gid 0 -perm -g+x \))
-read_only=(! -perm -o+wx ! \( -gid 0 -perm -g+wx \))
 
-is() { [ -n "$(find "$1" -maxdepth 0 "${@:2}")" ]; }
-is_named() { [[ $1 != *$'\n'* ]] && grep -qxFe "$1" "$record/paths"; }
-is_allowed() { [[ $1 =~ $usual ]] || is_named "$1"; }
-is_roots_link() { ((++links <= 40)) && is . -uid 0 \( ! -perm /022 -o -perm -1000 \) && is "$1" -uid 0 -links 1; }
-holds_only() { for entry in *; do [[ /$1/lost+found/ == */"$entry"/* ]] || return; done; }
-shopt -s nullglob dotglob
+# `docker commit` copies the record, so the mark has the container's id in its name.
+container=$(grep -F ' /etc/hostname ' /proc/self/mountinfo | grep -oE '/[0-9a-f]{64}/' | tail -1)
+closed_mark=$record/closed-${container//\//}
 
-# enter STEP PATH: changes to the directory name by name, and calls STEP with each name first.
-# It fails at a link that anyone but root could have put there, and at a directory that is replaced meanwhile.
+system_folders='^/(dev|etc|home|opt|opt/odradek|root|run|usr|usr/local|var|var/lib)?$'
+system_trees='^/(proc|sys|usr(/local)?/(s?bin|lib[^/]*)|opt/odradek/(bin|dist|runtime|node_modules))(/|$)'
+
+# Conditions for find. The servers are in group 0.
+group_may_enter=(\( -perm -o+x -o -gid 0 -perm -g+x \))
+group_may_write=(\( -perm -o+w -o -gid 0 -perm -g+w \))
+no_planted_hard_link=(-links 1)
+if [[ $(</proc/sys/fs/protected_hardlinks) == 1 ]]; then
+  # The kernel lets a user link another's file only if that user can write it.
+  no_planted_hard_link=(\( -links 1 -o -uid 0 ! -perm /022 \))
+fi
+
+is() { [[ -n $(find "$1" -maxdepth 0 "${@:2}") ]]; }
+is_system() { [[ $1 =~ $system_folders || $1 =~ $system_trees ]]; }
+is_on_volume() { [[ $(findmnt --noheadings --output TARGET --target .) != / ]]; }
+holds_data() { [[ -e meta.properties || -e version-2 ]]; }
+
+# holds_only A/B/C: whether the working directory has no other names than these.
+holds_only() {
+  local name
+  for name in *; do
+    if [[ /$1/lost+found/ != */"$name"/* ]]; then return 1; fi
+  done
+}
+
+is_recorded() {
+  if [[ $1 == *$'\n'* ]]; then return 1; fi
+  grep -qxFe "$1" "$record/entries"
+}
+
+may_read() {
+  if is_recorded "file:$1"; then return 0; fi
+  case $1 in
+    */meta.properties) is_recorded "broker:${1%/*}" ;;
+    */odradek-voters) is_recorded "member:${1%/*}" ;;
+    *) return 1 ;;
+  esac
+}
+
+# Whether only root can have put this symbolic link into the working directory.
+may_follow() {
+  if ((++links_followed > 40)); then return 1; fi
+  if ! is . -uid 0 \( ! -perm /022 -o -perm -1000 \); then return 1; fi
+  is "$1" -uid 0 -links 1
+}
+
+# enter PATH VISIT: changes to the directory name by name, and calls VISIT with each name first.
 enter() {
-  local name expected rest=$2/
-  [[ $2 != /* ]] || cd / || return
-  while [ -n "$rest" ]; do
-    name=${rest%%/*} rest=${rest#*/} expected=${PWD%/}/$name
-    [[ -n $name && $name != . ]] || continue
-    "$1" "./$name"
-    if [ -L "./$name" ]; then
-      is_roots_link "./$name" && expected=$(readlink "./$name") && enter "$1" "$expected" || return
+  local rest=$1/ visit=$2 name expected
+  if [[ $1 == /* ]]; then cd /; fi
+  while [[ -n $rest ]]; do
+    name=${rest%%/*}
+    rest=${rest#*/}
+    if [[ -z $name || $name == . ]]; then continue; fi
+    "$visit" "./$name"
+    if [[ -L ./$name ]]; then
+      if ! may_follow "./$name"; then return 1; fi
+      if ! expected=$(readlink "./$name"); then return 1; fi
+      if ! enter "$expected" "$visit"; then return 1; fi
     else
-      cd -P "./$name" && [[ $name == .. || $PWD == "$expected" ]] || return
+      expected=${PWD%/}/$name
+      if ! cd -P "./$name"; then return 1; fi
+      # A link may have replaced the directory meanwhile.
+      if [[ $name != .. && $PWD != "$expected" ]]; then return 1; fi
     fi
   done
 }
 
 print_file() {
   local name=${1##*/}
-  enter : "${1%"$name"}" || return
-  if [ -L "./$name" ]; then
-    is_roots_link "./$name" && print_file "$(readlink "./$name")"
+  if ! enter "${1%"$name"}" true; then return 1; fi
+  if [[ -L ./$name ]]; then
+    if ! may_follow "./$name"; then return 1; fi
+    print_file "$(readlink "./$name")"
   else
-    is "./$name" -type f -links 1 && dd if="./$name" iflag=nofollow,nonblock
+    if ! is "./$name" -type f "${no_planted_hard_link[@]}"; then return 1; fi
+    dd if="./$name" iflag=nofollow,nonblock
   fi
 }
 
-# Prints the candidates for the servers' user, each after its rank: whoever owns the data, or the way to it.
-print_gatekeeper() { find "$1" -maxdepth 0 -type d ! -uid 0 "${closed[@]}" -printf '3 %U\n'; }
-print_owners() (
-  enter print_gatekeeper "$1" && find meta.properties version-2 -maxdepth 0 ! -uid 0 ! -perm -o+w -printf '1 %U\n'
-  find . -maxdepth 0 ! -uid 0 ! -perm -o+w -printf '2 %U\n'
-)
-
-make_way() {
-  if [[ ! $PWD =~ $system ]] && is . -uid 0 "${closed[@]}" && holds_only "$all"; then chown "$user" .; fi
-  # Without the right to give it away, the servers had better create it.
-  if [[ ! ${PWD%/}/${1#./} =~ $system ]] && mkdir "$1"; then chown --no-dereference "$user" "$1" || rmdir "$1"; fi
-}
-
-# Gives root's part of a data directory to the user, except other mounts and files with hard links.
-claim() (
-  enter make_way "$1" && [[ ! $PWD =~ $system ]] || exit
-  # A folder with other files in it must be a mount that the operator has named.
-  [[ -e meta.properties || -e version-2 ]] || holds_only myid || { is_named "$1" && [ "$(findmnt -no TARGET -T .)" != / ]; } || exit
-  spared=(-name lost+found)
+# find_data KIND EXPRESSION...: searches what that kind of server keeps in the working directory, but no other mount.
+find_data() {
+  local names=(./.lock) spared=(-false) mount
+  if [[ $1 == member ]]; then
+    names=(./version-2?(.@(before|discarded|recovered)-*) ./discarded.tmp ./myid ./.lock)
+    names+=(./@(odradek-voters|.odradek-ballast)?(.tmp))
+  elif [[ -e meta.properties ]]; then
+    names=(./meta.properties?(.tmp) ./*-+([0-9])?(.*-@(delete|future|stray)) ./*-checkpoint?(.tmp) ./restored-in-place)
+    names+=(./.@(lock|kafka_cleanshutdown|generation|zookeeper-session|odradek-ballast)?(.tmp))
+  fi
   while read -r _ _ _ _ mount _; do
     printf -v mount %b "${mount//\\/\\0}"
-    [[ $mount != "$PWD"/* || $mount == "$PWD/version-2" ]] || spared+=(-o -samefile "$mount")
-  done </proc/self/mountinfo || exit
-  if [ -e meta.properties ]; then data=(. -mindepth 1); else data=(version-2 myid odradek-voters .lock); fi
-  find "${data[@]}" -xdev \( "${spared[@]}" \) -prune -o -uid 0 \( -type d -o -type f -links 1 \) \
-    -execdir chown --no-dereference "$user" {} +
-  if is . -uid 0 "${read_only[@]}"; then chown "$user" .; fi
+    if [[ $mount == "$PWD"/* && $mount != "$PWD/version-2" ]]; then spared+=(-o -samefile "$mount"); fi
+  done </proc/self/mountinfo
+  printf '%s\0' "${names[@]}" | find -files0-from - -xdev \( "${spared[@]}" \) -prune -o "${@:2}"
+}
+
+# Prints "RANK USER" for those who alone can use the data (1), its directory (2), or a folder above it (3).
+print_owners() (
+  print_gatekeeper() { find "$1" -maxdepth 0 -type d ! -uid 0 ! "${group_may_enter[@]}" -printf '3 %U\n'; }
+  if enter "${1#*:}" print_gatekeeper; then
+    find_data "${1%%:*}" ! -name myid ! -uid 0 ! "${group_may_write[@]}" -printf '1 %U\n' -quit
+  fi
+  find . -maxdepth 0 ! -uid 0 ! "${group_may_write[@]}" -printf '2 %U\n'
 )
 
-mkdir -p "$record" && [[ -O $record && ! -L $record ]] || exit
+only_blocks_the_way() {
+  if is_system "$PWD"; then return 1; fi
+  if ! is . -uid 0 ! "${group_may_enter[@]}"; then return 1; fi
+  holds_only "$names_on_the_way"
+}
+
+make_way() {
+  if only_blocks_the_way; then chown "$user" .; fi
+  if is_system "${PWD%/}/${1#./}"; then return; fi
+  if ! mkdir "$1"; then return; fi
+  # Without the right to give it away, the servers had better create it.
+  if ! chown --no-dereference "$user" "$1"; then rmdir "$1"; fi
+}
+
+is_data_directory() {
+  if is_system "$PWD"; then return 1; fi
+  is_on_volume || holds_data || holds_only myid
+}
+
+# Gives root's part of a data directory to the user.
+give() (
+  if ! enter "${1#*:}" make_way; then exit; fi
+  if ! is_data_directory; then exit; fi
+  find_data "${1%%:*}" -uid 0 \( -type d -o -type f "${no_planted_hard_link[@]}" \) \
+    -execdir chown --no-dereference "$user" {} +
+  if is . -uid 0 ! \( "${group_may_enter[@]}" "${group_may_write[@]}" \); then chown "$user" .; fi
+)
+
+# Chooses and prints the servers' user, and gives it those of the directories that are recorded.
+claim() {
+  local entry directories=() names_on_the_way= user
+  for entry; do
+    if [[ $entry != @(broker|member):/* ]]; then continue; fi
+    if ! is_recorded "$entry"; then continue; fi
+    directories+=("$entry")
+    names_on_the_way+=${entry#*:}
+  done
+  read -r _ user < <(for entry in "${directories[@]}"; do print_owners "$entry"; done | sort --stable --key 1,1)
+  user=${user:-1000}
+  if ! touch "$record/user-$user"; then return 1; fi
+  for entry in "${directories[@]}"; do give "$entry"; done
+  echo "$user"
+}
+
+# The record is closed before the first server starts, so no server can add to it, even after a restart.
+add_to_record() {
+  local entry
+  if [[ -e $closed_mark && $caller != root ]]; then return 1; fi
+  for entry; do
+    if [[ $entry == *$'\n'* ]]; then continue; fi
+    if ! is_recorded "$entry"; then echo "$entry" >>"$record/entries"; fi
+  done
+}
+
+mkdir -p "$record"
+if [[ ! -O $record || -L $record ]]; then exit 1; fi
 case $action in
-  state) if [ -e "$record/closed" ]; then echo closed; else echo open; fi ;;
-  # The record is closed before the first server starts, so no server can add to it, even after a restart.
-  name) [[ $caller == root || ! -e $record/closed ]] && for path; do is_named "$path" || echo "$path" >>"$record/paths"; done ;;
-  close) : >>"$record/closed" ;;
-  exists) [ -e "$1" ] ;;
-  read) { is_named "$1" || { [[ $1 =~ /(meta\.properties|odradek-voters)$ ]] && is_allowed "${1%/*}"; }; } && print_file "$1" ;;
-  claim)
-    directories=()
-    for path; do if is_allowed "$path"; then directories+=("$path") all+=$path; fi; done
-    read -r _ user < <(for path in "${directories[@]}"; do print_owners "$path"; done | sort --stable --key 1,1)
-    : >>"$record/user-${user:=1000}" || exit
-    for path in "${directories[@]}"; do claim "$path"; done
-    echo "$user"
-    ;;
-  *) false ;;
+  state) if [[ -e $closed_mark ]]; then echo closed; else echo open; fi ;;
+  name) add_to_record "$@" ;;
+  close) touch "$closed_mark" ;;
+  exists) [[ -e ${1#file:} ]] ;;
+  read) if may_read "${1#file:}"; then print_file "${1#file:}"; else exit 1; fi ;;
+  claim) claim "$@" ;;
+  *) exit 1 ;;
 esac

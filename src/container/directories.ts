@@ -8,6 +8,7 @@ import type { Variables } from "./variables.ts";
 /** Where another image keeps its data, after the places at which people mount a volume for it. */
 type Volume = readonly [mountPoints: readonly string[], path: string];
 
+const HOME = "/var/lib/odradek";
 const BROKER_VOLUMES: readonly Volume[] = [
   [["/bitnami", "/bitnami/kafka"], "/bitnami/kafka/data"],
   [["/var/lib/kafka"], "/var/lib/kafka/data"],
@@ -31,6 +32,13 @@ function mounted({ mountPoints, hostName }: Machine, volumes: readonly Volume[])
   return found?.[1].replace("HOSTNAME", hostName);
 }
 
+/** Where each server may keep its data if no setting names a place, given the volumes that are mounted. */
+export function defaultDirectories(machine: Machine): { broker: string[]; member: string[] } {
+  const volume = mounted(machine, BROKER_VOLUMES) ?? HOME;
+  const ofMember = [MEMBER_VOLUMES, MEMBER_LOG_VOLUMES].flatMap((volumes) => mounted(machine, volumes) ?? []);
+  return { broker: [volume, `${volume}/kafka`], member: [...ofMember, `${volume}/zookeeper`] };
+}
+
 /** Whether a volume is mounted that only a ZooKeeper image would have. */
 export function hasMemberVolume(machine: Machine): boolean {
   const own = [...machine.mountPoints].some((path) => /^\/(data(log)?$|(bitnami|var\/lib|opt)\/zookeeper)/.test(path));
@@ -40,7 +48,7 @@ export function hasMemberVolume(machine: Machine): boolean {
 /** Sets log.dirs, dataDir and dataLogDir, and returns them. Existing data stays in use, whatever else has changed. */
 export function placeData({ variables, broker, member }: Given, roles: Roles): string[] {
   const { machine } = variables;
-  const home = variables.take("ODRADEK_DATA_DIR")?.value ?? "/var/lib/odradek";
+  const home = variables.take("ODRADEK_DATA_DIR")?.value ?? HOME;
   const key = broker.has("log.dirs") || !broker.has("log.dir") ? "log.dirs" : "log.dir";
   const stated = splitList(broker.get(key) ?? mounted(machine, BROKER_VOLUMES) ?? "");
   const [first = home, ...others] = stated;

@@ -153,7 +153,7 @@ describe.runIf(noNetwork === undefined)("the image's entry point", () => {
 });
 
 describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("the script of the privileged step", () => {
-  /** Creates the files, of these owners and modes, and claims the directories. */
+  /** Creates the files, of these owners and modes, and claims the directories. An entry without a kind is a broker's. */
   async function claim(
     files: Readonly<Record<string, number | readonly [number, number]>>,
     ...directories: readonly string[]
@@ -171,8 +171,9 @@ describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("the sc
       if (mode !== undefined) chmodSync(path(name), mode);
     }
     const script = [join(packageRoot, "container/root-step/root-step.sh"), path("record"), "user"];
+    const entry = (name: string) => (name.includes(":") ? name : `broker:${name}`).replace(":", `:${root.path}/`);
     const step = (action: string, ...names: readonly string[]) =>
-      run("bash", ["-p", ...script, action, ...names.map((name) => `${root.path}/${name}`)]);
+      run("bash", ["-p", ...script, action, ...names.map(entry)]);
     await step("name", ...directories);
     const { stdout } = await step("claim", ...directories);
     return {
@@ -185,11 +186,11 @@ describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("the sc
 
   test("gives root's data to user 1000, and nothing else in its folders", async () => {
     const own = ["broker/meta.properties", "broker/t-0/0.log", "member/version-2/log.1", "member/myid"];
-    const other = ["outside", "member/notes"];
-    const files = Object.fromEntries([...own, ...other, "broker/link"].map((name) => [name, 0]));
-    const { user, owners } = await claim(files, "broker", "member", "new/below");
+    const other = ["outside", "member/notes", "member/meta.properties", "member/photos-2024/a", "broker/private/a"];
+    const files = Object.fromEntries([...own, ...other, "broker/t-0/link"].map((name) => [name, 0]));
+    const { user, owners } = await claim(files, "broker", "member:member", "new/below");
     expect(new Set([user, ...owners(...own, "broker", "member", "new/below")])).toEqual(new Set([1000]));
-    expect(owners(...other)).toEqual([0, 0]);
+    expect(owners(...other)).toEqual([0, 0, 0, 0, 0]);
   });
 
   test("keeps the owner of a folder, and gives it what root has left there", async () => {
@@ -222,30 +223,45 @@ describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("the sc
 
   test("follows only the links of root, as does the copying of secrets", async () => {
     const files = { "outside/": 0, "outside/myid": 0, "volume/": 1000, "volume/link": 1000, "own/link": 0 };
-    const foreign = await claim(files, "volume/link", "volume/link/below", "volume/link/../outside");
+    const foreign = await claim(files, "member:volume/link", "volume/link/below", "member:volume/link/../outside");
     expect(foreign.owners("outside", "outside/myid")).toEqual([0, 0]);
     expect(() => foreign.owners("outside/below")).toThrow("ENOENT");
-    await foreign.step("name", "volume/link/myid", "own/link/myid");
-    expect(await foreign.step("read", "volume/link/myid")).toMatchObject({ code: 1, stdout: "" });
-    expect(await foreign.step("read", "own/link/myid")).toMatchObject({ code: 0, stdout: "outside/myid" });
-    expect((await claim(files, "own/link")).owners("outside", "outside/myid")).toEqual([1000, 1000]);
+    await foreign.step("name", "file:volume/link/myid", "file:own/link/myid");
+    expect(await foreign.step("read", "file:volume/link/myid")).toMatchObject({ code: 1, stdout: "" });
+    expect(await foreign.step("read", "file:own/link/myid")).toMatchObject({ code: 0, stdout: "outside/myid" });
+    expect((await claim(files, "member:own/link")).owners("outside", "outside/myid")).toEqual([1000, 1000]);
   });
 
-  test("neither gives away nor reads a file through a hard link", async () => {
-    const { step, path, owners } = await claim({ outside: 0, "data/meta.properties": 1000 }, "data");
+  test("neither gives away nor reads a file through a hard link that a server can have made", async () => {
+    const { step, path, owners } = await claim({ outside: [0, 0o660], "data/version-2/": 1000 }, "member:data");
     linkSync(path("outside"), path("data/odradek-voters"));
-    await step("claim", "data");
+    await step("claim", "member:data");
     expect(owners("outside")).toEqual([0]);
-    expect(await step("read", "data/odradek-voters")).toMatchObject({ code: 1, stdout: "" });
+    expect(await step("read", "file:data/odradek-voters")).toMatchObject({ code: 1, stdout: "" });
+
+    chmodSync(path("outside"), 0o600);
+    await step("claim", "member:data");
+    const onlyRootCanLink = readFileSync("/proc/sys/fs/protected_hardlinks", "utf8") === "1\n";
+    expect(owners("outside")).toEqual([onlyRootCanLink ? 1000 : 0]);
+  });
+
+  test("stays with user 1000 if group 0 can write all of the data", async () => {
+    const files = { "data/": [1234, 0o775], "data/meta.properties": [1234, 0o664] } as const;
+    const { step, path } = await claim(files, "data");
+    for (const name of Object.keys(files)) lchownSync(path(name), 1234, 0);
+    expect(await step("claim", "data")).toMatchObject({ stdout: "1000\n" });
+    mkdirSync(path("data/t-0"), 0o755);
+    lchownSync(path("data/t-0"), 1234, 0);
+    expect(await step("claim", "data")).toMatchObject({ stdout: "1234\n" });
   });
 
   test("acts only on the paths that were named before its record was closed", async () => {
     const { step, owners } = await claim({ "early/": 0, "late/": 0, secret: 0 });
     await step("name", "early");
     await step("close");
-    expect(await step("name", "late", "secret")).toMatchObject({ code: 1 });
+    expect(await step("name", "late", "file:secret")).toMatchObject({ code: 1 });
     await step("claim", "early", "late", "early/../late");
     expect(owners("early", "late")).toEqual([1000, 0]);
-    expect(await step("read", "secret")).toMatchObject({ code: 1, stdout: "" });
+    expect(await step("read", "file:secret")).toMatchObject({ code: 1, stdout: "" });
   });
 });

@@ -45,7 +45,7 @@ describe.runIf(await Engine.isAvailable("the image's users"))("the image", () =>
     await shell("odradek status; kafka-topics --bootstrap-server localhost:9092 --list; zkServer.sh status");
     expect(await shell("sort -u /hooks/seen")).toBe("refused");
     expect(await shell("find / -xdev -type f -perm /6000", "--user=root")).toBe(STEP);
-    const refused = ["name /hooks", "run 0 /bin/true", "run 1001 /bin/true"];
+    const refused = ["name member:/hooks", "run 0 /bin/true", "run 1001 /bin/true"];
     expect(await shell(refused.map((words) => `${STEP} ${words} || echo no`).join(";"))).toBe("no\nno\nno");
   });
 
@@ -101,11 +101,51 @@ describe.runIf(await Engine.isAvailable("the image's users"))("the image", () =>
 
     const conf = folder(1000, 0o755, { "zoo.cfg": "dataDir=/other" });
     const options = `${MEMBER} --user=${user} -v ${other}:/other -v ${conf}:/conf`;
-    expect(await failure(options)).toContain("cannot write to /other");
+    expect(await failure(options)).toMatch(/cannot write to \/other.*read-only \(:ro\)/s);
     expect(ownerOf(other)).toBe(0);
     await engine.docker("rm", "node");
     await start(`${options}:ro`);
     expect(ownerOf(other)).toBe(1000);
+  });
+
+  test("an init and the stop script can stop a server that runs as another user", async () => {
+    const conf = folder(0, 0o755, { "zoo.cfg": "dataDir=/data\nclientPort=2181" });
+    await start(`--init -v ${folder(1001, 0o755)}:/data -v ${conf}:/files`, "zookeeper-server-start", "/files/zoo.cfg");
+    expect(await engine.serverUsers("node")).toEqual([1001]);
+    await shell("SIGNAL=0 zookeeper-server-stop.sh");
+    await engine.docker("stop", "node");
+    expect(await engine.docker("wait", "node")).toBe("0");
+  });
+
+  test("prepares its folder after a first start that failed, and in an image from docker commit", async () => {
+    const [data, next, secrets] = [folder(0, 0o755), folder(0, 0o755), folder(0, 0o755)];
+    const options = `${MEMBER} --name=node --health-interval=1s -v ${secrets}:/secrets -e ZOO_DATA_DIR_FILE=/secrets/place`;
+    await engine.docker("run", "-d", ...options.split(" "), "-v", `${data}:/own`, IMAGE);
+    expect(await engine.docker("wait", "node")).toBe("1");
+    writeFileSync(join(secrets, "place"), "/own", { mode: 0o600 });
+    await restart();
+
+    const committed = await engine.docker("commit", "node");
+    await engine.docker("rm", "-f", "node");
+    writeFileSync(join(secrets, "place"), "/next");
+    await engine.docker("run", "-d", ...options.split(" "), "-v", `${next}:/next`, committed);
+    await engine.whenHealthy("node");
+    expect([ownerOf(data), ownerOf(next)]).toEqual([1000, 1000]);
+  });
+
+  test("keeps its start scripts off a volume at /etc/kafka, and leaves another server's volume alone", async () => {
+    const other = folder(0, 0o755);
+    await start(`${MEMBER} --read-only -v /etc/kafka -v ${other}:/kafka`, "/etc/kafka/docker/run");
+    const edits = ["echo >>docker/configure", "mv docker old", "rm docker"];
+    expect(await shell(edits.map((edit) => `${edit} || echo no`).join(";"), "--workdir=/etc/kafka")).toBe("no\nno\nno");
+    await shell(`${STEP} claim broker:/kafka member:/kafka`);
+    expect(ownerOf(other)).toBe(0);
+  });
+
+  test("names the user and the fixes for a secret that it cannot read, and for a read-only volume", async () => {
+    const secret = `-v ${folder(0, 0o755, { id: "1" })}:/secrets -e ZOO_MY_ID_FILE=/secrets/id`;
+    expect(await failure(`--security-opt=no-new-privileges ${secret}`)).toMatch(/chown -R 1000 .*user: root/s);
+    expect(await failure(`-v ${folder(1000, 0o755)}:/data:ro`)).toContain("without :ro");
   });
 
   test("leaves system folders, a mount inside the data, and a closed folder of KRaft data alone", async () => {
@@ -115,12 +155,12 @@ describe.runIf(await Engine.isAvailable("the image's users"))("the image", () =>
     expect(await failure(`-v ${kraft}:/var/lib/kafka/data`)).toContain("Kafka wrote in KRaft mode");
     expect([ownerOf(kraft), readdirSync(kraft)]).toEqual([0, ["meta.properties"]]);
 
-    const [data, project] = [folder(0, 0o700, { "meta.properties": "" }), folder(0, 0o755, { notes: "" })];
-    await start(`-v ${data}:/data -v ${project}:/data/project`);
+    const [data, project] = [folder(0, 0o700, { myid: "1" }), folder(0, 0o755, { notes: "" })];
+    await start(`-v ${data}:/data -v ${project}:/data/version-2/project`);
     expect([ownerOf(data), ownerOf(project), ownerOf(project, "notes")]).toEqual([1000, 0, 0]);
   });
 
-  test("prepares the folders of two servers that one command starts from root's config files", async () => {
+  test("prepares the folders of two servers that one script starts from root's config files", async () => {
     const data = folder(0, 0o755);
     mkdirSync(join(data, "member"));
     writeFileSync(join(data, "member/notes"), "");
@@ -129,7 +169,8 @@ describe.runIf(await Engine.isAvailable("the image's users"))("the image", () =>
       "broker.properties": "log.dirs=/var/broker\nzookeeper.connect=localhost:2181",
     });
     const command = "zkServer.sh --config /files start && exec kafka-server-start /files/broker.properties";
-    await start(`-v ${data}:/own -v ${conf}:/files`, "sh", "-c", command);
+    writeFileSync(join(conf, "start.sh"), command, { mode: 0o644 });
+    await start(`-v ${data}:/own -v ${conf}:/files`, "sh", "/files/start.sh");
     await eventually("the broker listens", async () => (await shell("netstat -ltn")).includes(":9092"));
     await shell("cub kafka-ready -b localhost:9092 1 30; zkServer.sh --config /files status");
     expect([ownerOf(data), ownerOf(data, "member"), ownerOf(data, "member/notes")]).toEqual([0, 1000, 0]);

@@ -8,6 +8,7 @@ import { isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { placeOf } from "../../lib/properties.ts";
 import { settingsText } from "../../node/config/settings.ts";
 import { installationDirectory } from "../../node/installed/files.ts";
+import { mountOf } from "./mounts.ts";
 
 /** Creates a directory, or says why this user cannot write to it. */
 export function prepareDirectory(path: string, mode?: number): void {
@@ -18,6 +19,12 @@ export function prepareDirectory(path: string, mode?: number): void {
     if (!isOperational(cause)) throw cause;
     let existing = path;
     while (!fs.existsSync(existing)) existing = dirname(existing);
+    if (mountOf(fs.realpathSync(existing)).isReadOnly)
+      throw new OperationalError(
+        "ERR_CONFIG",
+        `cannot write to ${path}, which is read-only. Mount a writable volume there, without :ro`,
+        { cause },
+      );
     const { uid, gid } = fs.statSync(existing);
     const chown = `chown -R ${process.getuid?.()} FOLDER, on the host`;
     const remedy =

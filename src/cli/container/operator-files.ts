@@ -1,16 +1,13 @@
 import fs from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { errorCode, ignoreOperational } from "../../lib/error.ts";
+import { mountOf } from "./mounts.ts";
 
 /**
  * Returns a test of whether no server can have written a file, or put it in its place.
  * In a new container, that holds for all of the image's own file system.
  */
 export function operatorFileTest(isNewContainer: boolean): (path: string) => boolean {
-  const lines = fs.readFileSync("/proc/self/mountinfo", "utf8").trim().split("\n");
-  const mounts = new Map(lines.map((line) => line.split(" ")).map(([, , , , path, options]) => [path, options]));
-  const mountOf = (path: string): string => (path === "/" || mounts.has(path) ? path : mountOf(dirname(path)));
-
   const isOperators = (path: string): boolean => {
     if (path === "/") return true;
     try {
@@ -18,9 +15,8 @@ export function operatorFileTest(isNewContainer: boolean): (path: string) => boo
       const file = fs.lstatSync(real);
       if (file.isSymbolicLink())
         return isOperators(dirname(path)) && isOperators(resolve(dirname(real), fs.readlinkSync(real)));
-      const mount = mountOf(real);
+      const { point: mount, isReadOnly } = mountOf(real);
       const isRootsAlone = file.uid === 0 && (file.mode & 0o022) === 0;
-      const isReadOnly = mounts.get(mount)?.startsWith("ro") === true;
       const isUnchanged = isRootsAlone || isReadOnly || (isNewContainer && mount === "/");
       return isUnchanged && (path === mount || isOperators(dirname(path)));
     } catch (error) {

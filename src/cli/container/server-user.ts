@@ -5,6 +5,7 @@ import type { Machine } from "../../container/machine.ts";
 import { withFilePaths } from "../../container/named-files.ts";
 import type { ContainerPlan } from "../../container/translate.ts";
 import { ignoreOperational } from "../../lib/error.ts";
+import { NODE_IDENTITY_FILE } from "../../node/security/settings.ts";
 import { prepareDirectory } from "./files.ts";
 
 /** The group of the image's user, and of root. */
@@ -56,7 +57,7 @@ export function shareWithGroup(runDirectory: string): void {
     fs.chmodSync(path, file.mode | (file.isDirectory() ? 0o050 : file.isSocket() ? 0o060 : 0o040));
   };
   const configs = fs.readdirSync(join(runDirectory, "config")).map((name) => join("config", name));
-  for (const name of [".", "broker.sock", "member.sock", "console.token", "config", ...configs])
+  for (const name of [".", "broker.sock", "member.sock", "console.token", NODE_IDENTITY_FILE, "config", ...configs])
     share(join(runDirectory, name));
 }
 

@@ -3,4 +3,8 @@ import { prepare } from "../container/prepare.ts";
 import { fail } from "../server/process.ts";
 
 /** For container/bin/start-server: prints the servers' user and the files that were read for them. */
-prepare(process.argv[2]).then(({ user, files }) => console.log(`${user} ${JSON.stringify([...files])}`), fail);
+const [server, path] = process.argv.slice(2);
+prepare(path === undefined ? undefined : { server: server === "broker" ? "broker" : "member", path }).then(
+  ({ user, files }) => console.log(`${user} ${JSON.stringify([...files])}`),
+  fail,
+);

@@ -8,6 +8,7 @@ import { isJournal, logLevelOf, logStyleOf } from "../../host/real/log-settings.
 import { errorText, toError, UsageError } from "../../lib/error.ts";
 import { heapOptionAdvice, keyStoreOptionWarning } from "../../lib/java-options.ts";
 import { printable, type Printable } from "../../lib/printable.ts";
+import { permissionAdvice } from "../container/permission-advice.ts";
 import { failureExitCode } from "./exit-code.ts";
 
 /** A server's arguments, without the two that `run-class -mark` adds to identify it in the process list. */
@@ -77,6 +78,8 @@ function end(signal: NodeJS.Signals): never {
 
 export function fail(thrown: unknown): never {
   tell("error", errorText(toError(thrown)));
+  const advice = permissionAdvice(toError(thrown));
+  if (advice !== undefined) tell("error", advice);
   process.exit(failureExitCode(thrown, process.env));
 }
 
