@@ -1,4 +1,13 @@
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { eventually } from "../support/harness/processes.ts";
@@ -115,6 +124,20 @@ describe.runIf(await Engine.isAvailable("the image's users"))("the image", () =>
     await shell("SIGNAL=0 zookeeper-server-stop.sh");
     await engine.docker("stop", "node");
     expect(await engine.docker("wait", "node")).toBe("0");
+  });
+
+  test("its commands reach a secured node that runs as another user", async () => {
+    const tls = folder(0, 0o700);
+    const request =
+      "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost";
+    await engine.succeed([...request.split(" "), "-keyout", join(tls, "tls.key"), "-out", join(tls, "tls.crt")]);
+    copyFileSync(join(tls, "tls.crt"), join(tls, "ca.crt"));
+    await start(
+      `-v ${folder(1001, 0o755)}:/var/lib/odradek -v ${tls}:/tls -e ODRADEK_TLS_DIR=/tls ` +
+        "-e KAFKA_LISTENERS=SASL_SSL://:9092 -e KAFKA_ADVERTISED_LISTENERS=SASL_SSL://localhost:9092 " +
+        "-e ODRADEK_ADMIN_PASSWORD=password-of-admin -e ODRADEK_BROKER_PASSWORD=password-of-broker",
+    );
+    expect(await shell("odradek status")).toContain("up, controller");
   });
 
   test("prepares its folder after a first start that failed, and in an image from docker commit", async () => {
