@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { expect, test } from "vitest";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { assert, must } from "../../../lib/assert.ts";
@@ -54,8 +55,8 @@ class World {
   #appends: Append[] = [];
   /** The durable records, which the next coordinator reads. */
   readonly #log: { records: readonly StoredRecord[]; baseOffset: number }[] = [];
-  /** The offsets among those records. */
-  readonly #durable = new Map<CommittedOffset, number>();
+  /** The offsets among those records, by `offsetKey`. */
+  readonly #durable = new Set<string>();
   /** Some appends succeed but report a failure. */
   readonly #hides: boolean;
   #endOffset = 0;
@@ -252,7 +253,8 @@ class World {
   #store({ records, baseOffset }: Pick<Append, "records" | "baseOffset">): void {
     this.#log.push({ records, baseOffset });
     for (const record of records)
-      if (record.kind === "offset" && record.value !== null) this.#durable.set(record.value, baseOffset);
+      if (record.kind === "offset" && record.value !== null)
+        this.#durable.add(offsetKey(record, record.value, baseOffset));
   }
 
   #pass(ms: number): void {
@@ -527,10 +529,13 @@ class World {
 
   /** Every visible offset is in the log. */
   #checkOffsets(group: Group): void {
-    for (const { committed, appendedOffset, pendingCommits } of group.offsets.entries()) {
+    for (const { topic, partition, committed, appendedOffset, pendingCommits } of group.offsets.entries()) {
       assert(committed !== undefined || pendingCommits > 0, "an entry has an offset, or waits for one");
       if (committed !== undefined)
-        assert(this.#durable.get(committed) === appendedOffset, "offsets are visible only after they are stored");
+        assert(
+          this.#durable.has(offsetKey({ groupId: group.id, topic, partition }, committed, appendedOffset)),
+          "offsets are visible only after they are stored",
+        );
       assert(
         pendingCommits >= 0 && (pendingCommits === 0 || this.#appends.length > 0),
         "the count of pending commits is correct",
@@ -549,7 +554,10 @@ class World {
         offsets++;
         assert(
           loaded?.offsets.some(
-            (offset) => offset.topic === topic && offset.partition === partition && offset.committed === committed,
+            (offset) =>
+              offset.topic === topic &&
+              offset.partition === partition &&
+              isDeepStrictEqual(offset.committed, committed),
           ) === true,
           "an offset is in the log",
         );
@@ -621,3 +629,8 @@ test(`the invariants hold after each of ${steps} operations, for ${seeds} seeds`
   // The seeds must reach the branches that they are meant to cover.
   expect(expected.filter((what) => (seen.get(what) ?? 0) < shortOrFull(1, 20))).toEqual([]);
 }, 120_000);
+
+function offsetKey({ groupId, topic, partition }, value: CommittedOffset, baseOffset: number): string {
+  const { offset, leaderEpoch, metadata, commitWallMs, expireWallMs } = value;
+  return [baseOffset, groupId, topic, partition, offset, leaderEpoch, metadata, commitWallMs, expireWallMs].join();
+}
