@@ -252,7 +252,8 @@ export class ClusterWorld {
     const { files, listeners } = node.resources;
     // Client connections are exempt: they stay half closed until the peer closes or the process exits.
     const left = [...this.world.net.ends].filter(
-      ({ machine, localPort }) => machine.name === node.name && localPort !== BROKER_PORT,
+      ({ machine, localPort, isConnecting }) =>
+        machine.name === node.name && localPort !== BROKER_PORT && !isConnecting,
     );
     // A member in the same process may still hold resources.
     if (!this.members.includes(node) && files.length + listeners + left.length > 0) {

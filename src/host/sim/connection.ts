@@ -48,6 +48,7 @@ export class SimConnection implements Endpoint, Stalled {
   #peer: SimConnection | undefined;
 
   // Process side.
+  isConnecting = false;
   #handlers: ConnectionHandlers | undefined;
   #paused = false;
   #ending = false;

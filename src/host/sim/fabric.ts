@@ -31,6 +31,8 @@ export interface Endpoint extends Connection {
   readonly machine: Machine;
   readonly peerMachine: Machine;
   readonly life: Life;
+  /** Until `connect` resolves, the process has nothing that it could close. */
+  readonly isConnecting: boolean;
   processDied(): void;
   powerLost(): void;
   breakBoth(): void;

@@ -192,6 +192,7 @@ class Attempt implements Stalled {
       remotePort: from.port,
     });
     SimConnection.join(client, server);
+    client.isConnecting = true;
     this.#connection = client;
     this.#life.after(backUs, eventKinds.connected, () => this.#succeed());
     listener.life.after(backUs + fabric.delayUs(this.#machine, to), eventKinds.accept, () => {
@@ -205,6 +206,7 @@ class Attempt implements Stalled {
     if (this.#settled || connection === undefined) return;
     this.#settled = true;
     this.#timeout?.cancel();
+    connection.isConnecting = false;
     this.#resolve(connection);
   }
 
