@@ -162,7 +162,10 @@ export class StateLimit {
     return `The server's memory for ${stateName(this.kind)} is full${cause}. ${stateAction(largest)}.`;
   }
 
-  /** Whether the client may add the entry, of which it then counts as the holder. Without one, whether it has any room. */
+  /**
+   * Whether the client may add the entry. If so, the client is recorded as its holder.
+   * Without an entry, this only checks that the client has not reached its limit.
+   */
   admits(client: StateClient | undefined, demand: Demand, entry?: StateEntry): boolean {
     this.#checkHolders();
     const addedBytes = entry?.bytes ?? 0;

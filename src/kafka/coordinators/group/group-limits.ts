@@ -39,11 +39,9 @@ export class GroupLimits {
     const addedBytes = Bytes.member + protocolBytes(protocols) + (group?.hasMembers === true ? 0 : Bytes.activeGroup);
     if (!this.#members.admits(client, isModest ? "more" : "new", this.#growth(groupId, "memberBytes", addedBytes)))
       return { error: ErrorCode.GROUP_MAX_SIZE_REACHED, message: this.#members.refusal };
-    if (
-      group !== undefined ||
-      this.#groups.admits(client, "new", this.#growth(groupId, "countedBytes", groupBytes(groupId)))
-    )
-      return undefined;
+    if (group !== undefined) return undefined;
+    const newGroup = this.#growth(groupId, "countedBytes", groupBytes(groupId));
+    if (this.#groups.admits(client, "new", newGroup)) return undefined;
     return { error: ErrorCode.POLICY_VIOLATION, message: this.#groups.refusal };
   }
 
@@ -63,7 +61,10 @@ export class GroupLimits {
     return this.#groups.admits(client, demand, this.#growth(groupId, "countedBytes", addedBytes));
   }
 
-  /** What is added to a group is known by the group's size before it, and exists while the group is larger than that. */
+  /**
+   * Describes an addition to a group for the sample of holders. It counts for as long as the group is larger than it was
+   * before. The key rounds that size, so that members that leave and join again do not add up.
+   */
   #growth(groupId: string, size: "countedBytes" | "memberBytes", bytes: number): StateEntry {
     const sizeNow = (): number => {
       const group = this.#core().find(groupId);
