@@ -2,10 +2,10 @@
 
 /** JavaScript's functions that take any number of arguments, and what takes a list in their place. */
 const REPLACEMENTS = new Map([
-  ["max", "maxOf in src/lib/lists.ts"],
-  ["min", "minOf in src/lib/lists.ts"],
-  ["push", "pushAll in src/lib/lists.ts"],
-  ["unshift", "unshiftAll in src/lib/lists.ts"],
+  ["max", "maxOf in src/lib/collections/lists.ts"],
+  ["min", "minOf in src/lib/collections/lists.ts"],
+  ["push", "pushAll in src/lib/collections/lists.ts"],
+  ["unshift", "unshiftAll in src/lib/collections/lists.ts"],
   ["splice", "an array literal"],
   ["toSpliced", "an array literal"],
   ["of", "from()"],

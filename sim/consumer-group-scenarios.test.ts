@@ -11,7 +11,7 @@ import { decodeAssignment, encodeAssignment, encodeSubscription } from "../src/k
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { buildBatch } from "../src/kafka/records/build.ts";
 import { must } from "../src/lib/assert.ts";
-import { runSteps } from "../src/lib/steps.ts";
+import { runSteps } from "../src/lib/async/steps.ts";
 
 // Runs the group core with its real records, under lost responses, failed appends and failovers that lose the log's end.
 

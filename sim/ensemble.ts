@@ -3,7 +3,7 @@ import { withTripwires } from "../src/host/sim/tripwires.ts";
 import { World } from "../src/host/sim/world.ts";
 import { must } from "../src/lib/assert.ts";
 import { errorCode, toError } from "../src/lib/error.ts";
-import { parseProperties } from "../src/lib/properties.ts";
+import { parseProperties } from "../src/lib/java/properties.ts";
 import { loadMemberConfig } from "../src/zookeeper/config/load.ts";
 import { readMemberConfig } from "../src/zookeeper/config/member-config.ts";
 import { QuorumMember } from "../src/zookeeper/server/quorum-member.ts";

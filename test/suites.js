@@ -4,7 +4,7 @@
 const EXHAUSTIVE = [
   "src/admin/rebalance/plan.test.ts",
   "src/backup/{faults,limits}.test.ts",
-  "src/cli/{odradek/{rebalance,rebalance-faults,verify},deploy/move-replicas,kafka/perf-tests}.test.ts",
+  "src/cli/{odradek/{maintenance/rebalance,maintenance/rebalance-faults,health/verify},deploy/move-replicas,kafka/perf-tests}.test.ts",
   "src/deploy/{plan/member-change,kraft/kraft,security/stages}.test.ts",
   "src/host/sim/power-loss.test.ts",
   "src/kafka/broker/{fuzz,outage,repair-faults,request-bounds}.test.ts",
@@ -58,7 +58,7 @@ export const SUITES = [
     // They use this machine or replace modules.
     isolated: [
       "{src/{host,cluster},bench}/**/*.test.ts",
-      "src/cli/{deploy/sudo-password,io/output,odradek/{init,subject},server/process}.test.ts",
+      "src/cli/{deploy/sudo-password,io/output,odradek/{servers/init,subject},server/process}.test.ts",
       "src/kafka/{log/real-disk,log/work/record-work,network/server}.test.ts",
     ],
     vitest: { maxWorkers: "100%" },

@@ -1,5 +1,5 @@
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
-import type { Long } from "../../src/lib/long.ts";
+import type { Long } from "../../src/lib/bytes/long.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import type { DeletionCall, NumberedOffset, OffsetFetchCall, GroupCall } from "./group-history.ts";
 

@@ -6,7 +6,7 @@ import type { SimNode } from "../../src/host/sim/node.ts";
 import type { World } from "../../src/host/sim/world.ts";
 import { must } from "../../src/lib/assert.ts";
 import { errorCode, toError } from "../../src/lib/error.ts";
-import { parseProperties, type Properties } from "../../src/lib/properties.ts";
+import { parseProperties, type Properties } from "../../src/lib/java/properties.ts";
 import { Broker } from "../../src/kafka/broker/broker.ts";
 import { readBrokerConfig } from "../../src/kafka/config/broker-config.ts";
 import { readMemberConfig, type MemberConfig } from "../../src/zookeeper/config/member-config.ts";

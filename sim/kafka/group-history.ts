@@ -13,7 +13,7 @@ import { offsetCommit } from "../../src/kafka/protocol/messages/offset-commit.ts
 import { offsetDelete } from "../../src/kafka/protocol/messages/offset-delete.ts";
 import { offsetFetch } from "../../src/kafka/protocol/messages/offset-fetch.ts";
 import { syncGroup } from "../../src/kafka/protocol/messages/sync-group.ts";
-import type { Long } from "../../src/lib/long.ts";
+import type { Long } from "../../src/lib/bytes/long.ts";
 
 /** One request to a coordinator, and its outcome. `begun` and `ended` are positions in one global order. */
 interface RecordedRequest {

@@ -1,7 +1,7 @@
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { errorCode, isOperational } from "../../src/lib/error.ts";
 import type { Prng } from "../../src/lib/prng.ts";
-import { TaskGroup } from "../../src/lib/task-group.ts";
+import { TaskGroup } from "../../src/lib/async/task-group.ts";
 import type { Host } from "../../src/host/host.ts";
 import type { Consumer } from "../../src/kafka/client/consumer.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";

@@ -1,6 +1,6 @@
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { must } from "../../src/lib/assert.ts";
-import { TaskGroup } from "../../src/lib/task-group.ts";
+import { TaskGroup } from "../../src/lib/async/task-group.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
 import type { ConsumedRecord, Consumer } from "../../src/kafka/client/consumer.ts";
 import { fetchOffsets } from "../../src/kafka/client/group-offsets.ts";

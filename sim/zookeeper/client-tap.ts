@@ -1,7 +1,7 @@
 import type { Host } from "../../src/host/host.ts";
 import type { ConnectOptions } from "../../src/host/net.ts";
 import { must } from "../../src/lib/assert.ts";
-import { FrameDecoder } from "../../src/lib/frames.ts";
+import { FrameDecoder } from "../../src/lib/bytes/frames.ts";
 import { decodeConnectRequest } from "../../src/zookeeper/protocol/connect.ts";
 import { NO_SESSION, ZXID_ZERO, type SessionId, type Zxid } from "../../src/zookeeper/protocol/ids.ts";
 import { OpCode, Xid } from "../../src/zookeeper/protocol/op-codes.ts";

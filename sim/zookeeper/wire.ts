@@ -2,7 +2,7 @@ import { Reader } from "../../src/codec/reader.ts";
 import type { Decoded } from "../../src/codec/schema.ts";
 import { Writer } from "../../src/codec/writer.ts";
 import type { Network, Connection } from "../../src/host/net.ts";
-import { FrameDecoder } from "../../src/lib/frames.ts";
+import { FrameDecoder } from "../../src/lib/bytes/frames.ts";
 import { NO_SESSION, ZXID_ZERO, type SessionId, type Zxid } from "../../src/zookeeper/protocol/ids.ts";
 import {
   connectRequest,

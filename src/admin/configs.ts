@@ -8,7 +8,7 @@ import type {
 } from "../kafka/client/cluster-admin.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError, UsageError } from "../lib/error.ts";
-import { hideSecrets } from "../lib/secrets.ts";
+import { hideSecrets } from "../lib/text/secrets.ts";
 import { throwIfFailed } from "./admin.ts";
 
 /** The logic of the config commands. Source: core/…/admin/ConfigCommand.scala of Apache Kafka 2.7.1. */

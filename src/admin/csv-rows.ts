@@ -1,7 +1,7 @@
 import { CsvError, parse } from "csv-parse/sync";
 import { OperationalError } from "../lib/error.ts";
-import { parseLong } from "../lib/long-text.ts";
-import type { Long } from "../lib/long.ts";
+import { parseLong } from "../lib/text/long-text.ts";
+import type { Long } from "../lib/bytes/long.ts";
 
 /** Reads CSV as spreadsheets save it. */
 

@@ -1,7 +1,7 @@
 import { USER_FILE_BYTES_MAX } from "../host/disk.ts";
 import { OperationalError } from "../lib/error.ts";
-import type { Long } from "../lib/long.ts";
-import { printable } from "../lib/printable.ts";
+import type { Long } from "../lib/bytes/long.ts";
+import { printable } from "../lib/text/printable.ts";
 import { parseCsv, parseCsvInteger, type CsvRow } from "./csv-rows.ts";
 
 /** One line of a reset plan. `group` is set if the file has a group column. */

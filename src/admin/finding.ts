@@ -1,4 +1,4 @@
-import type { Address } from "../lib/address.ts";
+import type { Address } from "../lib/network/address.ts";
 
 /** A problem keeps something from working or will lose data. A warning is a risk. */
 export type Severity = "problem" | "warning";

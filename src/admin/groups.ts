@@ -8,7 +8,7 @@ import { GROUP_METADATA_TOPIC } from "../kafka/protocol/internal-topics.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { must } from "../lib/assert.ts";
 import { errorCode, OperationalError, UsageError } from "../lib/error.ts";
-import type { Long } from "../lib/long.ts";
+import type { Long } from "../lib/bytes/long.ts";
 import type { Admin } from "./admin.ts";
 import type { PlannedOffset } from "./csv.ts";
 import {

@@ -1,5 +1,5 @@
 import { assertNever } from "../lib/assert.ts";
-import { addLongs, maxLong, type Long } from "../lib/long.ts";
+import { addLongs, maxLong, type Long } from "../lib/bytes/long.ts";
 
 /** How to reset a group's offsets (KIP-122). Times are milliseconds since the epoch. */
 export type ResetScenario =

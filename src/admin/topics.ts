@@ -8,9 +8,9 @@ import type {
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError, UsageError } from "../lib/error.ts";
-import { javaHashMapOrder } from "../lib/java-hash.ts";
-import { javaPattern } from "../lib/java-pattern.ts";
-import { hideSecrets } from "../lib/secrets.ts";
+import { javaHashMapOrder } from "../lib/java/java-hash.ts";
+import { javaPattern } from "../lib/java/java-pattern.ts";
+import { hideSecrets } from "../lib/text/secrets.ts";
 import { throwIfFailed } from "./admin.ts";
 import { isAtMinIsr, isOffline, isUnderMinIsr, isUnderReplicated, type PartitionState } from "./health/predicates.ts";
 

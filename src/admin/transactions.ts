@@ -6,7 +6,7 @@ import { TRANSACTION_STATE_TOPIC } from "../kafka/protocol/internal-topics.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { isUndecidedTag } from "../kafka/protocol/undecided.ts";
 import { OperationalError } from "../lib/error.ts";
-import type { Long } from "../lib/long.ts";
+import type { Long } from "../lib/bytes/long.ts";
 import type { Admin } from "./admin.ts";
 import { comparePartitions, partitionName } from "./partitions.ts";
 

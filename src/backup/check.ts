@@ -1,8 +1,8 @@
 import type { Host } from "../host/host.ts";
 import { declaredBatchSize } from "../kafka/records/batch.ts";
 import { OperationalError } from "../lib/error.ts";
-import { forEach } from "../lib/for-each.ts";
-import { someOf } from "../lib/wording.ts";
+import { forEach } from "../lib/async/for-each.ts";
+import { someOf } from "../lib/text/wording.ts";
 import {
   DamagedFile,
   MANIFEST,

@@ -1,4 +1,4 @@
-import { counted, someOf } from "../lib/wording.ts";
+import { counted, someOf } from "../lib/text/wording.ts";
 import type { Manifest, PartitionCopy, TopicCopy } from "./format/manifest.ts";
 
 /** What a manifest records about possible loss, in the words that a backup, a check and a restore share. */

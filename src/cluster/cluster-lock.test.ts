@@ -5,7 +5,7 @@ import process from "node:process";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { HAS_PROC } from "../../test/support/harness/process-table.ts";
 import { realDisk } from "../host/real/disk.ts";
-import { tryLock } from "../host/real/file-lock.ts";
+import { tryLock } from "../host/real/files/file-lock.ts";
 import { ClusterLock, runningCluster } from "./cluster-lock.ts";
 
 let directory: string;

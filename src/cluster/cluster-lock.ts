@@ -3,7 +3,7 @@ import { join } from "node:path";
 import process from "node:process";
 import type { Disk, FileLock } from "../host/disk.ts";
 import { realTimers } from "../host/real/clock.ts";
-import { tryLock } from "../host/real/file-lock.ts";
+import { tryLock } from "../host/real/files/file-lock.ts";
 import { sleep } from "../host/wait.ts";
 import { errorCode, isOperational, OperationalError } from "../lib/error.ts";
 import { verifiedPids, type ClusterPids, type LockContent } from "./lock-holder.ts";

@@ -1,4 +1,4 @@
-import type { Address } from "../lib/address.ts";
+import type { Address } from "../lib/network/address.ts";
 import type { Listen } from "./layout.ts";
 
 export interface ClusterNode {

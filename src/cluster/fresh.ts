@@ -4,8 +4,8 @@ import { realDisk } from "../host/real/disk.ts";
 import { absolutePath, realPath } from "../host/real/system.ts";
 import { resolveVariables } from "../lib/config/providers.ts";
 import { errorCode, ignoreCodes, isOperational, OperationalError, toError } from "../lib/error.ts";
-import { pushAll } from "../lib/lists.ts";
-import { decodeProperties, placeOf, quoteProperty, type Properties, type Property } from "../lib/properties.ts";
+import { pushAll } from "../lib/collections/lists.ts";
+import { decodeProperties, placeOf, quoteProperty, type Properties, type Property } from "../lib/java/properties.ts";
 
 /**
  * Resets a node directory: removes all broker and ZooKeeper data, and keeps config and myid. Returns the removed paths.

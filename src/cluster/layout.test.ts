@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { must } from "../lib/assert.ts";
 import { errorCode, toError } from "../lib/error.ts";
-import { parseProperties } from "../lib/properties.ts";
+import { parseProperties } from "../lib/java/properties.ts";
 import { nodeCountWarnings, nodeFiles, planNodes, type ClusterPlan } from "./layout.ts";
 
 const plan: ClusterPlan = {

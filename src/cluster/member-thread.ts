@@ -5,7 +5,7 @@ import { assert } from "../lib/assert.ts";
 import type { OperationalCode } from "../lib/error-codes.ts";
 import { OperationalError } from "../lib/error.ts";
 import type { FamilyType } from "../lib/metrics.ts";
-import { multiline } from "../lib/printable.ts";
+import { multiline } from "../lib/text/printable.ts";
 import type { Observation, Observed } from "../node/metrics-endpoint.ts";
 import type { HostFaults } from "./faults/fault-state.ts";
 

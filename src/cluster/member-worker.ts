@@ -4,7 +4,7 @@ import { realHost } from "../host/real/host.ts";
 import { logLevelOf } from "../host/real/log-settings.ts";
 import { must } from "../lib/assert.ts";
 import { errorCode, errorText, toError } from "../lib/error.ts";
-import { printable } from "../lib/printable.ts";
+import { printable } from "../lib/text/printable.ts";
 import { observed, type Observed } from "../node/metrics-endpoint.ts";
 import { ObservedMember } from "../node/observed-member.ts";
 import { isNodeCountWarning } from "./layout.ts";

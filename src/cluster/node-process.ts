@@ -1,12 +1,12 @@
 import process from "node:process";
-import { markDisposable } from "../host/real/disposable.ts";
-import { skipLookupsAtExit } from "../host/real/exit.ts";
+import { markDisposable } from "../host/real/files/disposable.ts";
+import { skipLookupsAtExit } from "../host/real/process/exit.ts";
 import { realHost, type RealHost } from "../host/real/host.ts";
 import { logLevelOf } from "../host/real/log-settings.ts";
-import { acceptTermination } from "../host/real/terminate.ts";
+import { acceptTermination } from "../host/real/process/terminate.ts";
 import { must } from "../lib/assert.ts";
 import { errorText, toError } from "../lib/error.ts";
-import { printable } from "../lib/printable.ts";
+import { printable } from "../lib/text/printable.ts";
 import { ObservedBroker } from "../node/observed-broker.ts";
 import { runNode, type RunningNode } from "../node/run-node.ts";
 import { NO_HOST_FAULTS, type FaultState } from "./faults/fault-state.ts";

@@ -1,9 +1,9 @@
 import { isIPv4, isIPv6 } from "node:net";
 import { isWildcardAddress } from "../host/net.ts";
-import { isServed } from "../host/real/connect.ts";
+import { isServed } from "../host/real/sockets/connect.ts";
 import { realNetwork } from "../host/real/net.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
-import { hideSecrets } from "../lib/secrets.ts";
+import { hideSecrets } from "../lib/text/secrets.ts";
 import type { Listen } from "./layout.ts";
 import { listedProcess, openFiles, processEntries, procText } from "./processes.ts";
 

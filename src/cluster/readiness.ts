@@ -4,7 +4,7 @@ import type { Host } from "../host/host.ts";
 import { sleep } from "../host/wait.ts";
 import { KafkaClient, type ClusterMetadata } from "../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../kafka/client/security.ts";
-import type { Address } from "../lib/address.ts";
+import type { Address } from "../lib/network/address.ts";
 import { toError } from "../lib/error.ts";
 
 export interface Brokers {

@@ -1,9 +1,9 @@
 import { USER_FILE_BYTES_MAX } from "../host/disk.ts";
 import { isWildcardAddress } from "../host/net.ts";
 import { realDisk } from "../host/real/disk.ts";
-import { isLoopback } from "../lib/address.ts";
+import { isLoopback } from "../lib/network/address.ts";
 import { must } from "../lib/assert.ts";
-import { decodeProperties } from "../lib/properties.ts";
+import { decodeProperties } from "../lib/java/properties.ts";
 import { listenForRegistry, type ListenerOptions, type RegistryListener } from "../registry/listener.ts";
 import { DEFAULT_TOPIC, type RegistrySettings } from "../registry/messages.ts";
 import { NODE_IDENTITY_FILE } from "../node/security/settings.ts";

@@ -4,7 +4,7 @@ import { BrokerProbes } from "../admin/health/survey-brokers.ts";
 import { takeSnapshot, type ClusterSnapshot } from "../admin/health/snapshot.ts";
 import type { Host } from "../host/host.ts";
 import { KafkaClient } from "../kafka/client/kafka-client.ts";
-import type { Address } from "../lib/address.ts";
+import type { Address } from "../lib/network/address.ts";
 import { memberState, type MemberMode } from "../zookeeper/client/four-letter-word.ts";
 import type { Brokers } from "./readiness.ts";
 import type { AdminAccess } from "./security.ts";

@@ -3,7 +3,7 @@ import { readableLines } from "../host/log-text.ts";
 import { logLevelOf } from "../host/real/log-settings.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
-import { formatted, multiline } from "../lib/printable.ts";
+import { formatted, multiline } from "../lib/text/printable.ts";
 import type { FaultState } from "./faults/fault-state.ts";
 import { NodeChild, type NodeEnd, type NodePaths } from "./node-child.ts";
 import { lastLines, rotateNodeLog } from "./node-log.ts";

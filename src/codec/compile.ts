@@ -1,5 +1,5 @@
 import { assert } from "../lib/assert.ts";
-import type { Steps } from "../lib/steps.ts";
+import type { Steps } from "../lib/async/steps.ts";
 import { lengthEncoding, placeOf, type LengthEncoding, type RecordShape } from "./encoding.ts";
 import { Reader } from "./reader.ts";
 import { covers, defaultOf, type Field, type Fields, type ScalarKind, type Type } from "./model.ts";

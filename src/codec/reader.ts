@@ -1,5 +1,5 @@
-import { int32At, readInt64 } from "../lib/int64.ts";
-import type { Long } from "../lib/long.ts";
+import { int32At, readInt64 } from "../lib/bytes/int64.ts";
+import type { Long } from "../lib/bytes/long.ts";
 import { decodeString } from "./short-strings.ts";
 
 /**

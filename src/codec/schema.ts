@@ -1,4 +1,4 @@
-import { runSteps, type Steps } from "../lib/steps.ts";
+import { runSteps, type Steps } from "../lib/async/steps.ts";
 import { compile, compileSteps, type Compiled, type CompiledSteps } from "./compile.ts";
 import { Reader } from "./reader.ts";
 import {

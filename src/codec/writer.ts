@@ -1,7 +1,7 @@
 import { assert } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
-import { setInt32At } from "../lib/int64.ts";
-import type { Long } from "../lib/long.ts";
+import { setInt32At } from "../lib/bytes/int64.ts";
+import type { Long } from "../lib/bytes/long.ts";
 
 /** Buffers of at least this size are referenced instead of copied. */
 const REFERENCE_BYTES_MIN = 1024;

@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { createAdaptorServer } from "@hono/node-server";
-import { skipLookupsAtExit } from "../host/real/exit.ts";
+import { skipLookupsAtExit } from "../host/real/process/exit.ts";
 import { realHost } from "../host/real/host.ts";
 import { OperationalError, relayed, toError } from "../lib/error.ts";
 import type { ConsoleSettings, Controls, FromConsole, ToConsole } from "./messages.ts";

@@ -1,4 +1,4 @@
-import { ServedPort, type ServedPortOptions } from "../host/real/served-port.ts";
+import { ServedPort, type ServedPortOptions } from "../host/real/sockets/served-port.ts";
 import { errorCode, toError } from "../lib/error.ts";
 import type { ConsoleSettings, Controls, FromConsole, ToConsole } from "./messages.ts";
 

@@ -1,5 +1,5 @@
-import type { Address } from "../lib/address.ts";
-import type { Environment } from "../lib/java-options.ts";
+import type { Address } from "../lib/network/address.ts";
+import type { Environment } from "../lib/java/java-options.ts";
 import type { RegistryAddress } from "../schemas/client.ts";
 import type { FaultControl } from "./server/fault-control.ts";
 import type { NodeControl } from "./server/node-control.ts";

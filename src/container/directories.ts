@@ -1,6 +1,6 @@
 import { splitList } from "../kafka/config/listeners.ts";
 import { must } from "../lib/assert.ts";
-import { decodeProperties } from "../lib/properties.ts";
+import { decodeProperties } from "../lib/java/properties.ts";
 import type { Machine } from "./machine.ts";
 import type { Given, Roles } from "./given.ts";
 import type { Variables } from "./variables.ts";

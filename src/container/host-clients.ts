@@ -3,7 +3,7 @@ import type { RequestContext, Route } from "../kafka/network/request.ts";
 import { describeCluster } from "../kafka/protocol/messages/describe-cluster.ts";
 import { findCoordinator } from "../kafka/protocol/messages/find-coordinator.ts";
 import { metadata } from "../kafka/protocol/messages/metadata.ts";
-import { isLoopback } from "../lib/address.ts";
+import { isLoopback } from "../lib/network/address.ts";
 import { HOST_LISTENER } from "./listeners.ts";
 
 export interface Network {

@@ -1,5 +1,5 @@
 import { splitList } from "../kafka/config/listeners.ts";
-import { formatHost, isLoopback, parseAddress, type Address } from "../lib/address.ts";
+import { formatHost, isLoopback, parseAddress, type Address } from "../lib/network/address.ts";
 import type { Given, Roles } from "./given.ts";
 import { isSecured, protocolsOf } from "./listeners.ts";
 import type { Login } from "./logins.ts";

@@ -2,7 +2,7 @@ import { isWildcardAddress } from "../host/net.ts";
 import { parseEndpoints, parseProtocolMap, splitList } from "../kafka/config/listeners.ts";
 import type { Endpoint } from "../kafka/protocol/endpoint.ts";
 import { securityProtocols, type SecurityProtocol } from "../kafka/protocol/security-protocol.ts";
-import { formatAddress, isLoopback, type Address } from "../lib/address.ts";
+import { formatAddress, isLoopback, type Address } from "../lib/network/address.ts";
 import type { Settings } from "./settings.ts";
 import type { Variables } from "./variables.ts";
 

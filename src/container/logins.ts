@@ -1,4 +1,4 @@
-import { formatLoginModule } from "../lib/jaas.ts";
+import { formatLoginModule } from "../lib/java/jaas.ts";
 import type { Variables } from "./variables.ts";
 
 export interface Login {

@@ -1,4 +1,4 @@
-import type { Environment } from "../lib/java-options.ts";
+import type { Environment } from "../lib/java/java-options.ts";
 
 /** What the translation may know of the container that it runs in. */
 export interface Machine {

@@ -1,4 +1,4 @@
-import { JAAS_FILE_PROPERTY } from "../lib/jaas-file.ts";
+import { JAAS_FILE_PROPERTY } from "../lib/java/jaas-file.ts";
 import { isAuthProviderKey, SASL_PROVIDER } from "../zookeeper/config/security-keys.ts";
 import type { Given } from "./given.ts";
 import { isSecured } from "./listeners.ts";

@@ -1,5 +1,5 @@
 import { splitList } from "../kafka/config/listeners.ts";
-import { formatHost, isLoopback, parseAddress } from "../lib/address.ts";
+import { formatHost, isLoopback, parseAddress } from "../lib/network/address.ts";
 import { parseMember, type Member } from "../zookeeper/config/ensemble.ts";
 import { hasMemberVolume } from "./directories.ts";
 import type { Given, Roles } from "./given.ts";

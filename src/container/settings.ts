@@ -1,4 +1,4 @@
-import { decodeProperties, placeOf, type Property } from "../lib/properties.ts";
+import { decodeProperties, placeOf, type Property } from "../lib/java/properties.ts";
 import type { Server } from "../node/config/kinds.ts";
 import { nodeSettings } from "../node/config/settings.ts";
 import type { NodeSpec } from "../node/config/spec.ts";

@@ -1,6 +1,6 @@
 import { isUp, type ClusterFacts } from "../admin/health/facts.ts";
 import { partitionsWhere, replicationFactor } from "../admin/health/predicates.ts";
-import { maxOf, minOf } from "../lib/lists.ts";
+import { maxOf, minOf } from "../lib/collections/lists.ts";
 
 const NAMED_MAX = 3;
 /** Requests to stop that are further apart need not mean the whole cluster: an update and its rollback make two. */

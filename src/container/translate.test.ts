@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { readBrokerConfig } from "../kafka/config/broker-config.ts";
-import { parseJaasFile } from "../lib/jaas.ts";
+import { parseJaasFile } from "../lib/java/jaas.ts";
 import { readMemberConfig } from "../zookeeper/config/member-config.ts";
 import type { Machine } from "./machine.ts";
 import { withFilePaths } from "./named-files.ts";

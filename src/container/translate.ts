@@ -1,10 +1,10 @@
 import { parseDeclaredTopic } from "../admin/declared-topics.ts";
 import type { NewTopic } from "../kafka/client/cluster-admin.ts";
 import { splitList } from "../kafka/config/listeners.ts";
-import { isLoopback, type Address } from "../lib/address.ts";
+import { isLoopback, type Address } from "../lib/network/address.ts";
 import { OperationalError } from "../lib/error.ts";
-import { JAAS_FILE_PROPERTY } from "../lib/jaas-file.ts";
-import type { Properties } from "../lib/properties.ts";
+import { JAAS_FILE_PROPERTY } from "../lib/java/jaas-file.ts";
+import type { Properties } from "../lib/java/properties.ts";
 import { readJavaOptions } from "../zookeeper/config/java-options.ts";
 import { secureBroker, setAsideProtocols } from "./broker-security.ts";
 import { brokerVariableNear, readBrokerVariables } from "./broker-variables.ts";

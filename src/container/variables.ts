@@ -1,6 +1,6 @@
 import { ConfigError, type ConfigNote } from "../lib/config/read.ts";
 import { plainMessage, toError } from "../lib/error.ts";
-import { decodeText } from "../lib/text-file.ts";
+import { decodeText } from "../lib/text/text-file.ts";
 import type { Machine } from "./machine.ts";
 
 export interface Variable {

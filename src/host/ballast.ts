@@ -1,5 +1,5 @@
 import { isOperational, plainMessage, toError } from "../lib/error.ts";
-import { TaskGroup } from "../lib/task-group.ts";
+import { TaskGroup } from "../lib/async/task-group.ts";
 import type { Timer } from "./clock.ts";
 import type { Disk } from "./disk.ts";
 import type { Host } from "./host.ts";

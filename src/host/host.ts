@@ -1,4 +1,4 @@
-import type { BufferPool } from "../lib/buffer-pool.ts";
+import type { BufferPool } from "../lib/bytes/buffer-pool.ts";
 import type { Clock, Timers } from "./clock.ts";
 import type { Disk } from "./disk.ts";
 import type { FileIdentity } from "./file-identity.ts";

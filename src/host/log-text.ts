@@ -1,4 +1,4 @@
-import { printable } from "../lib/printable.ts";
+import { printable } from "../lib/text/printable.ts";
 
 /** The readable form of a JSON log line, for terminals, the journal and `odradek logs`. */
 

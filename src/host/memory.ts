@@ -1,6 +1,6 @@
 import { OperationalError } from "../lib/error.ts";
-import type { Environment } from "../lib/java-options.ts";
-import { parseSize } from "../lib/size.ts";
+import type { Environment } from "../lib/java/java-options.ts";
+import { parseSize } from "../lib/text/size.ts";
 
 const MIB = 2 ** 20;
 /** What a server takes before it has clients: code, stacks and young generations. */

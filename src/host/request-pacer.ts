@@ -1,5 +1,5 @@
 import { toError } from "../lib/error.ts";
-import type { Steps } from "../lib/steps.ts";
+import type { Steps } from "../lib/async/steps.ts";
 import type { Host } from "./host.ts";
 
 /** The work that a request may do in one turn of the event loop, in items. */

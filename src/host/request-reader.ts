@@ -1,4 +1,4 @@
-import { copyUnlessInPlace } from "../lib/frames.ts";
+import { copyUnlessInPlace } from "../lib/bytes/frames.ts";
 import type { Host } from "./host.ts";
 import { CHECK_INTERVAL_MS, type Claimant, type Lane, type RequestBudget, type RequestKind } from "./request-budget.ts";
 

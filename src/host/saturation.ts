@@ -1,4 +1,4 @@
-import { minOf } from "../lib/lists.ts";
+import { minOf } from "../lib/collections/lists.ts";
 
 /** Not a setting: a broker describes it while it has a value, so that `doctor` needs no metrics port. */
 export const SATURATION_CONFIG = "odradek.cpu.saturation";

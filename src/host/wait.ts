@@ -1,4 +1,4 @@
-import type { Steps } from "../lib/steps.ts";
+import type { Steps } from "../lib/async/steps.ts";
 import type { Timers } from "./clock.ts";
 
 /** The sleep of one loop, which other code can cut short. */

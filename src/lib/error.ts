@@ -1,6 +1,6 @@
 import { types } from "node:util";
 import type { OperationalCode, RelayedCode } from "./error-codes.ts";
-import { multiline, printable, type Formatted, type Printable } from "./printable.ts";
+import { multiline, printable, type Formatted, type Printable } from "./text/printable.ts";
 
 /** An operational failure: `code` for programs, the message for people (what is wrong, where, what to do). */
 export class OperationalError extends Error {

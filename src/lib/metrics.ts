@@ -1,4 +1,4 @@
-import { printable } from "./printable.ts";
+import { printable } from "./text/printable.ts";
 
 /**
  * Metrics and their text format. Hot paths only update a field of the owning object or a Histogram, with no lookup or

@@ -1,11 +1,11 @@
 import type { Logger } from "../host/log.ts";
-import { openFileLimit } from "../host/real/descriptors.ts";
-import { serveHttp, type HttpServer, type Page } from "../host/real/http.ts";
-import { processEnvironment } from "../host/real/process-facts.ts";
-import { openDescriptors } from "../host/real/process-metrics.ts";
-import { formatAddress } from "../lib/address.ts";
+import { openFileLimit } from "../host/real/files/descriptors.ts";
+import { serveHttp, type HttpServer, type Page } from "../host/real/http/http.ts";
+import { processEnvironment } from "../host/real/process/process-facts.ts";
+import { openDescriptors } from "../host/real/process/process-metrics.ts";
+import { formatAddress } from "../lib/network/address.ts";
 import { OperationalError, toError } from "../lib/error.ts";
-import { jsonChunks } from "../lib/json-stream.ts";
+import { jsonChunks } from "../lib/text/json-stream.ts";
 import type { MemberConfig } from "../zookeeper/config/member-config.ts";
 import {
   ADMIN_COMMANDS,

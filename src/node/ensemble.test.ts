@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from "vitest";
 import type { SimNode } from "../host/sim/node.ts";
 import { World } from "../host/sim/world.ts";
 import { must } from "../lib/assert.ts";
-import { parseProperties } from "../lib/properties.ts";
+import { parseProperties } from "../lib/java/properties.ts";
 import { CreateFlag } from "../zookeeper/protocol/op-codes.ts";
 import { ZooKeeperClient } from "../zookeeper/client/client.ts";
 import { readMemberConfig } from "../zookeeper/config/member-config.ts";

@@ -1,9 +1,9 @@
 import type { RealHost } from "../host/real/host.ts";
-import { serveHttp, type HttpServer, type Page } from "../host/real/http.ts";
-import { loopFamilies, processFamilies } from "../host/real/process-metrics.ts";
+import { serveHttp, type HttpServer, type Page } from "../host/real/http/http.ts";
+import { loopFamilies, processFamilies } from "../host/real/process/process-metrics.ts";
 import { OperationalError, toError } from "../lib/error.ts";
 import { family, labels, METRICS_CONTENT_TYPE, prepareMetrics, renderMetrics, type Family } from "../lib/metrics.ts";
-import { printable } from "../lib/printable.ts";
+import { printable } from "../lib/text/printable.ts";
 
 /** The readiness and metrics of one component (broker or member) at one moment. */
 export interface Observation {

@@ -1,5 +1,5 @@
-import { diskFamilies } from "../host/real/disk-metrics.ts";
-import type { HttpServer } from "../host/real/http.ts";
+import { diskFamilies } from "../host/real/files/disk-metrics.ts";
+import type { HttpServer } from "../host/real/http/http.ts";
 import type { RealHost } from "../host/real/host.ts";
 import type { Broker, BrokerOptions } from "../kafka/broker/broker.ts";
 import { loadBrokerConfig } from "../kafka/config/load.ts";

@@ -1,7 +1,7 @@
-import { diskFamilies } from "../host/real/disk-metrics.ts";
-import type { HttpServer } from "../host/real/http.ts";
+import { diskFamilies } from "../host/real/files/disk-metrics.ts";
+import type { HttpServer } from "../host/real/http/http.ts";
 import type { RealHost } from "../host/real/host.ts";
-import type { Properties } from "../lib/properties.ts";
+import type { Properties } from "../lib/java/properties.ts";
 import { loadMemberConfig } from "../zookeeper/config/load.ts";
 import { PROMETHEUS_PROVIDER } from "../zookeeper/config/member-keys.ts";
 import { serveAdmin } from "./admin-server.ts";

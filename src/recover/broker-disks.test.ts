@@ -3,7 +3,7 @@ import { World } from "../host/sim/world.ts";
 import { readBrokerConfig } from "../kafka/config/broker-config.ts";
 import { testBatch } from "../kafka/log/testing.ts";
 import { setBatchOffsetAndEpoch } from "../kafka/records/batch.ts";
-import { parseProperties } from "../lib/properties.ts";
+import { parseProperties } from "../lib/java/properties.ts";
 import { readBrokerDisks } from "./broker-disks.ts";
 
 test("a log's end is found from its last index entry, without loading the padded index", async () => {

@@ -3,7 +3,7 @@ import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import type { LogEnd } from "../kafka/replication/repair/peer.ts";
 import { compareEnds } from "../kafka/replication/repair/plan.ts";
 import { assign, decodeTopic, encodePartitionState, encodeTopic } from "../kafka/znodes/topic.ts";
-import { counted } from "../lib/wording.ts";
+import { counted } from "../lib/text/wording.ts";
 import type { Election, HostOf } from "./orders.ts";
 
 /** Choosing a partition's leader, for a stopped cluster and for a running one. */

@@ -25,7 +25,7 @@ import {
 import { decodePartitionState } from "../kafka/znodes/topic.ts";
 import { ZooKeeperSession } from "../kafka/znodes/zookeeper-session.ts";
 import { must } from "../lib/assert.ts";
-import { forEach } from "../lib/for-each.ts";
+import { forEach } from "../lib/async/for-each.ts";
 import { ZooKeeperClient } from "../zookeeper/client/client.ts";
 import type { BrokerSetup } from "./broker-settings.ts";
 import { encodeElection, grouped, nameOf, withReplicas } from "./elections.ts";

@@ -1,6 +1,6 @@
-import { ServedPort } from "../host/real/served-port.ts";
+import { ServedPort } from "../host/real/sockets/served-port.ts";
 import type { TlsIdentity } from "../host/tls.ts";
-import { formatAddress } from "../lib/address.ts";
+import { formatAddress } from "../lib/network/address.ts";
 import { errorCode, OperationalError, plainMessage, relayed, toError } from "../lib/error.ts";
 import type { FromRegistry, RegistrySettings, ToRegistry } from "./messages.ts";
 

@@ -1,5 +1,5 @@
-import type { Address } from "../lib/address.ts";
-import type { Environment } from "../lib/java-options.ts";
+import type { Address } from "../lib/network/address.ts";
+import type { Environment } from "../lib/java/java-options.ts";
 import { SCHEMAS_TOPIC } from "../schemas/topic.ts";
 
 export const DEFAULT_REGISTRY_PORT = 8081;

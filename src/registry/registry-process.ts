@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import process from "node:process";
-import { skipLookupsAtExit } from "../host/real/exit.ts";
+import { skipLookupsAtExit } from "../host/real/process/exit.ts";
 import { realHost } from "../host/real/host.ts";
 import { logStyleOf } from "../host/real/log-settings.ts";
 import { boundedThread } from "../host/real/threads.ts";

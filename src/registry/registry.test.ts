@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { avroRecord, inlineSchemaWork } from "../../test/support/registry/schemas.ts";
 import { compacted, serve, stored, storedSchema } from "../../test/support/registry/server.ts";
 import { realHost } from "../host/real/host.ts";
-import { sendHttp } from "../host/real/http-request.ts";
+import { sendHttp } from "../host/real/http/http-request.ts";
 import { RegistryClient } from "../schemas/client.ts";
 import { framed, RecordDecoder } from "../schemas/record-decoder.ts";
 

@@ -1,4 +1,4 @@
-import { sizeText } from "../lib/wording.ts";
+import { sizeText } from "../lib/text/wording.ts";
 import { AvroSchema } from "./avro/schema.ts";
 import { JsonSchema } from "./json/schema.ts";
 import { ProtobufSchema } from "./protobuf/schema.ts";

@@ -1,4 +1,4 @@
-import { sizeText } from "../lib/wording.ts";
+import { sizeText } from "../lib/text/wording.ts";
 import { invalidSchema, SCHEMA_LIMITS, type SchemaDependency, type SchemaReference, type SchemaType } from "./types.ts";
 
 export interface ReferencedSchema {

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { commandLineOf } from "../../src/host/real/command-line.ts";
+import { commandLineOf } from "../../src/host/real/process/command-line.ts";
 import { expectConsoleServes } from "../support/clusters/console.ts";
 import { freePlace, isAlive, odradek, ODRADEK, up } from "../support/clusters/local-cluster.ts";
 import { childrenOf, HAS_PROC } from "../support/harness/process-table.ts";

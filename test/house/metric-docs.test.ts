@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { CallbackTimes } from "../../src/host/real/callbacks.ts";
-import { diskFamilies } from "../../src/host/real/disk-metrics.ts";
-import { loopFamilies } from "../../src/host/real/process-metrics.ts";
+import { CallbackTimes } from "../../src/host/real/process/callbacks.ts";
+import { diskFamilies } from "../../src/host/real/files/disk-metrics.ts";
+import { loopFamilies } from "../../src/host/real/process/process-metrics.ts";
 import { createTopics } from "../../src/kafka/protocol/messages/create-topics.ts";
 import { prepareMetrics, type Family } from "../../src/lib/metrics.ts";
-import { parseProperties } from "../../src/lib/properties.ts";
+import { parseProperties } from "../../src/lib/java/properties.ts";
 import { serveMetrics } from "../../src/node/metrics-endpoint.ts";
 import { readMemberConfig } from "../../src/zookeeper/config/member-config.ts";
 import { StandaloneMember } from "../../src/zookeeper/server/standalone-member.ts";

@@ -11,8 +11,8 @@ import { BrokerTls } from "../../src/kafka/broker/security/listener-tls.ts";
 import { readBrokerConfig } from "../../src/kafka/config/broker-config.ts";
 import { clientTlsOf } from "../../src/kafka/security/tls/client-properties.ts";
 import { Secret } from "../../src/lib/config/key.ts";
-import { derChildren, derElements } from "../../src/lib/der.ts";
-import { parseProperties } from "../../src/lib/properties.ts";
+import { derChildren, derElements } from "../../src/lib/bytes/der.ts";
+import { parseProperties } from "../../src/lib/java/properties.ts";
 import { temporaryDirectory } from "../support/harness/processes.ts";
 import { StoreFactory } from "../support/security/tutorial-stores.ts";
 

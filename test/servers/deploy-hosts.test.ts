@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { shellWord } from "../../src/lib/shell-word.ts";
+import { shellWord } from "../../src/lib/text/shell-word.ts";
 import { childEnvironment, eventually } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { Deployment } from "./deployment.ts";

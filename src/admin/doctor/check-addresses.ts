@@ -1,4 +1,4 @@
-import { formatAddress, isLoopback, sameAddress } from "../../lib/address.ts";
+import { formatAddress, isLoopback, sameAddress } from "../../lib/network/address.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { hungFix, portFix, problem, warning, type Finding } from "../finding.ts";
 import type { ClusterFacts } from "../health/facts.ts";

@@ -1,5 +1,5 @@
-import { formatAddress } from "../../lib/address.ts";
-import { someOf } from "../../lib/wording.ts";
+import { formatAddress } from "../../lib/network/address.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { problem, type Finding } from "../finding.ts";
 import { isUp, type ClusterFacts } from "../health/facts.ts";
 

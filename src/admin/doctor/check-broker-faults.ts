@@ -1,5 +1,5 @@
 import { describeFaults, findFaults, type Faults } from "../../kafka/znodes/demotion-policy.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { problem, type Finding } from "../finding.ts";
 import type { BrokerFacts, ClusterFacts } from "../health/facts.ts";
 import { portErrorText } from "../health/wording.ts";

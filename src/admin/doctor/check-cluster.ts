@@ -1,6 +1,6 @@
-import { formatAddress, sameAddress } from "../../lib/address.ts";
-import { shellWord } from "../../lib/shell-word.ts";
-import { counted, someOf } from "../../lib/wording.ts";
+import { formatAddress, sameAddress } from "../../lib/network/address.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { hungFix, portFix, problem, warning, type Finding } from "../finding.ts";
 import { buildLines, isMixed, serviceBuilds } from "../health/builds.ts";
 import {

@@ -1,4 +1,4 @@
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { problem, type Finding } from "../finding.ts";
 import { isFull, type ClusterFacts } from "../health/facts.ts";
 

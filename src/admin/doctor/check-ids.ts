@@ -1,6 +1,6 @@
-import { formatAddress, sameAddress } from "../../lib/address.ts";
-import { maxOf } from "../../lib/lists.ts";
-import { shellWord } from "../../lib/shell-word.ts";
+import { formatAddress, sameAddress } from "../../lib/network/address.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import { isUp, type ClusterFacts, type ServerLine } from "../health/facts.ts";
 import type { Facts, NodeFacts } from "./facts.ts";

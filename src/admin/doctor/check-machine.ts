@@ -1,5 +1,5 @@
-import { shellWord } from "../../lib/shell-word.ts";
-import { sizeText, someOf } from "../../lib/wording.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
+import { sizeText, someOf } from "../../lib/text/wording.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import { ROLE_NAMES, servicesOf, type DirectoryFacts, type Facts, type ServiceFacts, type UnitFacts } from "./facts.ts";
 import { checkMounted } from "./mounts.ts";

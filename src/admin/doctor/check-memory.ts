@@ -1,7 +1,7 @@
 import type { MemoryPressure } from "../../host/memory-pressure.ts";
 import { stateAction, stateName } from "../../host/state-limits.ts";
-import { formatAddress } from "../../lib/address.ts";
-import { sizeText } from "../../lib/wording.ts";
+import { formatAddress } from "../../lib/network/address.ts";
+import { sizeText } from "../../lib/text/wording.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import { isDemoted } from "./check-broker-faults.ts";
 import type { Facts } from "./facts.ts";

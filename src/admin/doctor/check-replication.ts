@@ -1,6 +1,6 @@
-import { maxOf } from "../../lib/lists.ts";
-import { shellWord } from "../../lib/shell-word.ts";
-import { counted, someOf } from "../../lib/wording.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import type { ReplicationKey, ReplicationSettings, TopicFacts } from "../health/facts.ts";

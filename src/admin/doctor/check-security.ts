@@ -1,4 +1,4 @@
-import { counted, someOf } from "../../lib/wording.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { RENEWAL_MS } from "../../node/security/credentials.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import type { CertificateFacts, SecurityFacts } from "../health/facts.ts";

@@ -1,4 +1,4 @@
-import { counted, someOf } from "../../lib/wording.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { warning, type Finding } from "../finding.ts";
 import { machineCount, sharedMachines } from "../health/machines.ts";
 import { partitionsWhere } from "../health/predicates.ts";

@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import { shellWord } from "../../lib/shell-word.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
 import { problem, type Finding } from "../finding.ts";
 import type { DirectoryFacts } from "./facts.ts";
 

@@ -1,9 +1,9 @@
-import { pushAll } from "../../lib/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { servicesOf, type Facts } from "./facts.ts";
 import type { CheckResult, Finding, Severity } from "../finding.ts";
 import { buildLines, serviceBuilds } from "../health/builds.ts";
 import { isRunning, isUp } from "../health/facts.ts";
-import { counted } from "../../lib/wording.ts";
+import { counted } from "../../lib/text/wording.ts";
 
 const WIDTH = 100;
 const MARGIN = " ".repeat(9);

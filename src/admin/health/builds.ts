@@ -1,7 +1,7 @@
 import type { Api } from "../../kafka/protocol/api.ts";
 import { leaderAndIsr } from "../../kafka/protocol/messages/leader-and-isr.ts";
 import { metadata } from "../../kafka/protocol/messages/metadata.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import type { ClusterFacts } from "./facts.ts";
 
 export interface ServiceBuild {

@@ -1,8 +1,8 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
-import type { Address } from "../../lib/address.ts";
-import { maxOf } from "../../lib/lists.ts";
+import type { Address } from "../../lib/network/address.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
 
 /** The controllers of a KRaft cluster, as their leader sees them. */
 export interface Quorum {

@@ -1,5 +1,5 @@
 import type { BrokerRegistration } from "../../kafka/znodes/broker.ts";
-import { formatAddress, sameAddress, type Address } from "../../lib/address.ts";
+import { formatAddress, sameAddress, type Address } from "../../lib/network/address.ts";
 import type { PortFacts } from "./facts.ts";
 import type { BrokerProbes } from "./survey-brokers.ts";
 

@@ -1,6 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
-import { formatAddress, isLoopback, type Address } from "../../lib/address.ts";
+import { formatAddress, isLoopback, type Address } from "../../lib/network/address.ts";
 import type { CertificateFacts, MemberFacts } from "./facts.ts";
 import type { Znodes } from "./survey-zookeeper.ts";
 import type { ClusterTarget } from "./target.ts";

@@ -3,7 +3,7 @@ import { decodeBrokerRegistration, type BrokerRegistration } from "../../kafka/z
 import { decodeClusterId } from "../../kafka/znodes/cluster.ts";
 import { decodeObservations, type HealthReport } from "../../kafka/znodes/health.ts";
 import { incarnationOfPath, paths } from "../../kafka/znodes/paths.ts";
-import { formatAddress, type Address } from "../../lib/address.ts";
+import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";

@@ -4,7 +4,7 @@ import { parseSaturation, SATURATION_CONFIG } from "../../host/saturation.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { protocolOf } from "../../kafka/client/security.ts";
 import type { BrokerRegistration } from "../../kafka/znodes/broker.ts";
-import { formatAddress, isLoopback, sameAddress, type Address } from "../../lib/address.ts";
+import { formatAddress, isLoopback, sameAddress, type Address } from "../../lib/network/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";

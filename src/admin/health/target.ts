@@ -1,5 +1,5 @@
 import type { ClientSecurity } from "../../kafka/client/security.ts";
-import type { Address } from "../../lib/address.ts";
+import type { Address } from "../../lib/network/address.ts";
 import type { ConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import type { ServerLine } from "./facts.ts";

@@ -1,5 +1,5 @@
 import { must } from "../../lib/assert.ts";
-import { unshiftAll } from "../../lib/lists.ts";
+import { unshiftAll } from "../../lib/collections/lists.ts";
 import { canMove, firstIndex, move, type Holder, type Slot } from "./layout.ts";
 import { eachWidestPair, level } from "./level.ts";
 

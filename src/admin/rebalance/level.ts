@@ -1,5 +1,5 @@
 import { must } from "../../lib/assert.ts";
-import { minOf } from "../../lib/lists.ts";
+import { minOf } from "../../lib/collections/lists.ts";
 import type { Holder, Slot } from "./layout.ts";
 
 /** Something that brokers have a number of, and that they can pass on one partition at a time. */

@@ -1,7 +1,7 @@
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { counted, someOf } from "../../lib/wording.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { comparePartitions, partitionName } from "../partitions.ts";
 import { balanceBytes, balanceLeaders, balanceReplicas } from "./balance.ts";
 import {

@@ -1,4 +1,4 @@
-import { pushAll } from "../../lib/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import type { Mover } from "./execute.ts";
 import type { Goal, Move, Plan } from "./plan.ts";
 import { planFor, type Survey } from "./survey.ts";

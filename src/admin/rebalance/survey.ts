@@ -1,7 +1,7 @@
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { replicasOn } from "../../kafka/client/log-dirs.ts";
 import { listReassignments, type Reassignment } from "../../kafka/client/reassignments.ts";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { sharedMachines } from "../health/machines.ts";
 import { comparePartitions, partitionName } from "../partitions.ts";
 import type { ClusterLayout, PlacedPartition } from "./layout.ts";

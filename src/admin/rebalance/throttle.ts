@@ -1,6 +1,6 @@
 import type { ConfigChange, ConfigResource } from "../../kafka/client/cluster-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import { pushAll } from "../../lib/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { throwIfFailed, type Admin } from "../admin.ts";
 import { addedBy, type Move } from "./plan.ts";
 

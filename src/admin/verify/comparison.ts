@@ -1,4 +1,4 @@
-import { minOf } from "../../lib/lists.ts";
+import { minOf } from "../../lib/collections/lists.ts";
 import type { Differences } from "./differences.ts";
 import type { LatestRecords } from "./latest-records.ts";
 import { Markers } from "./markers.ts";

@@ -1,6 +1,6 @@
 import { batchIsTransactional, batchLeaderEpoch, batchProducerId } from "../../kafka/records/batch.ts";
 import { readEndTxnMarker } from "../../kafka/records/control.ts";
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import type { Differences } from "./differences.ts";
 import { isSameRecord, type Copy, type Standing } from "./stored-batch.ts";
 

@@ -11,7 +11,7 @@ import {
 } from "../../kafka/records/batch.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../../kafka/records/compression.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 
 /** What a replica makes of a batch. Records outside transactions count as committed. */
 export type Standing = "committed" | "aborted" | "undecided" | "marker";

@@ -1,6 +1,6 @@
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { crc32c } from "../../kafka/records/crc.ts";
-import { maxOf, minOf, pushAll } from "../../lib/lists.ts";
+import { maxOf, minOf, pushAll } from "../../lib/collections/lists.ts";
 import { Comparison } from "./comparison.ts";
 import { Differences, isSameDifference, type Difference } from "./differences.ts";
 import { ALL_KEYS, LatestRecords, type KeyShare, type Sighting } from "./latest-records.ts";

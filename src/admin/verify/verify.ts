@@ -1,7 +1,7 @@
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { forEach } from "../../lib/for-each.ts";
+import { forEach } from "../../lib/async/for-each.ts";
 import type { Admin } from "../admin.ts";
 import { verifyPartition, type PartitionResult, type VerifiedPartition } from "./verify-partition.ts";
 

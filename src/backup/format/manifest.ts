@@ -13,7 +13,7 @@ import {
 import { QUOTA_KEYS } from "../../kafka/protocol/quotas.ts";
 import { scramMechanisms } from "../../kafka/security/sasl/mechanism.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
-import { decodeText } from "../../lib/text-file.ts";
+import { decodeText } from "../../lib/text/text-file.ts";
 
 /** The JSON files of a backup, and the names of its record files. docs/reference/data-files.md describes the format. */
 

@@ -8,7 +8,7 @@ import { changeConfig } from "../../kafka/znodes/operations.ts";
 import type { Step } from "../../kafka/znodes/requests.ts";
 import { userEntity } from "../../kafka/znodes/users.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
-import { counted } from "../../lib/wording.ts";
+import { counted } from "../../lib/text/wording.ts";
 import { inCluster } from "../cluster-reads.ts";
 import type { UserCredentials } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";

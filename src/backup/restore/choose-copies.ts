@@ -1,7 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import { batchMaxTimestamp, declaredBatchSize } from "../../kafka/records/batch.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
-import { counted } from "../../lib/wording.ts";
+import { counted } from "../../lib/text/wording.ts";
 import { DamagedFile, partitionDirectory, type Manifest, type TopicCopy } from "../format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX, readLastBatch, readRecordFile } from "../format/record-files.ts";
 import type { Transfer } from "../transfer.ts";

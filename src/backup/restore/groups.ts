@@ -2,8 +2,8 @@ import type { Admin } from "../../admin/admin.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
-import { forEach } from "../../lib/for-each.ts";
-import { someOf } from "../../lib/wording.ts";
+import { forEach } from "../../lib/async/for-each.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
 import type { TopicPlan } from "./plan.ts";
 

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { joined } from "../../lib/printable.ts";
-import { someOf } from "../../lib/wording.ts";
+import { joined } from "../../lib/text/printable.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { noteDamage, problemLine, requireTopics, scanCopies, type FileProblem } from "../check.ts";
 import {
   readCredentials,

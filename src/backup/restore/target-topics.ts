@@ -2,7 +2,7 @@ import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { joined } from "../../lib/printable.ts";
+import { joined } from "../../lib/text/printable.ts";
 import { readBounds, readSettings, type Bounds, type TopicSettings } from "../cluster-reads.ts";
 import { partitionDirectory } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";

@@ -7,7 +7,7 @@ import { isScram } from "../../kafka/security/sasl/mechanism.ts";
 import { readAllConfigs } from "../../kafka/znodes/entity-configs.ts";
 import { desanitizeName } from "../../kafka/znodes/names.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
-import { pushAll } from "../../lib/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { inCluster } from "../cluster-reads.ts";
 import {
   DamagedFile,

@@ -1,7 +1,7 @@
 import type { Admin } from "../../admin/admin.ts";
 import { ignoreOperational } from "../../lib/error.ts";
-import { pushAll } from "../../lib/lists.ts";
-import { someOf } from "../../lib/wording.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { contentsOf, type Contents } from "../check.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
 import { heldGroupsLine, tombstonesLine } from "../losses.ts";

@@ -1,7 +1,7 @@
 import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import { movesInProgress } from "../../kafka/client/reassignments.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
-import { counted, someOf } from "../../lib/wording.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { readSettings, TOPICS_PER_REQUEST, type TopicSettings } from "../cluster-reads.ts";
 import type { Transfer } from "../transfer.ts";
 import { readApart } from "./attempts.ts";

@@ -2,7 +2,7 @@ import { ZERO_UUID } from "../../codec/model.ts";
 import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { partitionDirectory, type TopicCopy } from "../format/manifest.ts";
 import { requireSize } from "../format/record-files.ts";
 import { SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";

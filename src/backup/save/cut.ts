@@ -4,7 +4,7 @@ import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { readBounds, type Bounds } from "../cluster-reads.ts";
 import type { Manifest } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";

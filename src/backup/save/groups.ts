@@ -1,8 +1,8 @@
 import { fetchOffsets } from "../../kafka/client/group-offsets.ts";
 import { GROUP_METADATA_TOPIC, partitionForKey } from "../../kafka/protocol/internal-topics.ts";
 import { errorCode } from "../../lib/error.ts";
-import { forEach } from "../../lib/for-each.ts";
-import { counted, someOf } from "../../lib/wording.ts";
+import { forEach } from "../../lib/async/for-each.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import type { GroupOffset, Manifest } from "../format/manifest.ts";
 import { REQUESTS_AT_ONCE, SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";

@@ -1,4 +1,4 @@
-import { counted, sizeText, someOf } from "../../lib/wording.ts";
+import { counted, sizeText, someOf } from "../../lib/text/wording.ts";
 import type { GroupOffset, Manifest, TopicCopy } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
 import type { Cut } from "./cut.ts";

@@ -5,7 +5,7 @@ import { syncFile } from "../../host/durable-file.ts";
 import type { Host } from "../../host/host.ts";
 import { extendCrc32c } from "../../kafka/records/crc.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
-import { forEach } from "../../lib/for-each.ts";
+import { forEach } from "../../lib/async/for-each.ts";
 import {
   encodeJson,
   MANIFEST,

@@ -1,7 +1,7 @@
 import { ZERO_UUID } from "../../codec/model.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
 import { readApart } from "./attempts.ts";

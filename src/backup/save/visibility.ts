@@ -2,7 +2,7 @@ import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC, isInternalTopic } from "../../kafka/protocol/internal-topics.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { TOPICS_PER_REQUEST } from "../cluster-reads.ts";
 import type { Manifest } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";

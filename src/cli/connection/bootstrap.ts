@@ -1,9 +1,9 @@
 import { resolve } from "node:path";
 import type { Host } from "../../host/host.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { formatAddress, parseAddress, type Address } from "../../lib/address.ts";
+import { formatAddress, parseAddress, type Address } from "../../lib/network/address.ts";
 import { OperationalError, toError, UsageError } from "../../lib/error.ts";
-import { hidden, hideSecrets } from "../../lib/secrets.ts";
+import { hidden, hideSecrets } from "../../lib/text/secrets.ts";
 import type { SecurityOptions } from "./client-security.ts";
 
 const DEFAULT_PORT = 9092;

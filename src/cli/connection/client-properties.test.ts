@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { filesDisk } from "../../../test/support/simulated/files-disk.ts";
 import { World } from "../../host/sim/world.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { errorCode } from "../../lib/error.ts";
 import { parseBootstrap } from "./bootstrap.ts";
 import { ClientConfig, readProperties, readTextProperties } from "./client-properties.ts";

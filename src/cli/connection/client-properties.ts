@@ -9,9 +9,9 @@ import { clientTlsKeys } from "../../kafka/security/tls/client-properties.ts";
 import { encodingWarning, likelyMistake } from "../../lib/config/mistakes.ts";
 import { isProviderKey, resolveVariables, unusableProviders } from "../../lib/config/providers.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { parseLoginModule } from "../../lib/jaas.ts";
-import { keyStoreOptionWarning } from "../../lib/java-options.ts";
-import { parseLong } from "../../lib/long-text.ts";
+import { parseLoginModule } from "../../lib/java/jaas.ts";
+import { keyStoreOptionWarning } from "../../lib/java/java-options.ts";
+import { parseLong } from "../../lib/text/long-text.ts";
 import {
   decodeProperties,
   placeOf,
@@ -19,8 +19,8 @@ import {
   quoteProperty,
   type Properties,
   type Property,
-} from "../../lib/properties.ts";
-import { FAILOVER_SETTINGS } from "../../lib/client-settings.ts";
+} from "../../lib/java/properties.ts";
+import { FAILOVER_SETTINGS } from "../../lib/network/client-settings.ts";
 import { zookeeperTlsKeys } from "../../zookeeper/client/tls-keys.ts";
 import { readUserFile } from "../options/user-file.ts";
 

@@ -2,10 +2,10 @@ import { writeFileSync } from "node:fs";
 import process from "node:process";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
-import { redirecting, redirectsText, REDIRECTS_VARIABLE, type Redirect } from "../../host/real/redirects.ts";
+import { redirecting, redirectsText, REDIRECTS_VARIABLE, type Redirect } from "../../host/real/http/redirects.ts";
 import { sleep } from "../../host/wait.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
-import { isLoopback } from "../../lib/address.ts";
+import { isLoopback } from "../../lib/network/address.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import { localAddress } from "../../node/installed/files.ts";
 

@@ -5,7 +5,7 @@ import { VOTERS_FILE } from "../../container/ensemble-growth.ts";
 import type { ContainerPlan, MemberPlan, ServerPlan } from "../../container/translate.ts";
 import { ConfigError } from "../../lib/config/read.ts";
 import { isOperational, OperationalError, toError } from "../../lib/error.ts";
-import { placeOf } from "../../lib/properties.ts";
+import { placeOf } from "../../lib/java/properties.ts";
 import { settingsText } from "../../node/config/settings.ts";
 import { installationDirectory } from "../../node/installed/files.ts";
 import { mountOf } from "./mounts.ts";

@@ -7,7 +7,7 @@ import type { Host } from "../../host/host.ts";
 import { GROUP_METADATA_TOPIC } from "../../kafka/protocol/internal-topics.ts";
 import { must } from "../../lib/assert.ts";
 import { ignoreOperational } from "../../lib/error.ts";
-import { printable } from "../../lib/printable.ts";
+import { printable } from "../../lib/text/printable.ts";
 
 const REQUEST_MS_MAX = 1500;
 /** Long enough for brokers that start together, and well within the start period of the image's check. */

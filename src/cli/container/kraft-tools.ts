@@ -1,5 +1,5 @@
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { formatted } from "../../lib/printable.ts";
+import { formatted } from "../../lib/text/printable.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { parseBootstrap } from "../connection/bootstrap.ts";

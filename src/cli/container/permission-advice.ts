@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import process from "node:process";
-import { multiline, type Printable } from "../../lib/printable.ts";
+import { multiline, type Printable } from "../../lib/text/printable.ts";
 
 export const ROOT_STEP = "/usr/libexec/odradek/root-step";
 

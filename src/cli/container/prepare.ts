@@ -9,7 +9,7 @@ import { translate } from "../../container/translate.ts";
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { splitList } from "../../kafka/config/listeners.ts";
 import { errorCode, ignoreOperational, OperationalError } from "../../lib/error.ts";
-import { decodeProperties, type Properties } from "../../lib/properties.ts";
+import { decodeProperties, type Properties } from "../../lib/java/properties.ts";
 import type { Server } from "../../node/config/kinds.ts";
 import { installationDirectory } from "../../node/installed/files.ts";
 import { inspectContainer } from "./machine.ts";

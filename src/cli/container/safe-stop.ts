@@ -13,7 +13,7 @@ import { paths } from "../../kafka/znodes/paths.ts";
 import { create, exists, expectCode, listChildren, remove, sendAll, sendOne } from "../../kafka/znodes/requests.ts";
 import type { Step } from "../../kafka/znodes/requests.ts";
 import type { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
-import type { Address } from "../../lib/address.ts";
+import type { Address } from "../../lib/network/address.ts";
 import { must } from "../../lib/assert.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";

@@ -3,7 +3,7 @@ import type { ContainerPlan } from "../../container/translate.ts";
 import type { Host } from "../../host/host.ts";
 import { logLevelOf, logStyleOf } from "../../host/real/log-settings.ts";
 import { realLogger } from "../../host/real/log.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 
 /* What health checks and test libraries look for in the other images. */

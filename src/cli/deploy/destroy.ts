@@ -6,7 +6,7 @@ import { all, changeServer } from "../../deploy/roll/execute.ts";
 import { retireScript, uninstallScript } from "../../deploy/roll/scripts.ts";
 import { vaultDirectory } from "../../deploy/security/vault.ts";
 import { surveySite } from "../../deploy/survey/survey.ts";
-import { counted } from "../../lib/wording.ts";
+import { counted } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { reportLines } from "../../admin/doctor/report.ts";
 import { ExitCode } from "../io/command-io.ts";

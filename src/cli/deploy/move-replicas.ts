@@ -10,9 +10,9 @@ import type { Site } from "../../deploy/survey/survey.ts";
 import { alterReassignments } from "../../kafka/client/reassignments.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
-import { reachGoal, type MoveOptions } from "../odradek/moves.ts";
+import { reachGoal, type MoveOptions } from "../odradek/maintenance/moves.ts";
 
 const REQUEST_TIMEOUT_MS = 30_000;
 const POLL_MS = 400;

@@ -16,7 +16,7 @@ import { newVault, rotatedVault, vaultDirectory, writeVault } from "../../deploy
 import { skippedIds, type Survey } from "../../deploy/survey/facts.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { UsageError } from "../../lib/error.ts";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { clientPaths } from "../../node/security/client-files.ts";
 
 /** The part of a deploy that `security: true` adds. */

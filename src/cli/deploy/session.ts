@@ -8,7 +8,7 @@ import { tunnelledTls } from "../../deploy/remote/tunnel-connection.ts";
 import { accessOf, readVault } from "../../deploy/security/vault.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import type { Printable } from "../../lib/printable.ts";
+import type { Printable } from "../../lib/text/printable.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { sudoPasswordFrom } from "./sudo-password.ts";
 

@@ -4,7 +4,7 @@ import { buffer } from "node:stream/consumers";
 import { password } from "@clack/prompts";
 import type { SudoPassword } from "../../deploy/remote/sudo.ts";
 import { OperationalError, toError, UsageError } from "../../lib/error.ts";
-import { decodeText, textLines } from "../../lib/text-file.ts";
+import { decodeText, textLines } from "../../lib/text/text-file.ts";
 
 const VARIABLE = "ODRADEK_SUDO_PASSWORD";
 /** sudo cuts off what is longer. */

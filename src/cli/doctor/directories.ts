@@ -1,7 +1,7 @@
 import { realpath, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { DirectoryFacts } from "../../admin/doctor/facts.ts";
-import { diskSpace } from "../../host/real/disk-space.ts";
+import { diskSpace } from "../../host/real/files/disk-space.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { missingMountOf, type Unit } from "./systemd.ts";
 

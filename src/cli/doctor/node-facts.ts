@@ -4,7 +4,7 @@ import type { SecurityFacts } from "../../admin/health/facts.ts";
 import { probePort } from "../../admin/health/survey-brokers.ts";
 import type { Host } from "../../host/host.ts";
 import { isWildcardAddress } from "../../host/net.ts";
-import { openFileLimit } from "../../host/real/descriptors.ts";
+import { openFileLimit } from "../../host/real/files/descriptors.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { parseMetaProperties } from "../../kafka/config/meta-properties.ts";
 import { listEntries, needsOperator, type SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";

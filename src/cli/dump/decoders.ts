@@ -1,6 +1,6 @@
 import type { StoredGroup } from "../../kafka/coordinators/group/types.ts";
 import { decodeAssignment } from "../../kafka/protocol/consumer-protocol.ts";
-import { javaHashMapOrder } from "../../lib/java-hash.ts";
+import { javaHashMapOrder } from "../../lib/java/java-hash.ts";
 import { deserializerNamed } from "../records/deserializers.ts";
 import { readOffsetsRecord, readTransactionRecord } from "../print/internal-records.ts";
 import type { FieldFormatter } from "../print/records.ts";

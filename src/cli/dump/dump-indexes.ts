@@ -6,7 +6,7 @@ import { decodeSnapshot } from "../../kafka/log/producers/producer-snapshot.ts";
 import { addToSequence, batchLastOffset, NO_TIMESTAMP } from "../../kafka/records/batch.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { maxLong, readLong, type Long } from "../../lib/long.ts";
+import { maxLong, readLong, type Long } from "../../lib/bytes/long.ts";
 import { Findings, type DumpOutput } from "./dump-output.ts";
 import { baseOffsetOf, DECOMPRESSED_BYTES_MAX, SegmentFile } from "./segment-file.ts";
 

@@ -1,4 +1,4 @@
-import { multiline, printable, type Printable } from "../../lib/printable.ts";
+import { multiline, printable, type Printable } from "../../lib/text/printable.ts";
 
 /** A command's output, injected so that commands can be tested without a process. Each call adds a newline. */
 export interface CommandIo {

@@ -1,4 +1,4 @@
-import { decodeWide, textLayout, type TextLayout } from "../../lib/text-file.ts";
+import { decodeWide, textLayout, type TextLayout } from "../../lib/text/text-file.ts";
 
 const [LINE_FEED, RETURN] = [0x0a, 0x0d];
 

@@ -4,7 +4,7 @@ import { readableLines } from "../../host/log-text.ts";
 import { realLogger } from "../../host/real/log.ts";
 import { password } from "../../lib/config/key.ts";
 import { ConfigReading } from "../../lib/config/read.ts";
-import { parseProperties, quoteProperty } from "../../lib/properties.ts";
+import { parseProperties, quoteProperty } from "../../lib/java/properties.ts";
 import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
 import { streamOutput } from "./tool-process.ts";
 

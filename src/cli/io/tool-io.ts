@@ -1,5 +1,5 @@
 import type { Host } from "../../host/host.ts";
-import type { Printable } from "../../lib/printable.ts";
+import type { Printable } from "../../lib/text/printable.ts";
 
 /** The environment of a streaming command, injected so that it can be tested without a process. */
 export interface ToolIo {

@@ -2,7 +2,7 @@ import process from "node:process";
 import type { Writable } from "node:stream";
 import { isatty } from "node:tty";
 import { realHost } from "../../host/real/host.ts";
-import { multiline, printable } from "../../lib/printable.ts";
+import { multiline, printable } from "../../lib/text/printable.ts";
 import { commandIo, type CommandIo } from "./command-io.ts";
 import { interruptExitCode, type ByteOutput, type ToolRun } from "./tool-io.ts";
 

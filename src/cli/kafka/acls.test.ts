@@ -2,8 +2,8 @@ import { beforeAll, expect, test } from "vitest";
 import { AclCluster } from "../../../test/support/clusters/acl-cluster.ts";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { addCommand, listCommand, removeCommand, type AclsOptions } from "../odradek/acls.ts";
-import { describeGroups } from "../odradek/groups.ts";
+import { addCommand, listCommand, removeCommand, type AclsOptions } from "../odradek/access/acls.ts";
+import { describeGroups } from "../odradek/data/groups.ts";
 import { kafkaAcls } from "./acls.ts";
 
 let cluster: AclCluster;

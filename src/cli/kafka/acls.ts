@@ -23,7 +23,7 @@ import {
 } from "../../kafka/protocol/acls.ts";
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
 import { OperationalError, toError, UsageError } from "../../lib/error.ts";
-import { formatted, joined, type Formatted } from "../../lib/printable.ts";
+import { formatted, joined, type Formatted } from "../../lib/text/printable.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { hasIdentity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { withAdmin, type AdminIo } from "../connection/admin-session.ts";

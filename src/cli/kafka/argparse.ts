@@ -1,4 +1,4 @@
-import { pushAll } from "../../lib/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import type { OptionSpec } from "./jopt.ts";
 
 /**

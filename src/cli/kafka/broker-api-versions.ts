@@ -1,7 +1,7 @@
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { isOperational, toError } from "../../lib/error.ts";
-import { formatted, type Printable } from "../../lib/printable.ts";
+import { formatted, type Printable } from "../../lib/text/printable.ts";
 import { withAdmin } from "../connection/admin-session.ts";
 import { apiVersionsText } from "../print/api-versions.ts";
 import { CONNECTION_SPECS, sessionOptions } from "./admin-connection.ts";

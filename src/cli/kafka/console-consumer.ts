@@ -1,7 +1,7 @@
 import { rangeAssignor, roundRobinAssignor, type Assignor } from "../../kafka/client/assignors.ts";
 import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer.ts";
 import { UsageError } from "../../lib/error.ts";
-import { javaPattern } from "../../lib/java-pattern.ts";
+import { javaPattern } from "../../lib/java/java-pattern.ts";
 import { parseBootstrap } from "../connection/bootstrap.ts";
 import {
   ClientConfig,

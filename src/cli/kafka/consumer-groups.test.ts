@@ -7,7 +7,7 @@ import { Consumer } from "../../kafka/client/consumer.ts";
 import { GroupAdmin } from "../../kafka/client/group-admin.ts";
 import { produce } from "../../kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../../kafka/records/build.ts";
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import { kafkaConsumerGroups } from "./consumer-groups.ts";
 
 const BOOTSTRAP = ["--bootstrap-server", "kafka1:9092"];

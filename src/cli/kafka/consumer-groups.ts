@@ -15,8 +15,8 @@ import {
 import { warningText, type ResetScenario } from "../../admin/reset-plan.ts";
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { errorCode, errorText, OperationalError, toError, UsageError } from "../../lib/error.ts";
-import { formatted, type Formatted } from "../../lib/printable.ts";
-import { decodeText } from "../../lib/text-file.ts";
+import { formatted, type Formatted } from "../../lib/text/printable.ts";
+import { decodeText } from "../../lib/text/text-file.ts";
 import { printText, withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { resetScenario, SCENARIO_FLAGS } from "../options/reset-scenario.ts";
 import {

@@ -1,7 +1,7 @@
 import { deletePartitionRecords, partitionName } from "../../admin/partitions.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
-import { formatted } from "../../lib/printable.ts";
+import { formatted } from "../../lib/text/printable.ts";
 import { withAdmin } from "../connection/admin-session.ts";
 import { exceptionText } from "../print/java-errors.ts";
 import { CONNECTION_SPECS, sessionOptions } from "./admin-connection.ts";

@@ -1,6 +1,6 @@
 import { extname } from "node:path";
 import { errorCode, isOperational, plainMessage, toError, UsageError } from "../../lib/error.ts";
-import { pushAll } from "../../lib/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import {
   decodeOffsetsRecord,
   decodeTransactionRecord,

@@ -5,7 +5,7 @@ import type { OffsetSpec } from "../../kafka/client/partition-offsets.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { parseLong } from "../../lib/long-text.ts";
+import { parseLong } from "../../lib/text/long-text.ts";
 import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { CONNECTION_SPECS, sessionOptions } from "./admin-connection.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";

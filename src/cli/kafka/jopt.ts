@@ -1,7 +1,7 @@
 import { Command, CommanderError } from "commander";
 import { must } from "../../lib/assert.ts";
-import { parseLong } from "../../lib/long-text.ts";
-import { hideAssignedSecrets, hideSecrets, mentionsSecret } from "../../lib/secrets.ts";
+import { parseLong } from "../../lib/text/long-text.ts";
+import { hideAssignedSecrets, hideSecrets, mentionsSecret } from "../../lib/text/secrets.ts";
 
 /** An option of one of Kafka's scripts, named without dashes. `--help` and `--version` are added to every script. */
 export interface OptionSpec {

@@ -1,5 +1,5 @@
 import { toError, UsageError } from "../../lib/error.ts";
-import { textLines } from "../../lib/text-file.ts";
+import { textLines } from "../../lib/text/text-file.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { readUserText, type UserFile } from "../options/user-file.ts";
 

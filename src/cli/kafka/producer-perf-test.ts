@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { BATCH_HEADER_BYTES, Codec } from "../../kafka/records/batch.ts";
 import { UsageError } from "../../lib/error.ts";
-import { javaPattern } from "../../lib/java-pattern.ts";
+import { javaPattern } from "../../lib/java/java-pattern.ts";
 import { errorReporter, parseBootstrap, waitForCluster } from "../connection/bootstrap.ts";
 import { ClientConfig, readProperties } from "../connection/client-properties.ts";
 import { waitReporter } from "../connection/wait-reporter.ts";

@@ -4,7 +4,7 @@ import { QuotaCluster } from "../../../test/support/simulated/quota-cluster.ts";
 import { apis } from "../../kafka/protocol/apis.ts";
 import { errorName } from "../../kafka/protocol/error-codes.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { listCommand, removeCommand, setCommand } from "../odradek/quotas.ts";
+import { listCommand, removeCommand, setCommand } from "../odradek/access/quotas.ts";
 import { kafkaConfigs } from "./configs.ts";
 
 let cluster: QuotaCluster;

@@ -1,6 +1,6 @@
 import { errorText, OperationalError, toError, UsageError } from "../../lib/error.ts";
-import { multiline } from "../../lib/printable.ts";
-import { hideAssignedSecrets } from "../../lib/secrets.ts";
+import { multiline } from "../../lib/text/printable.ts";
+import { hideAssignedSecrets } from "../../lib/text/secrets.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import type { ToolIo } from "../io/tool-io.ts";
 import { fromArgparse } from "./argparse.ts";

@@ -1,6 +1,6 @@
 import process from "node:process";
 import { realHost } from "../../host/real/host.ts";
-import { formatted, joined, type Printable } from "../../lib/printable.ts";
+import { formatted, joined, type Printable } from "../../lib/text/printable.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import type { ToolIo } from "../io/tool-io.ts";
 import { processIo, withToolIo } from "../io/tool-process.ts";

@@ -2,7 +2,7 @@ import { decodeBrokerRegistration, type BrokerRegistration } from "../../kafka/z
 import { paths } from "../../kafka/znodes/paths.ts";
 import { expectCode, getData, listChildren, sendAll, ZkCode, type Step } from "../../kafka/znodes/requests.ts";
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
-import { formatAddress, type Address } from "../../lib/address.ts";
+import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { ZooKeeperClient } from "../../zookeeper/client/client.ts";

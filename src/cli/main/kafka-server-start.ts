@@ -1,8 +1,8 @@
 import process from "node:process";
-import { JAAS_FILE_PROPERTY } from "../../lib/jaas-file.ts";
-import { systemProperties, TRUST_STORE_PROPERTY } from "../../lib/java-options.ts";
-import { isProxyProperty } from "../../lib/java-proxy.ts";
-import { hideAssignedSecrets } from "../../lib/secrets.ts";
+import { JAAS_FILE_PROPERTY } from "../../lib/java/jaas-file.ts";
+import { systemProperties, TRUST_STORE_PROPERTY } from "../../lib/java/java-options.ts";
+import { isProxyProperty } from "../../lib/java/java-proxy.ts";
+import { hideAssignedSecrets } from "../../lib/text/secrets.ts";
 import { ObservedBroker } from "../../node/observed-broker.ts";
 import { VERSION_LINE } from "../kafka/version.ts";
 import { fail, runServer, serverArguments, serverHost, usage, warnOfJavaSettings } from "../server/process.ts";

@@ -1,6 +1,6 @@
 import process from "node:process";
-import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/exit.ts";
-import { mentionsSecret } from "../../lib/secrets.ts";
+import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/process/exit.ts";
+import { mentionsSecret } from "../../lib/text/secrets.ts";
 import { toolNamed, unknownClassMessage } from "../kafka/tools.ts";
 import { processIo } from "../io/tool-process.ts";
 

@@ -1,9 +1,9 @@
 import process from "node:process";
 import { CommanderError } from "commander";
-import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/exit.ts";
+import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/process/exit.ts";
 import { errorCode, errorText, toError } from "../../lib/error.ts";
 import { ExitCode } from "../io/command-io.ts";
-import { withLogsFile } from "../odradek/deploy-commands.ts";
+import { withLogsFile } from "../odradek/servers/deploy-commands.ts";
 import { io, program } from "../odradek/program.ts";
 
 /** The odradek command: runs a local cluster, and administers any cluster. */

@@ -1,5 +1,5 @@
 import process from "node:process";
-import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/exit.ts";
+import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/process/exit.ts";
 import { realHost } from "../../host/real/host.ts";
 import { fail } from "../server/process.ts";
 import { processIo } from "../io/tool-process.ts";

@@ -1,5 +1,5 @@
 import process from "node:process";
-import { quoteProperty } from "../../lib/properties.ts";
+import { quoteProperty } from "../../lib/java/properties.ts";
 import { ObservedMember } from "../../node/observed-member.ts";
 import { memberArguments } from "../../zookeeper/config/arguments.ts";
 import { readJavaOptions } from "../../zookeeper/config/java-options.ts";

@@ -1,5 +1,5 @@
 import process from "node:process";
-import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/exit.ts";
+import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/process/exit.ts";
 import { fail, usage } from "../server/process.ts";
 import { parseShellArguments } from "../zookeeper/arguments.ts";
 import { runShellProcess } from "../zookeeper/terminal.ts";

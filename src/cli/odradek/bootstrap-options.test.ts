@@ -3,10 +3,10 @@ import { expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import type { ToolIo } from "../io/tool-io.ts";
-import { addConsume } from "./consume.ts";
-import { addGroups } from "./groups.ts";
-import { addProduce } from "./produce.ts";
-import { addTopics } from "./topics.ts";
+import { addConsume } from "./data/consume.ts";
+import { addGroups } from "./data/groups.ts";
+import { addProduce } from "./data/produce.ts";
+import { addTopics } from "./data/topics.ts";
 
 /** Starts a simulated broker and returns a function that runs an `odradek` command line against it. */
 async function setUp() {

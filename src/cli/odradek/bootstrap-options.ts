@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import { holdsSecureCluster } from "../../cluster/cluster-directory.ts";
 import { adminConfigOf } from "../../cluster/security.ts";
 import { realHost } from "../../host/real/host.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { ownClientProperties } from "../../node/installed/client.ts";
 import { installationDirectory, loadNode } from "../../node/installed/files.ts";
 import {

@@ -4,8 +4,8 @@ import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { GroupAdmin } from "../../kafka/client/group-admin.ts";
 import { errorCode } from "../../lib/error.ts";
-import { addGroups } from "./groups.ts";
-import { addTopics } from "./topics.ts";
+import { addGroups } from "./data/groups.ts";
+import { addTopics } from "./data/topics.ts";
 
 /** Runs `odradek topics …` and `odradek groups …` from their command lines. */
 async function setUp(count = 2) {

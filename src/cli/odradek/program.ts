@@ -2,40 +2,40 @@ import process from "node:process";
 import { Command, Option } from "commander";
 import { realHost } from "../../host/real/host.ts";
 import { BUILD } from "../../lib/build.ts";
-import { multiline } from "../../lib/printable.ts";
-import { hideSecrets } from "../../lib/secrets.ts";
+import { multiline } from "../../lib/text/printable.ts";
+import { hideSecrets } from "../../lib/text/secrets.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { installationDirectory } from "../../node/installed/files.ts";
-import { addAcls } from "./acls.ts";
-import { addBackup } from "./backup.ts";
+import { addAcls } from "./access/acls.ts";
+import { addBackup } from "./maintenance/backup.ts";
 import { positive } from "./cluster-command.ts";
 import { addCompletion } from "./completion.ts";
-import { addConsole, addConsoleOptions } from "./console.ts";
-import { addConsume } from "./consume.ts";
-import { addDeployCommands, addFileOptions, withDeployer } from "./deploy-commands.ts";
-import { doctor } from "./doctor.ts";
-import { down } from "./down.ts";
+import { addConsole, addConsoleOptions } from "./console/console.ts";
+import { addConsume } from "./data/consume.ts";
+import { addDeployCommands, addFileOptions, withDeployer } from "./servers/deploy-commands.ts";
+import { doctor } from "./health/doctor.ts";
+import { down } from "./local/down.ts";
 import { addExamples } from "./examples.ts";
-import { addFault } from "./fault.ts";
-import { fresh } from "./fresh.ts";
-import { addGroups } from "./groups.ts";
-import { logs, type LogsOptions } from "./logs.ts";
-import { addProduce } from "./produce.ts";
-import { addQuotas } from "./quotas.ts";
-import { addRebalance } from "./rebalance.ts";
-import { addRegistry, addRegistryOptions } from "./registry.ts";
-import { addRecover } from "./recover.ts";
-import { addSchemas } from "./schemas.ts";
-import { addSetAside } from "./set-aside.ts";
-import { status } from "./status.ts";
+import { addFault } from "./local/fault.ts";
+import { fresh } from "./local/fresh.ts";
+import { addGroups } from "./data/groups.ts";
+import { logs, type LogsOptions } from "./local/logs.ts";
+import { addProduce } from "./data/produce.ts";
+import { addQuotas } from "./access/quotas.ts";
+import { addRebalance } from "./maintenance/rebalance.ts";
+import { addRegistry, addRegistryOptions } from "./registry/registry.ts";
+import { addRecover } from "./maintenance/recover.ts";
+import { addSchemas } from "./registry/schemas.ts";
+import { addSetAside } from "./maintenance/set-aside.ts";
+import { status } from "./health/status.ts";
 import { addSubjectOptions, commandConfigOption, subjectOptions } from "./subject.ts";
-import { addTopics } from "./topics.ts";
-import { addTransactions } from "./transactions.ts";
-import { up, upDetached, type UpOptions } from "./up.ts";
-import { topicOption } from "./up-topics.ts";
-import { addUsers } from "./users.ts";
-import { addVerify } from "./verify.ts";
-import { withSeparator, zkTarget } from "./zk.ts";
+import { addTopics } from "./data/topics.ts";
+import { addTransactions } from "./data/transactions.ts";
+import { up, upDetached, type UpOptions } from "./local/up.ts";
+import { topicOption } from "./local/up-topics.ts";
+import { addUsers } from "./access/users.ts";
+import { addVerify } from "./health/verify.ts";
+import { withSeparator, zkTarget } from "./maintenance/zk.ts";
 import type { ToolRun } from "../io/tool-io.ts";
 import { processIo, withToolIo } from "../io/tool-process.ts";
 import { SESSION_TIMEOUT_MS } from "../zookeeper/arguments.ts";
@@ -113,7 +113,7 @@ const upCommand = program
             io,
           )
         : options.ephemeral === true
-          ? (await import("./ephemeral.ts")).upEphemeral(options, io)
+          ? (await import("./local/ephemeral.ts")).upEphemeral(options, io)
           : up(options, io),
     ),
   );

@@ -6,7 +6,7 @@ import type { Host } from "../../host/host.ts";
 import { realHost } from "../../host/real/host.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { joined } from "../../lib/printable.ts";
+import { joined } from "../../lib/text/printable.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";

@@ -7,11 +7,11 @@ import { sleep } from "../../host/wait.ts";
 import { errorReply } from "../../kafka/network/error-response.ts";
 import { apis } from "../../kafka/protocol/apis.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import { addConsume } from "./consume.ts";
-import { addGroups } from "./groups.ts";
-import { addProduce } from "./produce.ts";
-import { addTopics } from "./topics.ts";
-import { addTransactions } from "./transactions.ts";
+import { addConsume } from "./data/consume.ts";
+import { addGroups } from "./data/groups.ts";
+import { addProduce } from "./data/produce.ts";
+import { addTopics } from "./data/topics.ts";
+import { addTransactions } from "./data/transactions.ts";
 
 const TIMEOUT_MS = 3000;
 const GROUPS = Array.from({ length: 2001 }, (_, index) => `g${index}`);

@@ -1,7 +1,7 @@
 import process from "node:process";
 import type { Disk } from "../../host/disk.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { decodeText } from "../../lib/text-file.ts";
+import { decodeText } from "../../lib/text/text-file.ts";
 import { readUserFile } from "./user-file.ts";
 
 const PASSWORD_BYTES_MAX = 4096;

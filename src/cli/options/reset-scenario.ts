@@ -1,8 +1,8 @@
 import { parseDateTime, parseDuration } from "../../admin/java-time.ts";
 import type { ResetScenario } from "../../admin/reset-plan.ts";
 import { UsageError } from "../../lib/error.ts";
-import type { Long } from "../../lib/long.ts";
-import { parseLong } from "../../lib/long-text.ts";
+import type { Long } from "../../lib/bytes/long.ts";
+import { parseLong } from "../../lib/text/long-text.ts";
 
 /** The mutually exclusive flags that select a group's new offsets, without dashes. */
 export const SCENARIO_FLAGS = [

@@ -1,6 +1,6 @@
 import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
 import { errorCode, isOperational, toError, UsageError } from "../../lib/error.ts";
-import { decodeText } from "../../lib/text-file.ts";
+import { decodeText } from "../../lib/text/text-file.ts";
 
 /** A file that an option names. */
 export interface UserFile {

@@ -15,7 +15,7 @@ import {
 } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
-import { TaskGroup } from "../../lib/task-group.ts";
+import { TaskGroup } from "../../lib/async/task-group.ts";
 import { LoadEncoder, type LoadBatch } from "./load-batch.ts";
 
 /** The producer configs of the same meaning. */

@@ -1,5 +1,5 @@
-import { maxOf } from "../../lib/lists.ts";
-import { printable } from "../../lib/printable.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
+import { printable } from "../../lib/text/printable.ts";
 import type { ToolIo } from "../io/tool-io.ts";
 
 /** Apache's tools call this many bytes a MB. */

@@ -1,4 +1,4 @@
-import { formatted, joined, type Printable } from "../../lib/printable.ts";
+import { formatted, joined, type Printable } from "../../lib/text/printable.ts";
 
 export interface ServedApi {
   readonly apiKey: number;

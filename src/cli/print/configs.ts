@@ -1,6 +1,6 @@
 import { ownSource } from "../../admin/configs.ts";
 import type { ConfigResource, DescribedConfig } from "../../kafka/client/cluster-admin.ts";
-import { formatted, joined, type Formatted } from "../../lib/printable.ts";
+import { formatted, joined, type Formatted } from "../../lib/text/printable.ts";
 
 /**
  * The output of kafka-configs.sh, sorted by name as in Kafka 3.8.0. Source: core/…/admin/ConfigCommand.scala of Apache

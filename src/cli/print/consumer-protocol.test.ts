@@ -5,7 +5,7 @@ import { adminOf } from "../../admin/admin.ts";
 import { groupMemberRows, groupOffsetRows, groupStateRows, listGroups, resetGroup } from "../../admin/groups.ts";
 import { groupDetail, groupSummaries } from "../../console/views/groups.ts";
 import { apis } from "../../kafka/protocol/apis.ts";
-import { printable } from "../../lib/printable.ts";
+import { printable } from "../../lib/text/printable.ts";
 import { groupMembers, groupState, groupTypes } from "./groups.ts";
 
 test("a group of the consumer protocol is shown with its epochs and targets, and is reset once it is empty", async () => {

@@ -1,8 +1,8 @@
 import type { DeletedGroup, DeletedOffset, MemberRow, OffsetRow, PlannedReset, StateRow } from "../../admin/groups.ts";
 import type { ListedGroup } from "../../kafka/client/group-admin.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { subtractLongs } from "../../lib/long.ts";
-import { formatted, joined, type Formatted, type Printable } from "../../lib/printable.ts";
+import { subtractLongs } from "../../lib/bytes/long.ts";
+import { formatted, joined, type Formatted, type Printable } from "../../lib/text/printable.ts";
 import { MISSING, tableLines, type Column } from "./table.ts";
 
 /**

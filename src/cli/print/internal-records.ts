@@ -3,7 +3,7 @@ import type { CommittedOffset, StoredGroup, StoredRecord } from "../../kafka/coo
 import { decodeTransaction } from "../../kafka/coordinators/transaction/transaction-records.ts";
 import { TRANSACTION_STATES, type TransactionRecord } from "../../kafka/coordinators/transaction/types.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { javaHash, scalaHashOrder } from "../../lib/java-hash.ts";
+import { javaHash, scalaHashOrder } from "../../lib/java/java-hash.ts";
 
 /**
  * The console consumer's formatters for the internal topics. The classes of Kafka 2.7.1 print Scala's text for their

@@ -1,6 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { addedBy, bytesToCopy, type Plan } from "../../admin/rebalance/plan.ts";
-import { counted, sizeText } from "../../lib/wording.ts";
+import { counted, sizeText } from "../../lib/text/wording.ts";
 import { MISSING, tableLines } from "./table.ts";
 
 /** The moves, each broker's load before and after them, and a summary. */

@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { PartitionDescription, TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import type { ConsumedRecord } from "../../kafka/client/consumer.ts";
-import type { Formatted } from "../../lib/printable.ts";
+import type { Formatted } from "../../lib/text/printable.ts";
 import * as configs from "./configs.ts";
 import * as groups from "./groups.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat } from "./records.ts";

@@ -1,5 +1,5 @@
-import { maxOf } from "../../lib/lists.ts";
-import { printable } from "../../lib/printable.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
+import { printable } from "../../lib/text/printable.ts";
 
 /** A column's minimum width, and whether longer values widen it. The last column is not padded by default. */
 export interface Column {

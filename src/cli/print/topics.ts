@@ -1,6 +1,6 @@
 import { replicationFactor } from "../../admin/health/predicates.ts";
 import type { PartitionDescription, TopicDescription } from "../../kafka/client/cluster-admin.ts";
-import { formatted, joined, type Formatted } from "../../lib/printable.ts";
+import { formatted, joined, type Formatted } from "../../lib/text/printable.ts";
 
 /** What kafka-topics.sh prints, byte for byte. Source: core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
 export function topicList(names: readonly string[]): Formatted {

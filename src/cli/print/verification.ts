@@ -1,7 +1,7 @@
 import type { Difference } from "../../admin/verify/differences.ts";
 import type { PartitionResult } from "../../admin/verify/verify-partition.ts";
 import type { Verification } from "../../admin/verify/verify.ts";
-import { counted, sizeText, someOf } from "../../lib/wording.ts";
+import { counted, sizeText, someOf } from "../../lib/text/wording.ts";
 
 const REPLACE_REPLICA =
   "To replace a replica, check that an intact one is in sync. Then stop its broker, move the partition's directory " +

@@ -8,8 +8,8 @@ import { produce as produceApi } from "../../kafka/protocol/messages/produce.ts"
 import { buildBatch } from "../../kafka/records/build.ts";
 import { consoleConsumer } from "../kafka/console-consumer.ts";
 import { consoleProducer } from "../kafka/console-producer.ts";
-import { consumeCommand, type ConsumeOptions } from "../odradek/consume.ts";
-import { produceCommand, type ProduceOptions } from "../odradek/produce.ts";
+import { consumeCommand, type ConsumeOptions } from "../odradek/data/consume.ts";
+import { produceCommand, type ProduceOptions } from "../odradek/data/produce.ts";
 import type { ToolIo } from "../io/tool-io.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 

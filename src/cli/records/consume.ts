@@ -2,7 +2,7 @@ import { within } from "../../host/wait.ts";
 import { Consumer, type ConsumedRecord, type ConsumerOptions } from "../../kafka/client/consumer.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../../kafka/client/security.ts";
-import { formatAddress, type Address } from "../../lib/address.ts";
+import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import { errorReporter } from "../connection/bootstrap.ts";
 import { waitReporter } from "../connection/wait-reporter.ts";

@@ -3,9 +3,9 @@ import { Producer, type ProducerOptions, type RecordToSend } from "../../kafka/c
 import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
 import { Codec } from "../../kafka/records/batch.ts";
-import type { Address } from "../../lib/address.ts";
+import type { Address } from "../../lib/network/address.ts";
 import { errorCode, toError } from "../../lib/error.ts";
-import { textLayout } from "../../lib/text-file.ts";
+import { textLayout } from "../../lib/text/text-file.ts";
 import { waitForCluster, errorReporter } from "../connection/bootstrap.ts";
 import { waitReporter } from "../connection/wait-reporter.ts";
 import { asUtf8, splitLines } from "../io/lines.ts";

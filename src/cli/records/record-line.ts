@@ -1,5 +1,5 @@
 import { OperationalError } from "../../lib/error.ts";
-import { decodeText } from "../../lib/text-file.ts";
+import { decodeText } from "../../lib/text/text-file.ts";
 
 /** How a line of text encodes a record: `[headers DELIMITER][key SEPARATOR]value`. */
 export interface LineRules {

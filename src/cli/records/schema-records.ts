@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { isDeepStrictEqual } from "node:util";
 import type { Host } from "../../host/host.ts";
-import { sendHttp } from "../../host/real/http-request.ts";
+import { sendHttp } from "../../host/real/http/http-request.ts";
 import { boundedThread } from "../../host/real/threads.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";

@@ -1,13 +1,13 @@
 import process from "node:process";
-import { skipLookupsAtExit } from "../../host/real/exit.ts";
+import { skipLookupsAtExit } from "../../host/real/process/exit.ts";
 import { Startup } from "../../node/startup.ts";
 import { checkSystem } from "../../cluster/system.ts";
 import { PRIORITY } from "../../host/log-text.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
 import { isJournal, logLevelOf, logStyleOf } from "../../host/real/log-settings.ts";
 import { errorText, toError, UsageError } from "../../lib/error.ts";
-import { heapOptionAdvice, keyStoreOptionWarning } from "../../lib/java-options.ts";
-import { printable, type Printable } from "../../lib/printable.ts";
+import { heapOptionAdvice, keyStoreOptionWarning } from "../../lib/java/java-options.ts";
+import { printable, type Printable } from "../../lib/text/printable.ts";
 import { permissionAdvice } from "../container/permission-advice.ts";
 import { failureExitCode } from "./exit-code.ts";
 

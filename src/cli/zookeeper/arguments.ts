@@ -1,5 +1,5 @@
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { pushAll } from "../../lib/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 
 /** A failed shell command. The shell prints the message and goes on. */
 export class ShellError extends OperationalError {

@@ -1,4 +1,4 @@
-import type { Printable } from "../../lib/printable.ts";
+import type { Printable } from "../../lib/text/printable.ts";
 import type { Stat } from "../../zookeeper/protocol/records.ts";
 import type { CommandLine } from "./arguments.ts";
 import { statLines } from "./format.ts";

@@ -1,7 +1,7 @@
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { realDisk } from "../../host/real/disk.ts";
 import { plainMessage, toError, UsageError } from "../../lib/error.ts";
-import { decodeProperties } from "../../lib/properties.ts";
+import { decodeProperties } from "../../lib/java/properties.ts";
 import { OpCode } from "../../zookeeper/protocol/op-codes.ts";
 import { getDataResponse, readRequest, reconfigRequest } from "../../zookeeper/protocol/records.ts";
 import { CONFIG_PATH } from "../../zookeeper/tree/paths.ts";

@@ -1,7 +1,7 @@
 import process from "node:process";
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
-import { decodeProperties } from "../../lib/properties.ts";
+import { decodeProperties } from "../../lib/java/properties.ts";
 import { loadZooKeeperSecurity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { readUserFile } from "../options/user-file.ts";
 

@@ -1,7 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { formatted } from "../../lib/printable.ts";
+import { formatted } from "../../lib/text/printable.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { parseCommandLine, ShellError, splitWords, validPath, type ShellArguments } from "./arguments.ts";
 import type { ShellCommand, ShellOutput } from "./command.ts";

@@ -3,7 +3,7 @@ import { clearLine, cursorTo, type CompleterResult } from "node:readline";
 import { createInterface, type Interface } from "node:readline/promises";
 import { isatty } from "node:tty";
 import { realHost } from "../../host/real/host.ts";
-import { multiline, printable } from "../../lib/printable.ts";
+import { multiline, printable } from "../../lib/text/printable.ts";
 import { zookeeperSecurityOf } from "./security.ts";
 import { processIo } from "../io/tool-process.ts";
 import type { ShellArguments } from "./arguments.ts";

@@ -1,7 +1,7 @@
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { ConnectOptions } from "../../host/net.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { HostFaults } from "./fault-state.ts";
 import { GatedConnection, type Gate } from "./gated-connection.ts";

@@ -1,5 +1,5 @@
 import { parseLogLine, readableLines } from "../../host/log-text.ts";
-import { printable } from "../../lib/printable.ts";
+import { printable } from "../../lib/text/printable.ts";
 
 /** Merges the nodes' lines in order of time. A line without a time stays behind the one before it. */
 export function logText(linesByNode: Iterable<readonly [node: number, lines: readonly string[]]>): string {

@@ -1,7 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
 import type { ClientSecurity } from "../../kafka/client/security.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import type { RegistryListener } from "../../registry/listener.ts";
 import { clientPaths, kafkajsOptions, librdkafkaOptions, type ClientSetup } from "../../node/security/client-files.ts";

@@ -3,8 +3,8 @@ import { readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
-import { markDisposable } from "../../host/real/disposable.ts";
-import { tryLock } from "../../host/real/file-lock.ts";
+import { markDisposable } from "../../host/real/files/disposable.ts";
+import { tryLock } from "../../host/real/files/file-lock.ts";
 import { ignoreCodes, ignoreOperational } from "../../lib/error.ts";
 
 const PREFIX = "odradek-kit-";

@@ -7,7 +7,7 @@ import { movesInProgress, type Reassignment } from "../../kafka/client/reassignm
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import type { Address } from "../../lib/address.ts";
+import type { Address } from "../../lib/network/address.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 
 export interface LogDirectory {

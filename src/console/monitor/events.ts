@@ -1,7 +1,7 @@
 import { partitionName } from "../../admin/partitions.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { formatAddress } from "../../lib/address.ts";
-import { pushAll } from "../../lib/lists.ts";
+import { formatAddress } from "../../lib/network/address.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { epochOf } from "./members.ts";
 import { healthOf, responds, type BrokerState, type MemberRole, type Sample } from "./sample.ts";
 

@@ -1,5 +1,5 @@
 import type { Host } from "../../host/host.ts";
-import { formatAddress, type Address } from "../../lib/address.ts";
+import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { fourLetterWord, memberBuild } from "../../zookeeper/client/four-letter-word.ts";

@@ -1,4 +1,4 @@
-import { isLoopback } from "../../lib/address.ts";
+import { isLoopback } from "../../lib/network/address.ts";
 import type { Observation } from "./monitor.ts";
 import type { BrokerSample, MemberSample, PartitionSample, Sample } from "./sample.ts";
 

@@ -6,7 +6,7 @@ import {
   type PartitionState,
 } from "../../admin/health/predicates.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import type { Address } from "../../lib/address.ts";
+import type { Address } from "../../lib/network/address.ts";
 import type { MemberMode } from "../../zookeeper/client/four-letter-word.ts";
 
 /** The state of a cluster at one moment. */

@@ -1,5 +1,5 @@
 import { protocolOf } from "../../kafka/client/security.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { NO_INPUT, route, type Routes } from "../server/route.ts";
 import { clusterRoutes } from "./cluster/index.ts";
 import { dataRoutes } from "./data/index.ts";

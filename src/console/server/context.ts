@@ -2,7 +2,7 @@ import { adminOf, type Admin } from "../../admin/admin.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import type { Address } from "../../lib/address.ts";
+import type { Address } from "../../lib/network/address.ts";
 import type { RegistryAddress } from "../../schemas/client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { FaultControl } from "./fault-control.ts";

@@ -1,5 +1,5 @@
 import type { MiddlewareHandler } from "hono";
-import { hostHeaderCheck } from "../../lib/host-header.ts";
+import { hostHeaderCheck } from "../../lib/network/host-header.ts";
 import { HttpError } from "./errors.ts";
 
 const HEADERS = {

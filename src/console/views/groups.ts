@@ -11,8 +11,8 @@ import { describeGroups } from "../../kafka/protocol/messages/describe-groups.ts
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { isOperational, OperationalError } from "../../lib/error.ts";
-import { pushAll } from "../../lib/lists.ts";
-import type { Long } from "../../lib/long.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import { forgetGroups, recentGroups } from "./group-pages.ts";
 import { exactLong } from "./record-formats.ts";
 import { LEADER_WAIT_MS } from "./records.ts";

@@ -1,8 +1,8 @@
 import { isUtf8 } from "node:buffer";
 import { formatCsv, spreadsheetText } from "../../admin/csv.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
-import type { Long } from "../../lib/long.ts";
-import { printable } from "../../lib/printable.ts";
+import type { Long } from "../../lib/bytes/long.ts";
+import { printable } from "../../lib/text/printable.ts";
 import type { RecordDecoder } from "../../schemas/record-decoder.ts";
 import type { SchemaType } from "../../schemas/types.ts";
 

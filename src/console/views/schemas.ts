@@ -1,4 +1,4 @@
-import { sendHttp } from "../../host/real/http-request.ts";
+import { sendHttp } from "../../host/real/http/http-request.ts";
 import { boundedThread } from "../../host/real/threads.ts";
 import { RegistryClient } from "../../schemas/client.ts";
 import { RecordDecoder } from "../../schemas/record-decoder.ts";

@@ -10,7 +10,7 @@ import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { isOperational, OperationalError } from "../../lib/error.ts";
-import { mentionsSecret } from "../../lib/secrets.ts";
+import { mentionsSecret } from "../../lib/text/secrets.ts";
 import { LEADER_WAIT_MS } from "./records.ts";
 
 /** Topics as the console shows them. What a broker cannot report is null, so that the rest can still be shown. */

@@ -14,9 +14,9 @@ import {
   decodeReassignments,
 } from "../../kafka/znodes/notifications.ts";
 import { decodePartitionState, decodeTopic, isBeingReassigned } from "../../kafka/znodes/topic.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { errorCode } from "../../lib/error.ts";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 
 /** What Kafka's znodes are for. Source: core/src/main/scala/kafka/zk/ZkData.scala. */
 

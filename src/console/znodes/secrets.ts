@@ -1,6 +1,6 @@
 import { decodeConfig, encodeConfig } from "../../kafka/znodes/config.ts";
 import { errorCode } from "../../lib/error.ts";
-import { hidden, mentionsSecret } from "../../lib/secrets.ts";
+import { hidden, mentionsSecret } from "../../lib/text/secrets.ts";
 
 /** At any depth, because the ensemble may hold other clusters under their chroot paths. */
 const CONFIG_PATH = /\/config\/(?:brokers|users|clients|topics|ips)\//;

@@ -1,5 +1,5 @@
 import { BROKER_ID_STEP } from "../../admin/health/machines.ts";
-import type { Address } from "../../lib/address.ts";
+import type { Address } from "../../lib/network/address.ts";
 import type { BaseService, BrokerService, ClusterSpec, FurtherBroker, HostSpec, MemberSpec, Service } from "./spec.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { maxOf } from "../../lib/lists.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
 import { BRIDGE_TARBALL } from "../kraft/versions.ts";
 import { dataDirectories } from "../layout.ts";
 import { brokerServices, isFurther } from "./brokers.ts";

@@ -1,5 +1,5 @@
 import { parseListenerKey } from "../../kafka/config/listener-keys.ts";
-import type { Properties, Property } from "../../lib/properties.ts";
+import type { Properties, Property } from "../../lib/java/properties.ts";
 import {
   SECURE_LISTENER,
   secureBrokerSettings,

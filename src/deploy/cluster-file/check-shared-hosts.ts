@@ -1,5 +1,5 @@
-import type { Properties } from "../../lib/properties.ts";
-import { counted } from "../../lib/wording.ts";
+import type { Properties } from "../../lib/java/properties.ts";
+import { counted } from "../../lib/text/wording.ts";
 import { furtherSettings, PORT_SETTINGS } from "../node-files/further-brokers.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
 import { brokerServices, numberOf, portOf, rackOf } from "./brokers.ts";

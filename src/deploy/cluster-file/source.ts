@@ -14,7 +14,7 @@ import type { z } from "zod";
 import { lookalikeIn } from "../../lib/config/mistakes.ts";
 import { ConfigError, nearest, type ConfigNote } from "../../lib/config/read.ts";
 import { toError } from "../../lib/error.ts";
-import { hideSecrets } from "../../lib/secrets.ts";
+import { hideSecrets } from "../../lib/text/secrets.ts";
 
 export type KeyPath = readonly PropertyKey[];
 

@@ -1,4 +1,4 @@
-import type { Properties } from "../../lib/properties.ts";
+import type { Properties } from "../../lib/java/properties.ts";
 import type { Logins } from "../../node/security/settings.ts";
 import type { MetadataVersion } from "../kraft/versions.ts";
 

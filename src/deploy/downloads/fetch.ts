@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { isOperational, OperationalError, plainMessage, toError } from "../../lib/error.ts";
-import { sizeText } from "../../lib/wording.ts";
+import { sizeText } from "../../lib/text/wording.ts";
 import { tarballError } from "../bare-server.ts";
 import { withScratch } from "../scratch.ts";
 import { fileNameOf, readVerified, store } from "./cache.ts";

@@ -5,7 +5,7 @@ import process from "node:process";
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";
 import { errorCode, isOperational } from "../../lib/error.ts";
-import { sizeText } from "../../lib/wording.ts";
+import { sizeText } from "../../lib/text/wording.ts";
 import type { Pin } from "./pins.ts";
 
 /** npm does the downloading, because it knows the user's registries, tokens, proxy and certificates. */

@@ -1,6 +1,6 @@
 import type { ListedGroup } from "../../kafka/client/group-admin.ts";
-import { printable } from "../../lib/printable.ts";
-import { someOf } from "../../lib/wording.ts";
+import { printable } from "../../lib/text/printable.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
 
 /** The groups of the consumer protocol (KIP-848); unknown if a broker did not list its groups. */

@@ -1,6 +1,6 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { isLaterApiVersion } from "../../kafka/config/api-version.ts";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { isBroker } from "../cluster-file/brokers.ts";
 import { membersOf, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { progressOf, protocolIn, settingOf } from "../kraft/progress.ts";

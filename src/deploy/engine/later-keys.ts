@@ -1,7 +1,7 @@
 import { isLaterApiVersion } from "../../kafka/config/api-version.ts";
 import { isTopicKey, topicKeys } from "../../kafka/config/topic-config.ts";
 import { refusalOf, type ConfigTable } from "../../lib/config/key.ts";
-import type { Property } from "../../lib/properties.ts";
+import type { Property } from "../../lib/java/properties.ts";
 import type { Engine } from "../cluster-file/spec.ts";
 import { isOlder } from "../kraft/versions.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";

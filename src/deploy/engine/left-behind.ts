@@ -2,7 +2,7 @@ import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { isBrokerKey, parseListenerKey } from "../../kafka/config/listener-keys.ts";
 import { NO_JAVA, NO_KERBEROS } from "../../kafka/security/sasl/login-keys.ts";
 import { refusalOf } from "../../lib/config/key.ts";
-import { decodeProperties, placeOf, type Properties, type Property } from "../../lib/properties.ts";
+import { decodeProperties, placeOf, type Properties, type Property } from "../../lib/java/properties.ts";
 import { acceptsUnsignedTokens } from "../cluster-file/check-security.ts";
 import { membersOf, type ClusterSpec, type HostSpec } from "../cluster-file/spec.ts";
 import { settingsPath } from "../layout.ts";

@@ -6,8 +6,8 @@ import { handlerClasses, NO_JAVA } from "../../kafka/security/sasl/login-keys.ts
 import { checkJaas } from "../../kafka/security/sasl/login-modules.ts";
 import { unsupportedSslValue } from "../../kafka/security/tls/supported-values.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { parseLoginModule } from "../../lib/jaas.ts";
-import type { Properties, Property } from "../../lib/properties.ts";
+import { parseLoginModule } from "../../lib/java/jaas.ts";
+import type { Properties, Property } from "../../lib/java/properties.ts";
 import { isOlder, lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
 import { listenersOf } from "../node-files/settings.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";

@@ -1,6 +1,6 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
-import { minOf } from "../../lib/lists.ts";
-import { counted, someOf } from "../../lib/wording.ts";
+import { minOf } from "../../lib/collections/lists.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { CONTROLLER, controllersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { checkFullStop, needsFullStop } from "../engine/full-stop.ts";
 import { unitPath } from "../layout.ts";

@@ -1,4 +1,4 @@
-import { maxOf } from "../../lib/lists.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
 import { CONTROLLER, type ClusterSpec, type MigrationStage, type Service } from "../cluster-file/spec.ts";
 import { settingsPath } from "../layout.ts";
 import type { Place } from "../remote/fleet.ts";

@@ -1,4 +1,4 @@
-import { placeOf, quoteProperty, type Property } from "../../lib/properties.ts";
+import { placeOf, quoteProperty, type Property } from "../../lib/java/properties.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { error, warning, type EngineProblem } from "../engine/problem.ts";
 import type { StoredSettings } from "../engine/problems.ts";

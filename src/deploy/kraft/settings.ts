@@ -1,6 +1,6 @@
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
-import { formatAddress } from "../../lib/address.ts";
-import { mergeProperties, type Properties, type Property } from "../../lib/properties.ts";
+import { formatAddress } from "../../lib/network/address.ts";
+import { mergeProperties, type Properties, type Property } from "../../lib/java/properties.ts";
 import type { Value } from "../../node/config/kinds.ts";
 import { derivedSettings } from "../../node/config/settings.ts";
 import { SECURE_LISTENER } from "../../node/security/settings.ts";

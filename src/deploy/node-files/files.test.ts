@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { describe, expect, test } from "vitest";
-import { decodeProperties } from "../../lib/properties.ts";
+import { decodeProperties } from "../../lib/java/properties.ts";
 import { parseClusterFile } from "../cluster-file/load.ts";
 import { fileChanges } from "./changes.ts";
 import { nodeFiles, serviceDirectories } from "./files.ts";

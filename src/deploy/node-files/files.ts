@@ -1,5 +1,5 @@
 import { OperationalError } from "../../lib/error.ts";
-import type { Properties } from "../../lib/properties.ts";
+import type { Properties } from "../../lib/java/properties.ts";
 import { settingsText } from "../../node/config/settings.ts";
 import { brokerServices } from "../cluster-file/brokers.ts";
 import {

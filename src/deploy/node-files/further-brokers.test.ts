@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { RELEASE, specOf, surveyOf, UNITS } from "../../../test/support/deploy/surveys.ts";
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
-import { parseProperties } from "../../lib/properties.ts";
+import { parseProperties } from "../../lib/java/properties.ts";
 import { parseClusterFile } from "../cluster-file/load.ts";
 import { planDeploy } from "../plan/plan.ts";
 import { withMemoryShares } from "../plan/shared-hosts.ts";

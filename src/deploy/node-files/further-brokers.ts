@@ -1,4 +1,4 @@
-import { mergeProperties, type Properties } from "../../lib/properties.ts";
+import { mergeProperties, type Properties } from "../../lib/java/properties.ts";
 import { derivedSettings } from "../../node/config/settings.ts";
 import { brokerAt, isFurther, portOf } from "../cluster-file/brokers.ts";
 import type { BrokerService, ClusterSpec, HostSpec } from "../cluster-file/spec.ts";

@@ -1,5 +1,5 @@
 import { splitList } from "../../kafka/config/listeners.ts";
-import type { Properties } from "../../lib/properties.ts";
+import type { Properties } from "../../lib/java/properties.ts";
 import { SECURE_LISTENER } from "../../node/security/settings.ts";
 import {
   SECURING_STAGES,

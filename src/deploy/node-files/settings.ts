@@ -1,7 +1,7 @@
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { parseEndpoints, parseProtocolMap } from "../../kafka/config/listeners.ts";
 import type { Endpoint } from "../../kafka/protocol/endpoint.ts";
-import type { Properties, Property } from "../../lib/properties.ts";
+import type { Properties, Property } from "../../lib/java/properties.ts";
 import { nodeSettings } from "../../node/config/settings.ts";
 import type { NodeSpec } from "../../node/config/spec.ts";
 import { secureBrokerSettings, securityIn } from "../../node/security/settings.ts";

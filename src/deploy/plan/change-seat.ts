@@ -1,5 +1,5 @@
 import { assert } from "../../lib/assert.ts";
-import { pushAll } from "../../lib/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { MemberSpec } from "../cluster-file/spec.ts";
 import { settingsPath } from "../layout.ts";

@@ -1,4 +1,4 @@
-import { counted, someOf } from "../../lib/wording.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import type { Service } from "../cluster-file/spec.ts";
 import { controllerId } from "../kraft/settings.ts";
 import type { Change } from "../node-files/changes.ts";

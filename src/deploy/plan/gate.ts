@@ -8,7 +8,7 @@ import {
 import { memberText } from "../../admin/health/wording.ts";
 import { isInternalTopic } from "../../kafka/protocol/internal-topics.ts";
 import { must } from "../../lib/assert.ts";
-import { counted, someOf } from "../../lib/wording.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { brokersAmong, hostOfBroker, type Broker } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type MemberSpec } from "../cluster-file/spec.ts";
 import { controllerId as controllerIdOf } from "../kraft/settings.ts";

@@ -1,4 +1,4 @@
-import { pushAll } from "../../lib/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { brokerAt, brokersAmong, brokersOf, hostOfBroker, isBroker } from "../cluster-file/brokers.ts";
 import { CONTROLLER, membersOf, type BrokerService, type MemberSpec, type Service } from "../cluster-file/spec.ts";
 import { stopForProtocol } from "../engine/full-stop.ts";

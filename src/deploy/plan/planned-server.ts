@@ -1,5 +1,5 @@
 import { must } from "../../lib/assert.ts";
-import { decodeProperties } from "../../lib/properties.ts";
+import { decodeProperties } from "../../lib/java/properties.ts";
 import { isBroker } from "../cluster-file/brokers.ts";
 import type { BrokerService, Service } from "../cluster-file/spec.ts";
 import { ALL_SERVICES, servicesWith } from "../layout.ts";

@@ -1,12 +1,12 @@
 import type { TopicFacts } from "../../admin/health/facts.ts";
 import { replicationFactor } from "../../admin/health/predicates.ts";
 import { withReplicationDefaults } from "../../kafka/config/replication-defaults.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { maxOf, minOf } from "../../lib/lists.ts";
-import { decodeProperties } from "../../lib/properties.ts";
-import { someOf } from "../../lib/wording.ts";
+import { maxOf, minOf } from "../../lib/collections/lists.ts";
+import { decodeProperties } from "../../lib/java/properties.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { settingsPath } from "../layout.ts";
 import { brokerSettings } from "../node-files/settings.ts";

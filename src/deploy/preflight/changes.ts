@@ -1,5 +1,5 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
-import { counted, someOf } from "../../lib/wording.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { ALL_SERVICES } from "../layout.ts";
 import { differingIds, ensembleOf, isEstablished, leavers } from "../plan/ensemble.ts";

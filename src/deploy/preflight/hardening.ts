@@ -1,5 +1,5 @@
 import { warning, type Finding } from "../../admin/finding.ts";
-import { shellWord } from "../../lib/shell-word.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
 import { brokerServices, portOf } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, HostSpec } from "../cluster-file/spec.ts";
 import { isStarted, unitOf, type ServerFacts } from "../survey/facts.ts";

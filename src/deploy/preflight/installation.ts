@@ -1,5 +1,5 @@
 import { problem, type Finding } from "../../admin/finding.ts";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { brokerAt, furtherBrokers } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec } from "../cluster-file/spec.ts";
 import { dataDirectories, PROGRAM_ENTRIES, settingsPath } from "../layout.ts";

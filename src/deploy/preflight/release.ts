@@ -1,6 +1,6 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
-import { pushAll } from "../../lib/lists.ts";
-import { sizeText } from "../../lib/wording.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
+import { sizeText } from "../../lib/text/wording.ts";
 import { architectureOfMachine, isOlder, type Architecture } from "../bare-server.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { leftBehind } from "../engine/left-behind.ts";

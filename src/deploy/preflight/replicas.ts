@@ -1,6 +1,6 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { partitionName } from "../../admin/partitions.ts";
-import { counted, someOf } from "../../lib/wording.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { brokersAmong, hostOfBroker } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { leavers } from "../plan/ensemble.ts";

@@ -1,6 +1,6 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
-import { formatAddress } from "../../lib/address.ts";
-import { counted, someOf } from "../../lib/wording.ts";
+import { formatAddress } from "../../lib/network/address.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { brokerServices, portOf } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, Securing } from "../cluster-file/spec.ts";
 import { hasReached } from "../node-files/securing.ts";

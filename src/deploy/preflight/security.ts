@@ -1,5 +1,5 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { NODE_IDENTITY_FILE } from "../../node/security/settings.ts";
 import { furtherBrokers, portOf } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";

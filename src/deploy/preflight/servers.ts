@@ -2,9 +2,9 @@ import { checkSpace, checkTemporary } from "../../admin/doctor/check-machine.ts"
 import { checkMounted } from "../../admin/doctor/mounts.ts";
 import { portFix, problem, warning, type Finding } from "../../admin/finding.ts";
 import { portErrorText } from "../../admin/health/wording.ts";
-import { formatAddress } from "../../lib/address.ts";
-import { shellWord } from "../../lib/shell-word.ts";
-import { someOf } from "../../lib/wording.ts";
+import { formatAddress } from "../../lib/network/address.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { furtherBrokers, isBroker, isFurther, portOf } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type HostSpec, type Service } from "../cluster-file/spec.ts";
 import { dataDirectories, SERVICES } from "../layout.ts";

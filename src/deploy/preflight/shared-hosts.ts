@@ -1,8 +1,8 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { partitionsWhere } from "../../admin/health/predicates.ts";
 import { memorySetting } from "../../host/memory.ts";
-import { shellWord } from "../../lib/shell-word.ts";
-import { counted, someOf } from "../../lib/wording.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { furtherBrokers, hostOfBroker, isFurther, numberOf } from "../cluster-file/brokers.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { dataDirectories } from "../layout.ts";

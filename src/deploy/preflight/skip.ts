@@ -1,6 +1,6 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { isUnderMinIsr, partitionsWhere, replicationFactor } from "../../admin/health/predicates.ts";
-import { counted, someOf } from "../../lib/wording.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { brokersOf, hostOfBroker, isBroker } from "../cluster-file/brokers.ts";
 import {
   CONTROLLER,

@@ -1,4 +1,4 @@
-import { shellWord } from "../../lib/shell-word.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
 
 /** Text for bash whose values are all quoted. Only `bash` and `lines` make one. */
 class Script {

@@ -1,9 +1,9 @@
 import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
 import type { Readable } from "node:stream";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
-import { joined } from "../../lib/printable.ts";
-import { hideAssignedSecrets } from "../../lib/secrets.ts";
+import { joined } from "../../lib/text/printable.ts";
+import { hideAssignedSecrets } from "../../lib/text/secrets.ts";
 import type { SshSpec } from "../cluster-file/spec.ts";
 import type { Script } from "./script.ts";
 import { AS_ROOT, sudoLauncher, type SudoPassword } from "./sudo.ts";

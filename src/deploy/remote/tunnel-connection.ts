@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import type { Connection, ConnectionHandlers } from "../../host/net.ts";
 import type { Tls } from "../../host/tls.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 
 function refusal({ remoteHost, remotePort }: Connection): OperationalError {

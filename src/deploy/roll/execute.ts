@@ -2,7 +2,7 @@ import { createReadStream } from "node:fs";
 import { sleep } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, ignoreOperational, OperationalError, toError } from "../../lib/error.ts";
-import { joined, multiline, type Printable } from "../../lib/printable.ts";
+import { joined, multiline, type Printable } from "../../lib/text/printable.ts";
 import { brokersAmong, type Broker } from "../cluster-file/brokers.ts";
 import { keepTopicIds } from "../engine/topic-ids.ts";
 import { attemptAction } from "../kraft/actions.ts";

@@ -1,4 +1,4 @@
-import { hideAssignedSecrets } from "../../lib/secrets.ts";
+import { hideAssignedSecrets } from "../../lib/text/secrets.ts";
 import type { Service } from "../cluster-file/spec.ts";
 import { bash } from "../remote/script.ts";
 import type { Ssh } from "../remote/ssh.ts";

@@ -1,9 +1,9 @@
 import { portFix, warning, type CheckResult } from "../../admin/finding.ts";
 import type { PortFacts } from "../../admin/health/facts.ts";
 import { portErrorText } from "../../admin/health/wording.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { errorCode, isOperational } from "../../lib/error.ts";
-import { shellWord } from "../../lib/shell-word.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { REGISTRY_UNIT } from "../layout.ts";
 import { on } from "../preflight/servers.ts";

@@ -1,4 +1,4 @@
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { registryHome } from "../layout.ts";
 import type { UnitTemplates } from "../node-files/units.ts";

@@ -1,7 +1,7 @@
 import { isIPv4, SocketAddress } from "node:net";
 import { OperationalError } from "../../lib/error.ts";
 import { PLAINTEXT_CLIENT_MESSAGE } from "../../kafka/security/plaintext-clients.ts";
-import { maxOf } from "../../lib/lists.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
 import { brokerServices, isBroker, portOf } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";

@@ -1,6 +1,6 @@
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { parseLoginModule } from "../../lib/jaas.ts";
+import { parseLoginModule } from "../../lib/java/jaas.ts";
 import { usersOf, type ClusterSecrets } from "../../node/security/credentials.ts";
 import { AUTHORITY_FILE, NODE_IDENTITY_FILE, SECRETS_FILE, type Overlap } from "../../node/security/settings.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";

@@ -1,7 +1,7 @@
 import { splitList } from "../../kafka/config/listeners.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { decodeProperties } from "../../lib/properties.ts";
+import { decodeProperties } from "../../lib/java/properties.ts";
 import {
   SECURING_STAGES,
   type ClusterSpec,

@@ -6,7 +6,7 @@ import { tlsVersions } from "../../host/tls.ts";
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
 import { clientSasl } from "../../kafka/client/sasl-login.ts";
 import { plainLogin } from "../../kafka/security/sasl/plain.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { Secret } from "../../lib/config/key.ts";
 import { errorCode, OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { clientFiles, ZOOKEEPER_IDENTITY_FILE } from "../../node/security/client-files.ts";

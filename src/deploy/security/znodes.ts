@@ -1,6 +1,6 @@
 import { paths } from "../../kafka/znodes/paths.ts";
 import { secureAcl } from "../../kafka/znodes/security.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { ErrorCode } from "../../zookeeper/client/vocabulary.ts";

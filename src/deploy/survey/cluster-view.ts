@@ -4,9 +4,9 @@ import { ClusterAdmin, type ConfigResult } from "../../kafka/client/cluster-admi
 import { GroupAdmin } from "../../kafka/client/group-admin.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { fullDirectoriesOf } from "../../kafka/client/log-dirs.ts";
-import type { Address } from "../../lib/address.ts";
+import type { Address } from "../../lib/network/address.ts";
 import { ignoreOperational } from "../../lib/error.ts";
-import { minOf } from "../../lib/lists.ts";
+import { minOf } from "../../lib/collections/lists.ts";
 import { memberState, type MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import { brokerAt, brokersOf, portOf, type Broker } from "../cluster-file/brokers.ts";
 import { isHost } from "../cluster-file/schema.ts";

@@ -1,7 +1,7 @@
 import type { DirectoryFacts } from "../../admin/doctor/facts.ts";
 import type { PortFacts, TopicFacts } from "../../admin/health/facts.ts";
 import type { Quorum } from "../../admin/health/quorum.ts";
-import { maxOf } from "../../lib/lists.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import { brokerAt, brokersAmong, isFurther, type Broker } from "../cluster-file/brokers.ts";
 import {

@@ -2,7 +2,7 @@ import { isIP } from "node:net";
 import { missingMount } from "../../admin/doctor/mounts.ts";
 import type { PortFacts } from "../../admin/health/facts.ts";
 import type { Clock } from "../../host/clock.ts";
-import { isLoopback, type Address } from "../../lib/address.ts";
+import { isLoopback, type Address } from "../../lib/network/address.ts";
 import { BUILD_FILE, buildIn } from "../../lib/build.ts";
 import { FILE_STYLES } from "../../node/config/kinds.ts";
 import { nodeVersionIn } from "../bare-server.ts";

@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import { OperationalError } from "../../lib/error.ts";
-import { decodeProperties, type Properties } from "../../lib/properties.ts";
+import { decodeProperties, type Properties } from "../../lib/java/properties.ts";
 import { FURTHER_BROKERS } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { securityDirectory, settingsPath } from "../layout.ts";

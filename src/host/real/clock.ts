@@ -1,6 +1,6 @@
 import { performance } from "node:perf_hooks";
 import type { Clock, Timers } from "../clock.ts";
-import { Timeouts } from "./timeouts.ts";
+import { Timeouts } from "./http/timeouts.ts";
 
 export const realClock: Clock = {
   monotonicMs: () => performance.now(),

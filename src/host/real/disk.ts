@@ -14,13 +14,13 @@ import {
   type FileStat,
   type OpenMode,
 } from "../disk.ts";
-import { diskSpace } from "./disk-space.ts";
-import { needsSync } from "./disposable.ts";
-import { tryLock } from "./file-lock.ts";
-import type { DataSync, Writev } from "./sync-thread.ts";
+import { diskSpace } from "./files/disk-space.ts";
+import { needsSync } from "./files/disposable.ts";
+import { tryLock } from "./files/file-lock.ts";
+import type { DataSync, Writev } from "./files/sync-thread.ts";
 import { IS_WINDOWS } from "./system.ts";
-import { readUncached } from "./uncached-read.ts";
-import { windowsDisk } from "./windows-disk.ts";
+import { readUncached } from "./files/uncached-read.ts";
+import { windowsDisk } from "./files/windows-disk.ts";
 
 /** IOV_MAX: the maximum number of buffers in one writev. */
 const WRITEV_CHUNKS_MAX = 1024;

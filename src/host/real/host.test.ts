@@ -11,7 +11,7 @@ import { errorCode } from "../../lib/error.ts";
 import { readFileEagerly, SMALL_FILE_BYTES_MAX } from "../disk.ts";
 import type { Connection } from "../net.ts";
 import { realHost } from "./host.ts";
-import { serveHttp } from "./http.ts";
+import { serveHttp } from "./http/http.ts";
 
 /** Fake DNS records for these tests. The sockets are real. */
 const names = vi.hoisted(() => new Map<string, readonly string[]>());

@@ -1,25 +1,25 @@
 import { hostname } from "node:os";
-import { BufferPool, FREE_BYTES_MAX } from "../../lib/buffer-pool.ts";
+import { BufferPool, FREE_BYTES_MAX } from "../../lib/bytes/buffer-pool.ts";
 import { isOperational, plainMessage } from "../../lib/error.ts";
 import type { Host } from "../host.ts";
 import { scaledTo } from "../memory.ts";
-import { CallbackTimes } from "./callbacks.ts";
+import { CallbackTimes } from "./process/callbacks.ts";
 import { realClock, realTimers } from "./clock.ts";
-import { realCpuTimes } from "./cpu-times.ts";
-import { ConnectionLimit, fileCache } from "./descriptors.ts";
+import { realCpuTimes } from "./process/cpu-times.ts";
+import { ConnectionLimit, fileCache } from "./files/descriptors.ts";
 import { createDisk } from "./disk.ts";
-import { realFileIdentity } from "./file-identity.ts";
-import { realHttpClient } from "./http-client.ts";
+import { realFileIdentity } from "./files/file-identity.ts";
+import { realHttpClient } from "./http/http-client.ts";
 import type { LogStyle } from "./log-settings.ts";
 import { folding, realLogger, type LogLevel } from "./log.ts";
-import { realMemory } from "./memory.ts";
+import { realMemory } from "./process/memory.ts";
 import { createNetwork } from "./net.ts";
 import { realRandom } from "./random.ts";
-import { withRedirectsOf } from "./redirects.ts";
-import { SendFile } from "./send-file.ts";
-import { threadedWrites } from "./sync-thread.ts";
+import { withRedirectsOf } from "./http/redirects.ts";
+import { SendFile } from "./sockets/send-file.ts";
+import { threadedWrites } from "./files/sync-thread.ts";
 import { realThreads } from "./threads.ts";
-import { realTls } from "./tls.ts";
+import { realTls } from "./tls/tls.ts";
 
 /** Matches Kafka's exit code when all log directories have failed, and ZooKeeper's ExitCode.UNEXPECTED_ERROR. */
 const EXIT_CODE_FAILED = 1;

@@ -1,13 +1,13 @@
 import process from "node:process";
 import { pino, type DestinationStream, type Logger as Pino } from "pino";
 import { isError, isOperational } from "../../lib/error.ts";
-import { printable } from "../../lib/printable.ts";
+import { printable } from "../../lib/text/printable.ts";
 import type { Timers } from "../clock.ts";
 import { LogFolder } from "../log-folder.ts";
 import { withLevels } from "../log-levels.ts";
 import { parseLogLine, PRIORITY, recordLines } from "../log-text.ts";
 import type { LevelName, LogFields, Logger } from "../log.ts";
-import { blockFor } from "./block.ts";
+import { blockFor } from "./process/block.ts";
 import type { LogStyle } from "./log-settings.ts";
 
 /** The default is `warn` in tests and `info` on a server. */

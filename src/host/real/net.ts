@@ -1,6 +1,6 @@
 import { lookup } from "node:dns/promises";
 import { createServer, isIP, Socket, type Server, type SocketConstructorOpts } from "node:net";
-import { formatAddress, isConnectable } from "../../lib/address.ts";
+import { formatAddress, isConnectable } from "../../lib/network/address.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import type { FileSender } from "../file-range.ts";
@@ -13,12 +13,12 @@ import {
   type Listener,
   type Network,
 } from "../net.ts";
-import { connectToAny } from "./connect.ts";
-import { ConnectionLimit } from "./descriptors.ts";
-import { SendFile } from "./send-file.ts";
-import { coalesce, writeDirectly, type PendingWrite } from "./socket-writes.ts";
-import { decryptInto } from "./tls-read.ts";
-import { writeLargeBuffersAlone } from "./tls-write.ts";
+import { connectToAny } from "./sockets/connect.ts";
+import { ConnectionLimit } from "./files/descriptors.ts";
+import { SendFile } from "./sockets/send-file.ts";
+import { coalesce, writeDirectly, type PendingWrite } from "./sockets/socket-writes.ts";
+import { decryptInto } from "./tls/tls-read.ts";
+import { writeLargeBuffersAlone } from "./tls/tls-write.ts";
 
 const LISTEN_BACKLOG = 511;
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
-import { TaskGroup } from "../../lib/task-group.ts";
+import { TaskGroup } from "../../lib/async/task-group.ts";
 import type { File } from "../disk.ts";
 import type { Host } from "../host.ts";
 import type { Connection } from "../net.ts";

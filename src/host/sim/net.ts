@@ -1,4 +1,4 @@
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import type { OperationalCode } from "../../lib/error-codes.ts";
 import { OperationalError } from "../../lib/error.ts";
 import {

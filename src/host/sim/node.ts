@@ -1,5 +1,5 @@
 import { assert, must } from "../../lib/assert.ts";
-import { BufferPool } from "../../lib/buffer-pool.ts";
+import { BufferPool } from "../../lib/bytes/buffer-pool.ts";
 import type { Prng } from "../../lib/prng.ts";
 import { withLevels } from "../log-levels.ts";
 import { FileCache } from "../file-cache.ts";

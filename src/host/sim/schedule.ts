@@ -1,5 +1,5 @@
 import { assert } from "../../lib/assert.ts";
-import { Heap } from "../../lib/heap.ts";
+import { Heap } from "../../lib/collections/heap.ts";
 import type { Prng } from "../../lib/prng.ts";
 import type { Timer } from "../clock.ts";
 import { RollingHash } from "./hash.ts";

@@ -1,5 +1,5 @@
 import type { X509Certificate } from "node:crypto";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { Clock, Timers } from "../clock.ts";
 import type { Connection } from "../net.ts";

@@ -1,5 +1,12 @@
 import type { X509Certificate } from "node:crypto";
-import { DER_SEQUENCE, derChildren, derElements, derObjectId, derOctets, type DerElement } from "../../lib/der.ts";
+import {
+  DER_SEQUENCE,
+  derChildren,
+  derElements,
+  derObjectId,
+  derOctets,
+  type DerElement,
+} from "../../lib/bytes/der.ts";
 
 /** The parts of a certificate that node:crypto does not expose. Source: RFC 5280. */
 

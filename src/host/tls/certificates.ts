@@ -21,7 +21,7 @@ import {
   derOctets,
   encodeDer,
   encodeObjectId,
-} from "../../lib/der.ts";
+} from "../../lib/bytes/der.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { EXPLICIT_EXTENSIONS, EXPLICIT_VERSION, extensionIds, fieldsOf } from "./certificate-fields.ts";
 import { encodeName } from "./distinguished-name.ts";

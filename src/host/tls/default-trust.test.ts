@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { afterAll, expect, test } from "vitest";
 import { realHost } from "../real/host.ts";
-import { realHttpClient } from "../real/http-client.ts";
+import { realHttpClient } from "../real/http/http-client.ts";
 import { createAuthority, issueCertificate } from "./certificates.ts";
 import { loadTrustedOrDefault } from "./default-trust.ts";
 

@@ -5,7 +5,7 @@ import {
   TRUST_PASSWORD_PROPERTY,
   TRUST_STORE_PROPERTY,
   type Environment,
-} from "../../lib/java-options.ts";
+} from "../../lib/java/java-options.ts";
 import type { Host } from "../host.ts";
 import { loadTrusted, STORE_BYTES_MAX, type StoreSource } from "./stores.ts";
 

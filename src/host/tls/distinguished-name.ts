@@ -1,5 +1,12 @@
 import { assert, must } from "../../lib/assert.ts";
-import { DER_SEQUENCE, derChildren, derObjectId, encodeDer, encodeObjectId, type DerElement } from "../../lib/der.ts";
+import {
+  DER_SEQUENCE,
+  derChildren,
+  derObjectId,
+  encodeDer,
+  encodeObjectId,
+  type DerElement,
+} from "../../lib/bytes/der.ts";
 
 /** The attributes that RFC 2253 has a keyword for. Java prints the others as numbers, with hexadecimal values. */
 const KEYWORDS: ReadonlyMap<string, string> = new Map([

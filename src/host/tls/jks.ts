@@ -1,6 +1,6 @@
 import { timingSafeEqual, X509Certificate, type KeyObject } from "node:crypto";
-import { derChildren, derElements, derObjectId, derOctets } from "../../lib/der.ts";
-import { pushAll } from "../../lib/lists.ts";
+import { derChildren, derElements, derObjectId, derOctets } from "../../lib/bytes/der.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { digestOf, utf16 } from "./key-derivation.ts";
 import { decryptKey, pkcs8Key } from "./pbe.ts";
 import {

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { derInteger, type DerElement } from "../../lib/der.ts";
+import { derInteger, type DerElement } from "../../lib/bytes/der.ts";
 import { StoreError } from "./store-content.ts";
 
 /** The key derivations of older stores, which node:crypto does not offer. */

@@ -8,7 +8,7 @@ import {
   derObjectId,
   derOctets,
   type DerElement,
-} from "../../lib/der.ts";
+} from "../../lib/bytes/der.ts";
 import { errorCode } from "../../lib/error.ts";
 import { decipher, type Cipher } from "./ciphers.ts";
 import { iterationsOf, jceksBytes, pkcs12Bytes, repeatedDigest } from "./key-derivation.ts";

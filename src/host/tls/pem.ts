@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
-import { derElements } from "../../lib/der.ts";
+import { derElements } from "../../lib/bytes/der.ts";
 import { openSslBytes } from "./key-derivation.ts";
 import { cipherNamed, decryptKey, decryptSequence } from "./pbe.ts";
 import { wrongPassword, type StoreContent, type StoredKey, type StorePasswords } from "./store-content.ts";

@@ -1,6 +1,6 @@
 import { createHmac, X509Certificate, type KeyObject } from "node:crypto";
-import { derChildren, derElements, derObjectId, derOctets, type DerElement } from "../../lib/der.ts";
-import { pushAll } from "../../lib/lists.ts";
+import { derChildren, derElements, derObjectId, derOctets, type DerElement } from "../../lib/bytes/der.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { iterationsOf, pkcs12Bytes } from "./key-derivation.ts";
 import { decrypt, decryptKey, pkcs8Key } from "./pbe.ts";
 import {

@@ -1,7 +1,7 @@
 import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { OperationalError } from "../../lib/error.ts";
-import { shellWord } from "../../lib/shell-word.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
 import type { StoreOrigin, TlsCredentials } from "../tls.ts";
 import type { ChainProblem } from "./chain-problems.ts";
 import { subjectOf } from "./peer-certificate.ts";

@@ -1,8 +1,8 @@
 import { X509Certificate } from "node:crypto";
 import { Secret } from "../../lib/config/key.ts";
-import { DER_SEQUENCE, derChildren, derElements } from "../../lib/der.ts";
+import { DER_SEQUENCE, derChildren, derElements } from "../../lib/bytes/der.ts";
 import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
-import { shellWord } from "../../lib/shell-word.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
 import type { Disk } from "../disk.ts";
 import type { StoreOrigin, TlsCredentials, TlsIdentity } from "../tls.ts";
 import { javaFormatOf, readJks } from "./jks.ts";

@@ -1,4 +1,4 @@
-import { runSteps, type Steps } from "../../lib/steps.ts";
+import { runSteps, type Steps } from "../../lib/async/steps.ts";
 
 /** Groups items as messages list them: by topic, in the order of first appearance. */
 export function byTopic<T extends { readonly topic: string }, P>(

@@ -4,7 +4,7 @@ import { parseExposition, sampleOf } from "../../../test/support/monitoring/expo
 import { appendRecords, commitOffsets, valuesOf } from "../../../test/support/simulated/group-lag.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { prepareMetrics, renderMetrics } from "../../lib/metrics.ts";
-import { runSteps } from "../../lib/steps.ts";
+import { runSteps } from "../../lib/async/steps.ts";
 import { toBrokerId } from "../protocol/ids.ts";
 import { createTopics } from "../protocol/messages/create-topics.ts";
 import { deleteGroups } from "../protocol/messages/delete-groups.ts";

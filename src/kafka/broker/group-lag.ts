@@ -1,7 +1,7 @@
 import type { Timers } from "../../host/clock.ts";
 import { runInTurns } from "../../host/wait.ts";
 import { family, labels, single, type Family, type Sample } from "../../lib/metrics.ts";
-import type { Steps } from "../../lib/steps.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { Group } from "../coordinators/group/group.ts";
 import type { MetadataCache, PartitionMetadata } from "./metadata/metadata-cache.ts";
 import { partitionKey, type PartitionEnds } from "./partition-ends.ts";

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { damagedCluster } from "../../../test/support/simulated/damaged-cluster.ts";
 import { movingCluster } from "../../../test/support/simulated/moving-cluster.ts";
-import { decideCommand, findHangingCommand } from "../../cli/odradek/transactions.ts";
+import { decideCommand, findHangingCommand } from "../../cli/odradek/data/transactions.ts";
 
 const REPAIRED = "Repaired a damaged replica";
 

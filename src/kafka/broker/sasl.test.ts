@@ -7,10 +7,10 @@ import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brok
 import { ownClientProperties } from "../../node/installed/client.ts";
 import { kafkaConfigs } from "../../cli/kafka/configs.ts";
 import { withZooKeeper } from "../../cli/kafka/with-zookeeper.ts";
-import { deleteCommand, listCommand, passwordCommand } from "../../cli/odradek/users.ts";
-import { FrameDecoder } from "../../lib/frames.ts";
-import { parseJaasFile } from "../../lib/jaas.ts";
-import { parseProperties } from "../../lib/properties.ts";
+import { deleteCommand, listCommand, passwordCommand } from "../../cli/odradek/access/users.ts";
+import { FrameDecoder } from "../../lib/bytes/frames.ts";
+import { parseJaasFile } from "../../lib/java/jaas.ts";
+import { parseProperties } from "../../lib/java/properties.ts";
 import { BrokerConnection } from "../client/broker-connection.ts";
 import { clientSecurityOf } from "../client/security-properties.ts";
 import { readBrokerConfig } from "../config/broker-config.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { World } from "../../host/sim/world.ts";
 import { errorCode } from "../../lib/error.ts";
-import { FrameDecoder } from "../../lib/frames.ts";
+import { FrameDecoder } from "../../lib/bytes/frames.ts";
 import { fetch } from "../protocol/messages/fetch.ts";
 import { listGroups } from "../protocol/messages/list-groups.ts";
 import { apiVersionsResponse } from "../protocol/messages/api-versions.ts";

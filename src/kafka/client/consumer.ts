@@ -1,8 +1,8 @@
 import { Sleeper } from "../../host/wait.ts";
 import { assert, must } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
-import type { Long } from "../../lib/long.ts";
-import { TaskGroup } from "../../lib/task-group.ts";
+import type { Long } from "../../lib/bytes/long.ts";
+import { TaskGroup } from "../../lib/async/task-group.ts";
 import type { Timer } from "../../host/clock.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { fetch } from "../protocol/messages/fetch.ts";

@@ -1,5 +1,5 @@
 import { toError } from "../../lib/error.ts";
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { fetch } from "../protocol/messages/fetch.ts";
 import { batchFirstTimestamp, batchIsTransactional, batchProducerId, wholeBatchSize } from "../records/batch.ts";

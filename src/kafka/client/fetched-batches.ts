@@ -1,4 +1,4 @@
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import {
   isBatchChecksumValid,

@@ -1,4 +1,4 @@
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { listOffsets } from "../protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";

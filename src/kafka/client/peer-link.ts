@@ -1,5 +1,5 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
-import type { Address } from "../../lib/address.ts";
+import type { Address } from "../../lib/network/address.ts";
 import { isOperational, OperationalError, toError } from "../../lib/error.ts";
 import type { Api } from "../protocol/api.ts";
 import type { BrokerConnection } from "./broker-connection.ts";

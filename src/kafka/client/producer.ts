@@ -1,9 +1,9 @@
 import { assert } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
-import { unshiftAll } from "../../lib/lists.ts";
-import { TaskGroup } from "../../lib/task-group.ts";
+import { unshiftAll } from "../../lib/collections/lists.ts";
+import { TaskGroup } from "../../lib/async/task-group.ts";
 import type { Timer } from "../../host/clock.ts";
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { initProducerId } from "../protocol/messages/init-producer-id.ts";
 import { metadata as metadataApi } from "../protocol/messages/metadata.ts";

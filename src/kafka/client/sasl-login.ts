@@ -1,4 +1,4 @@
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { saslAuthenticate } from "../protocol/messages/sasl-authenticate.ts";

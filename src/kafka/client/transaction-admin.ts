@@ -1,7 +1,7 @@
 import type { Decoded } from "../../codec/schema.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { describeProducers } from "../protocol/messages/describe-producers.ts";
 import { describeTransactions } from "../protocol/messages/describe-transactions.ts";

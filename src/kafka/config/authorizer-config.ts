@@ -1,6 +1,6 @@
 import { ConfigReading } from "../../lib/config/read.ts";
-import { pushAll } from "../../lib/lists.ts";
-import type { Properties } from "../../lib/properties.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
+import type { Properties } from "../../lib/java/properties.ts";
 import type { brokerKeys } from "./broker-keys.ts";
 import { authorizerKeys, splitSuperUsers } from "./keys/authorizer.ts";
 import { superUserSlips } from "./super-user-slips.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { longMax } from "../../lib/config/key.ts";
 import { ConfigError } from "../../lib/config/read.ts";
-import { mergeProperties, parseProperties } from "../../lib/properties.ts";
+import { mergeProperties, parseProperties } from "../../lib/java/properties.ts";
 import { formatEndpoint } from "../protocol/endpoint.ts";
 import { readBrokerConfig, type BrokerConfig } from "./broker-config.ts";
 import { parseOverrides } from "./load.ts";

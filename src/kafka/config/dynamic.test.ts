@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { BUILD } from "../../lib/build.ts";
-import { parseProperties } from "../../lib/properties.ts";
+import { parseProperties } from "../../lib/java/properties.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   alterBrokerConfigs,

@@ -1,6 +1,6 @@
 import { longMax, refusalOf } from "../../lib/config/key.ts";
 import { toError } from "../../lib/error.ts";
-import type { Properties } from "../../lib/properties.ts";
+import type { Properties } from "../../lib/java/properties.ts";
 import { readBrokerConfig, type BrokerConfig } from "./broker-config.ts";
 import { brokerKeys, type BrokerKey } from "./broker-keys.ts";
 import { dynamicOnlyKeys } from "./keys/coordinator.ts";

@@ -1,7 +1,7 @@
-import type { JaasFile } from "../../lib/jaas-file.ts";
-import { parseLoginModule } from "../../lib/jaas.ts";
-import { pushAll } from "../../lib/lists.ts";
-import { placeOf, type Properties } from "../../lib/properties.ts";
+import type { JaasFile } from "../../lib/java/jaas-file.ts";
+import { parseLoginModule } from "../../lib/java/jaas.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
+import { placeOf, type Properties } from "../../lib/java/properties.ts";
 import { usesSasl } from "../protocol/security-protocol.ts";
 import { loginModuleOf, serverSection, slipsOf, type Jaas } from "../security/sasl/login-modules.ts";
 import type { BrokerConfig } from "./broker-config.ts";

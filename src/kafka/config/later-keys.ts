@@ -1,5 +1,5 @@
 import type { ConfigNote } from "../../lib/config/read.ts";
-import type { Properties } from "../../lib/properties.ts";
+import type { Properties } from "../../lib/java/properties.ts";
 import { consumerGroupKeys } from "./keys/consumer-groups.ts";
 import { laterBrokerKeys } from "./keys/later.ts";
 import { parseListenerKey } from "./listener-keys.ts";

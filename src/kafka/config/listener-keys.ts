@@ -1,5 +1,5 @@
 import { camelCase } from "../../lib/config/key.ts";
-import type { Properties, Property } from "../../lib/properties.ts";
+import type { Properties, Property } from "../../lib/java/properties.ts";
 import { brokerKeys, type BrokerKey } from "./broker-keys.ts";
 
 /** A per-listener config: `listener.name.<name>.<key>` or, for SASL, `listener.name.<name>.<mechanism>.<key>`. */

@@ -1,9 +1,9 @@
 import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
 import { resolveVariables, type ProviderSources } from "../../lib/config/providers.ts";
 import { OperationalError, toError, UsageError } from "../../lib/error.ts";
-import { loadJaasFile, type JaasFile } from "../../lib/jaas-file.ts";
-import { decodeProperties, mergeProperties, type Properties, type Property } from "../../lib/properties.ts";
-import { hideSecrets } from "../../lib/secrets.ts";
+import { loadJaasFile, type JaasFile } from "../../lib/java/jaas-file.ts";
+import { decodeProperties, mergeProperties, type Properties, type Property } from "../../lib/java/properties.ts";
+import { hideSecrets } from "../../lib/text/secrets.ts";
 import { usesSasl } from "../protocol/security-protocol.ts";
 import { readBrokerConfig, type BrokerReading } from "./broker-config.ts";
 import { checkJaasTexts } from "./jaas-checks.ts";

@@ -1,5 +1,5 @@
 import { OperationalError } from "../../lib/error.ts";
-import { formatProperties, parseProperties } from "../../lib/properties.ts";
+import { formatProperties, parseProperties } from "../../lib/java/properties.ts";
 
 /**
  * The owner of a log directory, from its meta.properties. Source: core/src/main/scala/kafka/server/

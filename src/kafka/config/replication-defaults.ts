@@ -1,4 +1,4 @@
-import { mergeProperties, type Properties } from "../../lib/properties.ts";
+import { mergeProperties, type Properties } from "../../lib/java/properties.ts";
 
 const REPLICAS_MAX = 3;
 

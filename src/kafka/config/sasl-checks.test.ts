@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseProperties } from "../../lib/properties.ts";
+import { parseProperties } from "../../lib/java/properties.ts";
 import { readBrokerConfig } from "./broker-config.ts";
 import { describeBroker } from "./describe.ts";
 import { validateDynamic } from "./dynamic.ts";

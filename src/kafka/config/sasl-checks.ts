@@ -1,6 +1,6 @@
 import type { ConfigNote, ConfigReading } from "../../lib/config/read.ts";
-import type { Properties, Property } from "../../lib/properties.ts";
-import { hidden } from "../../lib/secrets.ts";
+import type { Properties, Property } from "../../lib/java/properties.ts";
+import { hidden } from "../../lib/text/secrets.ts";
 import type { Endpoint } from "../protocol/endpoint.ts";
 import { usesSasl } from "../protocol/security-protocol.ts";
 import { mechanismProblem } from "../security/sasl/login-modules.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { realRandom } from "../../host/real/random.ts";
 import { Secret } from "../../lib/config/key.ts";
-import { parseProperties } from "../../lib/properties.ts";
+import { parseProperties } from "../../lib/java/properties.ts";
 import { readBrokerConfig } from "./broker-config.ts";
 import { sslKeys } from "./keys/ssl.ts";
 import { decodePassword, encodePassword } from "./password-encoder.ts";

@@ -1,5 +1,5 @@
 import { toError } from "../../lib/error.ts";
-import type { Properties, Property } from "../../lib/properties.ts";
+import type { Properties, Property } from "../../lib/java/properties.ts";
 import type { Endpoint } from "../protocol/endpoint.ts";
 import { usesTls } from "../protocol/security-protocol.ts";
 import { parseMappingRules } from "../security/tls/principal-mapping.ts";

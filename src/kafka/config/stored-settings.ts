@@ -1,6 +1,6 @@
 import type { Disk } from "../../host/disk.ts";
 import { ignoreOperational } from "../../lib/error.ts";
-import { decodeProperties, placeOf, quoteProperty, type Properties, type Property } from "../../lib/properties.ts";
+import { decodeProperties, placeOf, quoteProperty, type Properties, type Property } from "../../lib/java/properties.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { splitList } from "./listeners.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseProperties } from "../../lib/properties.ts";
+import { parseProperties } from "../../lib/java/properties.ts";
 import { compareApiVersions, parseApiVersion, recordVersion } from "./api-version.ts";
 import { readBrokerConfig } from "./broker-config.ts";
 import { brokerKeys } from "./broker-keys.ts";

@@ -3,7 +3,7 @@ import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import { nextTurn } from "../../host/wait.ts";
 import { assertNever, must } from "../../lib/assert.ts";
-import { TaskGroup } from "../../lib/task-group.ts";
+import { TaskGroup } from "../../lib/async/task-group.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { alterIsrRequest, alterIsrResponse } from "../protocol/messages/alter-isr.ts";
 import type {

@@ -1,7 +1,7 @@
 import type { Decoded } from "../../codec/schema.ts";
 import type { Random } from "../../host/random.ts";
 import { repeated } from "../../lib/repeated.ts";
-import { runSteps, type Steps } from "../../lib/steps.ts";
+import { runSteps, type Steps } from "../../lib/async/steps.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { createTopicsRequest } from "../protocol/messages/create-topics.ts";
 import { encodeConfig, type EntityConfig } from "../znodes/config.ts";

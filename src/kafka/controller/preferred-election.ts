@@ -1,6 +1,6 @@
 import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
-import { pushAll } from "../../lib/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { decodePreferredElection } from "../znodes/notifications.ts";
 import { paths } from "../znodes/paths.ts";

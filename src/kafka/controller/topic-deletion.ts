@@ -1,4 +1,4 @@
-import { pushAll } from "../../lib/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { paths } from "../znodes/paths.ts";
 import { listChildren, type Step } from "../znodes/requests.ts";

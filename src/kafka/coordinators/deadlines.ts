@@ -1,4 +1,4 @@
-import { Heap } from "../../lib/heap.ts";
+import { Heap } from "../../lib/collections/heap.ts";
 
 /** The time of an input: `ms` is monotonic and drives deadlines; `wallMs` is stored and drives expiry. */
 export interface Now {

@@ -3,7 +3,7 @@ import type { Host } from "../../host/host.ts";
 import { nextTurn } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
-import { TaskGroup } from "../../lib/task-group.ts";
+import { TaskGroup } from "../../lib/async/task-group.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { errorName } from "../protocol/error-codes.ts";
 import { batchCodec, batchMagic, wholeBatchSize } from "../records/batch.ts";

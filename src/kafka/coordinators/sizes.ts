@@ -1,4 +1,4 @@
-import { textBytes } from "../../lib/heap-bytes.ts";
+import { textBytes } from "../../lib/bytes/heap-bytes.ts";
 
 /** Estimated memory in bytes, without names and metadata. state-estimates.test.ts compares them with the heap. */
 export const Bytes = {

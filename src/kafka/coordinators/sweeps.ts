@@ -1,5 +1,5 @@
 import { SLICE_ITEMS } from "../../host/request-pacer.ts";
-import type { Steps } from "../../lib/steps.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 
 /** A core's passes over all its entries. They run in order, a slice at a time, and other inputs come in between. */
 export class Sweeps {

@@ -1,5 +1,5 @@
 import { must } from "../../lib/assert.ts";
-import type { BufferPool } from "../../lib/buffer-pool.ts";
+import type { BufferPool } from "../../lib/bytes/buffer-pool.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogRead } from "./read/log-reader.ts";
 

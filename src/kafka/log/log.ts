@@ -1,5 +1,5 @@
 import { assert } from "../../lib/assert.ts";
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   NO_PRODUCER_ID,

@@ -1,9 +1,9 @@
 import { StatePool } from "../../host/state-limits.ts";
-import { Slots } from "../../lib/slots.ts";
-import { TaskGroup } from "../../lib/task-group.ts";
+import { Slots } from "../../lib/async/slots.ts";
+import { TaskGroup } from "../../lib/async/task-group.ts";
 import type { Host } from "../../host/host.ts";
 import { World } from "../../host/sim/world.ts";
-import { addLongs, type Long } from "../../lib/long.ts";
+import { addLongs, type Long } from "../../lib/bytes/long.ts";
 import { batchBaseOffset, batchLastOffset, wholeBatchSize } from "../records/batch.ts";
 import { buildBatch, type BatchOptions } from "../records/build.ts";
 import { defaultLogConfig, type LogConfig } from "./log-config.ts";

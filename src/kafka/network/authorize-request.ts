@@ -1,5 +1,5 @@
 import type { Decoded } from "../../codec/schema.ts";
-import { runSteps, type Steps } from "../../lib/steps.ts";
+import { runSteps, type Steps } from "../../lib/async/steps.ts";
 import type { Api } from "../protocol/api.ts";
 import type { ErrorCode } from "../protocol/error-codes.ts";
 import { denialCode, permits, type Action } from "./authorizer.ts";

@@ -1,7 +1,7 @@
 import { LIST_MAX, Reader, SHORT_LIST_MAX, STRING_BYTES_MAX, TAGGED_FIELDS_MAX } from "../../codec/reader.ts";
 import type { Decoded } from "../../codec/schema.ts";
 import { SLICE_ITEMS } from "../../host/request-pacer.ts";
-import { runSteps, type Steps } from "../../lib/steps.ts";
+import { runSteps, type Steps } from "../../lib/async/steps.ts";
 import type { Api } from "../protocol/api.ts";
 import { requestHeader, requestHeaderVersion } from "../protocol/header.ts";
 import { apiVersions } from "../protocol/messages/api-versions.ts";

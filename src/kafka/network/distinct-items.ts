@@ -1,4 +1,4 @@
-import type { Steps } from "../../lib/steps.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { DistinctList, Item } from "../protocol/request-limits.ts";
 
 const STEP_ITEMS = 256;

@@ -1,6 +1,6 @@
 import type { Input } from "../../codec/schema.ts";
 import type { Chunk } from "../../host/file-range.ts";
-import type { Steps } from "../../lib/steps.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { Api } from "../protocol/api.ts";
 import { encodeDeferredFrame, encodeFrameInSteps } from "../protocol/frame.ts";
 import { responseHeader, responseHeaderVersion } from "../protocol/header.ts";

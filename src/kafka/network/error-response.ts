@@ -1,6 +1,6 @@
 import { defaultOf, type Field, type Fields } from "../../codec/model.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
-import { runSteps, type Steps } from "../../lib/steps.ts";
+import { runSteps, type Steps } from "../../lib/async/steps.ts";
 import type { Api } from "../protocol/api.ts";
 import { apis } from "../protocol/apis.ts";
 import type { ErrorCode } from "../protocol/error-codes.ts";

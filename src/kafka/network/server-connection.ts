@@ -9,7 +9,7 @@ import { Pace, type RequestPacer } from "../../host/request-pacer.ts";
 import { RequestReader, type ReceivedRequest } from "../../host/request-reader.ts";
 import { AssertionFailure, must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
-import type { Steps } from "../../lib/steps.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { ClientObserver } from "../security/plaintext-clients.ts";

@@ -1,4 +1,4 @@
-import { formatAddress, type Address } from "../../lib/address.ts";
+import { formatAddress, type Address } from "../../lib/network/address.ts";
 import type { SecurityProtocol } from "./security-protocol.ts";
 
 /**

@@ -1,7 +1,7 @@
 import type { Fields } from "../../codec/model.ts";
 import type { Input, Schema } from "../../codec/schema.ts";
 import { Writer, type Deferred } from "../../codec/writer.ts";
-import type { Steps } from "../../lib/steps.ts";
+import type { Steps } from "../../lib/async/steps.ts";
 
 interface Part<F extends Fields> {
   readonly schema: Schema<F>;

@@ -1,4 +1,4 @@
-import { javaAbs, javaHash } from "../../lib/java-hash.ts";
+import { javaAbs, javaHash } from "../../lib/java/java-hash.ts";
 
 /** Kafka's internal topics. Source: clients/…/common/internals/Topic.java. */
 export const GROUP_METADATA_TOPIC = "__consumer_offsets";

@@ -1,5 +1,5 @@
-import { readInt64, writeInt64 } from "../../lib/int64.ts";
-import { readLong, writeLong, type Long } from "../../lib/long.ts";
+import { readInt64, writeInt64 } from "../../lib/bytes/int64.ts";
+import { readLong, writeLong, type Long } from "../../lib/bytes/long.ts";
 import { crc32, crc32c } from "./crc.ts";
 
 /**

@@ -1,4 +1,4 @@
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import { Codec, type TimestampType } from "./batch.ts";
 import { BatchBuilder, type HeaderToWrite } from "./batch-builder.ts";
 

@@ -2,7 +2,7 @@ import { gunzipSync, gzipSync } from "node:zlib";
 import { AssertionFailure } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
-import { ZSTD_LEVEL_MAX } from "../../lib/zstd-level.ts";
+import { ZSTD_LEVEL_MAX } from "../../lib/bytes/zstd-level.ts";
 import { Codec } from "./batch.ts";
 import { lz4, snappy, zstd } from "./compression/native.ts";
 import { descriptorChecksum, oldDescriptorChecksum, walkLz4Frame } from "./compression/lz4-frame.ts";

@@ -1,5 +1,5 @@
-import { writeInt64 } from "../../lib/int64.ts";
-import { writeLong, type Long } from "../../lib/long.ts";
+import { writeInt64 } from "../../lib/bytes/int64.ts";
+import { writeLong, type Long } from "../../lib/bytes/long.ts";
 import { batchMagic } from "./batch.ts";
 import { crc32 } from "./crc.ts";
 

@@ -1,4 +1,4 @@
-import { addLongs, toLong, type Long } from "../../lib/long.ts";
+import { addLongs, toLong, type Long } from "../../lib/bytes/long.ts";
 import {
   BATCH_HEADER_BYTES,
   addToSequence,

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import { Codec, isBatchChecksumValid, setBatchOffsetAndEpoch, wholeBatchSize } from "./batch.ts";
 import { buildBatch } from "./build.ts";
 import { compress } from "./compression.ts";

@@ -1,7 +1,7 @@
 import { crc32 as nativeCrc32, crc32c as nativeCrc32c } from "@node-rs/crc32";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   addToSequence,

@@ -1,5 +1,5 @@
 import { longMax } from "../../lib/config/key.ts";
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   BATCH_HEADER_BYTES,

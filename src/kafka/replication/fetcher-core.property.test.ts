@@ -6,7 +6,7 @@ import type { Host } from "../../host/host.ts";
 import { assert, must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { Prng } from "../../lib/prng.ts";
-import { TaskGroup } from "../../lib/task-group.ts";
+import { TaskGroup } from "../../lib/async/task-group.ts";
 import type { Link } from "../client/peer-link.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";

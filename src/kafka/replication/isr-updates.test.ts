@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import { World } from "../../host/sim/world.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { TaskGroup } from "../../lib/task-group.ts";
+import { TaskGroup } from "../../lib/async/task-group.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { alterIsr, type alterIsrRequest, type alterIsrResponse } from "../protocol/messages/alter-isr.ts";
 import { IsrUpdates } from "./isr-updates.ts";

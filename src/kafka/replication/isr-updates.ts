@@ -1,7 +1,7 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer, Timers } from "../../host/clock.ts";
 import type { Logger } from "../../host/log.ts";
-import type { TaskGroup } from "../../lib/task-group.ts";
+import type { TaskGroup } from "../../lib/async/task-group.ts";
 import { partitionName } from "../log/files/names.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { toBrokerId } from "../protocol/ids.ts";

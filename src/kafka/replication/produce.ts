@@ -1,5 +1,5 @@
 import type { Timers } from "../../host/clock.ts";
-import type { Long } from "../../lib/long.ts";
+import type { Long } from "../../lib/bytes/long.ts";
 import type { Appended } from "../log/log-context.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { RecordError, Refusal, Validated } from "../records/validate.ts";

@@ -1,6 +1,6 @@
 import type { Host } from "../../host/host.ts";
-import { javaAbs, javaHash } from "../../lib/java-hash.ts";
-import type { TaskGroup } from "../../lib/task-group.ts";
+import { javaAbs, javaHash } from "../../lib/java/java-hash.ts";
+import type { TaskGroup } from "../../lib/async/task-group.ts";
 import { partitionName } from "../log/files/names.ts";
 import type { FetcherConfig, Followed } from "./fetcher-core.ts";
 import type { FollowedReplica, Followers } from "./ports.ts";

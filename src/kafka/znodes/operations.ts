@@ -1,7 +1,7 @@
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
-import type { Long } from "../../lib/long.ts";
-import { parseLong } from "../../lib/long-text.ts";
+import type { Long } from "../../lib/bytes/long.ts";
+import { parseLong } from "../../lib/text/long-text.ts";
 import { brokerIdInUse, encodeBrokerRegistration, type BrokerRegistration } from "./broker.ts";
 import {
   decodeClusterId,

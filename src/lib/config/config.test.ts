@@ -1,6 +1,6 @@
 import { describe, expect, expectTypeOf, test } from "vitest";
 import { errorCode } from "../error.ts";
-import { parseProperties } from "../properties.ts";
+import { parseProperties } from "../java/properties.ts";
 import type { ConfigValues } from "./key.ts";
 import {
   boolean,

@@ -1,4 +1,4 @@
-import { hidden } from "../secrets.ts";
+import { hidden } from "../text/secrets.ts";
 
 /**
  * A configuration table: its keys are config names exactly as spelled in files, and its values define what each

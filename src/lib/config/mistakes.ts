@@ -1,6 +1,6 @@
 import { sep } from "node:path";
-import { escapeNonAscii, placeOf, quoteProperty, type Property } from "../properties.ts";
-import { mentionsSecret } from "../secrets.ts";
+import { escapeNonAscii, placeOf, quoteProperty, type Property } from "../java/properties.ts";
+import { mentionsSecret } from "../text/secrets.ts";
 
 /**
  * Finds values that don't mean what their writer meant. They are explained, never corrected: a server may have stored

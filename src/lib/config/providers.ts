@@ -1,8 +1,8 @@
 import { normalize, sep } from "node:path";
 import { errorCode, toError } from "../error.ts";
-import { javaPattern } from "../java-pattern.ts";
-import { parseProperties, placeOf, quoteProperty, type Properties, type Property } from "../properties.ts";
-import { decodeText } from "../text-file.ts";
+import { javaPattern } from "../java/java-pattern.ts";
+import { parseProperties, placeOf, quoteProperty, type Properties, type Property } from "../java/properties.ts";
+import { decodeText } from "../text/text-file.ts";
 import { ConfigError } from "./read.ts";
 
 /**

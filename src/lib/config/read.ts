@@ -1,8 +1,8 @@
 import { OperationalError } from "../error.ts";
-import { joined } from "../printable.ts";
-import type { Properties, Property } from "../properties.ts";
-import { placeOf, quoteKey, quoteProperty } from "../properties.ts";
-import { hidden, hideWordsOf, mentionsSecret } from "../secrets.ts";
+import { joined } from "../text/printable.ts";
+import type { Properties, Property } from "../java/properties.ts";
+import { placeOf, quoteKey, quoteProperty } from "../java/properties.ts";
+import { hidden, hideWordsOf, mentionsSecret } from "../text/secrets.ts";
 import type { ConfigKey, ConfigTable, ConfigValues } from "./key.ts";
 import { camelCase, refusalOf } from "./key.ts";
 import { encodingWarning, likelyMistake, lookalikeIn } from "./mistakes.ts";

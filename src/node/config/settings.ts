@@ -1,6 +1,6 @@
 import { replicationDefaults } from "../../kafka/config/replication-defaults.ts";
-import { formatAddress } from "../../lib/address.ts";
-import { formatProperties, mergeProperties, type Properties } from "../../lib/properties.ts";
+import { formatAddress } from "../../lib/network/address.ts";
+import { formatProperties, mergeProperties, type Properties } from "../../lib/java/properties.ts";
 import { PROMETHEUS_PROVIDER } from "../../zookeeper/config/member-keys.ts";
 import { SECURE_LISTENER, secureBrokerSettings, secureMemberSettings } from "../security/settings.ts";
 import { DEFAULTS, FILE_STYLES, type Server, type Value } from "./kinds.ts";

@@ -1,5 +1,5 @@
-import type { Address } from "../../lib/address.ts";
-import type { Properties, Property } from "../../lib/properties.ts";
+import type { Address } from "../../lib/network/address.ts";
+import type { Properties, Property } from "../../lib/java/properties.ts";
 import type { NodeSecurity } from "../security/settings.ts";
 
 /** Who runs the node: `odradek up` or the kit, `odradek deploy` with one of its two engines, or the image. */

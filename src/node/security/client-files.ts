@@ -1,6 +1,6 @@
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
-import { formatProperties } from "../../lib/properties.ts";
-import { FAILOVER_SETTINGS } from "../../lib/client-settings.ts";
+import { formatProperties } from "../../lib/java/properties.ts";
+import { FAILOVER_SETTINGS } from "../../lib/network/client-settings.ts";
 import { usersOf, type ClusterSecrets } from "./credentials.ts";
 import {
   AUTHORITY_FILE,

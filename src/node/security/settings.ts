@@ -1,7 +1,7 @@
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
 import { MODULE_CLASSES } from "../../kafka/security/sasl/login-modules.ts";
-import { formatLoginModule } from "../../lib/jaas.ts";
-import { formatProperties } from "../../lib/properties.ts";
+import { formatLoginModule } from "../../lib/java/jaas.ts";
+import { formatProperties } from "../../lib/java/properties.ts";
 import { ADMIN_USER, BROKER_USER, usersOf, type ClusterSecrets } from "./credentials.ts";
 
 /* A secure node's configuration. With `securityIn`, Apache Kafka 2.7.1 and ZooKeeper 3.5.9 read it the same way. */

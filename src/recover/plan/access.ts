@@ -5,7 +5,7 @@ import { encodeConfig, type ConfigEntity } from "../../kafka/znodes/config.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { configEntityOf, withQuotaChanges } from "../../kafka/znodes/quotas.ts";
 import { userEntity } from "../../kafka/znodes/users.ts";
-import { counted } from "../../lib/wording.ts";
+import { counted } from "../../lib/text/wording.ts";
 import { listing } from "../elections.ts";
 import type { Backup, NewZnode, Plan } from "../orders.ts";
 import { refusal, type BrokerReport } from "../report.ts";

@@ -3,7 +3,7 @@ import { encodeClusterId, encodeProducerIdBlock } from "../../kafka/znodes/clust
 import { encodeGeneration } from "../../kafka/znodes/generation.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { must } from "../../lib/assert.ts";
-import { counted } from "../../lib/wording.ts";
+import { counted } from "../../lib/text/wording.ts";
 import { epochOf, zxid } from "../../zookeeper/protocol/ids.ts";
 import { ascending, listing, nameOf } from "../elections.ts";
 import type { NewZnode, Order, Plan, Situation } from "../orders.ts";

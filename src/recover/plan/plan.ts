@@ -1,4 +1,4 @@
-import { counted } from "../../lib/wording.ts";
+import { counted } from "../../lib/text/wording.ts";
 import { ascending, grouped, listing } from "../elections.ts";
 import type { Plan, Situation } from "../orders.ts";
 import { refusal } from "../report.ts";

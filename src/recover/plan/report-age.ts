@@ -1,4 +1,4 @@
-import { maxOf } from "../../lib/lists.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
 import { nodeText, refusal, type Report } from "../report.ts";
 
 /**

@@ -5,7 +5,7 @@ import { paths } from "../../kafka/znodes/paths.ts";
 import { topicId } from "../../kafka/znodes/topic-id.ts";
 import { encodeTopic } from "../../kafka/znodes/topic.ts";
 import { must } from "../../lib/assert.ts";
-import { counted } from "../../lib/wording.ts";
+import { counted } from "../../lib/text/wording.ts";
 import { SCHEMAS_TOPIC } from "../../schemas/topic.ts";
 import { ascending, filled, grouped, listing, mostComplete, rotated } from "../elections.ts";
 import type { Backup, Election, HostOf, NewZnode, Plan } from "../orders.ts";

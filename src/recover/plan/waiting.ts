@@ -1,5 +1,5 @@
 import { must } from "../../lib/assert.ts";
-import { counted, someOf } from "../../lib/wording.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { ascending, filled, listing, mostComplete, nameOf, rotated } from "../elections.ts";
 import type { Election, Order, Plan, Situation } from "../orders.ts";
 import { refusal, type LiveReport, type Report, type StuckPartition } from "../report.ts";

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { pushAll } from "../../lib/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { metadataValue, RULE_LISTS, ruleSetValue } from "./annotations.ts";
 import type { Content } from "./model.ts";
 

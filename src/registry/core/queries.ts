@@ -1,4 +1,4 @@
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { propertyOf, RULE_LISTS, ruleSetValue } from "./annotations.ts";
 import { contextOf, DEFAULT_CONTEXT, inContext, withoutContext } from "./contexts.ts";
 import { ApiError } from "./errors.ts";

@@ -2,7 +2,7 @@ import type { HttpBindings } from "@hono/node-server";
 import { Hono, type Context } from "hono";
 import type { Logger } from "../../host/log.ts";
 import { errorCode, isOperational, plainMessage } from "../../lib/error.ts";
-import { hostHeaderCheck } from "../../lib/host-header.ts";
+import { hostHeaderCheck } from "../../lib/network/host-header.ts";
 import { ApiError } from "../core/errors.ts";
 import type { Access } from "../messages.ts";
 import { Bodies } from "./input.ts";

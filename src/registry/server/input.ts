@@ -1,8 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import { z } from "zod";
 import { toError } from "../../lib/error.ts";
-import { decodeText } from "../../lib/text-file.ts";
-import { sizeText } from "../../lib/wording.ts";
+import { decodeText } from "../../lib/text/text-file.ts";
+import { sizeText } from "../../lib/text/wording.ts";
 import { COMPATIBILITY_LEVELS, COMPATIBILITY_POLICIES, SCHEMA_LIMITS, SCHEMA_TYPES } from "../../schemas/types.ts";
 import { RULE_LISTS, withoutEmpty } from "../core/annotations.ts";
 import { plainSubject } from "../core/contexts.ts";

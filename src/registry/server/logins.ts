@@ -7,9 +7,9 @@ import { OPERATION_CODES } from "../../kafka/protocol/acls.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { metadata } from "../../kafka/protocol/messages/metadata.ts";
 import { clientLoginOf } from "../../kafka/security/sasl/client-properties.ts";
-import type { Address } from "../../lib/address.ts";
+import type { Address } from "../../lib/network/address.ts";
 import { errorCode, isOperational, plainMessage, toError } from "../../lib/error.ts";
-import { Slots } from "../../lib/slots.ts";
+import { Slots } from "../../lib/async/slots.ts";
 import { ApiError } from "../core/errors.ts";
 
 export interface LoginOptions {

@@ -3,7 +3,7 @@ import type { Host } from "../../host/host.ts";
 import { Backoff, Sleeper, within } from "../../host/wait.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { errorCode, ignoreOperational, isOperational, plainMessage, toError } from "../../lib/error.ts";
-import { Slots } from "../../lib/slots.ts";
+import { Slots } from "../../lib/async/slots.ts";
 import { ApiError } from "../core/errors.ts";
 import type { Decision } from "../core/model.ts";
 import type { RegistryState } from "../core/state.ts";

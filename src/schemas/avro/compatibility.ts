@@ -1,4 +1,4 @@
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import type { Incompatibility } from "../types.ts";
 import { defaultProblem } from "./defaults.ts";
 import { simpleName, typeName, type AvroOf, type AvroType } from "./model.ts";

@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import { BinaryReader } from "@bufbuild/protobuf/wire";
-import { counted } from "../../lib/wording.ts";
+import { counted } from "../../lib/text/wording.ts";
 import { DECIMAL_DIGITS_MAX, decimalText, shortestFloat } from "../decimal.ts";
 import { jsonNumber, type Json } from "../exact-json.ts";
 import { invalidData, SCHEMA_LIMITS } from "../types.ts";

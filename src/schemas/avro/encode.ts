@@ -1,6 +1,6 @@
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import { OperationalError } from "../../lib/error.ts";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { nearestFloat, parseDecimal, rescale, twosComplement, wholeNumber } from "../decimal.ts";
 import { digitsOf, excerpt, isObject, own, type Json } from "../exact-json.ts";
 import { invalidData, SCHEMA_LIMITS } from "../types.ts";

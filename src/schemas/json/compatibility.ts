@@ -1,4 +1,4 @@
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { invalidSchema, type CompatibilityPolicy, type Incompatibility } from "../types.ts";
 import { keywordReasons } from "./keyword-rules.ts";
 import { closureOf, propertySchemas } from "./members.ts";

@@ -1,5 +1,5 @@
-import { maxOf, minOf, pushAll } from "../../lib/lists.ts";
-import { someOf } from "../../lib/wording.ts";
+import { maxOf, minOf, pushAll } from "../../lib/collections/lists.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import type { Incompatibility } from "../types.ts";
 import { itemSchema, propertySchemas } from "./members.ts";
 import { accepts, flatten, isSame, type JsonType, type Keywords, type Node } from "./node.ts";

@@ -1,4 +1,4 @@
-import { maxOf } from "../../lib/lists.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
 import { flatten, inPlace, type Keywords, type Node } from "./node.ts";
 
 /** Which schemas apply to a property or an item. */

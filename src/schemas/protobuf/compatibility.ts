@@ -1,6 +1,6 @@
 import { ScalarType, type DescField, type DescFile, type DescMessage } from "@bufbuild/protobuf";
 import { FeatureSet_FieldPresence as Presence } from "@bufbuild/protobuf/wkt";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import type { Incompatibility } from "../types.ts";
 
 const { INT32, INT64, UINT32, UINT64, BOOL, SINT32, SINT64, STRING, BYTES, FIXED32, SFIXED32, FIXED64, SFIXED64 } =

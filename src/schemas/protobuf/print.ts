@@ -11,7 +11,7 @@ import {
   type FileDescriptorProto,
   type ServiceDescriptorProto,
 } from "@bufbuild/protobuf/wkt";
-import { minOf } from "../../lib/lists.ts";
+import { minOf } from "../../lib/collections/lists.ts";
 import { camelCase, FIELD_NUMBER_MAX, join, mapEntryName, type OptionHolder } from "./descriptors.ts";
 import { isMapEntry, writtenOptions } from "./options.ts";
 

@@ -10,7 +10,7 @@ import {
 import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import type { DescriptorProto } from "@bufbuild/protobuf/wkt";
 import { OperationalError, toError } from "../../lib/error.ts";
-import { someOf } from "../../lib/wording.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { parseJson, plainJson, type Json } from "../exact-json.ts";
 import { invalidData, invalidSchema } from "../types.ts";
 import { repackUnknown } from "./any.ts";

@@ -4,7 +4,7 @@ import type { Connection } from "../../host/net.ts";
 import type { SimNode } from "../../host/sim/node.ts";
 import { World } from "../../host/sim/world.ts";
 import { must } from "../../lib/assert.ts";
-import { FrameDecoder } from "../../lib/frames.ts";
+import { FrameDecoder } from "../../lib/bytes/frames.ts";
 import { decodeConnectRequest, sessionPassword, type ConnectRequest } from "../protocol/connect.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { NO_SESSION, sessionId, zxid } from "../protocol/ids.ts";

@@ -1,4 +1,4 @@
-import { parseAddress, type Address } from "../../lib/address.ts";
+import { parseAddress, type Address } from "../../lib/network/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 
 export interface ConnectString {

@@ -1,7 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
 import { Backoff, Sleeper } from "../../host/wait.ts";
-import type { Address } from "../../lib/address.ts";
+import type { Address } from "../../lib/network/address.ts";
 import { connectToMember, type ZooKeeperSecurity } from "./security.ts";
 
 /**

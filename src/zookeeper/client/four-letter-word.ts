@@ -1,7 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import { NoResponse } from "../../host/no-response.ts";
 import { parsePressure, type MemoryPressure } from "../../host/memory-pressure.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { validBuild } from "../../lib/build.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { problemIn, type MemberProblem } from "../protocol/member-problem.ts";

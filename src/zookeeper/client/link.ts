@@ -4,7 +4,7 @@ import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
 import { PeerTimeout } from "../../host/peer-timeout.ts";
 import { beginsTlsRecord } from "../../host/tls/errors.ts";
-import { FrameDecoder } from "../../lib/frames.ts";
+import { FrameDecoder } from "../../lib/bytes/frames.ts";
 import { OpCode, Xid } from "../protocol/op-codes.ts";
 import { requestHeader } from "../protocol/records.ts";
 

@@ -1,5 +1,5 @@
 import { UsageError } from "../../lib/error.ts";
-import { mergeProperties, type Properties } from "../../lib/properties.ts";
+import { mergeProperties, type Properties } from "../../lib/java/properties.ts";
 
 const POSITIONAL_KEYS = ["clientPort", "dataDir", "tickTime", "maxClientCnxns"];
 const EMPTY_FILE = "/dev/null";

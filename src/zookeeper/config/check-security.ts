@@ -1,5 +1,5 @@
 import type { ConfigReading } from "../../lib/config/read.ts";
-import type { Properties } from "../../lib/properties.ts";
+import type { Properties } from "../../lib/java/properties.ts";
 import type { memberKeys } from "./member-keys.ts";
 import { isAuthProviderKey, SASL_PROVIDER, X509_PROVIDER } from "./security-keys.ts";
 

@@ -3,9 +3,9 @@ import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
 import { replaceFile } from "../../host/durable-file.ts";
 import { isWildcardAddress } from "../../host/net.ts";
 import { isOperational, OperationalError, plainMessage, toError } from "../../lib/error.ts";
-import { pushAll } from "../../lib/lists.ts";
-import { decodeProperties, escapeNonAscii } from "../../lib/properties.ts";
-import { decodeText, textLayout } from "../../lib/text-file.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
+import { decodeProperties, escapeNonAscii } from "../../lib/java/properties.ts";
+import { decodeText, textLayout } from "../../lib/text/text-file.ts";
 import { formatEnsemble, formatMember, isEnsembleKey, type Ensemble, type Member } from "./ensemble.ts";
 
 /** Holds a member's own server line while the committed config has none. Apache ZooKeeper ignores the key. */

@@ -1,5 +1,5 @@
-import { formatAddress, formatHost, type Address } from "../../lib/address.ts";
-import { parseProperties, type Properties, type Property } from "../../lib/properties.ts";
+import { formatAddress, formatHost, type Address } from "../../lib/network/address.ts";
+import { parseProperties, type Properties, type Property } from "../../lib/java/properties.ts";
 
 /**
  * The members of an ensemble and its quorum rule. Sources:

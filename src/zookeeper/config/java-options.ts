@@ -4,9 +4,9 @@ import {
   TRUST_PASSWORD_PROPERTY,
   TRUST_STORE_PROPERTY,
   type Environment,
-} from "../../lib/java-options.ts";
-import type { Properties, Property } from "../../lib/properties.ts";
-import { hidden } from "../../lib/secrets.ts";
+} from "../../lib/java/java-options.ts";
+import type { Properties, Property } from "../../lib/java/properties.ts";
+import { hidden } from "../../lib/text/secrets.ts";
 import { commandLineKeys, memberKeys, propertyKeys } from "./member-keys.ts";
 import { isAuthProviderKey, securityPropertyKeys } from "./security-keys.ts";
 

@@ -1,8 +1,14 @@
 import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
 import { likelyMistake } from "../../lib/config/mistakes.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
-import { decodeProperties, mergeProperties, placeOf, type Properties, type Property } from "../../lib/properties.ts";
-import { decodeText } from "../../lib/text-file.ts";
+import {
+  decodeProperties,
+  mergeProperties,
+  placeOf,
+  type Properties,
+  type Property,
+} from "../../lib/java/properties.ts";
+import { decodeText } from "../../lib/text/text-file.ts";
 import { NEXT_SUFFIX } from "./dynamic-files.ts";
 import { withDefaultTrustStore } from "./java-options.ts";
 import { readMemberConfig, type MemberFiles, type MemberReading } from "./member-config.ts";

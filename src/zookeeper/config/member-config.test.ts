@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { ConfigError } from "../../lib/config/read.ts";
-import { parseProperties } from "../../lib/properties.ts";
+import { parseProperties } from "../../lib/java/properties.ts";
 import { formatEnsemble, isQuorum, parseMember, readEnsemble } from "./ensemble.ts";
 import { readMemberConfig, type MemberReading } from "./member-config.ts";
 

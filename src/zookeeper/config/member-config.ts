@@ -1,9 +1,9 @@
 import { isWildcardAddress } from "../../host/net.ts";
-import { formatAddress, type Address } from "../../lib/address.ts";
+import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { ConfigReading } from "../../lib/config/read.ts";
 import type { ConfigValues } from "../../lib/config/key.ts";
-import type { Properties } from "../../lib/properties.ts";
-import { textLines } from "../../lib/text-file.ts";
+import type { Properties } from "../../lib/java/properties.ts";
+import { textLines } from "../../lib/text/text-file.ts";
 import { checkSecurity, readAuthSchemes } from "./check-security.ts";
 import { NON_MEMBER_KEY } from "./dynamic-files.ts";
 import { isEnsembleKey, parseMember, readEnsemble, voters, type Ensemble, type Member } from "./ensemble.ts";

@@ -1,6 +1,6 @@
 import { isWildcardAddress } from "../../host/net.ts";
-import { formatAddress, isLoopback } from "../../lib/address.ts";
-import { parseProperties } from "../../lib/properties.ts";
+import { formatAddress, isLoopback } from "../../lib/network/address.ts";
+import { parseProperties } from "../../lib/java/properties.ts";
 import {
   formatEnsemble,
   isEnsembleKey,

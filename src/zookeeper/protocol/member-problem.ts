@@ -1,4 +1,4 @@
-import { printable } from "../../lib/printable.ts";
+import { printable } from "../../lib/text/printable.ts";
 
 const KINDS = ["disk-stalled", "leader-unreachable", "peers-unreachable"] as const;
 

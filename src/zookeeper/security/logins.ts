@@ -1,7 +1,7 @@
 import { Secret } from "../../lib/config/key.ts";
 import { OperationalError } from "../../lib/error.ts";
-import type { JaasFile } from "../../lib/jaas-file.ts";
-import type { LoginModule } from "../../lib/jaas.ts";
+import type { JaasFile } from "../../lib/java/jaas-file.ts";
+import type { LoginModule } from "../../lib/java/jaas.ts";
 import type { DigestLogin } from "./digest-md5.ts";
 
 /** ZooKeeper's sections of a JAAS file. Each function returns undefined if the section is missing, or throws ERR_JAAS. */

@@ -4,7 +4,7 @@ import { replaceTextFile } from "../../host/durable-file.ts";
 import { World } from "../../host/sim/world.ts";
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
 import { Secret } from "../../lib/config/key.ts";
-import { parseProperties } from "../../lib/properties.ts";
+import { parseProperties } from "../../lib/java/properties.ts";
 import { startLoadedBroker } from "../../node/kafka-broker.ts";
 import { startLoadedMember, startZooKeeperMember } from "../../node/zookeeper-member.ts";
 import { ZooKeeperClient } from "../client/client.ts";

@@ -5,7 +5,7 @@ import type { ClientAuth } from "../../host/tls.ts";
 import type { PortUse } from "../../host/tls/self-check.ts";
 import type { Secret } from "../../lib/config/key.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { JAAS_FILE_PROPERTY, readJaasFile, type JaasFile } from "../../lib/jaas-file.ts";
+import { JAAS_FILE_PROPERTY, readJaasFile, type JaasFile } from "../../lib/java/jaas-file.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { loginIn, passwordsIn, slipsIn } from "./logins.ts";
 import type { QuorumSecurity, QuorumTls } from "./quorum-network.ts";

@@ -3,7 +3,7 @@ import type { Host } from "../../host/host.ts";
 import type { Connection, ConnectOptions, Listener, ListenOptions, Network } from "../../host/net.ts";
 import type { ClientAuth } from "../../host/tls.ts";
 import { tlsError } from "../../host/tls/errors.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import type { Secret } from "../../lib/config/key.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { authenticationError, type DigestLogin } from "./digest-md5.ts";

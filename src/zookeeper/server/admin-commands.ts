@@ -1,5 +1,5 @@
-import { formatAddress } from "../../lib/address.ts";
-import { JsonEntries, type Json, type JsonObject } from "../../lib/json-stream.ts";
+import { formatAddress } from "../../lib/network/address.ts";
+import { JsonEntries, type Json, type JsonObject } from "../../lib/text/json-stream.ts";
 import {
   directorySizes,
   environment,

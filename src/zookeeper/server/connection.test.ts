@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Connection, ConnectionHandlers } from "../../host/net.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
 import { must } from "../../lib/assert.ts";
-import { BufferPool } from "../../lib/buffer-pool.ts";
+import { BufferPool } from "../../lib/bytes/buffer-pool.ts";
 import { NO_SESSION, ZXID_ZERO } from "../protocol/ids.ts";
 import { connectRequest } from "../protocol/records.ts";
 import { ClientConnection, Hold } from "./connection.ts";

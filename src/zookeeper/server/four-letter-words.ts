@@ -3,7 +3,7 @@ import type { Host } from "../../host/host.ts";
 import type { StatePool } from "../../host/state-limits.ts";
 import { formatPressure } from "../../host/memory-pressure.ts";
 import { must } from "../../lib/assert.ts";
-import { formatted, multiline, printable, type Printable } from "../../lib/printable.ts";
+import { formatted, multiline, printable, type Printable } from "../../lib/text/printable.ts";
 import { formatEnsemble } from "../config/ensemble.ts";
 import { NO_SESSION, toHex, type SessionId } from "../protocol/ids.ts";
 import { problemLine, type MemberProblem } from "../protocol/member-problem.ts";

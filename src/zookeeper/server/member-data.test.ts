@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { World } from "../../host/sim/world.ts";
-import { parseProperties } from "../../lib/properties.ts";
+import { parseProperties } from "../../lib/java/properties.ts";
 import { readMemberConfig } from "../config/member-config.ts";
 import { sessionId, zxid } from "../protocol/ids.ts";
 import { OpCode } from "../protocol/op-codes.ts";

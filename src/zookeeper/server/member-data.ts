@@ -3,7 +3,7 @@ import type { Timer } from "../../host/clock.ts";
 import type { Disk, FileLock } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
-import { TaskGroup } from "../../lib/task-group.ts";
+import { TaskGroup } from "../../lib/async/task-group.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { juteLimits } from "../jute/limits.ts";
 import { Database } from "../store/database.ts";

@@ -1,7 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
-import { Slots } from "../../lib/slots.ts";
+import { Slots } from "../../lib/async/slots.ts";
 import { DynamicFiles } from "../config/dynamic-files.ts";
 import { formatEnsemble, parseEnsemble, type Ensemble, type Member } from "../config/ensemble.ts";
 import type { MemberConfig } from "../config/member-config.ts";

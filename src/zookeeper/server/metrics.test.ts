@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { parseExposition, sampleOf } from "../../../test/support/monitoring/exposition.ts";
 import { World } from "../../host/sim/world.ts";
 import { renderMetrics } from "../../lib/metrics.ts";
-import { parseProperties } from "../../lib/properties.ts";
+import { parseProperties } from "../../lib/java/properties.ts";
 import { ZooKeeperClient } from "../client/client.ts";
 import { readMemberConfig } from "../config/member-config.ts";
 import { StandaloneMember } from "./standalone-member.ts";

@@ -2,7 +2,7 @@ import { beforeEach, expect, test } from "vitest";
 import type { Connection } from "../../host/net.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
 import { Reader } from "../../codec/reader.ts";
-import { BufferPool } from "../../lib/buffer-pool.ts";
+import { BufferPool } from "../../lib/bytes/buffer-pool.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { sessionId, zxid, type SessionId } from "../protocol/ids.ts";
 import { OpCode } from "../protocol/op-codes.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Host } from "../../host/host.ts";
 import { World } from "../../host/sim/world.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { parseProperties } from "../../lib/properties.ts";
+import { parseProperties } from "../../lib/java/properties.ts";
 import { readMemberConfig } from "../config/member-config.ts";
 import { QuorumMember } from "./quorum-member.ts";
 

@@ -5,7 +5,7 @@ import { assert } from "../../lib/assert.ts";
 import { BUILD } from "../../lib/build.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import type { Family } from "../../lib/metrics.ts";
-import { TaskGroup } from "../../lib/task-group.ts";
+import { TaskGroup } from "../../lib/async/task-group.ts";
 import { formatEnsemble, parseEnsemble, voters, type Ensemble } from "../config/ensemble.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { juteLimits } from "../jute/limits.ts";

@@ -1,6 +1,6 @@
 import { Condition, type ConditionReport } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
-import { formatAddress } from "../../lib/address.ts";
+import { formatAddress } from "../../lib/network/address.ts";
 import { voters, type Member } from "../config/ensemble.ts";
 import type { MemberProblem } from "../protocol/member-problem.ts";
 import type { Membership } from "./membership.ts";

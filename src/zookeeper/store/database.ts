@@ -5,7 +5,7 @@ import { assert, AssertionFailure, must } from "../../lib/assert.ts";
 import type { OperationalCode } from "../../lib/error-codes.ts";
 import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { fineBounds, Histogram } from "../../lib/metrics.ts";
-import { TaskGroup } from "../../lib/task-group.ts";
+import { TaskGroup } from "../../lib/async/task-group.ts";
 import type { JuteLimits } from "../jute/limits.ts";
 import { counterOf, epochOf, toHex, ZXID_ZERO, type Zxid } from "../protocol/ids.ts";
 import type { Transaction } from "../protocol/transactions.ts";

@@ -3,7 +3,7 @@ import type { Disk, File } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import { long, juteRecord } from "../../codec/jute.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { pushAll } from "../../lib/lists.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import type { Zxid } from "../protocol/ids.ts";
 import { fileHeader } from "../protocol/transactions.ts";
 import { pathRecord } from "../protocol/records.ts";

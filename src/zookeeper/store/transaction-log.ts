@@ -3,7 +3,7 @@ import type { Host } from "../../host/host.ts";
 import { nextTurn } from "../../host/wait.ts";
 import { assert, must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
-import { TaskGroup } from "../../lib/task-group.ts";
+import { TaskGroup } from "../../lib/async/task-group.ts";
 import type { Zxid } from "../protocol/ids.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import type { Transaction } from "../protocol/transactions.ts";

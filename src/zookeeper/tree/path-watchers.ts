@@ -1,4 +1,4 @@
-import { MAP_ENTRY_BYTES, SET_ENTRY_BYTES, stringBytes } from "../../lib/heap-bytes.ts";
+import { MAP_ENTRY_BYTES, SET_ENTRY_BYTES, stringBytes } from "../../lib/bytes/heap-bytes.ts";
 
 /** Opaque: the server gives each connection a number. */
 export type WatcherId = number;

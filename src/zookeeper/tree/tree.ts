@@ -1,5 +1,5 @@
 import { must } from "../../lib/assert.ts";
-import { MAP_ENTRY_BYTES, SET_ENTRY_BYTES, stringBytes } from "../../lib/heap-bytes.ts";
+import { MAP_ENTRY_BYTES, SET_ENTRY_BYTES, stringBytes } from "../../lib/bytes/heap-bytes.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { ZXID_ZERO, type SessionId, type Zxid } from "../protocol/ids.ts";
 import type { AclEntry, Stat } from "../protocol/records.ts";

@@ -1,6 +1,6 @@
 import { findCoordinator } from "../../../src/kafka/protocol/messages/find-coordinator.ts";
 import { must } from "../../../src/lib/assert.ts";
-import { FAILOVER_SETTINGS } from "../../../src/lib/client-settings.ts";
+import { FAILOVER_SETTINGS } from "../../../src/lib/network/client-settings.ts";
 import { JVM_MS_MAX } from "../apache/newest-kafka.ts";
 import { eventually } from "../harness/processes.ts";
 import type { ClientProcess, Library, Step } from "./client-process.ts";

@@ -1,10 +1,10 @@
 import { Command, CommanderError } from "commander";
 import { expect } from "vitest";
 import { adminOf } from "../../../src/admin/admin.ts";
-import { addAcls } from "../../../src/cli/odradek/acls.ts";
-import { addBackup } from "../../../src/cli/odradek/backup.ts";
-import { addQuotas } from "../../../src/cli/odradek/quotas.ts";
-import { addTopics } from "../../../src/cli/odradek/topics.ts";
+import { addAcls } from "../../../src/cli/odradek/access/acls.ts";
+import { addBackup } from "../../../src/cli/odradek/maintenance/backup.ts";
+import { addQuotas } from "../../../src/cli/odradek/access/quotas.ts";
+import { addTopics } from "../../../src/cli/odradek/data/topics.ts";
 import { readFetched, type ConsumedRecord } from "../../../src/kafka/client/fetched-batches.ts";
 import type { KafkaClient } from "../../../src/kafka/client/kafka-client.ts";
 import { TransactionalProducer } from "../../../src/kafka/client/transactional-producer.ts";

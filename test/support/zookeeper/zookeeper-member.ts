@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { realHost } from "../../../src/host/real/host.ts";
-import { parseProperties } from "../../../src/lib/properties.ts";
+import { parseProperties } from "../../../src/lib/java/properties.ts";
 import { readMemberConfig, type MemberConfig } from "../../../src/zookeeper/config/member-config.ts";
 import { StandaloneMember } from "../../../src/zookeeper/server/standalone-member.ts";
 import { freePort, temporaryDirectory } from "../harness/processes.ts";

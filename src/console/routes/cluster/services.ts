@@ -1,4 +1,4 @@
-import { formatAddress } from "../../../lib/address.ts";
+import { formatAddress } from "../../../lib/network/address.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { Checkup } from "../../monitor/checkup.ts";
 import { ClusterMonitor } from "../../monitor/monitor.ts";

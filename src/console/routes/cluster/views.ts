@@ -1,5 +1,5 @@
 import { comparePartitions, partitionName } from "../../../admin/partitions.ts";
-import { formatAddress } from "../../../lib/address.ts";
+import { formatAddress } from "../../../lib/network/address.ts";
 import { epochOf, lagOf } from "../../monitor/members.ts";
 import type { Observation } from "../../monitor/monitor.ts";
 import { bytesOf, loadOf, nodesOf, representatives, skewOf } from "../../monitor/nodes.ts";

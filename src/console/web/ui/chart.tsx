@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState, type ReactNode } from "react";
 import UPlot from "uplot";
-import { maxOf } from "../../../lib/lists.ts";
+import { maxOf } from "../../../lib/collections/lists.ts";
 import { useFormat } from "./format.ts";
 import { threadColor } from "./layout.tsx";
 import { useCommonText } from "./messages.ts";

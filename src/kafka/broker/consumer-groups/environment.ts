@@ -1,4 +1,4 @@
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { groupTiming } from "../../config/group-config.ts";
 import { sanitizeName } from "../../znodes/names.ts";

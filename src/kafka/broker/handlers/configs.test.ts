@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Input } from "../../../codec/schema.ts";
 import { World } from "../../../host/sim/world.ts";
-import { parseProperties } from "../../../lib/properties.ts";
+import { parseProperties } from "../../../lib/java/properties.ts";
 import { readBrokerConfig } from "../../config/broker-config.ts";
 import { ZooKeeperModel } from "../../controller/testing/zookeeper-model.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";

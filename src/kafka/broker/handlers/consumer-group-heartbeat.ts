@@ -1,7 +1,7 @@
 import type { Input } from "../../../codec/schema.ts";
 import type { Random } from "../../../host/random.ts";
-import { compileRe2 } from "../../../lib/re2.ts";
-import { randomUuid } from "../../../lib/uuid.ts";
+import { compileRe2 } from "../../../lib/text/re2.ts";
+import { randomUuid } from "../../../lib/bytes/uuid.ts";
 import { idOf } from "../../coordinators/group/consumer/assignment.ts";
 import { MemberEpoch, type PatternMatch } from "../../coordinators/group/consumer/types.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";

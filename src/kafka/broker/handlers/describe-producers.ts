@@ -1,5 +1,5 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
-import type { Steps } from "../../../lib/steps.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { onTopic } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";

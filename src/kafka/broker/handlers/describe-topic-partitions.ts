@@ -1,6 +1,6 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Input } from "../../../codec/schema.ts";
-import { Heap } from "../../../lib/heap.ts";
+import { Heap } from "../../../lib/collections/heap.ts";
 import { topicNameProblem } from "../../controller/create-topics.ts";
 import { isAuthorized, onTopic, permits } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";

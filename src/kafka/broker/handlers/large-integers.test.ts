@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
-import type { Long } from "../../../lib/long.ts";
+import type { Long } from "../../../lib/bytes/long.ts";
 import { ClusterAdmin } from "../../client/cluster-admin.ts";
 import { GroupAdmin } from "../../client/group-admin.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";

@@ -1,6 +1,6 @@
 import type { Input } from "../../../codec/schema.ts";
 import { WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
-import type { Long } from "../../../lib/long.ts";
+import type { Long } from "../../../lib/bytes/long.ts";
 import { onTopic, orAsBroker } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";

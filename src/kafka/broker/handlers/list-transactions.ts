@@ -1,5 +1,5 @@
 import type { Clock } from "../../../host/clock.ts";
-import { compileRe2 } from "../../../lib/re2.ts";
+import { compileRe2 } from "../../../lib/text/re2.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import { TRANSACTION_STATES } from "../../coordinators/transaction/types.ts";
 import { isAuthorized, onTransactionalId } from "../../network/authorizer.ts";

@@ -1,6 +1,6 @@
 import type { Logger } from "../../../host/log.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { IsrUpdates, PendingIsr } from "../../replication/isr-updates.ts";
 import type { IsrResult } from "../../replication/ports.ts";

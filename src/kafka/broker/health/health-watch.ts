@@ -2,9 +2,9 @@ import { Alarm } from "../../../host/alarm.ts";
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { formatAddress, type Address } from "../../../lib/address.ts";
+import { formatAddress, type Address } from "../../../lib/network/address.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { PeerLink } from "../../client/peer-link.ts";
 import {
   brokersWithFaults,

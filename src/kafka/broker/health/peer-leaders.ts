@@ -1,6 +1,6 @@
 import { Backoff } from "../../../host/wait.ts";
-import type { Address } from "../../../lib/address.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { Address } from "../../../lib/network/address.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { responseOf, type PeerLink } from "../../client/peer-link.ts";
 import { metadata as metadataApi } from "../../protocol/messages/metadata.ts";
 import { addressOf } from "../metadata/endpoints.ts";

@@ -1,4 +1,4 @@
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { responseOf, type PeerLink } from "../../client/peer-link.ts";
 import { apiVersions } from "../../protocol/messages/api-versions.ts";
 

@@ -1,6 +1,6 @@
 import { must } from "../../../lib/assert.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { paths } from "../../znodes/paths.ts";

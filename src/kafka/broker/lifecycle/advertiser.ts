@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { isOperational, OperationalError, toError } from "../../../lib/error.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { formatEndpoint, type Endpoint } from "../../protocol/endpoint.ts";
 import type { BrokerRegistration } from "../../znodes/broker.ts";

@@ -1,8 +1,8 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { formatAddress } from "../../../lib/address.ts";
+import { formatAddress } from "../../../lib/network/address.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { PeerLink } from "../../client/peer-link.ts";
 import type { Endpoint } from "../../protocol/endpoint.ts";
 import { brokerOfPath, paths } from "../../znodes/paths.ts";

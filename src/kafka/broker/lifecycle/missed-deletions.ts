@@ -1,6 +1,6 @@
 import type { Timer, Timers } from "../../../host/clock.ts";
 import { isOperational } from "../../../lib/error.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { withoutState } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache, PartitionMetadata } from "../metadata/metadata-cache.ts";

@@ -1,6 +1,6 @@
 import type { Logger } from "../../../host/log.ts";
 import { errorCode } from "../../../lib/error.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { paths } from "../../znodes/paths.ts";
 import { exists, sendOne } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";

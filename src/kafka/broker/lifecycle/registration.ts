@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { formatAddress } from "../../../lib/address.ts";
+import { formatAddress } from "../../../lib/network/address.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { decodeBrokerRegistration, encodeBrokerRegistration, type BrokerRegistration } from "../../znodes/broker.ts";
 import { paths } from "../../znodes/paths.ts";

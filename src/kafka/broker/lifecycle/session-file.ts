@@ -2,7 +2,7 @@ import type { Disk } from "../../../host/disk.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import type { Host } from "../../../host/host.ts";
 import { errorCode } from "../../../lib/error.ts";
-import { parseProperties } from "../../../lib/properties.ts";
+import { parseProperties } from "../../../lib/java/properties.ts";
 import { LOCK_FILE } from "../../log/files/names.ts";
 import { paths } from "../../znodes/paths.ts";
 import { removeProbe } from "../../znodes/probes.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { World } from "../../../host/sim/world.ts";
 import type { Decoded } from "../../../codec/schema.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { TaskGroup } from "../../../lib/task-group.ts";
+import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { allowAll, ANONYMOUS } from "../../network/authorizer.ts";
 import { route, type RequestContext } from "../../network/request.ts";
 import { fetch } from "../../protocol/messages/fetch.ts";

@@ -1,7 +1,7 @@
 import type { Decoded } from "../../../codec/schema.ts";
 import type { Timers } from "../../../host/clock.ts";
 import { isOperational } from "../../../lib/error.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { Api } from "../../protocol/api.ts";
 import type { Route } from "../../network/request.ts";
 import { fetch } from "../../protocol/messages/fetch.ts";

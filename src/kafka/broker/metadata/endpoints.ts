@@ -1,4 +1,4 @@
-import type { Address } from "../../../lib/address.ts";
+import type { Address } from "../../../lib/network/address.ts";
 import type { BrokerEndpoint } from "../../client/controller-link.ts";
 import type { MetadataCache } from "./metadata-cache.ts";
 

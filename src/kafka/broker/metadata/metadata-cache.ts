@@ -1,5 +1,5 @@
 import type { Decoded } from "../../../codec/schema.ts";
-import type { Address } from "../../../lib/address.ts";
+import type { Address } from "../../../lib/network/address.ts";
 import type { updateMetadataRequest } from "../../protocol/messages/update-metadata.ts";
 import { toBrokerId, toLeaderEpoch, type BrokerId, type LeaderEpoch } from "../../protocol/ids.ts";
 

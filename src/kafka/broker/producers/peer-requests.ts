@@ -1,6 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import { isOperational } from "../../../lib/error.ts";
-import { TaskGroup } from "../../../lib/task-group.ts";
+import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { NegotiatedConnection } from "../../client/api-negotiation.ts";
 import type { BrokerEndpoint } from "../../client/controller-link.ts";
 import { PeerLink } from "../../client/peer-link.ts";

@@ -4,7 +4,7 @@ import { PrintedIo } from "../../../../test/support/commands/admin-io.ts";
 import { EXPIRED, TestAuthority } from "../../../../test/support/security/certificates.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { kafkaTopics } from "../../../cli/kafka/topics.ts";
-import { addTopics } from "../../../cli/odradek/topics.ts";
+import { addTopics } from "../../../cli/odradek/data/topics.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import type { SimNode } from "../../../host/sim/node.ts";
 import type { KeyAndCertificate } from "../../../host/tls/certificates.ts";

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { World } from "../../../host/sim/world.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { parseProperties } from "../../../lib/properties.ts";
-import { TaskGroup } from "../../../lib/task-group.ts";
+import { parseProperties } from "../../../lib/java/properties.ts";
+import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { readBrokerConfig } from "../../config/broker-config.ts";
 import { ZooKeeperModel } from "../../controller/testing/zookeeper-model.ts";
 import { changeConfig, createPersistentPaths } from "../../znodes/operations.ts";

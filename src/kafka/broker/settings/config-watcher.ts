@@ -2,7 +2,7 @@ import type { Timer } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { ConfigChangeReader } from "../../znodes/config-changes.ts";
 import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
 import { paths } from "../../znodes/paths.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { World } from "../../../host/sim/world.ts";
-import { parseProperties } from "../../../lib/properties.ts";
+import { parseProperties } from "../../../lib/java/properties.ts";
 import { readBrokerConfig } from "../../config/broker-config.ts";
 import { ZooKeeperModel } from "../../controller/testing/zookeeper-model.ts";
 import { changeConfig, createPersistentPaths } from "../../znodes/operations.ts";

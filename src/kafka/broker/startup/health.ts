@@ -1,6 +1,6 @@
 import { Alarm } from "../../../host/alarm.ts";
 import type { DiskWatch } from "../../../host/disk-watch.ts";
-import type { Address } from "../../../lib/address.ts";
+import type { Address } from "../../../lib/network/address.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import { cannotReach, hasFaults, mayHandOver, type Faults } from "../../znodes/demotion-policy.ts";

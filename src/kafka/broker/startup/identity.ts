@@ -1,7 +1,7 @@
 import type { Host } from "../../../host/host.ts";
 import { must } from "../../../lib/assert.ts";
 import { toError } from "../../../lib/error.ts";
-import { randomUuid } from "../../../lib/uuid.ts";
+import { randomUuid } from "../../../lib/bytes/uuid.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { resolveBrokerId, type DirectoryOwner } from "../../config/meta-properties.ts";
 import { readDirectoryOwner } from "../../log/files/log-directory.ts";

@@ -1,4 +1,4 @@
-import type { Address } from "../../../lib/address.ts";
+import type { Address } from "../../../lib/network/address.ts";
 import { BrokerConnection } from "../../client/broker-connection.ts";
 import type { BrokerEndpoint } from "../../client/controller-link.ts";
 import { PeerLink } from "../../client/peer-link.ts";

@@ -1,4 +1,4 @@
-import type { Address } from "../../../lib/address.ts";
+import type { Address } from "../../../lib/network/address.ts";
 import { isOperational } from "../../../lib/error.ts";
 import type { Link } from "../../client/peer-link.ts";
 import type { RepairCluster } from "../../replication/repair/context.ts";

@@ -1,5 +1,5 @@
 import type { Family } from "../../../lib/metrics.ts";
-import { TaskGroup } from "../../../lib/task-group.ts";
+import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { BrokerConnection } from "../../client/broker-connection.ts";
 import { ControllerLink } from "../../client/controller-link.ts";
 import { PeerLink } from "../../client/peer-link.ts";

@@ -1,7 +1,7 @@
 import { USER_FILE_BYTES_MAX } from "../../../host/disk.ts";
 import type { Host } from "../../../host/host.ts";
-import { loadJaasFile, type JaasFile } from "../../../lib/jaas-file.ts";
-import type { Environment } from "../../../lib/java-options.ts";
+import { loadJaasFile, type JaasFile } from "../../../lib/java/jaas-file.ts";
+import type { Environment } from "../../../lib/java/java-options.ts";
 import { BrokerSasl } from "../security/listener-sasl.ts";
 import { BrokerTls } from "../security/listener-tls.ts";
 import type { StartupContext } from "./context.ts";

@@ -2,7 +2,7 @@ import type { ProducerMemory } from "../../log/producers/producer-memory.ts";
 import type { Disk } from "../../../host/disk.ts";
 import { scaledTo } from "../../../host/memory.ts";
 import { runInTurns } from "../../../host/wait.ts";
-import { TaskGroup } from "../../../lib/task-group.ts";
+import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { LogManager } from "../../log/manager/log-manager.ts";
 import { logManagerDefaults } from "../../log/manager/options.ts";
 import { announceLogDirFailure } from "../../znodes/operations.ts";

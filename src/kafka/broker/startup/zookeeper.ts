@@ -1,7 +1,7 @@
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { TaskGroup } from "../../../lib/task-group.ts";
+import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
 import { hasIdentity, type ZooKeeperSecurity } from "../../../zookeeper/client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";

@@ -1,5 +1,5 @@
 import { boolean, configKey, int, list, long, longMax, type KeyOptions } from "../../../lib/config/key.ts";
-import { ZSTD_LEVEL_MAX } from "../../../lib/zstd-level.ts";
+import { ZSTD_LEVEL_MAX } from "../../../lib/bytes/zstd-level.ts";
 
 /** The configs that came after Kafka 2.7.1 and are in a table. Source: the ConfigDefs of Kafka 4.4.0. */
 

@@ -1,4 +1,4 @@
-import { parseAddress } from "../../../lib/address.ts";
+import { parseAddress } from "../../../lib/network/address.ts";
 import { boolean, int, long, required, string } from "../../../lib/config/key.ts";
 import { zookeeperTlsKeys } from "../../../zookeeper/client/tls-keys.ts";
 import { ACL_AUTHORIZERS } from "./authorizer.ts";

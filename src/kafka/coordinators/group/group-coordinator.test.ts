@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { assert, must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { runSteps } from "../../../lib/steps.ts";
+import { runSteps } from "../../../lib/async/steps.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { Codec, batchCodec } from "../../records/batch.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { runSteps } from "../../../lib/steps.ts";
+import { runSteps } from "../../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { GroupCore, groupPartition, type GroupRules } from "./group-core.ts";
 import { dedent, GroupScript } from "./testing/group-script.ts";

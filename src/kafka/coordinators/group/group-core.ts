@@ -1,5 +1,5 @@
 import { assert, assertNever, must } from "../../../lib/assert.ts";
-import type { Steps } from "../../../lib/steps.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { partitionForKey } from "../../protocol/internal-topics.ts";

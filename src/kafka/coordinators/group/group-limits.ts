@@ -1,6 +1,6 @@
 import type { StateClient, StateEntry } from "../../../host/state-holders.ts";
 import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
-import { textBytes } from "../../../lib/heap-bytes.ts";
+import { textBytes } from "../../../lib/bytes/heap-bytes.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { Bytes, protocolBytes } from "../sizes.ts";
 import type { Refusal } from "./consumer/types.ts";

@@ -1,4 +1,4 @@
-import { LazyMap } from "../../../lib/lazy-map.ts";
+import { LazyMap } from "../../../lib/collections/lazy-map.ts";
 import { batchBaseOffset, batchIsControl, batchIsTransactional, batchProducerId } from "../../records/batch.ts";
 import { DECOMPRESSED_BYTES_MAX, type Decompressed } from "../../records/compression.ts";
 import { readEndTxnMarker } from "../../records/control.ts";

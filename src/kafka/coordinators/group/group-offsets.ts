@@ -1,6 +1,6 @@
-import { stringBytes } from "../../../lib/heap-bytes.ts";
-import { LazyMap } from "../../../lib/lazy-map.ts";
-import type { Long } from "../../../lib/long.ts";
+import { stringBytes } from "../../../lib/bytes/heap-bytes.ts";
+import { LazyMap } from "../../../lib/collections/lazy-map.ts";
+import type { Long } from "../../../lib/bytes/long.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { Bytes } from "../sizes.ts";
 import type { CommittedOffset, LoadedGroup, LoadedOffset } from "./types.ts";

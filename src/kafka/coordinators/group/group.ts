@@ -1,6 +1,6 @@
 import { assert, must } from "../../../lib/assert.ts";
-import { textBytes } from "../../../lib/heap-bytes.ts";
-import { LazyMap } from "../../../lib/lazy-map.ts";
+import { textBytes } from "../../../lib/bytes/heap-bytes.ts";
+import { LazyMap } from "../../../lib/collections/lazy-map.ts";
 import { subscribedTopics } from "../../protocol/consumer-protocol.ts";
 import type { DeadlineHandle } from "../deadlines.ts";
 import { Bytes } from "../sizes.ts";

@@ -1,5 +1,5 @@
 import { must } from "../../../lib/assert.ts";
-import { textBytes } from "../../../lib/heap-bytes.ts";
+import { textBytes } from "../../../lib/bytes/heap-bytes.ts";
 import type { DeadlineHandle } from "../deadlines.ts";
 import { Bytes, protocolBytes } from "../sizes.ts";
 import type { GroupProtocol, StoredMember } from "./types.ts";

@@ -1,4 +1,4 @@
-import { addLongs, type Long } from "../../../lib/long.ts";
+import { addLongs, type Long } from "../../../lib/bytes/long.ts";
 import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
 import { commitAppendError } from "./append-errors.ts";
 import { checkConsumerCommit } from "./consumer/offset-checks.ts";

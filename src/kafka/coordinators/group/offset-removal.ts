@@ -1,5 +1,5 @@
-import type { Long } from "../../../lib/long.ts";
-import type { Steps } from "../../../lib/steps.ts";
+import type { Long } from "../../../lib/bytes/long.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import type { GroupContext } from "./context.ts";

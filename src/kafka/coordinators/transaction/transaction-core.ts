@@ -1,8 +1,8 @@
 import type { LogFields } from "../../../host/log.ts";
 import { SLICE_ITEMS } from "../../../host/request-pacer.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";
-import { textBytes } from "../../../lib/heap-bytes.ts";
-import type { Steps } from "../../../lib/steps.ts";
+import { textBytes } from "../../../lib/bytes/heap-bytes.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { Deadlines, type DeadlineHandle } from "../deadlines.ts";

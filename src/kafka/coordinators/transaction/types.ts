@@ -1,5 +1,5 @@
 import type { LogFields } from "../../../host/log.ts";
-import type { Long } from "../../../lib/long.ts";
+import type { Long } from "../../../lib/bytes/long.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 

@@ -1,7 +1,7 @@
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import { assert } from "../../../lib/assert.ts";
 import { toError } from "../../../lib/error.ts";
-import type { Slots } from "../../../lib/slots.ts";
+import type { Slots } from "../../../lib/async/slots.ts";
 import {
   NO_PRODUCER_ID,
   batchBaseOffset,

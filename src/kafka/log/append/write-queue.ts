@@ -1,7 +1,7 @@
 import type { Clock, Timers } from "../../../host/clock.ts";
 import { toError } from "../../../lib/error.ts";
-import { unshiftAll } from "../../../lib/lists.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import { unshiftAll } from "../../../lib/collections/lists.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { LogLatencies } from "../log-latencies.ts";
 import type { Segment } from "../segments/segment.ts";
 

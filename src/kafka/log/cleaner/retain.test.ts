@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import type { Long } from "../../../lib/long.ts";
+import type { Long } from "../../../lib/bytes/long.ts";
 import {
   Codec,
   batchBaseOffset,

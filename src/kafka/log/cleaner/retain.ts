@@ -1,4 +1,4 @@
-import { maxLong, type Long } from "../../../lib/long.ts";
+import { maxLong, type Long } from "../../../lib/bytes/long.ts";
 import {
   BATCH_HEADER_BYTES,
   Codec,

@@ -1,5 +1,5 @@
 import { AssertionFailure } from "../../../lib/assert.ts";
-import type { Long } from "../../../lib/long.ts";
+import type { Long } from "../../../lib/bytes/long.ts";
 import {
   BATCH_HEADER_BYTES,
   Codec,

@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { Slots } from "../../../lib/slots.ts";
-import { TaskGroup } from "../../../lib/task-group.ts";
+import { Slots } from "../../../lib/async/slots.ts";
+import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { CoalescingWriter } from "./coalescing-writer.ts";
 
 test("writes that take turns run one at a time, unless something needs them", async () => {

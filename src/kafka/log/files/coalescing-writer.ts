@@ -1,5 +1,5 @@
-import type { Slots } from "../../../lib/slots.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { Slots } from "../../../lib/async/slots.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 
 /**
  * Keeps a file up to date in the background. One write runs at a time, and requests that arrive during it share the

@@ -1,7 +1,7 @@
 import { syncAncestor } from "../../../host/durable-directory.ts";
 import { replaceTextFile, syncFile } from "../../../host/durable-file.ts";
 import { errorCode, OperationalError, settled } from "../../../lib/error.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { Timers } from "../../../host/clock.ts";
 import { forEachInTurns } from "../../../host/wait.ts";
 import type { Disk, FileLock } from "../../../host/disk.ts";

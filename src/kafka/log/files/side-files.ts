@@ -1,6 +1,6 @@
 import type { Disk } from "../../../host/disk.ts";
 import { replaceTextFile, writeFileSync } from "../../../host/durable-file.ts";
-import { Slots } from "../../../lib/slots.ts";
+import { Slots } from "../../../lib/async/slots.ts";
 import type { Segment } from "../segments/segment.ts";
 import { readTextFile } from "./checkpoint.ts";
 import type { OffsetRange, Suspect } from "./damage.ts";

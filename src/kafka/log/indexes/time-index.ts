@@ -1,5 +1,5 @@
 import { assert } from "../../../lib/assert.ts";
-import { readLong, writeLong, type Long } from "../../../lib/long.ts";
+import { readLong, writeLong, type Long } from "../../../lib/bytes/long.ts";
 import { NO_TIMESTAMP } from "../../records/batch.ts";
 import { EntryTable } from "./entry-table.ts";
 import { countWhere, fitsSegment } from "./offset-index.ts";

@@ -1,5 +1,5 @@
 import { assert } from "../../../lib/assert.ts";
-import { readInt64, writeInt64 } from "../../../lib/int64.ts";
+import { readInt64, writeInt64 } from "../../../lib/bytes/int64.ts";
 import { EntryTable } from "./entry-table.ts";
 
 const ENTRY_BYTES = 34;

@@ -1,4 +1,4 @@
-import { Slots } from "../../../lib/slots.ts";
+import { Slots } from "../../../lib/async/slots.ts";
 import { directoryConflict } from "../files/directory-conflict.ts";
 import { partitionName } from "../files/names.ts";
 import { SideFiles } from "../files/side-files.ts";

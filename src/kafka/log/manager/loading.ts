@@ -1,6 +1,6 @@
 import { nextTurn } from "../../../host/wait.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { Slots } from "../../../lib/slots.ts";
+import { Slots } from "../../../lib/async/slots.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
 import { HIGH_WATERMARK_FILE, isLaterKafkaDirectory, parsePartitionDirectory, partitionName } from "../files/names.ts";
 import type { PartitionLog } from "../log.ts";

@@ -1,6 +1,6 @@
 import { OperationalError } from "../../../lib/error.ts";
-import { forEach } from "../../../lib/for-each.ts";
-import { Slots } from "../../../lib/slots.ts";
+import { forEach } from "../../../lib/async/for-each.ts";
+import { Slots } from "../../../lib/async/slots.ts";
 import type { LogCleaner } from "../cleaner/cleaner.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
 import { partitionName } from "../files/names.ts";

@@ -1,5 +1,5 @@
 import { Condition } from "../../../host/condition.ts";
-import { Slots } from "../../../lib/slots.ts";
+import { Slots } from "../../../lib/async/slots.ts";
 import { forEachInTurns, nextTurn, runInTurns } from "../../../host/wait.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
 import { heldByFutureTimestamp, heldLogsReport, type HeldLog } from "../future-timestamps.ts";

@@ -1,5 +1,5 @@
-import { MAP_ENTRY_BYTES } from "../../../lib/heap-bytes.ts";
-import type { Long } from "../../../lib/long.ts";
+import { MAP_ENTRY_BYTES } from "../../../lib/bytes/heap-bytes.ts";
+import type { Long } from "../../../lib/bytes/long.ts";
 import { NO_PRODUCER_EPOCH, NO_SEQUENCE, NO_TIMESTAMP, addToSequence } from "../../records/batch.ts";
 
 /** A producer may have this many batches in flight, so this many are kept to detect duplicates. */

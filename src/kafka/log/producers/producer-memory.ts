@@ -1,7 +1,7 @@
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import { Fill, type StateLimit, type StatePool } from "../../../host/state-limits.ts";
-import type { Steps } from "../../../lib/steps.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { isExpired, type ProducerEntry } from "./producer-entry.ts";
 import { ProducerState, type ProducerCounter } from "./producer-state.ts";
 import type { SnapshotFiles } from "./snapshot-files.ts";

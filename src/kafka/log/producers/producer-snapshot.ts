@@ -1,5 +1,5 @@
-import { readInt64, writeInt64 } from "../../../lib/int64.ts";
-import { readLong, writeLong } from "../../../lib/long.ts";
+import { readInt64, writeInt64 } from "../../../lib/bytes/int64.ts";
+import { readLong, writeLong } from "../../../lib/bytes/long.ts";
 import { crc32c } from "../../records/crc.ts";
 import type { StoredProducer } from "./producer-entry.ts";
 

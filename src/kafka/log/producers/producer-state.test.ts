@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { runSteps } from "../../../lib/steps.ts";
+import { runSteps } from "../../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { setBatchOffsetAndEpoch } from "../../records/batch.ts";
 import { buildBatch } from "../../records/build.ts";

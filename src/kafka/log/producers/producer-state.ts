@@ -1,6 +1,6 @@
 import { assert } from "../../../lib/assert.ts";
-import type { Long } from "../../../lib/long.ts";
-import type { Steps } from "../../../lib/steps.ts";
+import type { Long } from "../../../lib/bytes/long.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import {
   NO_PRODUCER_EPOCH,

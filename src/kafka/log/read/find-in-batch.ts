@@ -1,4 +1,4 @@
-import type { Long } from "../../../lib/long.ts";
+import type { Long } from "../../../lib/bytes/long.ts";
 import { batchBaseOffset, batchMagic, batchMaxTimestamp } from "../../records/batch.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 

@@ -1,6 +1,6 @@
 import type { FileRange } from "../../../host/file-range.ts";
-import type { BufferPool } from "../../../lib/buffer-pool.ts";
-import { maxLong, type Long } from "../../../lib/long.ts";
+import type { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
+import { maxLong, type Long } from "../../../lib/bytes/long.ts";
 import {
   BATCH_HEADER_BYTES,
   NO_LEADER_EPOCH,

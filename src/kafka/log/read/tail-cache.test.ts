@@ -1,7 +1,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, expect, test, vi } from "vitest";
-import { BufferPool } from "../../../lib/buffer-pool.ts";
+import { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
 import { ENTRY_BYTES, TailBudget, TailCache } from "./tail-cache.ts";
 import { testBatch } from "../testing.ts";
 

@@ -1,4 +1,4 @@
-import type { BufferPool } from "../../../lib/buffer-pool.ts";
+import type { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
 import { assert } from "../../../lib/assert.ts";
 import { BATCH_HEADER_BYTES, batchLastOffset, declaredBatchSize } from "../../records/batch.ts";
 

@@ -1,5 +1,5 @@
 import type { DirectoryEntry } from "../../../host/disk.ts";
-import { minOf } from "../../../lib/lists.ts";
+import { minOf } from "../../../lib/collections/lists.ts";
 import { batchLastOffset } from "../../records/batch.ts";
 import { parseSegmentFile, segmentFileName, stageSuffix, type SegmentFile } from "../files/names.ts";
 import type { LogContext } from "../log-context.ts";

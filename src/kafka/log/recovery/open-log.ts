@@ -1,7 +1,7 @@
 import { replaceTextFile } from "../../../host/durable-file.ts";
-import { closeAll } from "../../../lib/close-all.ts";
+import { closeAll } from "../../../lib/async/close-all.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
-import type { Slots } from "../../../lib/slots.ts";
+import type { Slots } from "../../../lib/async/slots.ts";
 import type { NewLogOptions } from "../create-log.ts";
 import { formatLeaderEpochs, readLeaderEpochs } from "../files/checkpoint.ts";
 import { combineDamage, formatRanges, OPEN_END, type Hole, type Suspect } from "../files/damage.ts";

@@ -1,5 +1,5 @@
 import type { Disk, File } from "../../../host/disk.ts";
-import { closeAll } from "../../../lib/close-all.ts";
+import { closeAll } from "../../../lib/async/close-all.ts";
 import type { OffsetRange } from "../files/damage.ts";
 import { parseSegmentFile, segmentFileName, stageSuffix } from "../files/names.ts";
 import { TxnIndex, type AbortedTxn } from "../indexes/txn-index.ts";

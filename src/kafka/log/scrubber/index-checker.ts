@@ -1,4 +1,4 @@
-import { maxLong, type Long } from "../../../lib/long.ts";
+import { maxLong, type Long } from "../../../lib/bytes/long.ts";
 import { NO_TIMESTAMP, batchLastOffset, batchMaxTimestamp } from "../../records/batch.ts";
 import { countWhere, type OffsetIndex } from "../indexes/offset-index.ts";
 import type { TimeIndex } from "../indexes/time-index.ts";

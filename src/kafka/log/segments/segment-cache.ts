@@ -1,5 +1,5 @@
 import { ignoreOperational } from "../../../lib/error.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 
 /** Holds memory and a file handle until it is released. */
 export interface Cached {

@@ -1,6 +1,6 @@
 import type { Timer, Timers } from "../../../host/clock.ts";
 import { pauseEvery } from "../../../host/wait.ts";
-import { closeAll, type Closable } from "../../../lib/close-all.ts";
+import { closeAll, type Closable } from "../../../lib/async/close-all.ts";
 import type { Segment } from "./segment.ts";
 
 /** The longest delay that a timer supports. */

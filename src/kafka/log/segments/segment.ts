@@ -1,7 +1,7 @@
 import { assert, AssertionFailure } from "../../../lib/assert.ts";
-import { closeAll } from "../../../lib/close-all.ts";
+import { closeAll } from "../../../lib/async/close-all.ts";
 import { readFileEagerly, type Disk, type File, type OpenMode } from "../../../host/disk.ts";
-import type { Long } from "../../../lib/long.ts";
+import type { Long } from "../../../lib/bytes/long.ts";
 import { batchBaseOffset, batchLastOffset, batchMagic, batchMaxTimestamp, NO_TIMESTAMP } from "../../records/batch.ts";
 import { readEntries } from "../indexes/entry-table.ts";
 import type { LogConfig } from "../log-config.ts";

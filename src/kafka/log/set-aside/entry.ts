@@ -1,7 +1,7 @@
 import type { Disk } from "../../../host/disk.ts";
 import { replaceTextFile, writeFileSync } from "../../../host/durable-file.ts";
 import { errorCode } from "../../../lib/error.ts";
-import { javaAbs, javaHash } from "../../../lib/java-hash.ts";
+import { javaAbs, javaHash } from "../../../lib/java/java-hash.ts";
 import { readTextFile } from "../files/checkpoint.ts";
 import { parseSegmentFile, partitionName } from "../files/names.ts";
 

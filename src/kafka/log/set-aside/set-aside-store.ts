@@ -1,7 +1,7 @@
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import { isDiskFull } from "../../../lib/error.ts";
-import { Slots } from "../../../lib/slots.ts";
+import { Slots } from "../../../lib/async/slots.ts";
 import { spaceOf } from "../../../host/space-probe.ts";
 import { partitionName } from "../files/names.ts";
 import { overBudget, type Tail } from "./budget.ts";

@@ -1,6 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import { scaledTo } from "../../../host/memory.ts";
-import { Slots } from "../../../lib/slots.ts";
+import { Slots } from "../../../lib/async/slots.ts";
 import { Codec, batchCodec, batchMagic, wholeBatchSize } from "../../records/batch.ts";
 import type { ProduceRules, Validated } from "../../records/validate.ts";
 import { program, type JobOutput } from "./record-jobs.ts";

@@ -1,6 +1,6 @@
 import type { ThreadProgram } from "../../../host/threads.ts";
 import { must } from "../../../lib/assert.ts";
-import type { Long } from "../../../lib/long.ts";
+import type { Long } from "../../../lib/bytes/long.ts";
 import { BATCH_PREFIX_BYTES, Codec, batchCodec, batchMagic, wholeBatchSize } from "../../records/batch.ts";
 import { decompress } from "../../records/compression.ts";
 import { downConvert, upConvert } from "../../records/conversion.ts";

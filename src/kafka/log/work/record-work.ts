@@ -1,7 +1,7 @@
 import type { Host } from "../../../host/host.ts";
 import { AssertionFailure } from "../../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
-import { Slots } from "../../../lib/slots.ts";
+import { Slots } from "../../../lib/async/slots.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
 import { jobs, program, type JobInput, type JobName, type JobOutput } from "./record-jobs.ts";
 

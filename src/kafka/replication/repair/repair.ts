@@ -1,6 +1,6 @@
 import { Condition, type ConditionReport } from "../../../host/condition.ts";
 import { Backoff, Sleeper, within } from "../../../host/wait.ts";
-import { pushAll } from "../../../lib/lists.ts";
+import { pushAll } from "../../../lib/collections/lists.ts";
 import { formatRanges, isOpenEnded, OPEN_END, type Damage, type OffsetRange } from "../../log/files/damage.ts";
 import { hasRoom } from "../../log/files/disk-room.ts";
 import { ACCEPT_LOSS_FILE } from "../../log/files/names.ts";

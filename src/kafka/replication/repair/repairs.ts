@@ -1,6 +1,6 @@
-import { minOf } from "../../../lib/lists.ts";
-import { Slots } from "../../../lib/slots.ts";
-import type { TaskGroup } from "../../../lib/task-group.ts";
+import { minOf } from "../../../lib/collections/lists.ts";
+import { Slots } from "../../../lib/async/slots.ts";
+import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { formatRanges, type OffsetRange } from "../../log/files/damage.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";

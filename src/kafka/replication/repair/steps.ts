@@ -1,6 +1,6 @@
 import type { Disk } from "../../../host/disk.ts";
 import type { Logger } from "../../../host/log.ts";
-import { pushAll } from "../../../lib/lists.ts";
+import { pushAll } from "../../../lib/collections/lists.ts";
 import { formatRanges, isOpenEnded, OPEN_END, type Damage, type Hole } from "../../log/files/damage.ts";
 import { spaceOf } from "../../../host/space-probe.ts";
 import { hasRoom } from "../../log/files/disk-room.ts";

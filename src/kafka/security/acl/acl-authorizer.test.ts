@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { runSteps } from "../../../lib/steps.ts";
+import { runSteps } from "../../../lib/async/steps.ts";
 import { ANY_TOPIC, isAuthorized, type Principal, type Resource } from "../../network/authorizer.ts";
 import { aclHost, byPattern, SUPPORTED_OPERATIONS, type Acl, type AclFilter } from "../../protocol/acls.ts";
 import { AclAuthorizer } from "./acl-authorizer.ts";

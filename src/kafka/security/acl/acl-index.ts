@@ -1,5 +1,5 @@
-import { MAP_ENTRY_BYTES, stringBytes } from "../../../lib/heap-bytes.ts";
-import type { Steps } from "../../../lib/steps.ts";
+import { MAP_ENTRY_BYTES, stringBytes } from "../../../lib/bytes/heap-bytes.ts";
+import type { Steps } from "../../../lib/async/steps.ts";
 import {
   ANY_PRINCIPAL,
   matchesEntry,

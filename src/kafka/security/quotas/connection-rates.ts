@@ -1,5 +1,5 @@
 import type { Clock } from "../../../host/clock.ts";
-import { maxOf } from "../../../lib/lists.ts";
+import { maxOf } from "../../../lib/collections/lists.ts";
 import type { Admission } from "../../network/connection-quotas.ts";
 import { canonicalIp } from "../../protocol/quotas.ts";
 import { Buckets, TokenBucket, type Limit } from "./token-bucket.ts";

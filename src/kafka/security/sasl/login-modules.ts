@@ -1,6 +1,6 @@
 import { OperationalError } from "../../../lib/error.ts";
-import type { JaasFile } from "../../../lib/jaas-file.ts";
-import type { LoginModule } from "../../../lib/jaas.ts";
+import type { JaasFile } from "../../../lib/java/jaas-file.ts";
+import type { LoginModule } from "../../../lib/java/jaas.ts";
 import { NO_DELEGATION_TOKENS, NO_JAVA, NO_KERBEROS } from "./login-keys.ts";
 import { isMechanism, mechanisms, type Mechanism } from "./mechanism.ts";
 

@@ -1,5 +1,5 @@
 import { OperationalError, toError } from "../../../lib/error.ts";
-import { javaPattern } from "../../../lib/java-pattern.ts";
+import { javaPattern } from "../../../lib/java/java-pattern.ts";
 
 const KEY = "ssl.principal.mapping.rules";
 const RULES_LENGTH_MAX = 65_536;

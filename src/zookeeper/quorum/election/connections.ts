@@ -4,10 +4,10 @@ import type { Host } from "../../../host/host.ts";
 import type { Connection, Listener, Network } from "../../../host/net.ts";
 import { listenWithRetry } from "../../../host/listen-with-retry.ts";
 import { Sleeper } from "../../../host/wait.ts";
-import { formatAddress, type Address } from "../../../lib/address.ts";
+import { formatAddress, type Address } from "../../../lib/network/address.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
-import { FrameDecoder } from "../../../lib/frames.ts";
-import { TaskGroup } from "../../../lib/task-group.ts";
+import { FrameDecoder } from "../../../lib/bytes/frames.ts";
+import { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { Greeting } from "../../security/quorum-network.ts";
 import { decodeInitialMessage, encodeInitialMessage, FRAME_BYTES_MAX, type InitialMessage } from "./notification.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { must } from "../../../lib/assert.ts";
-import { Heap } from "../../../lib/heap.ts";
+import { Heap } from "../../../lib/collections/heap.ts";
 import { Prng } from "../../../lib/prng.ts";
 import { Election, type Candidacy } from "./election.ts";
 import { electorateOf, type Electorate } from "./electorate.ts";

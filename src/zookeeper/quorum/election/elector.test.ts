@@ -4,7 +4,7 @@ import type { SimNode } from "../../../host/sim/node.ts";
 import { withTripwires } from "../../../host/sim/tripwires.ts";
 import { World } from "../../../host/sim/world.ts";
 import { must } from "../../../lib/assert.ts";
-import { FrameDecoder } from "../../../lib/frames.ts";
+import { FrameDecoder } from "../../../lib/bytes/frames.ts";
 import { formatEnsemble, type Ensemble } from "../../config/ensemble.ts";
 import type { Candidacy } from "./election.ts";
 import { Elector } from "./elector.ts";

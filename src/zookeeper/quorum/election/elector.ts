@@ -1,9 +1,9 @@
 import { Alarm } from "../../../host/alarm.ts";
 import type { Host } from "../../../host/host.ts";
-import type { Address } from "../../../lib/address.ts";
+import type { Address } from "../../../lib/network/address.ts";
 import { assert, must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { TaskGroup } from "../../../lib/task-group.ts";
+import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { formatEnsemble, type Ensemble, type Member } from "../../config/ensemble.ts";
 import { Connections, type ConnectionsOptions } from "./connections.ts";
 import { Election, type Candidacy, type DecidedState } from "./election.ts";

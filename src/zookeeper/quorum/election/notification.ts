@@ -1,6 +1,6 @@
-import { formatAddress, type Address } from "../../../lib/address.ts";
+import { formatAddress, type Address } from "../../../lib/network/address.ts";
 import { must } from "../../../lib/assert.ts";
-import { readInt64, writeInt64 } from "../../../lib/int64.ts";
+import { readInt64, writeInt64 } from "../../../lib/bytes/int64.ts";
 
 /**
  * The election port's wire format: the dialer's initial message, then notifications in both directions, each with an

@@ -3,7 +3,7 @@ import type { Host } from "../../../host/host.ts";
 import type { Connection, Listener } from "../../../host/net.ts";
 import { assertNever, must } from "../../../lib/assert.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
-import { TaskGroup } from "../../../lib/task-group.ts";
+import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { formatEnsemble, type Ensemble, type Member } from "../../config/ensemble.ts";
 import type { JuteLimits } from "../../jute/limits.ts";
 import type { SessionId, Zxid } from "../../protocol/ids.ts";

@@ -1,8 +1,8 @@
 import type { Timers } from "../../../host/clock.ts";
 import type { Connection } from "../../../host/net.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../../lib/error.ts";
-import { pushAll } from "../../../lib/lists.ts";
-import { TaskGroup } from "../../../lib/task-group.ts";
+import { pushAll } from "../../../lib/collections/lists.ts";
+import { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { JuteLimits } from "../../jute/limits.ts";
 import { PacketStream, type LearnerPacket } from "./packets.ts";
 

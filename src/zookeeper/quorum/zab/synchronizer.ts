@@ -1,8 +1,8 @@
 import type { Host } from "../../../host/host.ts";
 import { assertNever } from "../../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError } from "../../../lib/error.ts";
-import { pushAll } from "../../../lib/lists.ts";
-import { Slots } from "../../../lib/slots.ts";
+import { pushAll } from "../../../lib/collections/lists.ts";
+import { Slots } from "../../../lib/async/slots.ts";
 import { toHex, type Zxid } from "../../protocol/ids.ts";
 import { SNAPSHOT_SIGNATURE, snapshotSignature } from "../../protocol/quorum.ts";
 import type { CommittedTransaction } from "../../store/committed-window.ts";

@@ -1,5 +1,5 @@
 import { assert, assertNever, must } from "../../../lib/assert.ts";
-import { Heap } from "../../../lib/heap.ts";
+import { Heap } from "../../../lib/collections/heap.ts";
 import { Prng } from "../../../lib/prng.ts";
 import type { Ensemble } from "../../config/ensemble.ts";
 import { juteLimits } from "../../jute/limits.ts";

@@ -1,5 +1,5 @@
 import type { ReactNode } from "react";
-import { maxOf } from "../../../../lib/lists.ts";
+import { maxOf } from "../../../../lib/collections/lists.ts";
 import { Card, Empty, Loaded, Page, Table, threadColor, useAction, useApi, useFormat } from "../../ui/index.ts";
 import { useBrokersText } from "./brokers-texts.ts";
 import { useClusterText } from "./cluster-texts.ts";

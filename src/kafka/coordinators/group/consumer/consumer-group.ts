@@ -1,6 +1,6 @@
 import { assert, must } from "../../../../lib/assert.ts";
-import { textBytes } from "../../../../lib/heap-bytes.ts";
-import { LazyMap } from "../../../../lib/lazy-map.ts";
+import { textBytes } from "../../../../lib/bytes/heap-bytes.ts";
+import { LazyMap } from "../../../../lib/collections/lazy-map.ts";
 import { Bytes, protocolBytes } from "../../sizes.ts";
 import { assignmentOf, hold, isSameAssignment, type Holdings, type TopicKey } from "./assignment.ts";
 import { assignors, type AssignorName } from "./assignors.ts";

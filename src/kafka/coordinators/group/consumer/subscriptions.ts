@@ -1,5 +1,5 @@
-import { textBytes } from "../../../../lib/heap-bytes.ts";
-import { LazyMap } from "../../../../lib/lazy-map.ts";
+import { textBytes } from "../../../../lib/bytes/heap-bytes.ts";
+import { LazyMap } from "../../../../lib/collections/lazy-map.ts";
 import { Bytes } from "../../sizes.ts";
 import { nameOf, topicKey } from "./assignment.ts";
 import type { ConsumerMember, Subscription } from "./member.ts";

@@ -1,4 +1,4 @@
-import { LazyMap } from "../../../../lib/lazy-map.ts";
+import { LazyMap } from "../../../../lib/collections/lazy-map.ts";
 import type { ErrorCode } from "../../../protocol/error-codes.ts";
 import type { GroupEffect } from "../types.ts";
 import type { MemberRecord } from "./types.ts";

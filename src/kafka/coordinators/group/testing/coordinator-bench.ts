@@ -2,7 +2,7 @@ import { StatePool } from "../../../../host/state-limits.ts";
 import type { Timers } from "../../../../host/clock.ts";
 import type { Logger } from "../../../../host/log.ts";
 import { assert, must } from "../../../../lib/assert.ts";
-import type { Long } from "../../../../lib/long.ts";
+import type { Long } from "../../../../lib/bytes/long.ts";
 import type { LogConfig } from "../../../log/log-config.ts";
 import { ErrorCode } from "../../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../../../protocol/internal-topics.ts";

@@ -1,5 +1,5 @@
 import { must } from "../../../../lib/assert.ts";
-import { runSteps } from "../../../../lib/steps.ts";
+import { runSteps } from "../../../../lib/async/steps.ts";
 import { decodeSubscription, encodeSubscription } from "../../../protocol/consumer-protocol.ts";
 import { ErrorCode, errorName } from "../../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../../protocol/topic-partition.ts";

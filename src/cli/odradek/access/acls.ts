@@ -1,0 +1,163 @@
+import { isIP } from "node:net";
+import type { Command } from "commander";
+import {
+  aclsOf,
+  CLUSTER_RESOURCE,
+  parseOperation,
+  planEntries,
+  principalOf,
+  type NamedResource,
+} from "../../../admin/acl-plan.ts";
+import { aclsThroughBrokers, listAcls } from "../../../admin/acls.ts";
+import { aclHost, WILDCARD, type Acl, type AclFilter } from "../../../kafka/protocol/acls.ts";
+import { UsageError } from "../../../lib/error.ts";
+import type { AdminIo } from "../../connection/admin-session.ts";
+import { fittedTable } from "../../print/table.ts";
+import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
+import { ExitCode } from "../../io/command-io.ts";
+
+export interface AclsOptions extends ClusterOptions {
+  readonly topic?: readonly string[];
+  readonly group?: readonly string[];
+  readonly transactionalId?: readonly string[];
+  readonly cluster?: boolean;
+  readonly prefix?: boolean;
+  readonly principal?: readonly string[];
+  readonly host?: readonly string[];
+  readonly operation?: readonly string[];
+  readonly deny?: boolean;
+  readonly producer?: boolean;
+  readonly consumer?: boolean;
+  readonly idempotent?: boolean;
+  readonly yes?: boolean;
+}
+
+/** For a named resource, lists every ACL that applies to it, including prefixed and wildcard ones. */
+export async function listCommand(options: AclsOptions, io: AdminIo): Promise<number> {
+  const filters = filtersOf(resourcesOf(options, options.prefix === true ? "Prefixed" : "Match"), options);
+  print(await withCluster(options, io, ({ client }) => listAcls(aclsThroughBrokers(client), filters)), options, io);
+  return ExitCode.ok;
+}
+
+export async function addCommand(options: AclsOptions, io: AdminIo): Promise<number> {
+  const acls = aclsFor(options);
+  await withCluster(options, io, ({ client }) => aclsThroughBrokers(client).add(acls));
+  print(acls, options, io);
+  return ExitCode.ok;
+}
+
+/** Prints the matching ACLs, and removes them only with --yes. Exits with 1 if nothing was removed. */
+export async function removeCommand(options: AclsOptions, io: AdminIo): Promise<number> {
+  const resources = resourcesOf(options);
+  if (resources.length === 0 && options.principal === undefined) throw new UsageError("give --principal or a resource");
+  const filters = hasRole(options) ? aclsFor(options) : filtersOf(resources, options);
+  const acls = await withCluster(options, io, ({ client }) => {
+    const admin = aclsThroughBrokers(client);
+    return options.yes === true ? admin.remove(filters) : listAcls(admin, filters);
+  });
+  print(acls, options, io);
+  if (acls.length === 0) io.err("no ACL matches");
+  else if (options.yes !== true) io.err("nothing was changed: add --yes to remove these ACLs");
+  return acls.length > 0 && options.yes === true ? ExitCode.ok : ExitCode.failed;
+}
+
+function hasRole({ producer, consumer, idempotent }: AclsOptions): boolean {
+  return producer === true || consumer === true || idempotent === true;
+}
+
+function aclsFor(options: AclsOptions): Acl[] {
+  const { principal, host = [WILDCARD], operation, producer = false, consumer = false, deny = false } = options;
+  const resources = resourcesOf(options);
+  if (principal === undefined) throw new UsageError("give --principal");
+  if (resources.length === 0)
+    throw new UsageError("give a resource: --topic, --group, --transactional-id or --cluster");
+  if (hasRole(options) === (operation !== undefined))
+    throw new UsageError("give either --operation, or --producer or --consumer");
+  if (options.idempotent === true && !producer) throw new UsageError("--idempotent requires --producer");
+  if (hasRole(options) && deny) throw new UsageError("--deny requires --operation");
+  if (hasRole(options) && options.topic === undefined)
+    throw new UsageError("--producer and --consumer require --topic");
+  if (hasRole(options) && options.cluster === true) throw new UsageError("--cluster requires --operation");
+  if (hasRole(options) && consumer !== (options.group !== undefined))
+    throw new UsageError("--consumer and --group go together");
+  if (consumer && !producer && options.transactionalId !== undefined)
+    throw new UsageError("--transactional-id requires --producer");
+  const nonAddress = host.find((one) => one !== WILDCARD && isIP(one) === 0);
+  if (nonAddress !== undefined)
+    throw new UsageError(`--host: "${nonAddress}" is not an IP address or *, so it would never match`);
+  const grantees = { principals: principal.map(principalOf), hosts: host.map(aclHost) };
+  const idempotent = options.idempotent === true;
+  const access = { operations: (operation ?? []).map(parseOperation), producer, consumer, idempotent };
+  return planEntries(resources, [{ ...grantees, permission: deny ? "Deny" : "Allow" }], access).flatMap(aclsOf);
+}
+
+function resourcesOf(
+  options: AclsOptions,
+  patternType: AclFilter["patternType"] = options.prefix === true ? "Prefixed" : "Literal",
+): NamedResource[] {
+  const named = (resourceType: NamedResource["resourceType"], names: readonly string[] = []): NamedResource[] =>
+    names.map((name) => ({ resourceType, name, patternType }));
+  return [
+    ...named("Topic", options.topic),
+    ...named("Group", options.group),
+    ...named("TransactionalId", options.transactionalId),
+    ...(options.cluster === true ? [CLUSTER_RESOURCE] : []),
+  ];
+}
+
+/** One filter for each combination of the given values. */
+function filtersOf(resources: readonly NamedResource[], options: AclsOptions): AclFilter[] {
+  const choices: (readonly AclFilter[] | undefined)[] = [
+    resources.length === 0 ? [{ patternType: options.prefix === true ? "Prefixed" : undefined }] : resources,
+    options.principal?.map((text) => ({ principal: principalOf(text) })),
+    options.host?.map((text) => ({ host: isIP(text) === 0 ? text : aclHost(text) })),
+    options.operation?.map((text) => ({ operation: parseOperation(text) })),
+  ];
+  return choices.reduce<AclFilter[]>(
+    (filters, values = [{}]) => filters.flatMap((filter) => values.map((value) => ({ ...filter, ...value }))),
+    [{ permission: options.deny === true ? "Deny" : undefined }],
+  );
+}
+
+const TITLES = ["TYPE", "NAME", "PATTERN", "PRINCIPAL", "HOST", "OPERATION", "PERMISSION"];
+
+function print(acls: readonly Acl[], { json }: AclsOptions, io: AdminIo): void {
+  const rows = acls.map(({ resourceType, name, patternType, principal, host, operation, permission }) => [
+    resourceType,
+    name,
+    patternType,
+    principal,
+    host,
+    operation,
+    permission,
+  ]);
+  if (json === true) io.out(JSON.stringify(acls));
+  else if (rows.length > 0) for (const line of fittedTable(TITLES, rows)) io.out(line);
+}
+
+export function addAcls(program: Command, directory: string, run: RunAdmin): void {
+  const parent = program.command("acls").description("list, add or remove ACLs");
+  const command = (name: string, description: string): Command =>
+    clusterCommand(parent, name, description, directory)
+      .option("--topic <name>", "a topic, or * for all (repeatable)", collect)
+      .option("--group <name>", "a consumer group, or * for all (repeatable)", collect)
+      .option("--transactional-id <id>", "a transactional ID, or * for all (repeatable)", collect)
+      .option("--cluster", "the cluster")
+      .option("--prefix", "the names are prefixes")
+      .option("--principal <name>", "a user such as alice or User:alice, or * for all (repeatable)", collect)
+      .option("--host <address>", "the client's IP address (repeatable; default: any)", collect)
+      .option("--operation <name>", "such as Read, Write, Describe or All (repeatable)", collect)
+      .option("--deny", "ACLs that deny, which override those that allow");
+  const withRoles = (name: string, description: string): Command =>
+    command(name, description)
+      .option("--producer", "what a producer needs on the topics and transactional IDs")
+      .option("--idempotent", "with --producer: also IdempotentWrite, which idempotent clients before Kafka 3.8 need")
+      .option("--consumer", "what a consumer needs on the topics and groups");
+  command("list", "list all ACLs, or those that apply to a resource").action((options: AclsOptions) =>
+    run((io) => listCommand(options, io)),
+  );
+  withRoles("add", "allow or deny operations").action((options: AclsOptions) => run((io) => addCommand(options, io)));
+  withRoles("remove", "remove the ACLs that match the options")
+    .option("--yes", "remove them (default: only print them)")
+    .action((options: AclsOptions) => run((io) => removeCommand(options, io)));
+}

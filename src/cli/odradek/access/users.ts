@@ -1,0 +1,86 @@
+import { InvalidArgumentError, type Command } from "commander";
+import { createUser, deleteUser, setPassword } from "../../../admin/users.ts";
+import { describeScramUsers, type ScramUser } from "../../../kafka/client/scram-users.ts";
+import { isScram, scramMechanisms, type ScramMechanism } from "../../../kafka/security/sasl/mechanism.ts";
+import { ITERATIONS_MAX, ITERATIONS_MIN } from "../../../kafka/security/sasl/scram-credential.ts";
+import type { AdminIo } from "../../connection/admin-session.ts";
+import { readNewPassword } from "../../options/new-password.ts";
+import { fittedTable } from "../../print/table.ts";
+import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
+import { ExitCode } from "../../io/command-io.ts";
+
+export interface PasswordOptions extends ClusterOptions {
+  readonly passwordFile?: string;
+  readonly mechanism?: readonly ScramMechanism[];
+  readonly iterations?: number;
+}
+
+export async function listCommand(options: ClusterOptions, io: AdminIo): Promise<number> {
+  const users = await withCluster(options, io, ({ client }) => describeScramUsers(client));
+  if (options.json === true) io.out(JSON.stringify(users));
+  else if (users.length === 0) io.err("no users: add one with odradek users create NAME");
+  else for (const line of fittedTable(["USER", "MECHANISM", "ITERATIONS"], users.flatMap(rowsOf))) io.out(line);
+  return ExitCode.ok;
+}
+
+function rowsOf({ user, credentials, error }: ScramUser): (string | number | null)[][] {
+  if (error !== undefined) return [[user, error, null]];
+  return credentials.map(({ mechanism, iterations }) => [user, mechanism, iterations]);
+}
+
+export async function passwordCommand(
+  action: "create" | "set-password",
+  user: string,
+  options: PasswordOptions,
+  io: AdminIo,
+): Promise<number> {
+  const password = await readNewPassword(io.host.disk, options.passwordFile);
+  const given = { password, mechanisms: options.mechanism, iterations: options.iterations };
+  const write = action === "create" ? createUser : setPassword;
+  const written = await withCluster(options, io, ({ client }) => write(client, user, given));
+  const mechanisms = written.credentials.map(({ mechanism }) => mechanism).join(" and ");
+  if (options.json === true) io.out(JSON.stringify(written));
+  else io.out(`${action === "create" ? "created" : "set the password of"} user ${user} for ${mechanisms}`);
+  return ExitCode.ok;
+}
+
+export async function deleteCommand(user: string, options: ClusterOptions, io: AdminIo): Promise<number> {
+  await withCluster(options, io, ({ client }) => deleteUser(client, user));
+  io.out(options.json === true ? JSON.stringify({ user, deleted: true }) : `deleted user ${user}`);
+  return ExitCode.ok;
+}
+
+function addMechanism(text: string, before: readonly ScramMechanism[] = []): readonly ScramMechanism[] {
+  const name = text.toUpperCase();
+  if (!isScram(name)) throw new InvalidArgumentError(`expected ${scramMechanisms.join(" or ")}.`);
+  return [...before, name];
+}
+
+function iterationCount(text: string): number {
+  if (!/^\d+$/.test(text) || Number(text) < ITERATIONS_MIN || Number(text) > ITERATIONS_MAX)
+    throw new InvalidArgumentError(`expected ${ITERATIONS_MIN} to ${ITERATIONS_MAX}.`);
+  return Number(text);
+}
+
+export function addUsers(program: Command, directory: string, run: RunAdmin): void {
+  const parent = program.command("users").description("list, create or delete SCRAM users, and set their passwords");
+  clusterCommand(parent, "list", "list the users and their mechanisms", directory).action((options: ClusterOptions) =>
+    run((io) => listCommand(options, io)),
+  );
+  for (const [action, description, mechanisms, iterations] of [
+    ["create", "create a user", "both", ITERATIONS_MIN],
+    ["set-password", "replace a user's password", "those that the user has", "as before"],
+  ] as const)
+    clusterCommand(parent, `${action} <user>`, description, directory)
+      .option("--password-file <file>", "file that holds the password (default: ask, or read standard input)")
+      .option(
+        "--mechanism <name>",
+        `${scramMechanisms.join(" or ")}; repeatable (default: ${mechanisms})`,
+        addMechanism,
+      )
+      .option("--iterations <n>", `cost of hashing the password (default: ${iterations})`, iterationCount)
+      .action((user: string, options: PasswordOptions) => run((io) => passwordCommand(action, user, options, io)));
+  clusterCommand(parent, "delete <user>", "delete a user's credentials; its ACLs and quotas stay", directory).action(
+    (user: string, options: ClusterOptions) => run((io) => deleteCommand(user, options, io)),
+  );
+}

@@ -1,0 +1,104 @@
+import { randomUUID } from "node:crypto";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import process from "node:process";
+import { InvalidArgumentError, type Command } from "commander";
+import type { ClusterTarget } from "../../../admin/health/target.ts";
+import { formatAddress } from "../../../lib/network/address.ts";
+import { errorCode, isOperational, OperationalError, toError, UsageError } from "../../../lib/error.ts";
+import type { AdminIo } from "../../connection/admin-session.ts";
+import {
+  nodePropertiesOf,
+  installationDirectory,
+  loadNode,
+  localNodeFiles,
+  targetOf,
+} from "../../../node/installed/files.ts";
+import { collect, type RunAdmin } from "../cluster-command.ts";
+import { consoleLine, DEFAULT_CONSOLE_PORT, serveConsole } from "./console-server.ts";
+import { ExitCode } from "../../io/command-io.ts";
+import { addSubjectOptions, requireTarget, subjectOf, subjectOptions, type SubjectOptions } from "../subject.ts";
+import { addRegistryAddressOptions, registryOf, type RegistryOptions } from "../../connection/registry-address.ts";
+
+interface ConsoleOptions extends SubjectOptions, Pick<RegistryOptions, "registry" | "registryCa"> {
+  readonly host?: string;
+  readonly port?: number;
+  readonly allowHost?: readonly string[];
+  readonly readOnly?: boolean;
+  readonly json?: boolean;
+}
+
+/** Declares the console's options. `odradek up` has them with the prefix `console-`. */
+export function addConsoleOptions(command: Command, prefix: "" | "console-"): Command {
+  return command
+    .option(
+      `--${prefix}port <port>`,
+      `the console's port (default: ${DEFAULT_CONSOLE_PORT} or the next free one)`,
+      port,
+    )
+    .option(`--${prefix}host <host>`, "the console's address; off loopback it needs a token (default: localhost)")
+    .option(`--${prefix}allow-host <name>`, "another host name by which the console is reached; repeatable", collect)
+    .option(`--${prefix}read-only`, "refuse every change from the console");
+}
+
+export function port(text: string): number {
+  if (!/^\d{1,5}$/.test(text) || Number(text) > 65_535)
+    throw new InvalidArgumentError("expected a port up to 65535, or 0 for any free one.");
+  return Number(text);
+}
+
+export function addConsole(program: Command, directory: string, run: RunAdmin): void {
+  const command = program.command("console").description("serve the web console for any cluster; Ctrl-C stops it");
+  addConsoleOptions(addRegistryAddressOptions(addSubjectOptions(command, directory)), "")
+    .option("--json", "print one JSON object when the console listens")
+    .action(() => run((io) => serveUntilStopped(subjectOptions(command, installationDirectory()), io)));
+}
+
+/** The cluster for which a command serves, and the credentials that its nodes' files hold. */
+export async function servedCluster(
+  options: SubjectOptions,
+  io: AdminIo,
+): Promise<ClusterTarget & { readonly nodeProperties: ReadonlyMap<string, string> }> {
+  const subject = await subjectOf(options, io.host);
+  const files =
+    subject.kind === "local" ? await localNodeFiles(subject.directory) : subject.kind === "node" ? [subject.files] : [];
+  const nodes = await Promise.all(files.map((of) => loadNode(io.host, of)));
+  const target = subject.kind === "remote" ? subject.target : (targetOf(nodes) ?? nodes.map(requireTarget)[0]);
+  if (target === undefined || target.bootstrap.length === 0) throw new UsageError("name the brokers with --bootstrap");
+  return { ...target, nodeProperties: nodePropertiesOf(nodes) };
+}
+
+export function whenSignalled(): Promise<unknown> {
+  return new Promise((done) => {
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, done);
+  });
+}
+
+async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<number> {
+  const { bootstrap, zookeeper, nodeProperties } = await servedCluster(options, io);
+  const stopped = whenSignalled();
+  const server = await serveConsole({
+    bootstrap,
+    zookeeper: zookeeper && zookeeper.servers.map(formatAddress).join(",") + zookeeper.chroot,
+    commandConfig: options.commandConfig,
+    nodeProperties,
+    registry: await registryOf(options, io.host.disk),
+    host: options.host,
+    port: options.port,
+    allowHost: options.allowHost,
+    readOnly: options.readOnly,
+    tokenFile: () => join(tmpdir(), `odradek-console-${randomUUID()}.token`),
+    warn: io.err,
+  }).catch((error: unknown) => {
+    const code = errorCode(error);
+    if (code === undefined || !isOperational(error) || error instanceof OperationalError) throw error;
+    throw new OperationalError(code, `the console cannot start (${toError(error).message}): check --host and --port`);
+  });
+  const { url, tokenFile } = server;
+  io.out(
+    options.json === true ? JSON.stringify({ console: url, consoleTokenFile: tokenFile }) : consoleLine(url, tokenFile),
+  );
+  await stopped;
+  await server.close();
+  return ExitCode.ok;
+}

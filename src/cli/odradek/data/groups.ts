@@ -1,0 +1,226 @@
+import type { Command } from "commander";
+import { parseResetPlan } from "../../../admin/csv.ts";
+import {
+  groupMemberRows,
+  groupOffsetRows,
+  groupStateRows,
+  listGroups,
+  resetGroup,
+  type ResetScope,
+} from "../../../admin/groups.ts";
+import { warningText, type ResetScenario } from "../../../admin/reset-plan.ts";
+import { USER_FILE_BYTES_MAX } from "../../../host/disk.ts";
+import { errorCode, isOperational, toError, UsageError } from "../../../lib/error.ts";
+import { decodeText } from "../../../lib/text/text-file.ts";
+import { exactJson } from "../../../lib/text/long-text.ts";
+import { printText, type AdminIo } from "../../connection/admin-session.ts";
+import { resetScenario, SCENARIO_FLAGS } from "../../options/reset-scenario.ts";
+import { groupMembers, groupOffsets, groupState, groupStates, groupTypes, resetRows } from "../../print/groups.ts";
+import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
+import { deleteNamedGroups, type DeleteGroupsOptions } from "./delete-groups.ts";
+import { ExitCode } from "../../io/command-io.ts";
+
+export interface ListGroupsOptions extends ClusterOptions {
+  readonly state?: boolean;
+  readonly type?: boolean;
+}
+
+/** Prints consumer group ids, one per line, optionally with their states. */
+export async function listNamedGroups(options: ListGroupsOptions, io: AdminIo): Promise<number> {
+  const states = options.state === true || options.json === true;
+  const listed = await withCluster(options, io, (admin) => listGroups(admin, states ? { states: [] } : {}));
+  const rows = listed.map(({ groupId: group, state, type }) => ({
+    group,
+    state,
+    ...(options.type === true && { type }),
+  }));
+  if (options.json === true) io.out(JSON.stringify(rows));
+  else if (options.type === true) printText(io.out, groupTypes(listed, { withState: states }));
+  else if (states) printText(io.out, groupStates(rows));
+  else for (const { group } of rows) io.out(group);
+  return ExitCode.ok;
+}
+
+export interface DescribeGroupsOptions extends ClusterOptions {
+  readonly members?: boolean;
+  readonly verbose?: boolean;
+  readonly state?: boolean;
+}
+
+/** Prints committed offsets, members or state; JSON output has all three. Exits with 1 if a group does not exist. */
+export async function describeGroups(
+  names: readonly string[],
+  options: DescribeGroupsOptions,
+  io: AdminIo,
+): Promise<number> {
+  if (options.members === true && options.state === true)
+    throw new UsageError("--members and --state can't be used together");
+  return withCluster(options, io, async (admin) => {
+    const states = await groupStateRows(admin, names);
+    const existing = states.filter(({ state }) => state !== "Dead").map(({ group }) => group);
+    if (options.json === true) {
+      const [members, offsets] = await Promise.all([
+        groupMemberRows(admin, existing),
+        groupOffsetRows(admin, existing),
+      ]);
+      const rows = <Row>(
+        views: readonly { readonly group: string; readonly rows: readonly Row[] }[],
+        of: string,
+      ): readonly Omit<Row, "group">[] =>
+        (views.find(({ group }) => group === of)?.rows ?? []).map((row) => ({ ...row, group: undefined }));
+      io.out(
+        exactJson(
+          states.map((state) => ({
+            ...state,
+            members: rows(members, state.group),
+            offsets: rows(offsets, state.group),
+          })),
+        ),
+      );
+    } else if (options.state === true) {
+      for (const row of states) if (row.state !== "Dead") printText(io.out, groupState(row));
+    } else if (options.members === true) {
+      for (const { rows } of await groupMemberRows(admin, existing))
+        if (rows.length > 0) printText(io.out, groupMembers(rows, { verbose: options.verbose === true }));
+    } else {
+      for (const { rows } of await groupOffsetRows(admin, existing))
+        if (rows.length > 0) printText(io.out, groupOffsets(rows));
+    }
+    for (const { group, state } of states) {
+      if (state === "Dead") io.err(`group ${group} does not exist`);
+      else if (state === "Empty" && options.json !== true) io.err(`group ${group} has no members`);
+      else if (state !== "Stable" && options.json !== true) io.err(`group ${group} is rebalancing`);
+    }
+    return existing.length < states.length ? ExitCode.failed : ExitCode.ok;
+  });
+}
+
+export interface ResetGroupOptions extends ClusterOptions {
+  readonly topic?: readonly string[];
+  readonly allTopics?: boolean;
+  readonly toOffset?: string;
+  readonly shiftBy?: string;
+  readonly toDatetime?: string;
+  readonly byDuration?: string;
+  readonly toEarliest?: boolean;
+  readonly toLatest?: boolean;
+  readonly toCurrent?: boolean;
+  readonly fromFile?: string;
+  readonly execute?: boolean;
+}
+
+/** Prints the group's new offsets, and commits them only with --execute. */
+export async function resetNamedGroup(group: string, options: ResetGroupOptions, io: AdminIo): Promise<number> {
+  const scenario = scenarioOf(options, io.host.clock.wallMs());
+  const scope = await scopeOf(options, io);
+  const execute = options.execute === true;
+  const { active, unplanned, rows, warnings } = await withCluster(options, io, (admin) =>
+    resetGroup(admin, group, scope, scenario, { execute }),
+  );
+  for (const warning of warnings) io.err(warningText(warning));
+  if (active !== undefined) io.err(`group ${group} has active members (state ${active}): stop them first`);
+  else if (unplanned) io.err(`the reset plan has no offsets for group ${group}`);
+  else {
+    if (options.json === true)
+      io.out(
+        exactJson({
+          group,
+          executed: execute,
+          offsets: rows.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
+        }),
+      );
+    else printText(io.out, resetRows(rows));
+    if (!execute) io.err("dry run: add --execute to commit these offsets");
+    return ExitCode.ok;
+  }
+  return ExitCode.failed;
+}
+
+function scenarioOf(options: ResetGroupOptions, nowMs: number): ResetScenario {
+  const byFlag: Readonly<Record<(typeof SCENARIO_FLAGS)[number], string | boolean | undefined>> = {
+    "to-offset": options.toOffset,
+    "shift-by": options.shiftBy,
+    "to-datetime": options.toDatetime,
+    "by-duration": options.byDuration,
+    "to-earliest": options.toEarliest,
+    "to-latest": options.toLatest,
+    "to-current": options.toCurrent,
+  };
+  const given = [
+    ...SCENARIO_FLAGS.filter((flag) => byFlag[flag] !== undefined),
+    ...(options.fromFile === undefined ? [] : ["from-file"]),
+  ];
+  if (given.length !== 1)
+    throw new UsageError(`exactly one of --${[...SCENARIO_FLAGS, "from-file"].join(", --")} is required`);
+  try {
+    const scenario = resetScenario((flag) => {
+      const value = byFlag[flag];
+      return value === true ? "" : typeof value === "string" ? value : undefined;
+    }, nowMs);
+    // With --from-file the offsets come from the plan, and the scenario is ignored.
+    return scenario ?? { kind: "to-current" };
+  } catch (error) {
+    if (!isOperational(error)) throw error;
+    throw new UsageError(toError(error).message, { cause: error });
+  }
+}
+
+async function scopeOf({ topic, allTopics, fromFile }: ResetGroupOptions, { host }: AdminIo): Promise<ResetScope> {
+  if (fromFile !== undefined) {
+    if (topic !== undefined || allTopics === true)
+      throw new UsageError("--from-file can't be used with --topic or --all-topics: the file lists the partitions");
+    try {
+      return {
+        kind: "plan",
+        plan: parseResetPlan(decodeText(await host.disk.readFile(fromFile, USER_FILE_BYTES_MAX)), {
+          origin: fromFile,
+          single: true,
+        }),
+      };
+    } catch (error) {
+      if (!isOperational(error) || errorCode(error) === "ERR_CSV") throw error;
+      throw new UsageError(`--from-file ${fromFile} can't be read: ${toError(error).message}`, {
+        cause: error,
+      });
+    }
+  }
+  if ((topic === undefined) === (allTopics !== true))
+    throw new UsageError("exactly one of --topic and --all-topics is required");
+  return topic === undefined ? { kind: "committed" } : { kind: "topics", topics: topic };
+}
+
+export function addGroups(program: Command, directory: string, run: RunAdmin): void {
+  const groups = program.command("groups").description("list, describe, reset or delete consumer groups");
+  clusterCommand(groups, "list", "list consumer groups", directory)
+    .option("--state", "also show each group's state")
+    .option("--type", "also show each group's rebalance protocol: classic or consumer")
+    .action((options: ListGroupsOptions) => run((io) => listNamedGroups(options, io)));
+  clusterCommand(groups, "describe <group...>", "show committed offsets and lag", directory)
+    .option("--members", "show members instead of offsets")
+    .option("--verbose", "with --members: show each member's assigned partitions")
+    .option("--state", "show state, coordinator and assignment strategy instead of offsets")
+    .action((names: readonly string[], options: DescribeGroupsOptions) =>
+      run((io) => describeGroups(names, options, io)),
+    );
+  clusterCommand(groups, "reset <group>", "reset the offsets of a group that has no active members", directory)
+    .option("--topic <topic>", "reset this topic, or only some partitions (topic:0,1); repeatable", collect)
+    .option("--all-topics", "reset every partition with a committed offset")
+    .option("--to-offset <n>", "reset to this offset")
+    .option("--shift-by <n>", "move the committed offset by n, which may be negative")
+    .option("--to-datetime <time>", "reset to the first record at or after this time, e.g. 2026-11-22T14:05:00.000")
+    .option("--by-duration <duration>", "reset to this long ago, e.g. P7D or PT1H30M")
+    .option("--to-earliest", "reset to the earliest offset")
+    .option("--to-latest", "reset to the log end offset")
+    .option("--to-current", "keep the committed offset; use the log end offset if there is none")
+    .option("--from-file <file>", "reset to the offsets in a CSV file with lines of topic,partition,offset")
+    .option("--execute", "commit the new offsets (default: only print them)")
+    .action((name: string, options: ResetGroupOptions) => run((io) => resetNamedGroup(name, options, io)));
+  clusterCommand(groups, "delete <group...>", "delete groups that have no active members", directory)
+    .option("--regex", "treat each name as a regular expression that must match the whole group name")
+    .option("--dry-run", "only print what would be deleted")
+    .option("--offsets", "delete only the group's committed offsets for --topic")
+    .option("--topic <topic>", "with --offsets: a topic, or only some partitions (topic:0,1); repeatable", collect)
+    .action((names: readonly string[], options: DeleteGroupsOptions) =>
+      run((io) => deleteNamedGroups(names, options, io)),
+    );
+}

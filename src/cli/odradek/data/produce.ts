@@ -1,0 +1,148 @@
+import { InvalidArgumentError, Option, type Command } from "commander";
+import { UsageError } from "../../../lib/error.ts";
+import { bootstrapOf, type BootstrapOptions } from "../../connection/bootstrap.ts";
+import { securityOf } from "../../connection/client-security.ts";
+import { addRegistryAddressOptions, requireRegistry, type RegistryOptions } from "../../connection/registry-address.ts";
+import { lineEncoder, type Subjects } from "../../records/schema-records.ts";
+import { positive } from "../cluster-command.ts";
+import { CODECS, produce, type ProduceRequest } from "../../records/produce.ts";
+import { DEFAULT_LINE_RULES, type LineRules } from "../../records/record-line.ts";
+import { interruptExitCode, type ToolIo, type ToolRun } from "../../io/tool-io.ts";
+import { addBootstrapOptions } from "../bootstrap-options.ts";
+import { ExitCode } from "../../io/command-io.ts";
+
+export interface ProduceOptions extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa">, Subjects {
+  readonly timeout: number;
+  readonly keySeparator?: string;
+  readonly headers?: boolean;
+  readonly null?: string;
+  readonly compression: string;
+  readonly acks: string;
+  readonly sync?: boolean;
+  readonly transactionalId?: string;
+  readonly transactionTimeout?: number;
+}
+
+const ACKS: Readonly<Record<string, -1 | 0 | 1>> = { all: -1, 0: 0, 1: 1 };
+
+/** Sends each input line as a record. Exits with 0 only if every record was acknowledged, and committed if asked. */
+export async function produceCommand(topic: string, options: ProduceOptions, io: ToolIo): Promise<number> {
+  const { sync = false, timeout } = options;
+  const rules = lineRules(options);
+  const acks = ACKS[options.acks] ?? -1;
+  const transaction = transactionOf(options);
+  const { ended, failed } = await produce(
+    {
+      bootstrap: await bootstrapOf(options),
+      security: await securityOf(options, io),
+      clientId: "odradek-produce",
+      topic,
+      rules,
+      encode: await encoderOf(topic, options, io),
+      sync,
+      transaction,
+      producer: {
+        acks,
+        codec: CODECS.get(options.compression) ?? 0,
+        lingerMs: sync || io.interactive ? 0 : LINGER_MS,
+        batchBytes: 131_072,
+        bufferBytes: 33_554_432,
+        recordBytesMax: 1_048_576,
+        retries: Infinity,
+        giveUpAfterMs: timeout,
+        retryBackoffMs: RETRY_MS,
+        requestTimeoutMs: timeout,
+        metadataTimeoutMs: timeout,
+        metadataMaxAgeMs: 300_000,
+        idempotent: acks === -1,
+      },
+    },
+    io,
+  );
+  if (ended === "interrupt") return interruptExitCode(io.interrupt);
+  return ended === "failure" || failed > 0 ? ExitCode.failed : ExitCode.ok;
+}
+
+async function encoderOf(topic: string, options: ProduceOptions, { host }: ToolIo): Promise<ProduceRequest["encode"]> {
+  const { subject, keySubject, schemaVersion, message, keySeparator } = options;
+  if (subject === undefined && (schemaVersion ?? message) !== undefined)
+    throw new UsageError("--schema-version and --message require --subject");
+  if (keySubject !== undefined && keySeparator === undefined)
+    throw new UsageError("--key-subject requires --key-separator");
+  if ((subject ?? keySubject) === undefined) return undefined;
+  return lineEncoder(await requireRegistry(options, host.disk), topic, options);
+}
+
+function transactionOf({ transactionalId, transactionTimeout, acks }: ProduceOptions): ProduceRequest["transaction"] {
+  if (transactionalId === undefined) {
+    if (transactionTimeout !== undefined) throw new UsageError("--transaction-timeout requires --transactional-id");
+    return undefined;
+  }
+  if (transactionalId === "" || Buffer.byteLength(transactionalId) > ID_BYTES_MAX)
+    throw new UsageError(`--transactional-id must have 1 to ${ID_BYTES_MAX} bytes`);
+  if (acks !== "all") throw new UsageError("--transactional-id requires --acks all");
+  const transactionTimeoutMs = transactionTimeout ?? TRANSACTION_TIMEOUT_MS;
+  if (transactionTimeoutMs > TRANSACTION_TIMEOUT_MS_MAX)
+    throw new UsageError(`--transaction-timeout must be at most ${TRANSACTION_TIMEOUT_MS_MAX}`);
+  return { transactionalId, transactionTimeoutMs };
+}
+
+/** Throws ERR_USAGE if the flags would make lines ambiguous. Unlike Kafka's script, ignores separators not in use. */
+export function lineRules({
+  keySeparator,
+  headers = false,
+  null: nullMarker,
+}: Pick<ProduceOptions, "keySeparator" | "headers" | "null">): LineRules {
+  if (keySeparator === "") throw new UsageError("--key-separator is empty: give at least one character");
+  const { headersDelimiter, headersSeparator, headersKeySeparator } = DEFAULT_LINE_RULES;
+  const conflict = (flag: string): UsageError =>
+    new UsageError(`--null ${JSON.stringify(nullMarker)} is also a separator of ${flag}: choose other text`);
+  if (nullMarker !== undefined) {
+    if (nullMarker === keySeparator) throw conflict("--key-separator");
+    if (headers && [headersDelimiter, headersSeparator, headersKeySeparator].includes(nullMarker))
+      throw conflict("--headers");
+  }
+  return { ...DEFAULT_LINE_RULES, ...(keySeparator !== undefined && { key: true, keySeparator }), headers, nullMarker };
+}
+
+const LINGER_MS = 20;
+const RETRY_MS = 250;
+const TRANSACTION_TIMEOUT_MS = 60_000;
+/** The limits of the protocol's fields. Brokers have a lower one for the timeout: transaction.max.timeout.ms. */
+const TRANSACTION_TIMEOUT_MS_MAX = 0x7fff_ffff;
+const ID_BYTES_MAX = 0x7fff;
+
+export function milliseconds(text: string): number {
+  const value = Number(text);
+  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < 1)
+    throw new InvalidArgumentError("expected a positive integer number of milliseconds.");
+  return value;
+}
+
+/** `run` provides the command's streams and exits the process with its exit code. */
+export function addProduce(program: Command, directory: string, run: (command: ToolRun) => Promise<void>): void {
+  const command = program.command("produce <topic>").description("send each line of standard input as a record");
+  addRegistryAddressOptions(addBootstrapOptions(command, directory))
+    .option("--subject <subject>", "each value is JSON, to be encoded with this subject's schema")
+    .option("--schema-version <n>", "the version of --subject (default: the latest)", positive)
+    .option("--message <name>", "the Protobuf message of --subject (default: the first)")
+    .option("--key-subject <subject>", "each key is JSON, to be encoded with this subject's latest schema")
+    .option("--timeout <ms>", "how long to wait for the cluster", milliseconds, 30_000)
+    .option("--key-separator <text>", "split each line into key and value at the first occurrence of this text")
+    .option("--headers", "each line starts with headers (a:1,b:2) followed by a tab")
+    .option("--null <text>", "text that represents a null key, value or header value, or no headers")
+    .addOption(new Option("--compression <codec>", "compression codec").choices([...CODECS.keys()]).default("none"))
+    .addOption(
+      new Option("--acks <acks>", "acknowledgements required for each record")
+        .choices(Object.keys(ACKS))
+        .default("all"),
+    )
+    .option("--sync", "send one record at a time and stop at the first failure")
+    .option("--transactional-id <id>", "send all input in one transaction, which an error or a signal aborts")
+    .option(
+      "--transaction-timeout <ms>",
+      `how long the transaction may stay open (default: ${TRANSACTION_TIMEOUT_MS})`,
+      milliseconds,
+    )
+    .action((topic: string, options: ProduceOptions) => run((io) => produceCommand(topic, options, io)));
+}

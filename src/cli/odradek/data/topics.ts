@@ -1,0 +1,315 @@
+import type { Command } from "commander";
+import { throwIfFailed } from "../../../admin/admin.ts";
+import { alterConfigs } from "../../../admin/configs.ts";
+import {
+  addPartitions,
+  createTopic,
+  describeTopics,
+  matchesFilter,
+  parseReplicaAssignment,
+  parseTopicConfigs,
+  selectTopics,
+  topicPattern,
+  type PartitionFilter,
+} from "../../../admin/topics.ts";
+import { outcomeText, type TopicDescription } from "../../../kafka/client/cluster-admin.ts";
+import type { KafkaClient } from "../../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
+import { UsageError } from "../../../lib/error.ts";
+import { SCHEMAS_TOPIC } from "../../../schemas/topic.ts";
+import { printText, type AdminIo } from "../../connection/admin-session.ts";
+import { partitionLine, topicLine } from "../../print/topics.ts";
+import {
+  clusterCommand,
+  collect,
+  positive,
+  withCluster,
+  type ClusterOptions,
+  type RunAdmin,
+} from "../cluster-command.ts";
+import { ExitCode } from "../../io/command-io.ts";
+import { addMoveOptions, reachGoal, type MoveOptions } from "../maintenance/moves.ts";
+
+export interface ListTopicsOptions extends ClusterOptions {
+  readonly internal?: boolean;
+}
+
+/** Prints topic names, one per line. */
+export async function listTopics(options: ListTopicsOptions, io: AdminIo): Promise<number> {
+  const names = (
+    await withCluster(options, io, ({ cluster }) =>
+      selectTopics(cluster, { matches: () => true, internal: options.internal === true }),
+    )
+  ).map(({ name }) => name);
+  if (options.json === true) io.out(JSON.stringify(names));
+  else for (const name of names) io.out(name);
+  return ExitCode.ok;
+}
+
+export interface DescribeTopicsOptions extends ListTopicsOptions {
+  readonly underReplicated?: boolean;
+  readonly unavailable?: boolean;
+  readonly underMinIsr?: boolean;
+  readonly atMinIsr?: boolean;
+}
+
+/** Describes the named topics, or all if none is named. Exits with 1 if a named topic does not exist. */
+export async function describeNamedTopics(
+  names: readonly string[],
+  options: DescribeTopicsOptions,
+  io: AdminIo,
+): Promise<number> {
+  const filter = filterOf(options);
+  const [described, absent] = await withCluster(options, io, async ({ cluster, client }) => {
+    const all = await selectTopics(cluster, {
+      matches: named(names),
+      internal: names.length > 0 || options.internal === true,
+    });
+    const sorted = (await describeTopics(cluster, all)).toSorted((a, b) => (a.topic.name < b.topic.name ? -1 : 1));
+    return [
+      sorted,
+      await absentTopics(
+        client,
+        names,
+        sorted.map(({ topic }) => topic),
+      ),
+    ] as const;
+  });
+  const shown = described.map(({ topic, configs, minIsr }) => ({
+    topic,
+    configs,
+    partitions: topic.partitions.filter(
+      (partition) => filter === undefined || matchesFilter(filter, partition, minIsr),
+    ),
+  }));
+  if (options.json === true) {
+    io.out(
+      JSON.stringify(
+        shown.map(({ topic: { name, id, internal }, configs, partitions }) => ({
+          name,
+          id,
+          internal,
+          configs: Object.fromEntries(configs.map((config) => [config.name, config.value])),
+          partitions,
+        })),
+      ),
+    );
+  } else {
+    for (const { topic, configs, partitions } of shown) {
+      if (filter === undefined) printText(io.out, topicLine(topic, { configs }));
+      for (const partition of partitions) printText(io.out, partitionLine(topic.name, partition));
+    }
+  }
+  return reportAbsent(absent, io) ? ExitCode.failed : ExitCode.ok;
+}
+
+function filterOf({
+  underReplicated,
+  unavailable,
+  underMinIsr,
+  atMinIsr,
+}: DescribeTopicsOptions): PartitionFilter | undefined {
+  const given: PartitionFilter[] = [
+    ...(underReplicated === true ? ["under-replicated" as const] : []),
+    ...(unavailable === true ? ["unavailable" as const] : []),
+    ...(underMinIsr === true ? ["under-min-isr" as const] : []),
+    ...(atMinIsr === true ? ["at-min-isr" as const] : []),
+  ];
+  if (given.length > 1) throw new UsageError(`--${given.join(" and --")} can't be used together`);
+  return given[0];
+}
+
+export interface CreateTopicOptions extends ClusterOptions {
+  readonly partitions?: number;
+  readonly replicationFactor?: number;
+  readonly replicaAssignment?: string;
+  readonly config?: readonly string[];
+  readonly ifNotExists?: boolean;
+}
+
+export async function createNamedTopic(name: string, options: CreateTopicOptions, io: AdminIo): Promise<number> {
+  const { partitions, replicationFactor, replicaAssignment } = options;
+  if (replicaAssignment !== undefined && (partitions !== undefined || replicationFactor !== undefined))
+    throw new UsageError(
+      "--replica-assignment can't be used with --partitions or --replication-factor: it determines both",
+    );
+  const assignment =
+    replicaAssignment === undefined ? undefined : parseReplicaAssignment(replicaAssignment, "--replica-assignment");
+  const configs = parseTopicConfigs(options.config ?? [], "--config");
+  const created = await withCluster(options, io, ({ cluster }) =>
+    createTopic(
+      cluster,
+      { name, partitions, replicationFactor, assignment, configs },
+      { ifNotExists: options.ifNotExists === true },
+    ),
+  );
+  if (options.json === true) io.out(JSON.stringify({ name, created }));
+  else io.out(created ? `created topic ${name}` : `topic ${name} already exists`);
+  return ExitCode.ok;
+}
+
+export interface DeleteTopicsOptions extends ClusterOptions {
+  readonly ifExists?: boolean;
+  readonly regex?: boolean;
+}
+
+/** Exits with 1 if a topic does not exist or could not be deleted. */
+export async function deleteTopics(
+  names: readonly string[],
+  options: DeleteTopicsOptions,
+  io: AdminIo,
+): Promise<number> {
+  const patterns = options.regex === true ? names.map((text) => topicPattern(text, "the pattern")) : undefined;
+  return withCluster(options, io, async ({ cluster, client }) => {
+    const found = await selectTopics(cluster, {
+      matches: patterns === undefined ? named(names) : (name) => patterns.some((pattern) => pattern.test(name)),
+      internal: true,
+    });
+    const outcomes = found.length === 0 ? new Map() : await cluster.deleteTopics(found.map(({ name }) => name));
+    const results = [...outcomes]
+      .map(([name, outcome]) => ({ name, error: outcome.code === 0 ? undefined : outcomeText(outcome) }))
+      .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    if (options.json === true) io.out(JSON.stringify(results));
+    for (const { name, error } of results) {
+      if (error !== undefined) io.err(`topic ${name} can't be deleted: ${error}`);
+      else if (options.json !== true) io.out(`deleted topic ${name}`);
+      if (error === undefined && name === SCHEMAS_TOPIC)
+        io.err(
+          `warning: ${name} held the schema registry's schemas. Restore it before anything is registered: a registry ` +
+            "that starts without it gives the same ids to other schemas, and existing records are then decoded wrongly",
+        );
+    }
+    const absent =
+      patterns === undefined
+        ? reportAbsent(
+            (await absentTopics(client, names, found)).filter(({ isDenied }) => isDenied || options.ifExists !== true),
+            io,
+          )
+        : options.ifExists !== true && none(names, found, io);
+    return absent || results.some(({ error }) => error !== undefined) ? ExitCode.failed : ExitCode.ok;
+  });
+}
+
+export interface AlterTopicOptions extends MoveOptions {
+  readonly replicationFactor?: number;
+  readonly partitions?: number;
+  readonly set?: readonly string[];
+  readonly unset?: readonly string[];
+}
+
+/** Changes the configs first, then the replication factor, then adds partitions. */
+export async function alterTopic(name: string, options: AlterTopicOptions, io: AdminIo): Promise<number> {
+  const { partitions: count, replicationFactor: factor, unset = [] } = options;
+  const set = parseTopicConfigs(options.set ?? [], "--set");
+  if (count === undefined && factor === undefined && set.size === 0 && unset.length === 0)
+    throw new UsageError("nothing to change: specify --partitions, --replication-factor, --set or --unset");
+  if (factor === undefined && (options.throttle ?? options.ignoreRacks) !== undefined)
+    throw new UsageError("--throttle, --no-throttle and --ignore-racks need --replication-factor");
+  return withCluster(options, io, async (admin) => {
+    const { cluster } = admin;
+    const found = await selectTopics(cluster, { matches: named([name]), internal: true });
+    if (reportAbsent(await absentTopics(admin.client, [name], found), io)) return ExitCode.failed;
+    if (set.size > 0 || unset.length > 0) await alterConfigs(cluster, { type: "topic", name }, { set, unset });
+    if (factor !== undefined) {
+      await reachGoal(admin, { kind: "replication-factor", topic: name, factor }, options, io);
+      const minIsr = (await describeTopics(cluster, found))[0]?.minIsr ?? 1;
+      if (minIsr > factor)
+        io.err(
+          `min.insync.replicas is ${minIsr}, more than the topic has replicas, so Apache Kafka would refuse writes ` +
+            `with acks=all. Lower it with --set min.insync.replicas=${Math.max(1, factor - 1)}`,
+        );
+    }
+    if (count !== undefined)
+      for (const outcome of (await addPartitions(cluster, found, { count })).values()) throwIfFailed(outcome);
+    if (options.json === true)
+      io.out(
+        JSON.stringify({
+          name,
+          ...(count !== undefined && { partitions: count }),
+          ...(factor !== undefined && { replicationFactor: factor }),
+          set: Object.fromEntries(set),
+          unset,
+        }),
+      );
+    else io.out(`changed topic ${name}`);
+    return ExitCode.ok;
+  });
+}
+
+/** An empty list matches every name. */
+function named(names: readonly string[]): (name: string) => boolean {
+  const wanted = new Set(names);
+  return (name) => wanted.size === 0 || wanted.has(name);
+}
+
+interface AbsentTopic {
+  readonly name: string;
+  readonly isDenied: boolean;
+}
+
+/** A listing leaves out the topics that the user may not see, but a request by name tells the two cases apart. */
+async function absentTopics(
+  client: KafkaClient,
+  names: readonly string[],
+  found: readonly TopicDescription[],
+): Promise<AbsentTopic[]> {
+  const existing = new Set(found.map(({ name }) => name));
+  const absent = names.filter((name) => !existing.has(name));
+  const told = absent.length === 0 ? [] : (await client.metadata(absent)).topics;
+  const denied = new Set(
+    told.filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED).map(({ name }) => name),
+  );
+  return absent.map((name) => ({ name, isDenied: denied.has(name) }));
+}
+
+function reportAbsent(absent: readonly AbsentTopic[], { err }: AdminIo): boolean {
+  for (const { name, isDenied } of absent)
+    err(
+      isDenied
+        ? `not authorized to describe topic ${name}: this user needs an ACL that allows Describe on it`
+        : `topic ${name} does not exist`,
+    );
+  return absent.length > 0;
+}
+
+function none(patterns: readonly string[], found: readonly TopicDescription[], { err }: AdminIo): boolean {
+  if (found.length === 0) err(`no topic matches ${patterns.join(", ")}`);
+  return found.length === 0;
+}
+
+export function addTopics(program: Command, directory: string, run: RunAdmin): void {
+  const topics = program.command("topics").description("list, create, describe, delete or alter topics");
+  clusterCommand(topics, "list", "list topics", directory)
+    .option("--internal", "include internal topics")
+    .action((options: ListTopicsOptions) => run((io) => listTopics(options, io)));
+  clusterCommand(topics, "create <name>", "create a topic", directory)
+    .option("--partitions <n>", "number of partitions (default: the broker's num.partitions)", positive)
+    .option(
+      "--replication-factor <n>",
+      "replicas per partition (default: the broker's default.replication.factor)",
+      positive,
+    )
+    .option("--replica-assignment <ids>", "broker ids for each partition in order, e.g. 1:2,2:3")
+    .option("--config <name=value>", "set a topic config; repeatable", collect)
+    .option("--if-not-exists", "do not fail if the topic already exists")
+    .action((name: string, options: CreateTopicOptions) => run((io) => createNamedTopic(name, options, io)));
+  clusterCommand(topics, "describe [name...]", "show the partitions and configs of topics", directory)
+    .option("--internal", "include internal topics")
+    .option("--under-replicated", "show only partitions with out-of-sync replicas")
+    .option("--unavailable", "show only partitions without a leader")
+    .option("--under-min-isr", "show only partitions whose ISR is smaller than min.insync.replicas")
+    .option("--at-min-isr", "show only partitions whose ISR size equals min.insync.replicas")
+    .action((names: readonly string[], options: DescribeTopicsOptions) =>
+      run((io) => describeNamedTopics(names, options, io)),
+    );
+  clusterCommand(topics, "delete <name...>", "delete topics", directory)
+    .option("--if-exists", "do not fail if a topic does not exist")
+    .option("--regex", "treat each name as a regular expression that must match the whole topic name")
+    .action((names: readonly string[], options: DeleteTopicsOptions) => run((io) => deleteTopics(names, options, io)));
+  addMoveOptions(clusterCommand(topics, "alter <name>", "add partitions, or change replicas or configs", directory))
+    .option("--partitions <n>", "new total number of partitions", positive)
+    .option("--replication-factor <n>", "new number of replicas per partition; waits until they are in sync", positive)
+    .option("--set <name=value>", "set a topic config; repeatable", collect)
+    .option("--unset <name>", "reset a topic config to its default; repeatable", collect)
+    .action((name: string, options: AlterTopicOptions) => run((io) => alterTopic(name, options, io)));
+}

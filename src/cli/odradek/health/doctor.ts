@@ -1,0 +1,57 @@
+import { diagnose } from "../../../admin/doctor/diagnose.ts";
+import { servicesOf, type Facts } from "../../../admin/doctor/facts.ts";
+import { serviceBuilds } from "../../../admin/health/builds.ts";
+import type { ClusterFacts } from "../../../admin/health/facts.ts";
+import { surveyCluster } from "../../../admin/health/survey.ts";
+import type { ClusterTarget } from "../../../admin/health/target.ts";
+import type { AdminIo } from "../../connection/admin-session.ts";
+import { nodeFacts } from "../../doctor/node-facts.ts";
+import { loadNode, localNodeFiles, targetOf, type LoadedNode } from "../../../node/installed/files.ts";
+import { reportLines } from "../../../admin/doctor/report.ts";
+import { overridesOf, serverUnits, unitsOf } from "../../doctor/systemd.ts";
+import { ExitCode } from "../../io/command-io.ts";
+import { securedTarget, subjectOf, type Subject, type SubjectOptions } from "../subject.ts";
+
+export interface DoctorOptions extends SubjectOptions {
+  readonly json?: boolean;
+  readonly timeout: number;
+}
+
+/** Exits with 1 if there is a problem. Warnings alone do not count. */
+export async function doctor(options: DoctorOptions, io: AdminIo): Promise<number> {
+  const facts = await gather(await subjectOf(options, io.host), options, io);
+  const checks = diagnose(facts);
+  const findings = checks.flatMap((check) => check.findings.map((finding) => ({ check: check.name, ...finding })));
+  const ok = findings.every(({ severity }) => severity !== "problem");
+  if (options.json === true) {
+    const files = servicesOf(facts).map(({ file }) => file);
+    const skipped = checks.flatMap(({ name, skipped: reason }) =>
+      reason === undefined ? [] : { check: name, reason },
+    );
+    const builds = facts.cluster === undefined ? [] : serviceBuilds(facts.cluster);
+    io.out(JSON.stringify({ ok, files, builds, findings, skipped }));
+  } else for (const line of reportLines(facts, checks)) io.out(line);
+  return ok ? ExitCode.ok : ExitCode.failed;
+}
+
+async function gather(subject: Subject, options: DoctorOptions, io: AdminIo): Promise<Facts> {
+  const { host } = io;
+  const timeoutMs = options.timeout;
+  const survey = async (target: ClusterTarget, nodes: readonly LoadedNode[]): Promise<ClusterFacts> =>
+    surveyCluster(host, await securedTarget(target, nodes, options, io), { timeoutMs, thorough: true });
+  if (subject.kind === "remote") return { nodes: [], cluster: await survey(subject.target, []) };
+  const isLocal = subject.kind === "local";
+  const units = isLocal ? undefined : await serverUnits();
+  const loaded = await Promise.all(
+    (isLocal ? await localNodeFiles(subject.directory) : [subject.files]).map(async (files) => {
+      const [unit] = files.server === undefined ? [] : await unitsOf(units ?? [], files.server);
+      return loadNode(host, files, unit && overridesOf(unit));
+    }),
+  );
+  const target = targetOf(loaded);
+  const [nodes, cluster] = await Promise.all([
+    Promise.all(loaded.map((node) => nodeFacts({ host, timeoutMs, units }, node, isLocal))),
+    target && survey(target, loaded),
+  ]);
+  return { nodes, cluster };
+}

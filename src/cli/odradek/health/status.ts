@@ -1,0 +1,204 @@
+import { checkHealthReports, checkUnregistered } from "../../../admin/doctor/check-broker-faults.ts";
+import {
+  isFull,
+  isUp,
+  isHealthy as isSurveyHealthy,
+  type BrokerFacts,
+  type ClusterFacts,
+} from "../../../admin/health/facts.ts";
+import { isOffline, isUnderReplicated, partitionsWhere } from "../../../admin/health/predicates.ts";
+import { surveyCluster } from "../../../admin/health/survey.ts";
+import type { ClusterTarget } from "../../../admin/health/target.ts";
+import { memberText, portErrorText, portText } from "../../../admin/health/wording.ts";
+import { existingCluster } from "../../../cluster/cluster-directory.ts";
+import { runningCluster, UNIDENTIFIED_REASON } from "../../../cluster/cluster-lock.ts";
+import { adminAccess } from "../../../cluster/security.ts";
+import { clusterStatus, type ClusterStatus } from "../../../cluster/status.ts";
+import type { RegistryFacts } from "../../../deploy/schema-registry/health.ts";
+import { formatAddress } from "../../../lib/network/address.ts";
+import type { AdminIo } from "../../connection/admin-session.ts";
+import { loadNode } from "../../../node/installed/files.ts";
+import { fittedTable, MISSING } from "../../print/table.ts";
+import { ExitCode } from "../../io/command-io.ts";
+import { requireTarget, securedTarget, subjectOf, type SubjectOptions } from "../subject.ts";
+
+export interface StatusOptions extends SubjectOptions {
+  readonly json?: boolean;
+  readonly timeout: number;
+}
+
+/** Exits with 1 if the cluster is not healthy. */
+export async function status(options: StatusOptions, io: AdminIo): Promise<number> {
+  const subject = await subjectOf(options, io.host);
+  if (subject.kind === "local") return localStatus(subject.directory, options, io);
+  if (subject.kind === "remote")
+    return surveyedStatus(await securedTarget(subject.target, [], options, io), options, io);
+  const node = await loadNode(io.host, subject.files);
+  const target = requireTarget(node);
+  for (const error of [node.broker, node.member].flatMap((file) => file?.errors ?? [])) io.err(error);
+  return surveyedStatus(await securedTarget(target, [node], options, io), options, io);
+}
+
+export async function surveyedStatus(
+  target: ClusterTarget,
+  options: Pick<StatusOptions, "json" | "timeout">,
+  io: AdminIo,
+  more?: { readonly lines: readonly string[]; readonly json: object },
+  probedRegistries?: readonly RegistryFacts[],
+): Promise<number> {
+  const cluster = await surveyCluster(io.host, target, { timeoutMs: options.timeout, thorough: false });
+  const { topics } = cluster;
+  const faults = [...checkHealthReports(cluster), ...cluster.brokers.flatMap((one) => checkUnregistered(one) ?? [])];
+  const causes = faults.map(({ message }) => message);
+  const healthy = isSurveyHealthy(cluster) && causes.length === 0;
+  const underReplicated = topics && partitionsWhere(topics, isUnderReplicated);
+  const offline = topics && partitionsWhere(topics, isOffline);
+  const members = cluster.members.map(({ id, address, state }) => ({
+    id: id ?? null,
+    address: formatAddress(address),
+    mode: state.kind === "serving" ? state.mode : null,
+    error: state.kind === "serving" ? null : memberText(state),
+    problem: "problem" in state ? state.problem : undefined,
+    build: state.kind === "serving" ? (state.build ?? null) : undefined,
+  }));
+  const controllers = cluster.kraft?.quorum?.voters.map(({ id, address, isInSync }) => ({
+    id,
+    address: address === undefined ? null : formatAddress(address),
+    mode: isInSync ? (id === cluster.controllerId ? "leader" : "follower") : null,
+  }));
+  const brokers = cluster.brokers.map((broker) => ({
+    id: broker.id,
+    address: broker.advertised === undefined ? null : formatAddress(broker.advertised.address),
+    up: isUp(broker),
+    controller: broker.id === cluster.controllerId,
+    error: brokerError(broker, cluster),
+    build: broker.build,
+    fullDirectories: isFull(broker) ? broker.fullDirectories : undefined,
+  }));
+  const registries = probedRegistries?.map(({ id, address, error }) => ({
+    id,
+    address: formatAddress(address),
+    up: error === undefined,
+    error: error === undefined ? null : portErrorText(error),
+  }));
+  if (options.json === true) {
+    const partitionLists = { underReplicated: underReplicated ?? null, offline: offline ?? null };
+    const clusterId = cluster.clusterId ?? null;
+    io.out(
+      JSON.stringify({
+        healthy,
+        clusterId,
+        members,
+        controllers,
+        brokers,
+        registries,
+        ...partitionLists,
+        causes: causes.length === 0 ? undefined : causes,
+        ...more?.json,
+      }),
+    );
+  } else {
+    const rows = [
+      ...members.map(({ id, address, mode, error, problem, build }) => [
+        "zookeeper",
+        String(id ?? MISSING),
+        address,
+        mode === null ? `down: ${error}` : mode + (problem === undefined ? "" : `, but ${problem.reason}`),
+        buildCell(build),
+      ]),
+      ...(controllers ?? []).map(({ id, address, mode }) => [
+        "controller",
+        String(id),
+        address ?? MISSING,
+        mode ?? "down, or behind the leader",
+        MISSING,
+      ]),
+      ...brokers.map(({ id, address, controller, error, build, fullDirectories }) => [
+        "broker",
+        String(id),
+        address ?? MISSING,
+        error === null ? upText(controller, fullDirectories) : `down: ${error}`,
+        buildCell(build),
+      ]),
+      ...(registries ?? []).map(({ id, address, error }) => [
+        "registry",
+        String(id),
+        address,
+        error === null ? "up" : `down: ${error}`,
+        MISSING,
+      ]),
+    ];
+    if (rows.length > 0)
+      for (const line of fittedTable(["SERVICE", "ID", "ADDRESS", "STATE", "BUILD"], rows)) io.out(line);
+    for (const line of [...causes, ...partitionLines({ underReplicated, offline }), ...(more?.lines ?? [])])
+      io.out(line);
+  }
+  if (!healthy) for (const line of hints(cluster)) io.err(line);
+  return healthy ? ExitCode.ok : ExitCode.failed;
+}
+
+function upText(isController: boolean, fullDirectories: readonly string[] | undefined): string {
+  return `up${isController ? ", controller" : ""}${fullDirectories === undefined ? "" : ", disk full"}`;
+}
+
+function buildCell(build: string | null | undefined): string {
+  return build === undefined ? MISSING : (build ?? "not reported");
+}
+
+function brokerError({ registered, advertised }: BrokerFacts, { kraft }: ClusterFacts): string | null {
+  if (advertised?.error !== undefined) return portText(advertised);
+  return registered ? null : `not registered ${kraft ? "with the controllers" : "in ZooKeeper"}`;
+}
+
+function hints({ bootstrap, topics, controllerId }: ClusterFacts): string[] {
+  const failed = bootstrap.flatMap((port) =>
+    port.error === undefined || (topics !== undefined && port.error !== "ERR_OTHER_CLUSTER")
+      ? []
+      : `${formatAddress(port.address)}: ${portText(port)}`,
+  );
+  return [
+    ...failed,
+    ...(topics !== undefined && controllerId === undefined ? ["the cluster has no controller"] : []),
+    "not healthy: odradek doctor, with the same options, shows the causes and their fixes",
+  ];
+}
+
+async function localStatus(directory: string, options: StatusOptions, io: AdminIo): Promise<number> {
+  const cluster = await existingCluster(directory);
+  const access = await adminAccess(io.host, cluster);
+  const running = await runningCluster(directory);
+  const told = await clusterStatus(io.host, cluster.nodes, running?.nodes ?? {}, options.timeout, access);
+  if (options.json === true) io.out(JSON.stringify({ supervisor: running?.pid ?? null, ...told }));
+  else for (const line of lines(told)) io.out(line);
+  if (running !== undefined && running.pid === undefined)
+    io.err(`the cluster's process ids are unknown: ${UNIDENTIFIED_REASON}`);
+  return told.healthy ? ExitCode.ok : ExitCode.failed;
+}
+
+function lines({ nodes, underReplicated, offline }: ClusterStatus): string[] {
+  const rows = nodes.map(({ id, pid, member, broker, controller, build, fullDirectories }) => [
+    String(id),
+    pid === undefined ? "-" : String(pid),
+    member ?? "down",
+    broker ? upText(controller, fullDirectories) : "down",
+    buildCell(build),
+  ]);
+  return [
+    ...fittedTable(["NODE", "PROCESS", "ZOOKEEPER", "BROKER", "BUILD"], rows),
+    ...partitionLines({ underReplicated, offline }),
+  ];
+}
+
+function partitionLines({ underReplicated, offline }: Pick<ClusterStatus, "underReplicated" | "offline">): string[] {
+  return [...partitions("under-replicated", underReplicated), ...partitions("without a leader", offline)];
+}
+
+const SHOWN_MAX = 20;
+
+function partitions(what: string, names: readonly string[] | undefined): string[] {
+  if (names === undefined) return [`partitions ${what}: unknown, no broker responds`];
+  const more = names.length > SHOWN_MAX ? `, and ${names.length - SHOWN_MAX} more` : "";
+  return [
+    `partitions ${what}: ${names.length === 0 ? "none" : `${names.length} (${names.slice(0, SHOWN_MAX).join(", ")}${more})`}`,
+  ];
+}

@@ -1,0 +1,21 @@
+import { freshen } from "../../../cluster/fresh.ts";
+import { absolutePath } from "../../../host/real/system.ts";
+import { UsageError } from "../../../lib/error.ts";
+import { ExitCode, type CommandIo } from "../../io/command-io.ts";
+
+/** Resets a copied node directory by removing its data and stored identity. */
+export async function fresh(
+  nodeDirectory: string,
+  options: { readonly yes?: boolean },
+  io: CommandIo,
+): Promise<number> {
+  const directory = absolutePath(nodeDirectory);
+  if (options.yes !== true)
+    throw new UsageError(
+      `this deletes the Kafka and ZooKeeper data in ${directory}, and keeps its config and myid: confirm with --yes`,
+    );
+  const removed = await freshen(directory);
+  if (removed.length === 0) io.out(`${directory} has no data to remove`);
+  for (const path of removed) io.out(`removed ${path}`);
+  return ExitCode.ok;
+}

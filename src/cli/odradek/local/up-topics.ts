@@ -1,0 +1,32 @@
+import { InvalidArgumentError, Option } from "commander";
+import { adminOf } from "../../../admin/admin.ts";
+import { declareTopic, parseDeclaredTopic } from "../../../admin/declared-topics.ts";
+import type { Brokers } from "../../../cluster/readiness.ts";
+import type { Host } from "../../../host/host.ts";
+import type { NewTopic } from "../../../kafka/client/cluster-admin.ts";
+import { KafkaClient } from "../../../kafka/client/kafka-client.ts";
+import { toError } from "../../../lib/error.ts";
+
+const REQUEST_MS_MAX = 30_000;
+
+export function topicOption(): Option {
+  const help = "create name[:partitions[:replicas[:compact]]] unless it exists; repeatable";
+  return new Option("--topic <topic>", help).argParser((text, earlier: readonly NewTopic[] | undefined) => {
+    try {
+      return [...(earlier ?? []), parseDeclaredTopic(text)];
+    } catch (error) {
+      throw new InvalidArgumentError(`${toError(error).message}.`);
+    }
+  });
+}
+
+export async function declareTopics(host: Host, brokers: Brokers, topics: readonly NewTopic[]): Promise<void> {
+  if (topics.length === 0) return;
+  const options = { host, clientId: "odradek", requestTimeoutMs: REQUEST_MS_MAX, random: host.random };
+  const client = new KafkaClient({ ...options, ...brokers });
+  try {
+    for (const topic of topics) await declareTopic(adminOf(client, REQUEST_MS_MAX).cluster, topic);
+  } finally {
+    await client.close();
+  }
+}

@@ -1,0 +1,47 @@
+import { InvalidArgumentError, Option, type Command } from "commander";
+import type { PlanOptions } from "../../deploy/run-plan.ts";
+import { installationDirectory } from "../../../node/installed/files.ts";
+import type { OnServerOptions } from "../../recover/on-server.ts";
+import { positive, type RunAdmin } from "../cluster-command.ts";
+import { addFileOptions, WAIT_MS, withDeployer } from "../servers/deploy-commands.ts";
+import { filesOf, subjectOf, subjectOptions, type SubjectOptions } from "../subject.ts";
+
+type Options = SubjectOptions & OnServerOptions & Omit<PlanOptions, "file"> & { readonly file?: string };
+
+function nodeIds(text: string, earlier: readonly number[] = []): number[] {
+  const ids = text.split(",").map((word) => (/^\d+$/.test(word.trim()) ? Number(word) : Infinity));
+  if (ids.some((id) => id > 0x7fff_ffff))
+    throw new InvalidArgumentError("expected ids from 0 to 2147483647, such as 2,3.");
+  return [...new Set([...earlier, ...ids])];
+}
+
+export function addRecover(program: Command, directory: string, run: RunAdmin): void {
+  const command = program
+    .command("recover")
+    .description("get a cluster going again after it has lost servers or ZooKeeper's data; shows a plan, and asks")
+    .option("--lost <id,...>", "nodes that will never return with their data", nodeIds)
+    .option("--backup <directory>", "a backup, for the configs, users, ACLs and quotas that ZooKeeper has lost")
+    .option("--cluster-id <id>", "the cluster to keep, if the disks have records of two")
+    .option("--plan", "only print the plan")
+    .addOption(new Option("--dry-run", "same as --plan").implies({ plan: true }))
+    .option("-y, --yes", "do not ask")
+    .option("--json", "print one JSON object, and the text on the standard error")
+    .option("--dir <directory>", "a local cluster, or a node's directory; by default also this installation", directory)
+    .option("--server-config <file>", "a node's server.properties")
+    .option("--zookeeper-config <file>", "a node's zookeeper.properties")
+    .addOption(new Option("--report", "only print what this server has, for --with on another").conflicts("file"))
+    .addOption(new Option("--with <files...>", "the other servers' reports").conflicts("file"))
+    .addOption(new Option("--carry-out").hideHelp().conflicts(["file", "plan"]))
+    .addOption(new Option("--myid <id>").hideHelp());
+  addFileOptions(command)
+    .option("--timeout <ms>", "with --file, how long to wait for the cluster to be healthy", positive, WAIT_MS)
+    .action(() =>
+      run(async (io) => {
+        const options = subjectOptions<Options>(command, installationDirectory());
+        const { file } = options;
+        if (file !== undefined) return withDeployer(({ recover }) => recover({ ...options, file }, io));
+        const nodes = await filesOf(await subjectOf(options, io.host));
+        return withDeployer(({ recoverHere }) => recoverHere(nodes, options, io));
+      }),
+    );
+}

@@ -1,0 +1,124 @@
+import { existsSync, writeFileSync } from "node:fs";
+import { dirname, isAbsolute, relative, resolve } from "node:path";
+import type { Readable, Writable } from "node:stream";
+import { confirm, isCancel, text } from "@clack/prompts";
+import { expandHome, parseClusterFile } from "../../../deploy/cluster-file/load.ts";
+import { A_HOST, HOSTS_MAX, isHost, isSshUser } from "../../../deploy/cluster-file/schema.ts";
+import { clusterFileText } from "../../../deploy/cluster-file/template.ts";
+import { lookalikeIn } from "../../../lib/config/mistakes.ts";
+import { errorCode, OperationalError, plainMessage, toError, UsageError } from "../../../lib/error.ts";
+import { printable } from "../../../lib/text/printable.ts";
+import { repeated } from "../../../lib/repeated.ts";
+import { ExitCode, type CommandIo } from "../../io/command-io.ts";
+
+export interface InitOptions {
+  readonly file: string;
+  readonly hosts?: string;
+  readonly sshUser?: string;
+  readonly sshKey?: string;
+  readonly sshOption?: readonly string[];
+  readonly secure?: boolean;
+  readonly force?: boolean;
+}
+
+export interface Terminal {
+  readonly input: Readable;
+  readonly output: Writable;
+}
+
+interface Question {
+  readonly flag: string;
+  readonly message: string;
+  readonly placeholder: string;
+  /** Returns what is wrong with a trimmed answer. */
+  readonly check: (answer: string) => string | undefined;
+}
+
+function hostList(answer: string): string[] {
+  return answer.split(/[\s,]+/).filter((host) => host !== "");
+}
+
+const HOSTS: Question = {
+  flag: "--hosts",
+  message: "Which servers? Three can lose one and go on.",
+  placeholder: "10.0.0.1, 10.0.0.2, 10.0.0.3",
+  check(answer) {
+    const hosts = hostList(answer);
+    const [wrong, twice] = [hosts.find((host) => !isHost(host)), [...repeated(hosts)][0]];
+    if (wrong !== undefined) return `${wrong}: ${lookalikeIn(wrong) ?? `expected ${A_HOST}`}`;
+    if (twice !== undefined) return `${twice} is listed twice`;
+    return hosts.length >= 1 && hosts.length <= HOSTS_MAX
+      ? undefined
+      : `expected 1 to ${HOSTS_MAX} servers, separated by commas`;
+  },
+};
+
+const USER: Question = {
+  flag: "--ssh-user",
+  message: "Which user does ssh log in as? It must be root, or have sudo without a password.",
+  placeholder: "leave empty to use your ssh configuration",
+  check: (answer) => (answer === "" || isSshUser(answer) ? undefined : `${answer} is not a user name`),
+};
+
+const KEY: Question = {
+  flag: "--ssh-key",
+  message: "Which private key file?",
+  placeholder: "leave empty to use your ssh agent and configuration",
+  check(answer) {
+    if (answer.includes("PRIVATE KEY")) return "expected the key's path, not the key itself";
+    return answer === "" || existsSync(expandHome(answer)) ? undefined : `${answer} does not exist`;
+  },
+};
+
+const SECURE = {
+  message: "Secure the cluster with TLS, passwords and ACLs? Doing so later means moving every client.",
+};
+
+/** Writes a commented cluster file. Without --hosts it asks on `terminal` for what the options do not say. */
+export async function init(options: InitOptions, io: CommandIo, terminal: Terminal | undefined): Promise<number> {
+  const { file } = options;
+  const exists = new UsageError(`${file} exists: edit it, name another with --file, or replace it with --force`);
+  if (options.force !== true && existsSync(file)) throw exists;
+  if (options.hosts === undefined && terminal === undefined)
+    throw new UsageError("there is no terminal to ask on: name the servers, as in --hosts 10.0.0.1,10.0.0.2,10.0.0.3");
+
+  const asking = options.hosts === undefined ? terminal : undefined;
+  const hosts = hostList((await answerTo(HOSTS, options.hosts, asking)) ?? "");
+  const sshUser = await answerTo(USER, options.sshUser, asking);
+  const key = await answerTo(KEY, options.sshKey, asking);
+  // The file's paths are relative to the file.
+  const sshKey =
+    key === undefined || isAbsolute(expandHome(key)) ? key : relative(dirname(resolve(file)), resolve(key));
+  const security = options.secure ?? (asking !== undefined && unlessCancelled(await confirm({ ...SECURE, ...asking })));
+  const content = clusterFileText({ hosts, sshUser, sshKey, sshOptions: options.sshOption ?? [], security });
+  parseClusterFile(content, file);
+  try {
+    writeFileSync(file, content, { flag: options.force === true ? "w" : "wx" });
+  } catch (error) {
+    if (errorCode(error) === "EEXIST") throw exists;
+    throw new OperationalError("ERR_CONFIG_FILE", `${file} can't be written: ${plainMessage(toError(error))}`);
+  }
+  io.out(`Wrote ${file} for ${hosts.length === 1 ? "one server" : `${hosts.length} servers`}.`);
+  if (hosts.length < 3) io.out("A cluster needs three servers to go on without one of them.");
+  io.out(`Read it, then run: odradek deploy${file === "cluster.yaml" ? "" : ` -f ${file}`}`);
+  return ExitCode.ok;
+}
+
+async function answerTo(
+  { flag, message, placeholder, check }: Question,
+  given: string | undefined,
+  terminal: Terminal | undefined,
+): Promise<string | undefined> {
+  if (given === undefined && terminal !== undefined) {
+    const validate = (answer = ""): string | undefined => printable(check(answer.trim()) ?? "") || undefined;
+    return unlessCancelled(await text({ message, placeholder, validate, ...terminal })).trim() || undefined;
+  }
+  const problem = given === undefined ? undefined : check(given.trim());
+  if (problem !== undefined) throw new UsageError(`${flag}: ${problem}`);
+  return given?.trim() || undefined;
+}
+
+function unlessCancelled<Answer>(answer: Answer): Exclude<Answer, symbol> {
+  if (isCancel(answer)) throw new OperationalError("ERR_CANCELLED", "cancelled: nothing was written");
+  return answer as Exclude<Answer, symbol>;
+}

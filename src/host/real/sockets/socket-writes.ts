@@ -1,0 +1,76 @@
+import { writeSync, writevSync } from "node:fs";
+import type { Socket } from "node:net";
+import { errorCode, toError } from "../../../lib/error.ts";
+
+/** Smaller writes are concatenated: Node's overhead per buffer exceeds the cost of copying them. */
+const COALESCE_BELOW_BYTES = 2048;
+/** Maximum size of a concatenated buffer. */
+const COALESCED_BYTES_MAX = 64 * 1024;
+
+export interface PendingWrite {
+  readonly bytes: Buffer;
+  readonly taken: (() => void) | undefined;
+}
+
+/** Concatenates runs of small writes into fewer buffers. */
+export function coalesce(writes: readonly PendingWrite[]): readonly PendingWrite[] {
+  if (writes.length === 1) return writes;
+  const merged: PendingWrite[] = [];
+  let small: Buffer[] = [];
+  let smallBytes = 0;
+  const closeSmall = (): void => {
+    if (small.length > 0)
+      merged.push({
+        bytes: small.length === 1 ? (small[0] as Buffer) : Buffer.concat(small, smallBytes),
+        taken: undefined,
+      });
+    small = [];
+    smallBytes = 0;
+  };
+  for (const write of writes) {
+    const { bytes, taken } = write;
+    const alone = taken !== undefined || bytes.length >= COALESCE_BELOW_BYTES;
+    if (alone || smallBytes + bytes.length > COALESCED_BYTES_MAX) closeSmall();
+    if (alone) merged.push(write);
+    else {
+      small.push(bytes);
+      smallBytes += bytes.length;
+    }
+  }
+  closeSmall();
+  return merged;
+}
+
+/** The descriptor of a TCP socket. -1 if it is closed, or if the system has none for it. */
+export function descriptorOf(socket: Socket | undefined): number {
+  return (socket as { _handle?: { fd?: number } | null } | undefined)?._handle?.fd ?? -1;
+}
+
+/**
+ * Passes to the kernel what it takes at once, and returns the rest. That is usually nothing, which saves the objects and
+ * ticks of a write through Node's stream. Only for a socket without TLS.
+ */
+export function writeDirectly(socket: Socket, writes: readonly PendingWrite[]): readonly PendingWrite[] {
+  const fd = socket.writableLength === 0 && !socket.writableEnded ? descriptorOf(socket) : -1;
+  if (fd < 0) return writes;
+  let written: number;
+  try {
+    written =
+      writes.length === 1
+        ? writeSync(fd, (writes[0] as PendingWrite).bytes)
+        : writevSync(
+            fd,
+            writes.map(({ bytes }) => bytes),
+          );
+  } catch (error) {
+    if (errorCode(error) !== "EAGAIN") socket.destroy(toError(error));
+    return writes;
+  }
+  for (let at = 0; at < writes.length; at++) {
+    const { bytes, taken } = writes[at] as PendingWrite;
+    if (written < bytes.length) return [{ bytes: bytes.subarray(written), taken }, ...writes.slice(at + 1)];
+    written -= bytes.length;
+    taken?.();
+  }
+  return [];
+}
