@@ -4,7 +4,7 @@ import type { ActiveProducer, DescribedTransaction, ListedTransaction } from "..
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { TRANSACTION_STATE_TOPIC } from "../kafka/protocol/internal-topics.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
-import { isUndecidedTag } from "../kafka/protocol/undecided.ts";
+import { isUndecidedTag } from "../kafka/protocol/extensions.ts";
 import { OperationalError } from "../lib/error.ts";
 import type { Long } from "../lib/bytes/long.ts";
 import type { Admin } from "./admin.ts";

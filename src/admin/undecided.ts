@@ -3,7 +3,7 @@ import { readFetched } from "../kafka/client/fetched-batches.ts";
 import { partitionOffsets } from "../kafka/client/partition-offsets.ts";
 import type { ActiveProducer } from "../kafka/client/transaction-admin.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
-import { INDEXED_ABORT_EPOCH, isUndecidedTag, type Outcome } from "../kafka/protocol/undecided.ts";
+import { decodeGapOffset, INDEXED_ABORT_EPOCH, isUndecidedTag, type Outcome } from "../kafka/protocol/extensions.ts";
 import {
   batchBaseOffset,
   batchIsControl,
@@ -79,7 +79,7 @@ async function undecidedIn(admin: Admin, at: TopicPartition): Promise<ActiveProd
 
 async function withRecords({ client }: Admin, entry: ActiveProducer): Promise<UndecidedTransaction> {
   const { topic, partition, producerId, currentTxnStartOffset: startOffset } = entry;
-  const gapOffset = startOffset + entry.lastSequence;
+  const gapOffset = decodeGapOffset(startOffset, entry.lastSequence);
   const records: UndecidedTransaction["records"][number][] = [];
   const textOf = (bytes: Buffer | null): string | null => bytes?.toString("utf8", 0, TEXT_BYTES_MAX) ?? null;
   const [earliest] = await partitionOffsets(client, [{ topic, partition, at: "earliest" }]);

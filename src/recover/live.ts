@@ -4,7 +4,7 @@ import { within } from "../host/wait.ts";
 import { BrokerConnection } from "../kafka/client/broker-connection.ts";
 import { PeerLink, responseOf } from "../kafka/client/peer-link.ts";
 import { describeProducers } from "../kafka/protocol/messages/describe-producers.ts";
-import { isUndecidedTag } from "../kafka/protocol/undecided.ts";
+import { isUndecidedTag } from "../kafka/protocol/extensions.ts";
 import { Peer } from "../kafka/replication/repair/peer.ts";
 import { decodeBrokerRegistration, type BrokerRegistration } from "../kafka/znodes/broker.ts";
 import { findClusterId, readAssignments } from "../kafka/znodes/operations.ts";

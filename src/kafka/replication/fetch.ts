@@ -10,12 +10,6 @@ import type { Refusal } from "../records/validate.ts";
 import { DataWait } from "./data-wait.ts";
 import type { Partition, ReadBound } from "./partition.ts";
 
-/**
- * A fetch with this replica ID reads up to the log end offset from a replica in any role. Kafka uses it to copy a log
- * between directories, and answers it over the network too. Source: Request.FutureLocalReplicaId.
- */
-export const LOG_COPY_REPLICA_ID = -3;
-
 /** The fetch parameters of one partition. */
 export interface PartitionFetch {
   readonly fetchOffset: number;

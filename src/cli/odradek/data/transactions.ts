@@ -10,7 +10,7 @@ import {
   type AbortTarget,
 } from "../../../admin/transactions.ts";
 import { decideTransaction, describeUndecided } from "../../../admin/undecided.ts";
-import { OUTCOMES, type Outcome } from "../../../kafka/protocol/undecided.ts";
+import { OUTCOMES, type Outcome } from "../../../kafka/protocol/extensions.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { exactJson } from "../../../lib/text/long-text.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";

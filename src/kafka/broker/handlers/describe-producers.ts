@@ -4,7 +4,12 @@ import { onTopic } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeProducers } from "../../protocol/messages/describe-producers.ts";
-import { INDEXED_ABORT_EPOCH, undecidedTag, UNKNOWN_OUTCOME_EPOCH } from "../../protocol/undecided.ts";
+import {
+  encodeGapOffset,
+  INDEXED_ABORT_EPOCH,
+  undecidedTag,
+  UNKNOWN_OUTCOME_EPOCH,
+} from "../../protocol/extensions.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 
 type PartitionResponse = Input<typeof describeProducers.response>["topics"][number]["partitions"][number];
@@ -56,7 +61,7 @@ export function describeProducersRoute(replicas: Pick<ReplicaManager, "find">): 
         activeProducers.push({
           producerId,
           producerEpoch: aborted.includes(producerId) ? INDEXED_ABORT_EPOCH : UNKNOWN_OUTCOME_EPOCH,
-          lastSequence: Math.min(from - firstOffset, 0x7fff_ffff),
+          lastSequence: encodeGapOffset(firstOffset, from),
           lastTimestamp: -1,
           coordinatorEpoch: undecidedTag(to),
           currentTxnStartOffset: firstOffset,

@@ -9,16 +9,10 @@ import { onCluster, permits } from "../../network/authorizer.ts";
 import { route, type Handler, type RequestContext, type Route } from "../../network/request.ts";
 import { RESPONSE_BYTES_MAX } from "../../network/unsent-responses.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import { LOG_COPY_REPLICA_ID } from "../../protocol/extensions.ts";
 import { fetch, type fetchResponse } from "../../protocol/messages/fetch.ts";
 import { FINAL_EPOCH, INITIAL_EPOCH, NO_SESSION } from "../../replication/fetch-session.ts";
-import {
-  failedFetch,
-  fetchFrom,
-  isFailure,
-  LOG_COPY_REPLICA_ID,
-  type Fetched,
-  type FetchOptions,
-} from "../../replication/fetch.ts";
+import { failedFetch, fetchFrom, isFailure, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { ConsumerSession, resultOf, type PartitionResult } from "../fetch/consumer-session.ts";
 import type { ConsumerSessions, SessionRequest } from "../fetch/consumer-sessions.ts";

@@ -4,7 +4,7 @@ import { BrokerConnections } from "../../network/broker-connections.ts";
 import { closeConnection, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { writeTxnMarkers } from "../../protocol/messages/write-txn-markers.ts";
-import { isUndecidedTag, OUTCOMES } from "../../protocol/undecided.ts";
+import { decodeOutcome, isUndecidedTag } from "../../protocol/extensions.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { MarkerWriter } from "../producers/marker-writer.ts";
 
@@ -58,7 +58,7 @@ export function writeTxnMarkersRoute(writer: MarkerWriter, replicas: Pick<Replic
     if (producerEpoch < 0) return ErrorCode.INVALID_PRODUCER_EPOCH;
     if (!isUndecidedTag(coordinatorEpoch))
       return writer.write({ producerId, producerEpoch, committed, coordinatorEpoch }, topic, partition);
-    const [found, outcome] = [replicas.find(topic, partition), OUTCOMES[producerEpoch]];
+    const [found, outcome] = [replicas.find(topic, partition), decodeOutcome(producerEpoch)];
     if (typeof found === "number") return found;
     // The leader would forget a pending ISR change, so the client is made to retry.
     if (!found.isLeader || found.isChangingIsr) return ErrorCode.NOT_LEADER_OR_FOLLOWER;

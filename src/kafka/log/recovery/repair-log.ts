@@ -1,6 +1,6 @@
 import { syncFile, writeFileSync } from "../../../host/durable-file.ts";
 import { assertNever, must } from "../../../lib/assert.ts";
-import type { Outcome } from "../../protocol/undecided.ts";
+import type { Outcome } from "../../protocol/extensions.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { BATCH_PREFIX_BYTES, setBatchOffsetAndEpoch } from "../../records/batch.ts";
 import {

@@ -2,6 +2,7 @@ import type { FetchedBytes } from "../../client/fetched-batches.ts";
 import { responseOf, type Link } from "../../client/peer-link.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import { LOG_COPY_REPLICA_ID } from "../../protocol/extensions.ts";
 import { fetch } from "../../protocol/messages/fetch.ts";
 import { listOffsets } from "../../protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
@@ -12,7 +13,6 @@ import {
   isBatchChecksumValid,
   wholeBatchSize,
 } from "../../records/batch.ts";
-import { LOG_COPY_REPLICA_ID } from "../fetch.ts";
 
 const FETCH_VERSION = 11;
 const LIST_OFFSETS_VERSION = 5;

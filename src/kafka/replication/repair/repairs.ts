@@ -4,7 +4,7 @@ import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { formatRanges, type OffsetRange } from "../../log/files/damage.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
-import { undecidedTag, type Outcome } from "../../protocol/undecided.ts";
+import { undecidedTag, type Outcome } from "../../protocol/extensions.ts";
 import type { Leadership } from "../partition.ts";
 import type { RepairContext, RepairServices } from "./context.ts";
 import { GapCheck } from "./gap-check.ts";

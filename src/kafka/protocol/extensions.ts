@@ -1,0 +1,61 @@
+/**
+ * The fields of Kafka's protocol to which Odradek gives a meaning of its own. Other releases read them, so no value may
+ * change. docs/internals/protocol-extensions.md says what Apache Kafka does on receiving each.
+ */
+
+/**
+ * Fetch request, `replicaId`: reads up to the log end offset from a replica in any role. Kafka uses it to copy a log
+ * between directories, and answers it over the network too. Source: Request.FutureLocalReplicaId.
+ *
+ * Two fields of our response then differ from Kafka's:
+ * - `lastStableOffset` is where the replica's next unexplained gap starts, or else its log end offset.
+ * - `logStartOffset` ignores a loss of the first segments that only this replica has suffered. Followers get it too.
+ */
+export const LOG_COPY_REPLICA_ID = -3;
+
+/** ListOffsets response, `leaderEpoch` of the latest offset: a replica that is out of service responds with -1. */
+export function isInService(leaderEpoch: number): boolean {
+  return leaderEpoch >= 0;
+}
+
+/**
+ * DescribeProducers response and WriteTxnMarkers request, `coordinatorEpoch`: names the gap in which a transaction's
+ * marker may have been lost. DescribeProducers lists such an undecided transaction as one more producer, and a marker
+ * with the same tag decides it. Kafka's coordinator epochs are never below -1.
+ */
+export function undecidedTag(gapEndOffset: number): number {
+  return -2 - (gapEndOffset % 2 ** 30);
+}
+
+export function isUndecidedTag(coordinatorEpoch: number): boolean {
+  return coordinatorEpoch <= -2;
+}
+
+/**
+ * DescribeProducers response, `producerEpoch` of an undecided transaction: whether the transaction index lists it as
+ * aborted. Both are negative, so that no tool can write an ordinary marker with them.
+ */
+export const UNKNOWN_OUTCOME_EPOCH = -1;
+export const INDEXED_ABORT_EPOCH = -2;
+
+/** DescribeProducers response, `lastSequence` of an undecided transaction: the distance from its start to the gap. */
+export function encodeGapOffset(txnStartOffset: number, gapOffset: number): number {
+  return Math.min(gapOffset - txnStartOffset, 0x7fff_ffff);
+}
+
+export function decodeGapOffset(txnStartOffset: number, lastSequence: number): number {
+  return txnStartOffset + lastSequence;
+}
+
+/** `continued`: the transaction did not end in the gap, so the producer's next marker applies to it. */
+export const OUTCOMES = ["aborted", "committed", "continued"] as const;
+export type Outcome = (typeof OUTCOMES)[number];
+
+/** WriteTxnMarkers request, `producerEpoch` of a marker with an undecided tag: the operator's decision. */
+export function encodeOutcome(outcome: Outcome): number {
+  return OUTCOMES.indexOf(outcome);
+}
+
+export function decodeOutcome(producerEpoch: number): Outcome | undefined {
+  return OUTCOMES[producerEpoch];
+}
