@@ -20,6 +20,8 @@ import { decodeText } from "../../lib/text/text-file.ts";
 export const MANIFEST = "backup.json";
 export const MANIFEST_COPY = "backup.copy.json";
 export const USERS = "users.json";
+/** The directory of the earlier versions of the metadata. */
+export const VERSIONS = "metadata";
 
 const FORMAT = "odradek-backup";
 const VERSION = 1;
@@ -94,6 +96,9 @@ const topicCopy = z.object({
   groups: z.array(groupOffset),
 });
 
+/** When the last run that could read each kind began. A kind is missing if no run could, or the cluster has it disabled. */
+const readTimes = z.partialRecord(z.enum(["acls", "users", "quotas"]), count);
+
 const manifestSchema = z.object({
   id: z.string(),
   clusterId: z.nullable(z.string()),
@@ -102,6 +107,9 @@ const manifestSchema = z.object({
   problems: z.array(z.string()),
   /** Missing before 0.6.0. */
   reports: z.optional(z.array(report)),
+  /** When each version of the metadata was first seen, oldest first. This and `readMs` are missing up to 0.6.0. */
+  versions: z.optional(z.array(count)),
+  readMs: z.optional(readTimes),
   topics: z.array(topicCopy),
   users: z.array(z.object({ name: z.string(), copied: z.boolean() })),
   acls: z.array(
@@ -127,12 +135,22 @@ const usersSchema = z.array(
   z.object({ name: z.string(), credentials: z.partialRecord(z.enum(scramMechanisms), z.string()) }),
 );
 
+const versionSchema = z.extend(z.pick(manifestSchema, { problems: true, users: true, acls: true, quotas: true }), {
+  /** When the last run that saw this version began. */
+  lastMs: count,
+  readMs: readTimes,
+  topics: z.array(z.extend(z.omit(topicCopy, { retiredMs: true, groups: true }), { partitions: count })),
+  credentials: usersSchema,
+});
+
 const envelope = z.object({ format: z.literal(FORMAT), version: z.int(), sha256: z.unknown(), content: z.unknown() });
 
 export type RecordFile = z.infer<typeof recordFile>;
 export type PartitionCopy = z.infer<typeof partitionCopy>;
 export type TopicCopy = z.infer<typeof topicCopy>;
 export type Manifest = z.infer<typeof manifestSchema>;
+export type MetadataVersion = z.infer<typeof versionSchema>;
+export type ReadTimes = z.infer<typeof readTimes>;
 export type UserCredentials = z.infer<typeof usersSchema>[number];
 
 /** A file of a backup that is missing or does not have the content that was written. */
@@ -145,6 +163,15 @@ export class DamagedFile extends OperationalError {
     this.file = file;
     this.problem = problem;
   }
+}
+
+/** A `catch` handler for a file that the caller can do without. */
+export function ignoreDamage(error: unknown): undefined {
+  if (!(error instanceof DamagedFile)) throw error;
+}
+
+export function versionFileName(sinceMs: number): string {
+  return `${sinceMs}.json`;
 }
 
 export function partitionDirectory(root: string, { number, name }: TopicCopy, partition: number): string {
@@ -184,9 +211,24 @@ export async function readCredentials(disk: Disk, root: string, { users }: Manif
   return found;
 }
 
+/** Throws a DamagedFile. */
+export async function readVersionFile(disk: Disk, root: string, sinceMs: number): Promise<MetadataVersion> {
+  const path = `${root}/${VERSIONS}/${versionFileName(sinceMs)}`;
+  const found = await readJson(disk, path, versionSchema);
+  if (found === undefined) throw new DamagedFile(path, "the file is missing");
+  return found;
+}
+
+type JsonContent = Manifest | MetadataVersion | readonly UserCredentials[];
+
+function fileOf(content: JsonContent): [name: string, schema: z.ZodMiniType] {
+  if ("id" in content) return [MANIFEST, manifestSchema];
+  return "lastMs" in content ? [VERSIONS, versionSchema] : [USERS, usersSchema];
+}
+
 /** Throws ERR_BACKUP rather than encode what `readJson` would refuse. */
-export function encodeJson(content: Manifest | readonly UserCredentials[]): Buffer {
-  const [name, schema] = "id" in content ? [MANIFEST, manifestSchema] : [USERS, usersSchema];
+export function encodeJson(content: JsonContent): Buffer {
+  const [name, schema] = fileOf(content);
   const refusal = (why: string): Error =>
     new OperationalError("ERR_BACKUP", `${name} is left as it was, because ${why}`);
   const issue = schema.safeParse(content).error?.issues[0];

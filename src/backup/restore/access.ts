@@ -1,14 +1,15 @@
 import { aclsThroughBrokers, listAcls } from "../../admin/acls.ts";
 import { alterQuotas, listQuotas } from "../../admin/quotas.ts";
 import { describeScramUsers } from "../../kafka/client/scram-users.ts";
-import { entryKey, patternKey, type Acl } from "../../kafka/protocol/acls.ts";
-import { ENTITY_PARTS, isQuotaKey, type QuotaEntity } from "../../kafka/protocol/quotas.ts";
+import type { Acl } from "../../kafka/protocol/acls.ts";
+import { isQuotaKey } from "../../kafka/protocol/quotas.ts";
 import { isScram } from "../../kafka/security/sasl/mechanism.ts";
 import { changeConfig } from "../../kafka/znodes/operations.ts";
 import type { Step } from "../../kafka/znodes/requests.ts";
 import { userEntity } from "../../kafka/znodes/users.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import { counted } from "../../lib/text/wording.ts";
+import { aclKey, quotaEntityText } from "../access-keys.ts";
 import { inCluster } from "../cluster-reads.ts";
 import type { UserCredentials } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
@@ -75,16 +76,16 @@ function* addUsers(users: readonly UserCredentials[]): Step<number> {
 async function restoreQuotas(transfer: Transfer, { manifest }: RestorePlan): Promise<number> {
   if (manifest.quotas.length === 0) return 0;
   const { client } = transfer.admin;
-  const existing = new Map((await listQuotas(client)).map(({ entity, values }) => [entityKey(entity), values]));
+  const existing = new Map((await listQuotas(client)).map(({ entity, values }) => [quotaEntityText(entity), values]));
   let restored = 0;
   for (const { entity, values } of manifest.quotas) {
-    const current = existing.get(entityKey(entity)) ?? {};
+    const current = existing.get(quotaEntityText(entity)) ?? {};
     const changes = new Map<string, number>();
     for (const [key, value] of Object.entries(values)) {
       const found = isQuotaKey(key) ? current[key] : undefined;
       if (found === undefined) changes.set(key, value);
       else if (found !== value)
-        transfer.notice(`The quota ${key} of ${entityKey(entity)} stays ${found}, not ${value}.`);
+        transfer.notice(`The quota ${key} of ${quotaEntityText(entity)} stays ${found}, not ${value}.`);
     }
     if (changes.size === 0) continue;
     try {
@@ -92,24 +93,20 @@ async function restoreQuotas(transfer: Transfer, { manifest }: RestorePlan): Pro
       restored++;
     } catch (error) {
       if (errorCode(error) !== "INVALID_REQUEST") throw error;
-      transfer.notice(`This cluster does not support the quota of ${entityKey(entity)}: ${toError(error).message}.`);
+      transfer.notice(
+        `This cluster does not support the quota of ${quotaEntityText(entity)}: ${toError(error).message}.`,
+      );
     }
   }
   return restored;
 }
 
-function entityKey(entity: QuotaEntity): string {
-  const parts = ENTITY_PARTS.filter((part) => entity[part] !== undefined);
-  return parts.map((part) => `${part} ${entity[part] === null ? "default" : JSON.stringify(entity[part])}`).join(", ");
-}
-
 async function restoreAcls(transfer: Transfer, acls: readonly Acl[]): Promise<number> {
   if (acls.length === 0) return 0;
   const admin = aclsThroughBrokers(transfer.admin.client);
-  const keyOf = (acl: Acl): string => `${patternKey(acl)}\0${entryKey(acl)}`;
   try {
-    const existing = new Set((await listAcls(admin, [{}])).map(keyOf));
-    const missing = acls.filter((acl) => !existing.has(keyOf(acl)));
+    const existing = new Set((await listAcls(admin, [{}])).map(aclKey));
+    const missing = acls.filter((acl) => !existing.has(aclKey(acl)));
     for (let at = 0; at < missing.length; at += ACLS_PER_REQUEST)
       await admin.add(missing.slice(at, at + ACLS_PER_REQUEST));
     return missing.length;

@@ -2,7 +2,7 @@ import type { Host } from "../../host/host.ts";
 import { batchMaxTimestamp, declaredBatchSize } from "../../kafka/records/batch.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { counted } from "../../lib/text/wording.ts";
-import { DamagedFile, partitionDirectory, type Manifest, type TopicCopy } from "../format/manifest.ts";
+import { ignoreDamage, partitionDirectory, type Manifest, type TopicCopy } from "../format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX, readLastBatch, readRecordFile } from "../format/record-files.ts";
 import type { Transfer } from "../transfer.ts";
 
@@ -48,7 +48,8 @@ export async function chooseCopies(
 
 /**
  * When a copy stopped being current. A backup run finds that out only later, so the next copy's first record counts,
- * unless this copy is known to have outlived it: a truncated or refilled topic has old timestamps.
+ * unless this copy is known to have outlived it: a truncated or refilled topic has old timestamps. Damage is
+ * reported when the chosen copy is verified, and must not keep another from being restored.
  */
 async function endOf(host: Host, root: string, copy: TopicCopy, next: TopicCopy | undefined): Promise<number> {
   const { retiredMs = Infinity, seenMs } = copy;
@@ -77,11 +78,6 @@ async function firstTimestamp(host: Host, root: string, copy: TopicCopy, partiti
     return timestamp;
   }
   return Infinity;
-}
-
-/** Damage is reported when the chosen copy is verified, and must not keep another from being restored. */
-function ignoreDamage(error: unknown): undefined {
-  if (!(error instanceof DamagedFile)) throw error;
 }
 
 function timeText(ms: number): string {

@@ -9,18 +9,9 @@ import { desanitizeName } from "../../kafka/znodes/names.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { inCluster } from "../cluster-reads.ts";
-import {
-  DamagedFile,
-  encodeJson,
-  readCredentials,
-  USERS,
-  writeJson,
-  type Manifest,
-  type UserCredentials,
-} from "../format/manifest.ts";
+import type { Manifest, UserCredentials } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
 import { orFailure, readApart } from "./attempts.ts";
-import type { Store } from "./store.ts";
 
 /** Each is undefined if it could not be read, and then stays as the run before found it. */
 export interface Access {
@@ -64,24 +55,29 @@ async function readQuotas(client: KafkaClient, earlier: Manifest["quotas"]): Pro
   }));
 }
 
-/** A user whose password cannot be read keeps that of an earlier run. */
-export async function saveAccess(transfer: Transfer, { root, manifest }: Store, access: Access): Promise<void> {
-  const { disk } = transfer.admin.client.host;
+/**
+ * Puts what the run has read into the manifest. Returns the content for users.json, or undefined if it has read no
+ * passwords. A user whose password cannot be read keeps the `stored` one.
+ */
+export async function updateAccess(
+  transfer: Transfer,
+  manifest: Manifest,
+  access: Access,
+  stored: readonly UserCredentials[],
+): Promise<UserCredentials[] | undefined> {
+  for (const kind of ["acls", "quotas", "users"] as const)
+    if (access[kind] !== undefined) manifest.readMs = { ...manifest.readMs, [kind]: manifest.startedMs };
   manifest.acls = access.acls ?? manifest.acls;
   manifest.quotas = access.quotas ?? manifest.quotas;
   const { users: names } = access;
-  if (names === undefined) return;
+  if (names === undefined) return undefined;
   const found = names.length === 0 ? [] : await credentialsInZooKeeper(transfer, manifest.clusterId);
-  const stored = await readCredentials(disk, root, manifest).catch((error: unknown) => {
-    if (!(error instanceof DamagedFile)) throw error;
-    return [];
-  });
   const fresh = new Set(found.map(({ name }) => name));
   // The stored manifest still names the deleted users, so their credentials stay until the next run.
-  const named = new Set(manifest.users.filter(({ copied }) => copied).map(({ name }) => name));
-  const kept = stored.filter(({ name }) => named.has(name) && !fresh.has(name));
-  if (found.length > 0) await writeJson(disk, root, USERS, encodeJson([...found, ...kept]));
-  const copied = found.length > 0 ? new Set([...fresh, ...kept.map(({ name }) => name)]) : named;
+  const kept = stored.filter(({ name }) => !fresh.has(name));
+  const credentials = found.length > 0 ? [...found, ...kept] : undefined;
+  const inFile = credentials ?? manifest.users.filter(({ copied }) => copied);
+  const copied = new Set(inFile.map(({ name }) => name));
   manifest.users = names.map((name) => ({ name, copied: copied.has(name) }));
   const missed = names.filter((name) => !fresh.has(name));
   if (missed.length > 0)
@@ -89,6 +85,7 @@ export async function saveAccess(transfer: Transfer, { root, manifest }: Store, 
       `The passwords of these users were not copied: ${missed.join(", ")}. Only ZooKeeper gives them out: ` +
         "add --zookeeper, or create the users again after a restore.",
     );
+  return credentials;
 }
 
 async function credentialsInZooKeeper(transfer: Transfer, clusterId: string | null): Promise<UserCredentials[]> {

@@ -3,16 +3,25 @@ import { ignoreOperational } from "../../lib/error.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { contentsOf, type Contents } from "../check.ts";
-import type { Manifest, TopicCopy } from "../format/manifest.ts";
+import {
+  encodeJson,
+  USERS,
+  writeJson,
+  type Manifest,
+  type MetadataVersion,
+  type TopicCopy,
+} from "../format/manifest.ts";
+import { newestVersion } from "../format/metadata.ts";
 import { heldGroupsLine, tombstonesLine } from "../losses.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
-import { readAccess, saveAccess } from "./access.ts";
+import { readAccess, updateAccess, type Access } from "./access.ts";
 import { readConfigs } from "./configs.ts";
 import { Copier, type Work } from "./copy-partition.ts";
 import { takeCut } from "./cut.ts";
 import { stageOffsets } from "./offsets.ts";
 import { Store } from "./store.ts";
 import { surveyTopics } from "./topics.ts";
+import { keepReplacedVersion, loadStoredVersion } from "./versions.ts";
 import { warnOfHidden } from "./visibility.ts";
 
 export interface BackupResult {
@@ -41,13 +50,15 @@ export async function backUp(admin: Admin, options: TransferOptions): Promise<Ba
 
 async function copyCluster(transfer: Transfer, store: Store): Promise<BackupResult["copied"]> {
   const { manifest } = store;
-  manifest.startedMs = transfer.admin.client.host.clock.wallMs();
+  const { disk, clock } = transfer.admin.client.host;
+  const stored = await loadStoredVersion(disk, store);
+  manifest.startedMs = clock.wallMs();
   const cut = await takeCut(transfer, manifest);
   pushAll(transfer.problems, cut.groups.problems);
   // Both wait for their timeout if ZooKeeper is down.
   const [configs, access] = await Promise.all([readConfigs(transfer, cut.topics), readAccess(transfer, manifest)]);
   const { copies, work, isWhole } = await surveyTopics(transfer, manifest, cut, configs);
-  await saveAccess(transfer, store, access);
+  await saveMetadata(transfer, store, stored, access);
   await warnOfHidden(transfer, manifest);
   const acceptOffsets = stageOffsets(transfer, manifest, copies, cut);
   const heldBack = cut.heldBack.map(({ topic, partition }) => `${topic}-${partition}`);
@@ -64,6 +75,14 @@ async function copyCluster(transfer: Transfer, store: Store): Promise<BackupResu
   await store.checkpoint();
   for (const line of [...incomplete, ...heldGroupsLine(copies)]) transfer.problems.push(line);
   return copied;
+}
+
+async function saveMetadata(transfer: Transfer, store: Store, stored: MetadataVersion, access: Access): Promise<void> {
+  const { disk } = transfer.admin.client.host;
+  const credentials = await updateAccess(transfer, store.manifest, access, stored.credentials);
+  const found = newestVersion(store.manifest, credentials ?? stored.credentials);
+  await keepReplacedVersion(disk, store, stored, found);
+  if (credentials !== undefined) await writeJson(disk, store.root, USERS, encodeJson(credentials));
 }
 
 async function copyRecords(transfer: Transfer, store: Store, work: readonly Work[]): Promise<BackupResult["copied"]> {

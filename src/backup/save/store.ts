@@ -167,7 +167,18 @@ export class PartitionWriter {
 
 function emptyManifest({ random }: Host, clusterId: string | null): Manifest {
   const id = random.bytes(16).toString("hex");
-  return { id, clusterId, startedMs: 0, problems: [], topics: [], users: [], acls: [], quotas: [] };
+  return {
+    id,
+    clusterId,
+    startedMs: 0,
+    problems: [],
+    versions: [],
+    readMs: {},
+    topics: [],
+    users: [],
+    acls: [],
+    quotas: [],
+  };
 }
 
 function refusal(message: string): OperationalError {

@@ -36,14 +36,14 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
     new Option("--check", "only verify the directory's files; needs no cluster").conflicts(["file", "throttle"]),
   );
   add("restore", "fill a cluster from a backup, or finish a restore that stopped")
-    .option("--until <time>", "leave out later records, e.g. 2026-11-22T14:05:00Z (default zone: UTC)", time)
+    .option("--until <time>", "leave out later records, e.g. 2026-11-22T14:05:00Z (default zone: UTC)", untilTime)
     .option("--keep-records", "give the restored topics no retention limits")
     .option("--allow-incomplete", "restore what there is of a backup that did not finish")
     .option("--newest-offsets", "give groups their newest offsets, even if the backup lacks what they wrote");
 }
 
 /** Takes the form of `groups reset --to-datetime`, in which the seconds and their fraction may be left out here. */
-function time(text: string): number {
+export function untilTime(text: string): number {
   const match = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)?(Z|[+-]\d\d(?::?\d\d)?)?$/.exec(
     text.trim(),
   );
