@@ -56,11 +56,16 @@ defaults are theirs too, with these exceptions:
 
 | Key | Odradek | Apache |
 |---|---|---|
+| \`zookeeper.session.timeout.ms\` | 6 s | 18 s |
+| \`admin.enableServer\` | Off, unless \`admin.serverPort\` is set | On |
 | \`queued.max.request.bytes\` | 256 MiB | No limit |
 | \`sasl.server.max.receive.size\` | 64 KiB | 512 KiB, in the releases that have the key |
 | \`log.message.timestamp.after.max.ms\` | No limit, as in Kafka 3.9 | One hour in Kafka 4 |
 | \`producer.id.expiration.ms\` | One day, as in Kafka 4, unless the file sets a longer \`transactional.id.expiration.ms\` | \`transactional.id.expiration.ms\` in Kafka 2.7.1 |
 | The replication factors and minimum ISR sizes | With \`odradek.replication.auto=true\`, as in the shipped \`config/server.properties\`, they follow the cluster's size | As in the table below |
+
+The shorter session timeout lets the cluster replace a failed broker sooner. If your machines can pause for more than 4 s,
+[raise it](../operate/failures.md#server-timeouts).
 
 All errors in a file are reported together, each with file, line, key, value and the allowed values. An unknown key is
 named in a warning and otherwise ignored. [Input files](input-files.md) covers encodings, likely mistakes and variables.
