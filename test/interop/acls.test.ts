@@ -12,7 +12,15 @@ import { apis } from "../../src/kafka/protocol/apis.ts";
 import { ACL_SETTINGS, allowEverythingFrom, ANONYMOUS_USER } from "../support/clusters/acl-cluster.ts";
 import { PrintedIo } from "../support/commands/admin-io.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
-import { aclOf, metadataOf, outcomeOf, prepareTable, ROWS, runRow } from "../support/requests/authorization-table.ts";
+import {
+  aclOf,
+  BEFORE_KIP_679_ROWS,
+  metadataOf,
+  outcomeOf,
+  prepareTable,
+  ROWS,
+  runRow,
+} from "../support/requests/authorization-table.ts";
 import { jvm } from "../support/apache/jvm.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { eventually, run } from "../support/harness/processes.ts";
@@ -92,7 +100,8 @@ describe.runIf(classPath !== undefined)("ACLs beside Apache Kafka 2.7.1", () => 
     closers.push(() => client.close());
     const connection = await connectAsClient(APACHE);
     const target = { admin: aclsThroughBrokers(client), connection, principal: ANONYMOUS_USER, host: CLIENT_ADDRESS };
-    for (const row of ROWS) expect.soft(await runRow(row, target), row.title).toEqual(row.outcomes);
+    for (const row of [...ROWS, ...BEFORE_KIP_679_ROWS])
+      expect.soft(await runRow(row, target), row.title).toEqual(row.outcomes);
   });
 
   describe("in a mixed cluster", () => {

@@ -172,3 +172,13 @@ test("stored security settings count too", () => {
     expect.stringMatching(/^error dynamic config of broker 1: .* Odradek refuses this/),
   ]);
 });
+
+test("names what Kafka 3.6 added and Odradek lacks", () => {
+  expect(problems("odradek", "settings: {transaction.partition.verification.enable: false}", NOTHING)).toEqual([
+    expect.stringMatching(/^warning .* always verified/),
+  ]);
+  const sharedPort = `settings:
+  listeners: PLAINTEXT://127.0.0.1:9092,V6://[::1]:9092
+  listener.security.protocol.map: PLAINTEXT:PLAINTEXT,V6:PLAINTEXT`;
+  expect(() => problems("odradek", sharedPort, NOTHING)).toThrow("more than one listener uses port 9092");
+});

@@ -8,6 +8,7 @@ import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { isDynamicOnly } from "../../kafka/config/dynamic.ts";
 import { isBrokerKey, parseListenerKey } from "../../kafka/config/listener-keys.ts";
 import { splitList } from "../../kafka/config/listeners.ts";
+import type { Acl } from "../../kafka/protocol/acls.ts";
 import type { ConfigTable } from "../../lib/config/key.ts";
 import { maxOf } from "../../lib/collections/lists.ts";
 import { mergeProperties, placeOf, quoteProperty, type Properties, type Property } from "../../lib/java/properties.ts";
@@ -17,6 +18,7 @@ import { membersOf, type BaseService, type ClusterSpec, type Engine } from "../c
 import { hasZooKeeper, isOlder, lineOf, SHARED_PROTOCOL, TESTED_LINES } from "../kraft/versions.ts";
 import { brokerSettings, memberSettings } from "../node-files/settings.ts";
 import { consumerProtocolProblems, type ConsumerProtocolGroups } from "./consumer-protocol.ts";
+import { idempotentWriteProblem } from "./idempotent-write.ts";
 import type { TarballFacts } from "./inspect-tarball.ts";
 import { laterTopicConfig, newerThanApache } from "./later-keys.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
@@ -35,6 +37,8 @@ export interface StoredSettings {
   }[];
   /** Dynamic configs by broker id, or by `<default>` for the cluster's. */
   readonly brokers: ReadonlyMap<string, Readonly<Record<string, string>>>;
+  /** Undefined if they could not be listed. */
+  readonly acls?: readonly Acl[] | undefined;
   readonly hasAddressQuotas?: boolean;
   readonly consumerProtocolGroups?: ConsumerProtocolGroups;
 }
@@ -142,7 +146,12 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
     found.set("ports", warning(`${spec.file}: ports: Apache's engine serves no metrics port: use JMX instead`));
   if (stored === undefined) return problems();
 
-  if (engine === "apache" && isOlder(version, "2.8") && stored.hasAddressQuotas === true)
+  const isApache27 = engine === "apache" && isOlder(version, "2.8");
+  for (const node of isApache27 ? spec.nodes : []) {
+    const problem = idempotentWriteProblem(brokerSettings(spec, node, members), stored.acls);
+    if (problem !== undefined) found.set(problem.message, problem);
+  }
+  if (isApache27 && stored.hasAddressQuotas === true)
     found.set(
       "quotas",
       warning("Apache Kafka 2.7 ignores the quotas of IP addresses (odradek quotas list): use a firewall instead"),

@@ -1,3 +1,4 @@
+import { aclsThroughBrokers } from "../../admin/acls.ts";
 import { takeSnapshot } from "../../admin/health/snapshot.ts";
 import { listQuotas } from "../../admin/quotas.ts";
 import { ClusterAdmin, type ConfigResult } from "../../kafka/client/cluster-admin.ts";
@@ -121,7 +122,7 @@ export async function storedSettings(reach: Reach, cluster: ClusterView): Promis
     );
   try {
     const ids = view.brokers.filter(({ address }) => cluster.brokers.has(address)).map(({ id }) => String(id));
-    const [topics, [defaults, ...brokers], quotas, groups] = await Promise.all([
+    const [topics, [defaults, ...brokers], quotas, groups, acls] = await Promise.all([
       describe(
         "topic",
         view.topics.map(({ name }) => name),
@@ -129,6 +130,8 @@ export async function storedSettings(reach: Reach, cluster: ClusterView): Promis
       describe("broker", ["", ...ids]),
       listQuotas(client),
       new GroupAdmin(client).list().catch(ignoreOperational),
+      // Without an authorizer this fails. The preflight reports unknown ACLs where they matter.
+      aclsThroughBrokers(client).find({}).catch(ignoreOperational),
     ]);
     return {
       topics: view.topics.map(({ name, partitions }, index) => ({
@@ -140,6 +143,7 @@ export async function storedSettings(reach: Reach, cluster: ClusterView): Promis
         ["<default>", from("DYNAMIC_DEFAULT_BROKER_CONFIG", defaults)],
         ...brokers.map((result) => [result.resource.name, from("DYNAMIC_BROKER_CONFIG", result)] as const),
       ]),
+      acls,
       hasAddressQuotas: quotas.some(({ entity }) => entity.ip !== undefined),
       consumerProtocolGroups: groups?.filter(({ type }) => type === "consumer") ?? "unknown",
     };

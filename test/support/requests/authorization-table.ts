@@ -243,10 +243,6 @@ export const ROWS: readonly Row[] = [
   row(apis.apiVersions, 3, { clientSoftwareName: "test", clientSoftwareVersion: "1" }, "OK"),
   row(apis.produce, 8, produceOf(["t", "u"]), both(TOPIC), { "Write Topic:t": ONLY_T }),
   row(apis.produce, 8, produceOf(["missing"]), `missing ${TOPIC}`, { "Write Topic:missing": `missing ${UNKNOWN}` }),
-  row(apis.produce, 8, produceOf(["t", "u"], producer), both(CLUSTER), {
-    "IdempotentWrite Cluster": both(TOPIC),
-    "Write Topic:t": ONLY_T,
-  }),
   row(apis.produce, 8, produceOf(["missing"], { ...producer, transactional: true }, "x"), `missing ${TRANSACTION}`, {
     "Write TransactionalId:x": `missing ${TOPIC}`,
     "Write Topic:missing": `missing ${UNKNOWN}`,
@@ -352,7 +348,7 @@ export const ROWS: readonly Row[] = [
     "Delete Topic:t": ONLY_T,
   }),
   row(apis.initProducerId, 4, { transactionalId: null, transactionTimeoutMs: 0 }, CLUSTER, {
-    "Write Topic:t": CLUSTER,
+    "Read Topic:t": CLUSTER,
     "IdempotentWrite Cluster": "OK",
   }),
   row(apis.initProducerId, 4, { transactionalId: "x", transactionTimeoutMs: 60_000 }, TRANSACTION, {
@@ -425,15 +421,20 @@ export const ROWS: readonly Row[] = [
   row(apis.listPartitionReassignments, 0, { timeoutMs: 1000, topics: null }, CLUSTER, { "Describe Cluster": "OK" }),
 ];
 
-/** APIs and versions that 2.7.1 lacks. Source: KafkaApis.scala of 3.8.0. */
+/** APIs, versions and rules that 2.7.1 lacks. Source: KafkaApis.scala of 3.8.0. */
 export const NEWER_ROWS: readonly Row[] = [
-  row(apis.produce, 9, produceOf(["t", "u"], { ...producer, producerId: 7_000_001 }), both(TOPIC), {
-    "Write Topic:t": ONLY_T,
-  }),
-  row(apis.initProducerId, 5, { transactionalId: null, transactionTimeoutMs: 0 }, CLUSTER, {
-    "Read Topic:t": CLUSTER,
-    "Write Topic:u": "OK",
-  }),
+  // KIP-679 applies to the versions of 2.7.1 too.
+  ...[3, 8, 9].map((version) =>
+    row(apis.produce, version, produceOf(["t", "u"], { ...producer, producerId: 7_000_000 + version }), both(TOPIC), {
+      "Write Topic:t": ONLY_T,
+    }),
+  ),
+  ...[0, 4, 5].map((version) =>
+    row(apis.initProducerId, version, { transactionalId: null, transactionTimeoutMs: 0 }, CLUSTER, {
+      "Read Topic:t": CLUSTER,
+      "Write Topic:u": "OK",
+    }),
+  ),
   row(
     apis.offsetFetch,
     8,
@@ -502,5 +503,16 @@ export const NEWER_ROWS: readonly Row[] = [
   row(apis.shareGroupHeartbeat, 1, { ...member, memberEpoch: 0 }, GROUP, { "Read Group:g": "UNSUPPORTED_VERSION" }),
   row(apis.streamsGroupHeartbeat, 0, { ...member, memberEpoch: 0, endpointInformationEpoch: 0 }, GROUP, {
     "Read Group:g": "UNSUPPORTED_VERSION",
+  }),
+];
+
+/** Only for Apache Kafka 2.7.1, which lacks KIP-679. The deployer warns of this before a swap. */
+export const BEFORE_KIP_679_ROWS: readonly Row[] = [
+  row(apis.produce, 8, produceOf(["t", "u"], producer), both(CLUSTER), {
+    "IdempotentWrite Cluster": both(TOPIC),
+    "Write Topic:t": ONLY_T,
+  }),
+  row(apis.initProducerId, 4, { transactionalId: null, transactionTimeoutMs: 0 }, CLUSTER, {
+    "Write Topic:t": CLUSTER,
   }),
 ];

@@ -151,7 +151,7 @@ export function addAcls(program: Command, directory: string, run: RunAdmin): voi
   const withRoles = (name: string, description: string): Command =>
     command(name, description)
       .option("--producer", "what a producer needs on the topics and transactional IDs")
-      .option("--idempotent", "with --producer: also IdempotentWrite, which idempotent clients before Kafka 3.8 need")
+      .option("--idempotent", "with --producer: also IdempotentWrite, which Apache's brokers before Kafka 2.8 require")
       .option("--consumer", "what a consumer needs on the topics and groups");
   command("list", "list all ACLs, or those that apply to a resource").action((options: AclsOptions) =>
     run((io) => listCommand(options, io)),

@@ -45,7 +45,7 @@ const grant = z.object({
     .default(WILDCARD),
 });
 
-/** A producer also gets IdempotentWrite: Java's producers are idempotent by default, and need it before 3.8. */
+/** A producer also gets IdempotentWrite: Java's producers are idempotent by default, and need it on Apache 2.7. */
 function aclsFor({ roles, operations, ...given }: z.output<typeof grant>): Acl[] {
   const [producer, consumer] = [roles.includes("producer"), roles.includes("consumer")];
   const has = (type: Acl["resourceType"]): boolean => given.resources.some((one) => one.resourceType === type);

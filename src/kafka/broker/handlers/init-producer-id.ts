@@ -14,8 +14,6 @@ import type { ProducerIds } from "../producers/producer-ids.ts";
 type Request = Decoded<typeof initProducerId.request>;
 
 const PRODUCER_FENCED_FROM = 4;
-/** Only brokers with KIP-679 have this version. They give an id to every client that may write to some topic. */
-const WRITE_SUFFICES_FROM = 5;
 
 /**
  * InitProducerId, versions 0 to 5. An idempotent producer gets a new id with epoch 0, and nothing is stored. A
@@ -57,10 +55,8 @@ export function initProducerIdRoute(
   }
 }
 
-function requiredActions({ transactionalId }: Request, apiVersion: number): Action[] {
+/** As in Kafka 2.8 and later (KIP-679), every client that may write to some topic gets an id. */
+function requiredActions({ transactionalId }: Request): Action[] {
   if (transactionalId !== null) return [onTransactionalId("Write", transactionalId)];
-  const action = onCluster("IdempotentWrite");
-  return [
-    apiVersion < WRITE_SUFFICES_FROM ? action : { ...action, impliedBy: { operation: "Write", resource: ANY_TOPIC } },
-  ];
+  return [{ ...onCluster("IdempotentWrite"), impliedBy: { operation: "Write", resource: ANY_TOPIC } }];
 }

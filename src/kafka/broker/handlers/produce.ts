@@ -6,7 +6,7 @@ import { produceRules } from "../../log/log-config.ts";
 import { RETAINED_BATCHES } from "../../log/producers/producer-entry.ts";
 import { ParallelValidation, type ProducedBatch } from "../../log/work/parallel-validation.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";
-import { onCluster, onTopic, onTransactionalId, type Action } from "../../network/authorizer.ts";
+import { onTopic, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import {
   closeConnection,
   eachItem,
@@ -68,9 +68,6 @@ type Request = Decoded<typeof produce.request>;
 
 /** From this version on a request holds one v2 batch per partition; before, any number of messages in any format. */
 const BATCHES_FROM = 3;
-
-/** Only brokers with KIP-679 have this version, and they do not ask for IdempotentWrite. */
-const WRITE_SUFFICES_FROM = 9;
 
 /** The cost of a partition, without its records: RecordWork paces those. */
 const PARTITION_ITEMS = 0.25;
@@ -333,18 +330,16 @@ function describe(index: number, produced: Produced): PartitionResponse {
   };
 }
 
-/** As in Kafka, the first batch of each partition decides whether the request is transactional or idempotent. */
-function producerActions({ transactionalId, topicData }: Request, apiVersion: number): Action[] {
-  let isIdempotent = false;
+/** As in Kafka, the first batch of each partition decides whether the request is transactional. */
+function producerActions({ transactionalId, topicData }: Request): Action[] {
   for (const { partitionData } of topicData) {
     for (const { records } of partitionData) {
       const batch = records?.[0] ?? NO_BATCH;
       if (!hasBatchHeader(batch)) continue;
       if (batchIsTransactional(batch, 0)) return [onTransactionalId("Write", transactionalId ?? "")];
-      isIdempotent ||= apiVersion < WRITE_SUFFICES_FROM && batchProducerId(batch, 0) !== NO_PRODUCER_ID;
     }
   }
-  return isIdempotent ? [onCluster("IdempotentWrite")] : [];
+  return [];
 }
 
 /** Undefined unless `producerActions` requires the right to write to the request's transactional id. */
