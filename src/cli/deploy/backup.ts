@@ -7,9 +7,14 @@ import { withSiteCluster } from "./inspect.ts";
 type Options = commands.BackupOptions & { readonly file: string };
 
 export function backup(path: string, options: Options, io: AdminIo): Promise<number> {
-  return withSiteCluster(options, io, (target, siteIo) => commands.backup(path, target, options, siteIo));
+  return onSite(commands.backup, path, options, io);
 }
 
 export function restore(path: string, options: Options, io: AdminIo): Promise<number> {
-  return withSiteCluster(options, io, (target, siteIo) => commands.restore(path, target, options, siteIo));
+  return onSite(commands.restore, path, options, io);
+}
+
+function onSite(command: typeof commands.backup, path: string, options: Options, io: AdminIo): Promise<number> {
+  io.err(`Contacting the servers of ${options.file}`);
+  return withSiteCluster(options, io, (target, siteIo) => command(path, target, options, siteIo));
 }

@@ -2,15 +2,18 @@ import { Readable } from "node:stream";
 import { isDeepStrictEqual } from "node:util";
 import type { CheckResult } from "../../admin/finding.ts";
 import { brokersOf, FURTHER_BROKERS, hostOfBroker, numberOf } from "../../deploy/cluster-file/brokers.ts";
+import type { Service } from "../../deploy/cluster-file/spec.ts";
 import { ALL_SERVICES, SERVICES, settingsPath, STEP_SECONDS_MAX } from "../../deploy/layout.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import { all, changeServer, Executor } from "../../deploy/roll/execute.ts";
-import { haltScript, recoverScript } from "../../deploy/roll/scripts.ts";
+import { haltScript, recoverInput, recoverScript } from "../../deploy/roll/scripts.ts";
+import { serviceEnvironment } from "../../deploy/survey/environment.ts";
 import { hasData, servicesOn, unitOf, type Survey, type Visit } from "../../deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
-import { changesMember, needsStop, type Plan } from "../../recover/orders.ts";
+import { counted } from "../../lib/text/wording.ts";
+import { changesMember, needsStop, type Order, type Plan } from "../../recover/orders.ts";
 import { planRecovery } from "../../recover/plan/plan.ts";
 import { parseReports, refusal, type Report } from "../../recover/report.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
@@ -36,24 +39,18 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
       throw refusal(
         `${spec.file} has engine: ${spec.engine}, so the servers lack this command. See docs/operate/recover.md`,
       );
-    const backup = await readBackup(host.disk, options);
+    io.err(`Contacting ${counted(spec.nodes.length, "server")}`);
     const survey = await surveySite(site, { locks: options.plan !== true });
     const servers = reportingServers(site, survey, lost);
     const reporters = servers.flatMap((visit) => reportersOn(site, visit));
     const roster = brokersOf(spec).map(({ id }) => id);
     const hostOf = spec.sharesHosts === true ? hostOfBroker : undefined;
     const makePlan = async (): Promise<Plan> => {
-      const reports = await Promise.all(reporters.map((reporter) => reportOf(site, reporter)));
+      const reports = await readReports(site, reporters, io.err);
+      const backup = await readBackup(host.disk, options);
       return planRecovery({ reports, lost, clusterId, backup, roster, hostOf, wallMs: host.clock.wallMs() });
     };
-    const carryOut = async ({ orders }: Plan): Promise<void> => {
-      for (const order of orders) {
-        const { visit, words } = must(reporters[order.server], "server");
-        const script = recoverScript(spec, [...words, "--carry-out"], changesMember(order));
-        const input = Readable.from([JSON.stringify(order)]);
-        await changeServer(site, visit.place, "the recovery", script, { input, timeoutMs: TIMEOUT_MS });
-      }
-    };
+    const carryOut = ({ orders }: Plan): Promise<void> => carryOutOrders(site, reporters, orders, say);
     const ask = (): Promise<void> => requireConsent("Carry out this plan?", options);
     const plan = await makePlan();
     if (!needsStop(plan)) {
@@ -63,6 +60,7 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
     }
 
     requireAllServers(site, survey, lost);
+    io.err("Checking that the servers can be deployed");
     const prepare = (found: Survey): Promise<Prepared> =>
       prepareDeploy(site, { locks: false, downloads: userDownloads(io) }, { ...found, isRecovered: true });
     // The recovery itself resolves what is left out.
@@ -89,6 +87,7 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
       for (const loss of final.losses.filter((line) => !plan.losses.includes(line))) say(`Also lost: ${loss}`);
       say("Writing ZooKeeper's data");
       await carryOut(final);
+      say(`Deploying ${spec.file}`);
       await start(await prepare(await surveySite(site, { locks: false })), options, io);
     });
   };
@@ -161,6 +160,8 @@ function requireAllServers({ spec }: Site, { servers, departed }: Survey, lost: 
 /** A server's own `odradek recover`, with the arguments that name the files of one broker and any member. */
 interface Reporter {
   readonly visit: Visit;
+  /** The command gets the environment of this service. */
+  readonly service: Service;
   readonly words: readonly string[];
 }
 
@@ -176,8 +177,9 @@ function reportersOn(site: Site, visit: Visit): Reporter[] {
     );
   const further = found
     .filter((service) => numberOf(service) <= brokers)
-    .map((service) => ["--server-config", settingsPath(spec, service)]);
-  return [nodeArguments(site, visit), ...further].map((words) => ({ visit, words }));
+    .map((service) => ({ visit, service, words: ["--server-config", settingsPath(spec, service)] }));
+  const hasBroker = facts?.files.has(settingsPath(spec, "kafka")) === true;
+  return [{ visit, service: hasBroker ? "kafka" : "zookeeper", words: nodeArguments(site, visit) }, ...further];
 }
 
 function nodeArguments({ spec }: Site, { place, facts }: Visit): string[] {
@@ -195,11 +197,57 @@ function nodeArguments({ spec }: Site, { place, facts }: Visit): string[] {
   ];
 }
 
-async function reportOf(site: Site, { visit, words }: Reporter): Promise<Report> {
+type Say = (line: string) => void;
+
+/** The new metadata is written before any other data is given up. Then the servers work in parallel. */
+async function carryOutOrders(
+  site: Site,
+  reporters: readonly Reporter[],
+  orders: readonly Order[],
+  say: Say,
+): Promise<void> {
+  const reporterOf = ({ server }: Order): Reporter => must(reporters[server], "server");
+  let doneCount = 0;
+  const inTurn = async (list: readonly Order[]): Promise<void> => {
+    for (const order of list) {
+      const reporter = reporterOf(order);
+      const { place } = reporter.visit;
+      const script = recoverScript(site.spec, [...reporter.words, "--carry-out"], changesMember(order));
+      const input = await inputFor(site, reporter, JSON.stringify(order));
+      await changeServer(site, place, "the recovery", script, { input, timeoutMs: TIMEOUT_MS });
+      say(`  ${placeText(place)}: change ${++doneCount} of ${orders.length} is done`);
+    }
+  };
+  await inTurn(orders.filter(({ kind }) => kind === "write-metadata"));
+  const others = orders.filter(({ kind }) => kind !== "write-metadata");
+  const visits = [...new Set(reporters.map(({ visit }) => visit))];
+  await all(visits.map((visit) => inTurn(others.filter((order) => reporterOf(order).visit === visit))));
+}
+
+async function inputFor({ fleet, spec }: Site, { visit, service }: Reporter, text?: string): Promise<Readable> {
+  const environment = await serviceEnvironment(await fleet.login(visit.place), spec, service);
+  return Readable.from([recoverInput(environment, text)]);
+}
+
+function readReports(site: Site, reporters: readonly Reporter[], say: Say): Promise<Report[]> {
+  say("Reading the servers' data");
+  let doneCount = 0;
+  return Promise.all(
+    reporters.map(async (reporter) => {
+      const report = await reportOf(site, reporter);
+      say(`  ${placeText(reporter.visit.place)}: read (${++doneCount} of ${reporters.length})`);
+      return report;
+    }),
+  );
+}
+
+async function reportOf(site: Site, reporter: Reporter): Promise<Report> {
+  const { visit, words } = reporter;
   const name = placeText(visit.place);
   const script = recoverScript(site.spec, [...words, "--report"], false);
   const ssh = await site.fleet.login(visit.place);
-  const output = await ssh.run(script, { timeoutMs: TIMEOUT_MS }).catch((error: unknown) => {
+  const input = await inputFor(site, reporter);
+  const output = await ssh.run(script, { input, timeoutMs: TIMEOUT_MS }).catch((error: unknown) => {
     if (errorCode(error) !== "ERR_REMOTE") throw error;
     const { message } = toError(error);
     throw refusal(

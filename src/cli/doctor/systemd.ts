@@ -6,6 +6,7 @@ import { promisify } from "node:util";
 import type { UnitFacts } from "../../admin/doctor/facts.ts";
 import { missingMount } from "../../admin/doctor/mounts.ts";
 import { ignoreCodes, ignoreOperational, isError } from "../../lib/error.ts";
+import { ENVIRONMENT_PROPERTIES, unitEnvironment } from "../../lib/unit-environment.ts";
 
 export interface Unit extends UnitFacts {
   /** The words of ExecStart. */
@@ -108,4 +109,10 @@ export async function unitsOf(units: readonly Unit[], file: string): Promise<Uni
 /** The unit's `--override key=value` arguments. */
 export function overridesOf({ argv }: Unit): string[] {
   return argv.filter((word, index) => word.startsWith("--override") || argv[index - 1] === "--override");
+}
+
+/** The unit's variables, without those in files that this user may not read. */
+export async function environmentOf({ name }: Unit): Promise<Record<string, string>> {
+  const shown = await output("systemctl", "show", `--property=${ENVIRONMENT_PROPERTIES}`, "--", name);
+  return unitEnvironment(shown ?? "", textOf);
 }

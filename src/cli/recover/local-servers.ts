@@ -8,9 +8,10 @@ import { unlessMissing } from "../../recover/broker-disks.ts";
 import type { Order } from "../../recover/orders.ts";
 import { carryOut, directoriesFor, type Server } from "../../recover/server.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { ensembleSecurityOf, securityOf } from "../connection/client-security.ts";
+import { securityOf } from "../connection/client-security.ts";
+import { ownEnsembleSecurity } from "../../node/installed/credentials.ts";
 import { loadNode, nodePropertiesOf, type NodeFiles } from "../../node/installed/files.ts";
-import { overridesOf, serverUnits, unitsOf } from "../doctor/systemd.ts";
+import { environmentOf, overridesOf, serverUnits, unitsOf } from "../doctor/systemd.ts";
 
 /** The nodes of this machine, as a recovery needs them. */
 
@@ -24,7 +25,9 @@ export async function loadServer(io: AdminIo, files: NodeFiles, myId: string | u
       : reading;
   };
   const [unit] = files.server === undefined ? [] : await unitsOf((await serverUnits()) ?? [], files.server);
-  const node = await loadNode({ disk: { readFile } }, files, unit && overridesOf(unit));
+  // The unit's KAFKA_OPTS may name a JAAS file. A variable that the operator sets for this command takes precedence.
+  const environment = { ...(unit && (await environmentOf(unit))), ...process.env };
+  const node = await loadNode({ disk: { readFile } }, files, unit && overridesOf(unit), environment);
   const errors = [...(node.broker?.errors ?? []), ...(node.member?.errors ?? [])];
   if (errors.length > 0)
     throw new OperationalError("ERR_CONFIG", joined(["correct the node's files first:", ...errors], "\n  "));
@@ -37,7 +40,7 @@ export async function loadServer(io: AdminIo, files: NodeFiles, myId: string | u
   const broker = {
     config,
     security: await securityOf({ nodeProperties }, io),
-    zookeeperSecurity: await ensembleSecurityOf({ nodeProperties }, host),
+    zookeeperSecurity: await ownEnsembleSecurity(host, nodeProperties, environment),
     login: user === undefined ? undefined : { mechanism, user, password },
   };
   return { broker, member };

@@ -332,6 +332,16 @@ export function haltScript(spec: ClusterSpec, service: Service): Script {
   return step(spec, [bash`halt ${service}`]);
 }
 
+/** Reads variables up to an empty one, and then runs its arguments. */
+const WITH_VARIABLES = 'while IFS= read -r -d "" pair && [ -n "$pair" ]; do export "$pair"; done; exec "$@"';
+
+/** The standard input of `recoverScript`. Variables may hold passwords, which `ps` would show in a command line. */
+export function recoverInput(environment: Readonly<Record<string, string>>, commandInput = ""): string {
+  // Node's options are for the broker's own process: they may open a port or load an agent.
+  const variables = Object.entries(environment).filter(([name]) => name !== "NODE_OPTIONS");
+  return [...variables.map(([name, value]) => `${name}=${value}`), "", commandInput].join("\0");
+}
+
 /** Runs the server's own `odradek recover` as the broker's user. The member's directories may be lost with its data. */
 export function recoverScript(spec: ClusterSpec, words: readonly string[], writesMember: boolean): Script {
   return step(spec, [
@@ -345,7 +355,7 @@ export function recoverScript(spec: ClusterSpec, words: readonly string[], write
           make_directory "$path"
           [ -z "$owner" ] || hand_over "$path" "$owner"
         done`,
-    bash`cd /; run_as "$owner" "$install/bin/odradek" recover ${words}`,
+    bash`cd /; run_as "$owner" bash --norc -c ${WITH_VARIABLES} - "$install/bin/odradek" recover ${words}`,
   ]);
 }
 

@@ -13,6 +13,7 @@ import type { Address } from "../../lib/network/address.ts";
 import { ConfigError } from "../../lib/config/read.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { JaasFile } from "../../lib/java/jaas-file.ts";
+import type { Environment } from "../../lib/java/java-options.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
@@ -73,10 +74,11 @@ export async function loadNode(
   { disk }: { readonly disk: Pick<Disk, "readFile"> },
   { server, zookeeper }: NodeFiles,
   overrides: readonly string[] = [],
+  brokerEnvironment: Environment = process.env,
 ): Promise<LoadedNode> {
   return {
     broker: await loadFile(server, async (file) => {
-      const loaded = await loadBrokerConfig(disk, file, overrides, process.env);
+      const loaded = await loadBrokerConfig(disk, file, overrides, brokerEnvironment);
       parseConnectString(loaded.config.zookeeperConnect);
       return loaded;
     }),
