@@ -41,5 +41,5 @@ test("with allow.everyone.if.no.acl.found, only an ACL on the cluster stops prod
 });
 
 test("says so if the ACLs are unknown", () => {
-  expect(warnings(undefined)).toEqual([expect.stringContaining("could not be listed")]);
+  expect(warnings("unknown")).toEqual([expect.stringContaining("could not be listed")]);
 });

@@ -18,14 +18,14 @@ const NEEDS =
   "Apache Kafka 2.7 stops an idempotent producer, which is Java's default, unless it has IdempotentWrite on the cluster";
 const GRANT = "kafka-acls.sh --add --cluster --operation IdempotentWrite --allow-principal PRINCIPAL";
 
-/** For a change to Apache Kafka 2.7. `settings` are a broker's, and `acls` is undefined if they could not be listed. */
+/** For a change to Apache Kafka 2.7. `settings` are a broker's. */
 export function idempotentWriteProblem(
   settings: Properties,
-  acls: readonly Acl[] | undefined,
+  acls: readonly Acl[] | "unknown",
 ): EngineProblem | undefined {
   const setting = (key: string): string => settings.get(key)?.value.trim() ?? "";
   if (setting("authorizer.class.name") === "") return undefined;
-  if (acls === undefined) return warning(`${NEEDS}. The ACLs could not be listed: check them with odradek acls list`);
+  if (acls === "unknown") return warning(`${NEEDS}. The ACLs could not be listed: check them with odradek acls list`);
 
   const superUsers = new Set(setting("super.users").split(/\s*;\s*/));
   const allowsWithoutAcls = setting("allow.everyone.if.no.acl.found").toLowerCase() === "true";

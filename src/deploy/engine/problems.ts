@@ -37,8 +37,7 @@ export interface StoredSettings {
   }[];
   /** Dynamic configs by broker id, or by `<default>` for the cluster's. */
   readonly brokers: ReadonlyMap<string, Readonly<Record<string, string>>>;
-  /** Undefined if they could not be listed. */
-  readonly acls?: readonly Acl[] | undefined;
+  readonly acls?: readonly Acl[] | "unknown";
   readonly hasAddressQuotas?: boolean;
   readonly consumerProtocolGroups?: ConsumerProtocolGroups;
 }
@@ -148,7 +147,7 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
 
   const isApache27 = engine === "apache" && isOlder(version, "2.8");
   for (const node of isApache27 ? spec.nodes : []) {
-    const problem = idempotentWriteProblem(brokerSettings(spec, node, members), stored.acls);
+    const problem = idempotentWriteProblem(brokerSettings(spec, node, members), stored.acls ?? []);
     if (problem !== undefined) found.set(problem.message, problem);
   }
   if (isApache27 && stored.hasAddressQuotas === true)

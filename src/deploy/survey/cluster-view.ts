@@ -143,7 +143,7 @@ export async function storedSettings(reach: Reach, cluster: ClusterView): Promis
         ["<default>", from("DYNAMIC_DEFAULT_BROKER_CONFIG", defaults)],
         ...brokers.map((result) => [result.resource.name, from("DYNAMIC_BROKER_CONFIG", result)] as const),
       ]),
-      acls,
+      acls: acls ?? "unknown",
       hasAddressQuotas: quotas.some(({ entity }) => entity.ip !== undefined),
       consumerProtocolGroups: groups?.filter(({ type }) => type === "consumer") ?? "unknown",
     };
