@@ -29,6 +29,8 @@ export interface ClusterStatus {
   /** Under-replicated and leaderless partitions, as topic-partition. Undefined if no broker responds. */
   readonly underReplicated: readonly string[] | undefined;
   readonly offline: readonly string[] | undefined;
+  /** The topics that wait for `retention confirm`, if there are any. */
+  readonly retentionSuspended: readonly string[] | undefined;
 }
 
 export interface ReachableNode {
@@ -70,6 +72,7 @@ export async function clusterStatus(
     };
   });
   const states = await Promise.all(asked);
+  const serving = nodes.find((_, at) => states[at]?.broker);
   const level = healthLevel({
     services: states.flatMap(({ member, broker }) => [member !== undefined, broker]),
     hasFullDisk: states.some(isFull),
@@ -81,6 +84,7 @@ export async function clusterStatus(
     nodes: states,
     underReplicated: cluster && partitionsWhere(cluster.topics, isUnderReplicated),
     offline: cluster && partitionsWhere(cluster.topics, isOffline),
+    retentionSuspended: serving && (await probes.suspendedTopics(serving.kafka, cluster?.topics ?? [])),
   };
 }
 

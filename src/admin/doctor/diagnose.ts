@@ -6,6 +6,7 @@ import { checkIds } from "./check-ids.ts";
 import { checkDisks, checkFiles, checkLimits, checkUnits } from "./check-machine.ts";
 import { checkMemory } from "./check-memory.ts";
 import { checkReplication } from "./check-replication.ts";
+import { checkRetention } from "./check-retention.ts";
 import { checkSecurity } from "./check-security.ts";
 import { checkSaturation, checkSharedMachines } from "./check-shared-machines.ts";
 import { checkSyncLimit } from "./check-sync-limit.ts";
@@ -67,7 +68,7 @@ const CHECKS: readonly Check[] = [
     name: "partitions",
     title: "Partitions",
     skip: needsBroker,
-    run: (facts) => [...checkPartitions(facts), ...checkSharedMachines(facts)],
+    run: (facts) => [...checkPartitions(facts), ...checkSharedMachines(facts), ...checkRetention(facts)],
   },
   {
     name: "memory",

@@ -129,6 +129,8 @@ export interface TopicFacts {
   readonly partitions: readonly PartitionDescription[];
   /** Only in a thorough survey: the under-replicated partitions whose leader refuses to serve them. */
   readonly unserved?: readonly number[];
+  /** Only in a thorough survey. */
+  readonly isRetentionSuspended?: boolean;
 }
 
 export function isUp({ registered, advertised }: BrokerFacts): boolean {

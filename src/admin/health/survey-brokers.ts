@@ -6,9 +6,11 @@ import { fullDirectoriesOf } from "../../kafka/client/log-dirs.ts";
 import { isSecurityError, type ClientSecurity } from "../../kafka/client/security.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
+import { isRetentionSuspended } from "../../kafka/protocol/suspended-retention.ts";
 import { formatAddress, sameAddress, type Address } from "../../lib/network/address.ts";
 import { BUILD_CONFIG, validBuild } from "../../lib/build.ts";
 import { errorCode, ignoreOperational } from "../../lib/error.ts";
+import { describeRetention, ownTopicConfigs } from "../retention/topic-configs.ts";
 import { unnamedBuild } from "./builds.ts";
 import {
   REPLICATION_KEYS,
@@ -95,8 +97,16 @@ export class BrokerProbes {
         minInsyncReplicas: replicationSettings(configs?.[index]?.entries ?? [])["min.insync.replicas"],
         partitions,
         unserved: unserved?.get(name) ?? [],
+        isRetentionSuspended: isRetentionSuspended(ownTopicConfigs(configs?.[index]?.entries ?? [])),
       }));
     });
+  }
+
+  /** The topics whose retention is suspended. Undefined if there are none, or if this user may not see that. */
+  async suspendedTopics(at: Address, topics: readonly { readonly name: string }[]): Promise<string[] | undefined> {
+    const results = await this.#with(at, (client) => describeRetention(new ClusterAdmin(client), topics));
+    const suspended = results?.filter(({ entries }) => isRetentionSuspended(ownTopicConfigs(entries))) ?? [];
+    return suspended.length === 0 ? undefined : suspended.map(({ resource }) => resource.name);
   }
 
   /** Only a KRaft broker serves the request. It passes it on to the leading controller, and waits if there is none. */

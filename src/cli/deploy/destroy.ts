@@ -8,9 +8,10 @@ import { vaultDirectory } from "../../deploy/security/vault.ts";
 import { surveySite } from "../../deploy/survey/survey.ts";
 import { counted } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
+import { requireConsent } from "../io/consent.ts";
 import { reportLines } from "../../admin/doctor/report.ts";
 import { ExitCode } from "../io/command-io.ts";
-import { findingsOf, hasProblem, humanOutput, requireConsent, withSite, type SiteOptions } from "./session.ts";
+import { findingsOf, hasProblem, humanOutput, withSite, type SiteOptions } from "./session.ts";
 
 export interface DestroyOptions extends SiteOptions {
   readonly data?: boolean;

@@ -17,12 +17,13 @@ import { changesMember, needsStop, type Order, type Plan } from "../../recover/o
 import { planRecovery } from "../../recover/plan/plan.ts";
 import { parseReports, refusal, type Report } from "../../recover/report.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
+import { requireConsent } from "../io/consent.ts";
 import { present, readBackup, type RecoverOptions } from "../recover/dialogue.ts";
 import { prepareDeploy } from "./deploy.ts";
 import { userDownloads } from "./downloads.ts";
 import { moveReplicas } from "./move-replicas.ts";
 import type { PlanOptions, Prepared } from "./run-plan.ts";
-import { findingsOf, humanOutput, requireConsent, withSite } from "./session.ts";
+import { findingsOf, humanOutput, withSite } from "./session.ts";
 
 /** `recover -f`: the servers report and carry out orders over ssh, and a deploy then starts them. */
 

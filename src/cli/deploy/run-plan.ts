@@ -17,12 +17,13 @@ import { formatAddress } from "../../lib/network/address.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { clientPaths } from "../../node/security/client-files.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
+import { requireConsent } from "../io/consent.ts";
 import { reportLines } from "../../admin/doctor/report.ts";
 import { ExitCode } from "../io/command-io.ts";
 import type { MoveOptions } from "../odradek/maintenance/moves.ts";
 import { moveReplicas } from "./move-replicas.ts";
 import type { SecurityOptions, SecurityPlan } from "./security.ts";
-import { findingsOf, hasProblem, humanOutput, requireConsent, withSite, type SiteOptions } from "./session.ts";
+import { findingsOf, hasProblem, humanOutput, withSite, type SiteOptions } from "./session.ts";
 
 /** What `deploy` and `restart` share: show the checks and the plan, ask, and carry it out. */
 

@@ -1,5 +1,4 @@
 import process from "node:process";
-import { confirm } from "@clack/prompts";
 import type { CheckResult, Finding } from "../../admin/finding.ts";
 import { loadClusterFile } from "../../deploy/cluster-file/load.ts";
 import type { ClusterSpec, HostSpec } from "../../deploy/cluster-file/spec.ts";
@@ -7,7 +6,7 @@ import { Fleet } from "../../deploy/remote/fleet.ts";
 import { tunnelledTls } from "../../deploy/remote/tunnel-connection.ts";
 import { accessOf, readVault } from "../../deploy/security/vault.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
-import { OperationalError, UsageError } from "../../lib/error.ts";
+import { UsageError } from "../../lib/error.ts";
 import type { Printable } from "../../lib/text/printable.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { sudoPasswordFrom } from "./sudo-password.ts";
@@ -70,17 +69,4 @@ export function findingsOf(checks: readonly CheckResult[]): (Finding & { readonl
 
 export function hasProblem(checks: readonly CheckResult[]): boolean {
   return findingsOf(checks).some(({ severity }) => severity === "problem");
-}
-
-/** Throws ERR_USAGE if there is nobody to ask, and ERR_CANCELLED unless the answer is yes. */
-export async function requireConsent(
-  message: string,
-  { yes }: { readonly yes?: boolean },
-  flag = "--yes",
-): Promise<void> {
-  if (yes === true) return;
-  if (!process.stdin.isTTY || !process.stderr.isTTY)
-    throw new UsageError(`there is no terminal to ask on, so nothing was changed: confirm with ${flag}`);
-  if ((await confirm({ message, initialValue: false, output: process.stderr })) !== true)
-    throw new OperationalError("ERR_CANCELLED", "cancelled: nothing was changed");
 }

@@ -8,5 +8,6 @@ export { doctor, status } from "../deploy/inspect.ts";
 export { logs } from "../deploy/logs.ts";
 export { recover } from "../deploy/recover.ts";
 export { restart } from "../deploy/restart.ts";
+export { confirmSiteRetention } from "../deploy/retention.ts";
 export { init } from "../odradek/servers/init.ts";
 export { recoverHere } from "../recover/on-server.ts";

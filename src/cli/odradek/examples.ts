@@ -33,6 +33,7 @@ export const EXAMPLES: readonly string[] = [
   "backup /mnt/backups/kafka --file cluster.yaml",
   "restore /mnt/backups/kafka --bootstrap new1:9092 --zookeeper new1:2181",
   "recover --file cluster.yaml --lost 3 --plan",
+  "retention confirm --file cluster.yaml --plan",
   "users create alice",
   "acls add --principal alice --producer --topic orders",
   "quotas set --user alice producer_byte_rate=1048576",

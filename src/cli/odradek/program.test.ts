@@ -19,7 +19,7 @@ test.each(EXAMPLES)("odradek %s parses, and is in the command's help", async (ex
 });
 
 test.each([
-  ["re", "registry restart rebalance restore recover"],
+  ["re", "registry restart rebalance restore recover retention"],
   ["help to", "topics"],
   ["_", ""],
   ["topics d", "describe delete"],

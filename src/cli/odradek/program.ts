@@ -25,6 +25,7 @@ import { addQuotas } from "./access/quotas.ts";
 import { addRebalance } from "./maintenance/rebalance.ts";
 import { addRegistry, addRegistryOptions } from "./registry/registry.ts";
 import { addRecover } from "./maintenance/recover.ts";
+import { addRetention } from "./maintenance/retention.ts";
 import { addSchemas } from "./registry/schemas.ts";
 import { addSetAside } from "./maintenance/set-aside.ts";
 import { status } from "./health/status.ts";
@@ -198,6 +199,7 @@ program.commandsGroup("Move, back up and recover data:");
 addRebalance(program, DEFAULT_DIRECTORY, administering);
 addBackup(program, DEFAULT_DIRECTORY, administering);
 addRecover(program, DEFAULT_DIRECTORY, administering);
+addRetention(program, DEFAULT_DIRECTORY, administering);
 addSetAside(program, DEFAULT_DIRECTORY, administering);
 
 program.commandsGroup("Control access:");

@@ -10,7 +10,7 @@ import { requireRecent } from "../../recover/plan/report-age.ts";
 import { nodeText, parseReports, refusal, type Report } from "../../recover/report.ts";
 import { surveyServer } from "../../recover/server.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { requireConsent } from "../deploy/session.ts";
+import { requireConsent } from "../io/consent.ts";
 import type { NodeFiles } from "../../node/installed/files.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { present, readBackup, type RecoverOptions } from "./dialogue.ts";

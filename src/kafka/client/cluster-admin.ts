@@ -229,7 +229,7 @@ export class ClusterAdmin {
   /** Returns results in the order of `resources`. A broker's config is requested from that broker, others from any. */
   async describeConfigs(
     resources: readonly ConfigResource[],
-    { synonyms }: { readonly synonyms: boolean },
+    { synonyms, keys }: { readonly synonyms: boolean; readonly keys?: readonly string[] },
   ): Promise<ConfigResult[]> {
     const perBroker = new Map<number | "any", ConfigResource[]>();
     for (const resource of resources) {
@@ -243,7 +243,7 @@ export class ClusterAdmin {
         const wanted = requested.map(({ type, name }) => ({
           resourceType: RESOURCE_TYPES[type],
           resourceName: name,
-          configurationKeys: null,
+          configurationKeys: keys ?? null,
         }));
         const { response } = await this.#client.retry({ again: () => false }, () =>
           this.#client.send(

@@ -23,7 +23,7 @@ const UNSET_MAX_LAG = SUSPENDED + FORMER_MAX + 1;
 const MIN_LAG = "min.compaction.lag.ms";
 const MAX_LAG = "max.compaction.lag.ms";
 const LIMIT_KEYS = ["retention.ms", "retention.bytes", MIN_LAG];
-const KEYS = [...LIMIT_KEYS, MAX_LAG];
+export const SUSPENDABLE_KEYS: readonly string[] = [...LIMIT_KEYS, MAX_LAG];
 
 /** For a topic whose configs are lost. It counts as suspended, and keeps all its records even after it is resumed. */
 export const LOST_CONFIGS: OwnConfigs = {
@@ -41,7 +41,7 @@ export function isRetentionSuspended(configs: OwnConfigs): boolean {
 }
 
 export function suspendedKeys(configs: OwnConfigs): string[] {
-  return KEYS.filter((key) => isSuspendedValue(configs[key]));
+  return SUSPENDABLE_KEYS.filter((key) => isSuspendedValue(configs[key]));
 }
 
 /** Returns all the configs, changed so that neither retention nor compaction deletes a record. Idempotent. */

@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import { throwIfFailed } from "../../../admin/admin.ts";
 import { alterConfigs } from "../../../admin/configs.ts";
+import { ownTopicConfigs } from "../../../admin/retention/topic-configs.ts";
 import {
   addPartitions,
   createTopic,
@@ -15,9 +16,11 @@ import {
 import { outcomeText, type TopicDescription } from "../../../kafka/client/cluster-admin.ts";
 import type { KafkaClient } from "../../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
+import { isRetentionSuspended } from "../../../kafka/protocol/suspended-retention.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { SCHEMAS_TOPIC } from "../../../schemas/topic.ts";
 import { printText, type AdminIo } from "../../connection/admin-session.ts";
+import { suspensionNote } from "../../print/retention.ts";
 import { partitionLine, topicLine } from "../../print/topics.ts";
 import {
   clusterCommand,
@@ -91,6 +94,7 @@ export async function describeNamedTopics(
           internal,
           configs: Object.fromEntries(configs.map((config) => [config.name, config.value])),
           partitions,
+          ...(isRetentionSuspended(ownTopicConfigs(configs)) && { retentionSuspended: true }),
         })),
       ),
     );
@@ -98,6 +102,8 @@ export async function describeNamedTopics(
     for (const { topic, configs, partitions } of shown) {
       if (filter === undefined) printText(io.out, topicLine(topic, { configs }));
       for (const partition of partitions) printText(io.out, partitionLine(topic.name, partition));
+      const own = ownTopicConfigs(configs);
+      if (filter === undefined && isRetentionSuspended(own)) io.err(suspensionNote(topic.name, own));
     }
   }
   return reportAbsent(absent, io) ? ExitCode.failed : ExitCode.ok;

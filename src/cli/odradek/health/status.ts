@@ -7,6 +7,7 @@ import {
   type ClusterFacts,
 } from "../../../admin/health/facts.ts";
 import { isOffline, isUnderReplicated, partitionsWhere } from "../../../admin/health/predicates.ts";
+import { BrokerProbes } from "../../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../../admin/health/target.ts";
 import { memberText, portErrorText, portText } from "../../../admin/health/wording.ts";
@@ -18,6 +19,7 @@ import type { RegistryFacts } from "../../../deploy/schema-registry/health.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { loadNode } from "../../../node/installed/files.ts";
+import { suspensionReminder } from "../../print/retention.ts";
 import { fittedTable, MISSING } from "../../print/table.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { requireTarget, securedTarget, subjectOf, type SubjectOptions } from "../subject.ts";
@@ -53,6 +55,9 @@ export async function surveyedStatus(
   const healthy = isSurveyHealthy(cluster) && causes.length === 0;
   const underReplicated = topics && partitionsWhere(topics, isUnderReplicated);
   const offline = topics && partitionsWhere(topics, isOffline);
+  const serving = cluster.brokers.find(isUp)?.advertised?.address;
+  const probes = new BrokerProbes(io.host, options.timeout, target.security);
+  const retentionSuspended = serving && (await probes.suspendedTopics(serving, topics ?? []));
   const members = cluster.members.map(({ id, address, state }) => ({
     id: id ?? null,
     address: formatAddress(address),
@@ -93,6 +98,7 @@ export async function surveyedStatus(
         brokers,
         registries,
         ...partitionLists,
+        retentionSuspended,
         causes: causes.length === 0 ? undefined : causes,
         ...more?.json,
       }),
@@ -132,6 +138,7 @@ export async function surveyedStatus(
       for (const line of fittedTable(["SERVICE", "ID", "ADDRESS", "STATE", "BUILD"], rows)) io.out(line);
     for (const line of [...causes, ...partitionLines({ underReplicated, offline }), ...(more?.lines ?? [])])
       io.out(line);
+    for (const line of suspensionReminder(retentionSuspended)) io.out(line);
   }
   if (!healthy) for (const line of hints(cluster)) io.err(line);
   return healthy ? ExitCode.ok : ExitCode.failed;
@@ -175,7 +182,7 @@ async function localStatus(directory: string, options: StatusOptions, io: AdminI
   return told.healthy ? ExitCode.ok : ExitCode.failed;
 }
 
-function lines({ nodes, underReplicated, offline }: ClusterStatus): string[] {
+function lines({ nodes, underReplicated, offline, retentionSuspended }: ClusterStatus): string[] {
   const rows = nodes.map(({ id, pid, member, broker, controller, build, fullDirectories }) => [
     String(id),
     pid === undefined ? "-" : String(pid),
@@ -186,6 +193,7 @@ function lines({ nodes, underReplicated, offline }: ClusterStatus): string[] {
   return [
     ...fittedTable(["NODE", "PROCESS", "ZOOKEEPER", "BROKER", "BUILD"], rows),
     ...partitionLines({ underReplicated, offline }),
+    ...suspensionReminder(retentionSuspended),
   ];
 }
 
