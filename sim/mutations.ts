@@ -541,6 +541,27 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "nodes",
   },
   {
+    name: "a recovered member votes with the epoch that the recovery made up",
+    file: "zookeeper/quorum/zab/history.ts",
+    find: "if (recoveredFrom === undefined) return",
+    replace: "return",
+    by: { file: "recover", title: "a node that was only cut off" },
+  },
+  {
+    name: "a broker that a recovery gave up joins with its data",
+    file: "kafka/znodes/recovery.ts",
+    find: "generation > 0 && generation < replacementStartsAt",
+    replace: "false",
+    by: { file: "recover-scenarios", title: "a broker that was taken for lost keeps" },
+  },
+  {
+    name: "a recovery leaves the survivor's retention in effect",
+    file: "kafka/protocol/suspended-retention.ts",
+    find: "canDelete ? String(SUSPENDED + value) : text",
+    replace: "text",
+    by: { file: "recover-scenarios", title: "an outdated retention" },
+  },
+  {
     name: "compaction goes past the last stable offset",
     file: "kafka/log/log.ts",
     find: "Math.min(this.recoveryPoint, this.lastStableOffset,",

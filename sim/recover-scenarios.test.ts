@@ -3,9 +3,11 @@ import { adminOf } from "../src/admin/admin.ts";
 import { diagnose } from "../src/admin/doctor/diagnose.ts";
 import { surveyCluster } from "../src/admin/health/survey.ts";
 import { abortTransaction, planAbort } from "../src/admin/transactions.ts";
+import { isRetentionSuspended } from "../src/kafka/protocol/suspended-retention.ts";
 import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
 import { transactionalProducer } from "./kafka/transaction-clients.ts";
 import { copyDisk, restoreDisk } from "./operators/disk-copy.ts";
+import { recoverByMistake } from "./operators/mistaken-recovery.ts";
 import { play } from "./operators/play.ts";
 import { loseDisks, nodesOf, recover, stopAll } from "./operators/recover.ts";
 import { ORDERS, type Site } from "./operators/site.ts";
@@ -57,7 +59,7 @@ test("a topic that the surviving member never heard of is rebuilt with its ident
     await site.healAndCheck();
     expect(await znode(site, "/brokers/topics/newest")).toMatchObject({ czxid });
     for (const topic of ["newer", "newest"])
-      expect((await znode(site, `/config/topics/${topic}`)).config["retention.ms"]).toBe("-1");
+      expect(isRetentionSuspended((await znode(site, `/config/topics/${topic}`)).config)).toBe(true);
   }));
 
 test("transactions that were open when ZooKeeper's data was lost are committed and aborted", () =>
@@ -210,3 +212,35 @@ test.each([[[2, 1]], [[1, 2]]])(
       await site.healAndCheck();
     }),
 );
+
+const MISTAKE = { survivor: 1, outdated: "the survivor", goesOn: false, cuts: [], isRepeated: false } as const;
+
+test("an outdated retention deletes none of the survivor's records", () =>
+  play(3, (site) => recoverByMistake(site, { ...MISTAKE, truth: "both are lost" })));
+
+test("a broker that was taken for lost keeps its records until a plan has named them", () =>
+  play(3, (site) => recoverByMistake(site, { ...MISTAKE, truth: "one is stopped", goesOn: true })));
+
+test("a member that was taken for lost does not overrule the survivor with older data", () =>
+  play(3, (site) =>
+    recoverByMistake(site, { ...MISTAKE, truth: "one is stopped", outdated: "the node that returns" }),
+  ));
+
+test("a broker that was taken for lost while it ran stops when it reaches the recovered ZooKeeper", () =>
+  play(1, async (site) => {
+    const { cluster, world } = site;
+    for (const id of [1, 3]) await site.stop(id);
+    await site.failOver(ORDERS);
+    await site.write(ORDERS);
+    cluster.members[0].kill();
+    world.net.isolate(cluster.node(2));
+    await recover(site, { on: [cluster.members[0], cluster.node(1), cluster.node(3)], lost: [2] });
+    for (const id of [1, 3]) await site.start(id);
+    site.refusals = [];
+    world.net.heal();
+    await site.until("broker 2 stops", () => !cluster.node(2).up);
+    expect(site.refusals).toHaveLength(1);
+    stopAll(site);
+    await recover(site);
+    await site.healAndCheck();
+  }));

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { requireRecent } from "../src/recover/plan/report-age.ts";
+import { recoverByMistake } from "./operators/mistaken-recovery.ts";
 import { play } from "./operators/play.ts";
 import { loseDisks, nodesOf, recover, stopAll, survey } from "./operators/recover.ts";
 import { ORDERS } from "./operators/site.ts";
@@ -43,4 +44,16 @@ test("ZooKeeper's data is rebuilt from the disks, a replica that is behind does 
         expect(() => requireRecent([own], given)).toThrow("has run since these reports were written: broker 2");
     },
     "/kafka/a",
+  ));
+
+test("a node that was only cut off follows the live majority after its recovery", () =>
+  play(3, (site) =>
+    recoverByMistake(site, {
+      survivor: 3,
+      outdated: "the survivor",
+      truth: "both run",
+      goesOn: false,
+      cuts: [],
+      isRepeated: false,
+    }),
   ));

@@ -10,6 +10,7 @@ import { drawRounds, FAULT_KINDS } from "./nodes-draw.ts";
 import { runNodes } from "./nodes.ts";
 import { drawOperations, OPERATION_KINDS, runOperators } from "./operators.ts";
 import { drawOutages, OUTAGE_KINDS, runOutages } from "./outages.ts";
+import { drawMistakes, MISTAKE_KINDS, runRecoveries } from "./recoveries.ts";
 import { runTwins } from "./twins.ts";
 import { drawFaults, TWIN_KINDS } from "./twins/draw.ts";
 import { draw as drawEnsemble } from "./zookeeper/draw.ts";
@@ -27,6 +28,7 @@ export const WORLDS: ReadonlyMap<string, WorldDefinition> = new Map([
   ["ensemble", defineWorld({ kinds: member.FAULT_KINDS, run: runEnsemble, plan: (seed) => drawEnsemble(seed).plan })],
   ["operators", defineWorld({ kinds: OPERATION_KINDS, run: runOperators, plan: drawOperations })],
   ["outages", defineWorld({ kinds: OUTAGE_KINDS, run: runOutages, plan: drawOutages })],
+  ["recoveries", defineWorld({ kinds: MISTAKE_KINDS, run: runRecoveries, plan: drawMistakes })],
   ["twins", defineWorld({ kinds: TWIN_KINDS, run: runTwins, plan: drawFaults })],
 ]);
 

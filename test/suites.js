@@ -103,6 +103,7 @@ export const SUITES = [
       `${SWEEP} --windows --sweep 20`,
       `${SWEEP} --windows --world operators --sweep 20`,
       `${SWEEP} --windows --world backups --sweep 10`,
+      `${SWEEP} --world recoveries --sweep 100`,
       `${SWEEP} --world outages --sweep 200`,
       `${SWEEP} --world twins --sweep 100`,
       "node dist/sim/main.js --mutations",

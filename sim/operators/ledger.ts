@@ -78,7 +78,7 @@ export class Ledger {
   }
 }
 
-function idsUnder(files: StoredFiles, directory: string): string[] {
+export function idsUnder(files: StoredFiles, directory: string): string[] {
   return files.list(directory).flatMap(({ name, isDirectory }) => {
     const path = `${directory}/${name}`;
     if (isDirectory) return name.endsWith("-delete") ? [] : idsUnder(files, path);

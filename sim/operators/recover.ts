@@ -33,24 +33,26 @@ export async function survey(site: Site, on: readonly SimNode[]): Promise<Report
   return parseReports(JSON.stringify(found), "the reports");
 }
 
-export interface Recovery extends Partial<Pick<Situation, "lost" | "clusterId">> {
+export interface Recovery extends Partial<Pick<Situation, "lost" | "clusterId" | "backup" | "backupAtRecovery">> {
   /** The machines that take part; by default all. */
   readonly on?: readonly SimNode[];
   /** They lose power after this many events of the orders. */
   readonly cutAfter?: number;
+  /** The caller starts the members. */
+  readonly leavesStopped?: boolean;
 }
 
 /** Runs `odradek recover`, and starts the members in the order that it prescribes. */
 export async function recover(site: Site, options: Recovery = {}): Promise<Plan & { readonly isDone: boolean }> {
   const { cluster, world } = site;
-  const { on = cluster.machines, lost = [], clusterId, cutAfter = Infinity } = options;
+  const { on = cluster.machines, lost = [], cutAfter = Infinity } = options;
   const down = on.filter((node) => !node.up);
   for (const node of down) node.start();
   let plan: Plan;
   const progress = { isDone: false };
   try {
     const reports = await survey(site, on);
-    plan = planRecovery({ reports, lost, clusterId, wallMs: must(on[0], "machine").host.clock.wallMs() });
+    plan = planRecovery({ ...options, reports, lost, wallMs: must(on[0], "machine").host.clock.wallMs() });
     const apply = async (): Promise<void> => {
       for (const order of plan.orders) {
         const node = must(on[order.server], "machine");
@@ -66,6 +68,7 @@ export async function recover(site: Site, options: Recovery = {}): Promise<Plan 
       if (cluster.members.includes(node)) node.powerLoss();
       else node.kill();
   }
+  if (options.leavesStopped === true) return { ...plan, ...progress };
   if (progress.isDone && needsStop(plan)) {
     cluster.forgetMemberHistory();
     const order = new Set([must(on[plan.orders[0]?.server ?? -1], "member"), ...cluster.members]);

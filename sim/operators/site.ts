@@ -56,6 +56,8 @@ export class Site {
   readonly deletedBelow = new Map<string, number>();
   /** Set while brokers run with a ZooKeeper that was restored under them. */
   brokersMayExit = false;
+  /** Set once a recovery may have given up brokers that still exist. It collects their refusals to join. */
+  refusals: NodeFailure[] | undefined;
   #clients = 0;
 
   constructor(world: WorldOptions, shape: ClusterShape) {
@@ -83,6 +85,10 @@ export class Site {
   }
 
   #isExpected(failure: NodeFailure): boolean {
+    if (this.refusals !== undefined && errorCode(failure.reason) === "ERR_BROKER_GIVEN_UP") {
+      this.refusals.push(failure);
+      return true;
+    }
     return (
       this.cluster.isExpectedDiskFailure(failure) ||
       (this.brokersMayExit && RESTORE_EXITS.has(errorCode(failure.reason)))

@@ -46,6 +46,7 @@ export const ERROR_CODES = {
     ERR_ZOOKEEPER_SESSION: "The ZooKeeper session ended during an operation. A broker opens a new one.",
     ERR_ZOOKEEPER_SESSION_LOST: "The controller's ZooKeeper session ended. A new controller is elected.",
     ERR_ZOOKEEPER_STALLED: "ZooKeeper is not responding. Check that it has a quorum.",
+    ERR_BROKER_GIVEN_UP: "A broker that `odradek recover` took for lost has returned with its data, and stays out.",
     ERR_ZOOKEEPER_RESTORED: "ZooKeeper was restored from an older copy. Restart all brokers.",
     ERR_ZNODE: "A znode's data is malformed or too large. Correct or remove the znode.",
     ERR_ZNODE_NAME: "A name is not valid in a znode path.",

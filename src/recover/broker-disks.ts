@@ -25,13 +25,15 @@ import { readTopicId } from "../kafka/log/files/topic-id-file.ts";
 import { createEntry, isSetAsideDirectory, isWholeLog, listEntries } from "../kafka/log/set-aside/entry.ts";
 import { batchLastOffset, batchLeaderEpoch, isBatchChecksumValid } from "../kafka/records/batch.ts";
 import type { LogEnd } from "../kafka/replication/repair/peer.ts";
-import { errorCode } from "../lib/error.ts";
+import { errorCode, ignoreCodes } from "../lib/error.ts";
 import { nameOf } from "./elections.ts";
 import { refusal, type BrokerReport, type StoredLog } from "./report.ts";
 
 /** Reads and changes a broker's log directories without loading their logs. */
 
 const INDEX_ENTRY_BYTES = 8;
+/** Enough to tell whether two replicas have diverged, while a report of many partitions stays small. */
+const EPOCHS_REPORTED = 8;
 const WINDOW_BYTES = 1024 * 1024;
 
 /** Changes no file, so the broker may be running. */
@@ -53,9 +55,11 @@ export async function readBrokerDisks(
     }
     first ??= owner;
     const { brokerId, clusterId = "" } = owner;
-    if (brokerId !== (config.brokerId < 0 ? first : config).brokerId || owner.clusterId !== first.clusterId)
+    const expectedId = config.brokerId < 0 ? first.brokerId : config.brokerId;
+    if (brokerId !== expectedId || owner.clusterId !== first.clusterId)
       throw refusal(
-        `${path} belongs to broker ${brokerId} of cluster ${clusterId}, which does not match broker.id or the other log.dirs. Correct them`,
+        `${path} belongs to broker ${brokerId} of cluster ${clusterId}, which does not match broker.id or the other ` +
+          "log.dirs. Correct them",
       );
     generation = Math.max(generation, (await readGenerationFile(disk, path, { brokerId, clusterId }))?.from ?? 0);
     activeMs = Math.max(activeMs, (await disk.stat(`${path}/${GENERATION_FILE}`))?.modifiedMs ?? 0);
@@ -83,10 +87,12 @@ async function readLogs(disk: Disk, path: string): Promise<StoredLog[]> {
     const { topic, partition, kind } = parsePartitionDirectory(name, path);
     if (kind !== "current") continue;
     const state = decodeSideFile(await readTextFile(disk, `${directory}/${STATE_FILE}`)) as StoredState | undefined;
+    const epochs = await readCheckpoint(disk, `${directory}/${LEADER_EPOCH_FILE}`, parseLeaderEpochs);
     logs.push({
       topic,
       partition,
-      ...(await readLogEnd(disk, directory)),
+      ...(await readLogEnd(disk, directory, epochs?.at(-1)?.epoch)),
+      epochs: epochs?.slice(-EPOCHS_REPORTED).map(({ epoch, startOffset }) => [epoch, startOffset]),
       highWatermark: highWatermarks?.get(name) ?? 0,
       identity: state?.identity,
       topicId: await readTopicId(disk, directory),
@@ -94,25 +100,31 @@ async function readLogs(disk: Disk, path: string): Promise<StoredLog[]> {
       wasCompacted: cleaned?.has(name) === true,
     });
   }
-  return logs.toSorted((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1));
+  return logs.toSorted(byName);
+}
+
+function byName(a: StoredLog, b: StoredLog): number {
+  if (a.topic === b.topic) return a.partition - b.partition;
+  return a.topic < b.topic ? -1 : 1;
 }
 
 async function baseOffsets(disk: Disk, directory: string): Promise<number[]> {
   return ((await unlessMissing(disk.readDirectory(directory))) ?? [])
     .flatMap(({ name }) => parseSegmentFile(name) ?? [])
-    .flatMap(({ kind, stage, offset }) => (kind === "log" && stage === "live" ? offset : []))
+    .filter(({ kind, stage }) => kind === "log" && stage === "live")
+    .map(({ offset }) => offset)
     .toSorted((a, b) => a - b);
 }
 
-async function readLogEnd(disk: Disk, directory: string): Promise<LogEnd> {
+/** `lastEpoch` is the checkpoint's, for a log that retention has emptied. */
+async function readLogEnd(disk: Disk, directory: string, lastEpoch = -1): Promise<LogEnd> {
   const bases = await baseOffsets(disk, directory);
   for (const base of bases.toReversed()) {
     const end = await unlessMissing(readSegmentEnd(disk, directory, base));
     if (end !== undefined) return end;
   }
   const offset = bases.at(-1) ?? 0;
-  const epochs = await readCheckpoint(disk, `${directory}/${LEADER_EPOCH_FILE}`, parseLeaderEpochs);
-  return { offset, epoch: offset === 0 ? -1 : (epochs?.at(-1)?.epoch ?? -1) };
+  return { offset, epoch: offset === 0 ? -1 : lastEpoch };
 }
 
 /** The end of its last intact batch. The search starts at the last index entry, unless that leads to none. */
@@ -171,10 +183,7 @@ async function readCheckpoint<T>(
 }
 
 export function unlessMissing<T>(reading: Promise<T>): Promise<T | undefined> {
-  return reading.catch((error: unknown) => {
-    if (errorCode(error) !== "ENOENT") throw error;
-    return undefined;
-  });
+  return reading.catch(ignoreCodes("ENOENT"));
 }
 
 export async function acceptLoss(disk: Disk, { logDirs }: BrokerConfig, partitions: readonly string[]): Promise<void> {
@@ -187,6 +196,9 @@ export async function joinCluster({ disk, clock }: Host, { logDirs }: BrokerConf
   const setAsideMs = Math.floor(clock.wallMs());
   const owners = new Map<string, DirectoryOwner>();
   for (const path of logDirs) {
+    const owner = await readDirectoryOwner(disk, path);
+    if (owner?.clusterId === clusterId)
+      throw refusal(`${path} has joined the cluster since the plan was made. Run the command again`);
     for (const [index, log] of (await readLogs(disk, path)).entries()) {
       const { topic, partition, offset: endOffset, highWatermark } = log;
       const directory = `${path}/${nameOf(log)}`;
@@ -196,7 +208,6 @@ export async function joinCluster({ disk, clock }: Host, { logDirs }: BrokerConf
       await disk.rename(directory, `${entry}/${nameOf(log)}`);
       await disk.syncDirectory(entry);
     }
-    const owner = await readDirectoryOwner(disk, path);
     if (owner === undefined) continue;
     owners.set(path, owner);
     for (const name of [RECOVERY_POINT_FILE, LOG_START_FILE, HIGH_WATERMARK_FILE, CLEANER_FILE])

@@ -3,7 +3,6 @@ import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import type { LogEnd } from "../kafka/replication/repair/peer.ts";
 import { compareEnds } from "../kafka/replication/repair/plan.ts";
 import { assign, decodeTopic, encodePartitionState, encodeTopic } from "../kafka/znodes/topic.ts";
-import { counted } from "../lib/text/wording.ts";
 import type { Election, HostOf } from "./orders.ts";
 
 /** Choosing a partition's leader, for a stopped cluster and for a running one. */
@@ -46,11 +45,6 @@ export function grouped<T>(items: readonly T[], keyOf: (item: T) => string): Map
 
 export function nameOf({ topic, partition }: TopicPartition): string {
   return partitionName(topic, partition);
-}
-
-/** A line of a plan that names every one of them, or no line if there is none. */
-export function listing(text: string, noun: string, names: readonly string[]): string[] {
-  return names.length === 0 ? [] : [`${text} (${counted(names.length, noun)}): ${names.join(", ")}.`];
 }
 
 export function encodeElection({ leader, leaderEpoch }: Election, controllerEpoch: number): Buffer {

@@ -1,5 +1,8 @@
-import type { Manifest, UserCredentials } from "../backup/format/manifest.ts";
+import type { BackupMetadata } from "../backup/format/metadata.ts";
+import type { Acl } from "../kafka/protocol/acls.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
+import type { ConfigEntity } from "../kafka/znodes/config.ts";
+import type { RecoveryRecord } from "../kafka/znodes/recovery.ts";
 import type { BrokerSettings, Report } from "./report.ts";
 
 /** The planner's input and output, which are plain data. */
@@ -18,17 +21,19 @@ export interface Situation {
   /** Which cluster to keep, if the disks have records of several. */
   readonly clusterId?: string | undefined;
   readonly backup?: Backup | undefined;
+  /** The same backup as it was at the last recovery, before scheduled runs copied what that recovery left. */
+  readonly backupAtRecovery?: Backup | undefined;
   readonly wallMs: number;
 }
 
-export interface Backup {
-  readonly manifest: Pick<Manifest, "clusterId" | "startedMs" | "problems" | "topics" | "users" | "acls" | "quotas">;
-  readonly credentials: readonly UserCredentials[];
+export interface Backup extends BackupMetadata {
+  /** As the operator gave it, for the commands that a plan names. */
+  readonly directory: string;
 }
 
 export interface Plan {
   /** `survivor` and `rebuild` replace ZooKeeper's data, and need all servers stopped. */
-  readonly kind: "nothing" | "partitions" | "survivor" | "rebuild";
+  readonly kind: "nothing" | "partitions" | "settings" | "survivor" | "rebuild";
   readonly summary: string;
   readonly steps: readonly string[];
   readonly losses: readonly string[];
@@ -38,6 +43,8 @@ export interface Plan {
   readonly orders: readonly Order[];
 }
 
+export type PlanText = Pick<Plan, "steps" | "losses" | "advice">;
+
 /** `server` is an index into the reports. */
 export type Order = { readonly server: number } & (
   | ({ readonly kind: "write-metadata" } & NewMetadata)
@@ -46,12 +53,15 @@ export type Order = { readonly server: number } & (
   | { readonly kind: "join-cluster"; readonly clusterId: string }
   | { readonly kind: "accept-loss"; readonly partitions: readonly string[] }
   | { readonly kind: "elect"; readonly elections: readonly Election[] }
+  | { readonly kind: "change-settings"; readonly changes: SettingChanges; readonly recovery: RecoveryRecord }
 );
 
 export interface NewMetadata {
   /** The history to start from; undefined for an empty tree. */
   readonly base: { readonly name: string; readonly zxid: number } | undefined;
   readonly epoch: number;
+  /** Set if a member did not report, and so may still have a newer history. See `EpochFiles.recoveredFrom`. */
+  readonly recoveredFrom?: number | undefined;
   readonly chroot: string;
   readonly owners: BrokerSettings["znodeOwners"];
   readonly znodes: readonly NewZnode[];
@@ -66,6 +76,22 @@ export interface NewZnode {
   /** `CZXID@CTIME`, if the znode is to have its former identity. */
   readonly created?: string | undefined;
   readonly keepsExisting?: boolean;
+  /** For a config: the keys whose stored values stay, because the plan knows only their digests. */
+  readonly keptKeys?: readonly string[];
+}
+
+/** Settings are topic configs, users, ACLs and quotas. */
+export interface SettingChanges {
+  readonly configs: readonly ConfigChange[];
+  readonly addedAcls: readonly Acl[];
+  readonly removedAcls: readonly Acl[];
+}
+
+/** The entity's new config is `values` and the stored values of `keptKeys`. */
+export interface ConfigChange {
+  readonly entity: ConfigEntity;
+  readonly values: Readonly<Record<string, string>>;
+  readonly keptKeys: readonly string[];
 }
 
 /** Makes `leader` the only in-sync replica, so that the controller can elect no other. */
@@ -80,5 +106,5 @@ export function needsStop({ kind }: Plan): boolean {
 }
 
 export function changesMember({ kind }: Order): boolean {
-  return kind === "write-metadata" || kind === "empty-member" || kind === "copy-member";
+  return ["write-metadata", "empty-member", "copy-member"].includes(kind);
 }

@@ -1,7 +1,13 @@
+import { createHash } from "node:crypto";
 import * as z from "zod/mini";
+import { aclSchema } from "../backup/format/manifest.ts";
+import { configEntityTypes } from "../kafka/znodes/paths.ts";
 import { OperationalError } from "../lib/error.ts";
 
-/** What one server has. A plan is made from these alone, so they can travel between servers as JSON. */
+/**
+ * What one server has. A plan is made from these alone, so they can travel between servers as JSON. `recover -f` also
+ * reads the reports of servers that run 0.6.0, so every later field is optional.
+ */
 
 const ids = z.array(z.int());
 const settings = z.record(z.string(), z.string());
@@ -13,6 +19,8 @@ const storedLog = z.object({
   ...at,
   ...end,
   highWatermark: z.int(),
+  /** The last leader epochs, each with its start offset, oldest first. */
+  epochs: z.optional(z.array(z.tuple([z.int(), z.int()]))),
   identity: z.optional(z.object({ cluster: creation, topic: creation })),
   /** From Apache Kafka 2.8 and later. */
   topicId: z.optional(z.string()),
@@ -53,6 +61,30 @@ const broker = z.object({
 
 const partitionState = { ...at, replicas: ids, isr: ids, leaderEpoch: z.int() };
 
+/** When a broker or a tool last wrote a znode; 0 if a recovery did. */
+const changedMs = z.number();
+
+const access = z.object({
+  acls: z.array(z.object({ acl: aclSchema, changedMs })),
+  /** Users, clients and addresses with their quotas. A digest stands in for each SCRAM credential. */
+  entities: z.array(z.object({ type: z.enum(configEntityTypes), name: z.string(), config: settings, changedMs })),
+});
+
+const recovery = z.object({
+  recoveredMs: z.number(),
+  settingsMs: z.number(),
+  givenUp: z.record(z.string(), z.int()),
+  /** The brokers that have not started since. */
+  notStarted: ids,
+});
+
+const storedTopic = z.object({
+  name: z.string(),
+  created: z.optional(creation),
+  configs: z.optional(settings),
+  changedMs: z.optional(changedMs),
+});
+
 /** Kafka's znodes under one chroot. */
 const metadata = z.object({
   chroot: z.string(),
@@ -64,14 +96,23 @@ const metadata = z.object({
   generations: z.record(z.string(), z.int()),
   /** When a broker last wrote one of these znodes. */
   activeMs: z.optional(z.number()),
-  topics: z.array(z.object({ name: z.string(), created: z.optional(creation), configs: z.optional(settings) })),
+  topics: z.array(storedTopic),
   partitions: z.array(z.object(partitionState)),
+  /** The topics whose deletion has been ordered, but has not finished. */
+  deleting: z.optional(z.array(z.string())),
+  /** The cluster's dynamic defaults of the topic configs that delete records. */
+  retention: z.optional(settings),
+  /** Left out if it would make the report too large. */
+  access: z.optional(access),
+  recovery: z.optional(recovery),
 });
 
 const history = z.object({
   /** `version-2`, or a copy beside it. */
   name: z.string(),
   zxid: z.int(),
+  /** See `EpochFiles.recoveredFrom`. */
+  recoveredFrom: z.optional(z.int()),
   damage: z.optional(z.string()),
   clusters: z.array(metadata),
 });
@@ -106,6 +147,7 @@ export type StoredLog = z.infer<typeof storedLog>;
 export type BrokerSettings = z.infer<typeof brokerSettings>;
 export type BrokerReport = z.infer<typeof broker>;
 export type Metadata = z.infer<typeof metadata>;
+export type StoredAccess = z.infer<typeof access>;
 export type History = z.infer<typeof history>;
 export type MemberReport = z.infer<typeof member>;
 export type StuckPartition = z.infer<typeof stuckPartition>;
@@ -124,6 +166,11 @@ export function parseReports(text: string, origin: string): Report[] {
   throw refusal(
     `${origin} is not a server's report: ${problem}. Write it with this version's odradek recover --report`,
   );
+}
+
+/** Lets a plan compare a stored SCRAM credential with a backup's, although no report has it. */
+export function digestOf(credential: string): string {
+  return createHash("sha256").update(credential).digest("base64");
 }
 
 export function nodeText(of: Report): string {

@@ -5,7 +5,8 @@ import { must } from "../lib/assert.ts";
 import type { MemberConfig } from "../zookeeper/config/member-config.ts";
 import { acceptLoss, joinCluster, readBrokerDisks } from "./broker-disks.ts";
 import { settingsOf, type BrokerSetup } from "./broker-settings.ts";
-import { elect, readLive } from "./live.ts";
+import { changeSettings, elect } from "./live/change.ts";
+import { readLive } from "./live/read.ts";
 import { copyHistory, directoriesOf, readHistories, replaceHistory, setHistoryAside } from "./member-disks.ts";
 import { changesMember, type Order } from "./orders.ts";
 import { refusal, type Report } from "./report.ts";
@@ -65,6 +66,8 @@ export function carryOut(host: Host, server: Server, order: Order): Promise<void
       return acceptLoss(host.disk, must(broker, "broker").config, order.partitions);
     case "elect":
       return elect(host, must(broker, "broker"), order.elections);
+    case "change-settings":
+      return changeSettings(host, must(broker, "broker"), order.changes, order.recovery);
   }
 }
 

@@ -103,3 +103,39 @@ test("a local cluster whose members have all lost their data is rebuilt", { time
   expect(JSON.parse(stdout)).toMatchObject({ kind: "rebuild", changed: true });
   expect(await kcat("-C -t t -e -q")).toBe("one\ntwo\n");
 });
+
+test(
+  "a second run applies the backup that the first lacked, although a scheduled one has run since",
+  { timeout: 180_000 },
+  async () => {
+    const place = await freePlace();
+    const backup = temporaryDirectory();
+    onTestFinished(() => backup.remove());
+    onTestFinished(() => place.remove());
+    const succeed = async (line: string): Promise<string> => {
+      const result = await odradek([...line.split(" "), "--dir", place.directory]);
+      expect(result).toMatchObject({ code: 0 });
+      return result.stdout;
+    };
+    const whileUp = async (work: () => Promise<void>): Promise<void> => {
+      const { process: cluster } = await up(place, ["--secure", "--nodes", "1"]);
+      await work().finally(() => cluster.stop());
+    };
+    await whileUp(async () => {
+      await succeed("topics create t --config retention.ms=7654321");
+      await succeed("acls add --principal till --producer --topic t");
+      await succeed(`backup ${backup.path}`);
+    });
+    for (const name of readdirSync(place.directory, { recursive: true }).map(String))
+      if (name.endsWith("/version-2")) rmSync(join(place.directory, name), { recursive: true });
+    await succeed("recover --yes");
+    await whileUp(async () => {
+      await succeed(`backup ${backup.path}`);
+      const again = `recover --backup ${backup.path} --yes --json`;
+      expect(JSON.parse(await succeed(again))).toMatchObject({ kind: "settings", changed: true });
+      await eventually("the ACL is back", async () => (await succeed("acls list")).includes("till"));
+      expect(await succeed("retention confirm --yes")).toContain("7654321");
+      expect(JSON.parse(await succeed(again))).toMatchObject({ kind: "nothing" });
+    });
+  },
+);

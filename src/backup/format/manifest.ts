@@ -96,8 +96,18 @@ const topicCopy = z.object({
   groups: z.array(groupOffset),
 });
 
+export const aclSchema = z.object({
+  resourceType: z.enum(namesOf(RESOURCE_TYPE_CODES)),
+  name: z.string(),
+  patternType: z.enum(namesOf(PATTERN_TYPE_CODES)),
+  principal: z.string(),
+  host: z.string(),
+  operation: z.enum(namesOf(OPERATION_CODES)),
+  permission: z.enum(namesOf(PERMISSION_CODES)),
+});
+
 /** When the last run that could read each kind began. A kind is missing if no run could, or the cluster has it disabled. */
-const readTimes = z.partialRecord(z.enum(["acls", "users", "quotas"]), count);
+const readTimes = z.partialRecord(z.enum(["acls", "users", "passwords", "quotas"]), count);
 
 const manifestSchema = z.object({
   id: z.string(),
@@ -112,17 +122,7 @@ const manifestSchema = z.object({
   readMs: z.optional(readTimes),
   topics: z.array(topicCopy),
   users: z.array(z.object({ name: z.string(), copied: z.boolean() })),
-  acls: z.array(
-    z.object({
-      resourceType: z.enum(namesOf(RESOURCE_TYPE_CODES)),
-      name: z.string(),
-      patternType: z.enum(namesOf(PATTERN_TYPE_CODES)),
-      principal: z.string(),
-      host: z.string(),
-      operation: z.enum(namesOf(OPERATION_CODES)),
-      permission: z.enum(namesOf(PERMISSION_CODES)),
-    }),
-  ),
+  acls: z.array(aclSchema),
   quotas: z.array(
     z.object({
       entity: z.object({ user: entityName, clientId: entityName, ip: entityName }),

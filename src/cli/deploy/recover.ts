@@ -14,11 +14,10 @@ import { must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import { counted } from "../../lib/text/wording.ts";
 import { changesMember, needsStop, type Order, type Plan } from "../../recover/orders.ts";
-import { planRecovery } from "../../recover/plan/plan.ts";
 import { parseReports, refusal, type Report } from "../../recover/report.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { requireConsent } from "../io/consent.ts";
-import { present, readBackup, type RecoverOptions } from "../recover/dialogue.ts";
+import { planWithBackup, present, type RecoverOptions } from "../recover/dialogue.ts";
 import { prepareDeploy } from "./deploy.ts";
 import { userDownloads } from "./downloads.ts";
 import { moveReplicas } from "./move-replicas.ts";
@@ -48,8 +47,14 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
     const hostOf = spec.sharesHosts === true ? hostOfBroker : undefined;
     const makePlan = async (): Promise<Plan> => {
       const reports = await readReports(site, reporters, io.err);
-      const backup = await readBackup(host.disk, options);
-      return planRecovery({ reports, lost, clusterId, backup, roster, hostOf, wallMs: host.clock.wallMs() });
+      return planWithBackup(host.disk, options, {
+        reports,
+        lost,
+        clusterId,
+        roster,
+        hostOf,
+        wallMs: host.clock.wallMs(),
+      });
     };
     const carryOut = ({ orders }: Plan): Promise<void> => carryOutOrders(site, reporters, orders, say);
     const ask = (): Promise<void> => requireConsent("Carry out this plan?", options);

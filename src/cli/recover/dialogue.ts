@@ -1,7 +1,9 @@
-import { readCredentials, requireManifest } from "../../backup/format/manifest.ts";
+import { readMetadata } from "../../backup/format/metadata.ts";
 import type { Disk } from "../../host/disk.ts";
 import { absolutePath } from "../../host/real/system.ts";
-import type { Backup, Plan } from "../../recover/orders.ts";
+import type { Backup, Plan, Situation } from "../../recover/orders.ts";
+import { planRecovery, recentRecoveryMs } from "../../recover/plan/plan.ts";
+import { refusal } from "../../recover/report.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
 
@@ -10,16 +12,31 @@ import { ExitCode } from "../io/command-io.ts";
 export interface RecoverOptions {
   readonly lost?: readonly number[];
   readonly backup?: string;
+  readonly until?: number;
   readonly clusterId?: string;
   readonly plan?: boolean;
   readonly yes?: boolean;
   readonly json?: boolean;
 }
 
-export async function readBackup(disk: Disk, { backup }: RecoverOptions): Promise<Backup | undefined> {
-  if (backup === undefined) return undefined;
-  const manifest = await requireManifest(disk, absolutePath(backup));
-  return { manifest, credentials: await readCredentials(disk, absolutePath(backup), manifest) };
+/** Reads the backup that the options name, if any, and plans. */
+export async function planWithBackup(disk: Disk, options: RecoverOptions, situation: Situation): Promise<Plan> {
+  const { backup: directory, until = Infinity } = options;
+  if (directory === undefined) {
+    if (options.until !== undefined)
+      throw refusal("--until selects a version of a backup. Name the backup with --backup");
+    return planRecovery(situation);
+  }
+  const readUntil = async (ms: number): Promise<Backup | undefined> => {
+    const metadata = await readMetadata(disk, absolutePath(directory), ms);
+    return metadata && { ...metadata, directory };
+  };
+  const backup = await readUntil(until);
+  if (backup === undefined)
+    throw refusal(`${directory} has no metadata as old as ${new Date(until).toISOString()}. Give --until a later time`);
+  const recoveredMs = recentRecoveryMs(situation);
+  const backupAtRecovery = recoveredMs === undefined ? undefined : await readUntil(Math.min(until, recoveredMs));
+  return planRecovery({ ...situation, backup, backupAtRecovery });
 }
 
 /** Shows the plan, and calls `apply` unless there is nothing to do. `apply` asks first. */

@@ -5,7 +5,6 @@ import { must } from "../../lib/assert.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { decodeText } from "../../lib/text/text-file.ts";
 import { needsStop, type Order, type Plan } from "../../recover/orders.ts";
-import { planRecovery } from "../../recover/plan/plan.ts";
 import { requireRecent } from "../../recover/plan/report-age.ts";
 import { nodeText, parseReports, refusal, type Report } from "../../recover/report.ts";
 import { surveyServer } from "../../recover/server.ts";
@@ -13,7 +12,7 @@ import type { AdminIo } from "../connection/admin-session.ts";
 import { requireConsent } from "../io/consent.ts";
 import type { NodeFiles } from "../../node/installed/files.ts";
 import { ExitCode } from "../io/command-io.ts";
-import { present, readBackup, type RecoverOptions } from "./dialogue.ts";
+import { planWithBackup, present, type RecoverOptions } from "./dialogue.ts";
 import { carryOutAsOwner, loadServer } from "./local-servers.ts";
 
 export interface OnServerOptions extends RecoverOptions {
@@ -37,7 +36,6 @@ export async function recoverHere(nodes: readonly NodeFiles[], options: OnServer
     await carryOutAsOwner(host, must(servers[0], "node"), JSON.parse(await text(process.stdin)) as Order);
     return ExitCode.ok;
   }
-  const backup = await readBackup(host.disk, options);
   const given: Report[] = [];
   for (const path of options.with ?? [])
     pushAll(given, parseReports(decodeText(await host.disk.readFile(path, USER_FILE_BYTES_MAX)), path));
@@ -49,7 +47,7 @@ export async function recoverHere(nodes: readonly NodeFiles[], options: OnServer
   // This server's own report may be among the files, so that one command line serves on all.
   const others = given.filter((report) => !own.some((one) => nodeText(one) === nodeText(report)));
   const reports = [...own, ...others.map((report) => ({ ...report, live: undefined }))];
-  const plan = planRecovery({ reports, lost, clusterId, backup, wallMs: host.clock.wallMs() });
+  const plan = await planWithBackup(host.disk, options, { reports, lost, clusterId, wallMs: host.clock.wallMs() });
   if (needsStop(plan)) requireRecent(own, given);
   const orders = ownOrders(plan, own);
   const advice = [...nextSteps(plan, reports, own.length), ...plan.advice];
@@ -70,10 +68,18 @@ export async function recoverHere(nodes: readonly NodeFiles[], options: OnServer
 /** A local cluster starts its members together, so each gets the data: empty ones could form a quorum by themselves. */
 function ownOrders(plan: Plan, own: readonly Report[]): Order[] {
   const orders = plan.orders.filter(({ server }) => server < own.length);
-  const source = own[orders.find(({ kind }) => kind === "write-metadata")?.server ?? -1]?.member;
+  const source = writtenMember(orders, own);
+  if (source === undefined) return orders;
   for (const [server, { member }] of own.entries())
-    if (source && member && member !== source) orders.push({ server, kind: "copy-member", dataDir: source.dataDir });
+    if (member !== undefined && member !== source)
+      orders.push({ server, kind: "copy-member", dataDir: source.dataDir });
   return orders;
+}
+
+/** The member that gets the new history. */
+function writtenMember(orders: readonly Order[], reports: readonly Report[]): Report["member"] {
+  const write = orders.find(({ kind }) => kind === "write-metadata");
+  return write && reports[write.server]?.member;
 }
 
 function nextSteps({ orders }: Plan, reports: readonly Report[], ownCount: number): string[] {
@@ -81,7 +87,7 @@ function nextSteps({ orders }: Plan, reports: readonly Report[], ownCount: numbe
   const steps = elsewhere.map(
     (report) => `Run this command, with the same reports, on the server of ${nodeText(report)}.`,
   );
-  const first = reports[orders.find(({ kind }) => kind === "write-metadata")?.server ?? -1]?.member;
+  const first = writtenMember(orders, reports);
   if (first === undefined) return steps;
   if (reports.slice(0, ownCount).filter(({ member }) => member).length >= first.voters.length)
     return [...steps, "Start the members and the brokers."];

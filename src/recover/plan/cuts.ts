@@ -1,10 +1,12 @@
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { listing, nameOf } from "../elections.ts";
+import { nameOf } from "../elections.ts";
 import type { Plan } from "../orders.ts";
+import { listing } from "./text.ts";
 
 /** What it means for records, groups and transactions that partitions go on from an earlier offset. */
 
 export interface Cut extends TopicPartition {
+  readonly replicas: readonly number[];
   /** Undefined if no replica is left. */
   readonly offset: number | undefined;
   /** The start offsets of the open transactions, which only a running broker tells. */
@@ -40,7 +42,8 @@ export function describeCuts(cuts: readonly Cut[], hasUnknown = false): Pick<Pla
       'Before the producers start, run "odradek transactions find-hanging", and abort what it lists.',
       ...open.map(
         ({ topic, partition, start }) =>
-          `Abort an open transaction: "odradek transactions abort --topic ${topic} --partition ${partition} --start-offset ${start} --yes".`,
+          `Abort an open transaction: "odradek transactions abort --topic ${topic} --partition ${partition} ` +
+          `--start-offset ${start} --yes".`,
       ),
       "Before producers and consumers start, lower the offsets that are beyond the new ends. For each group in " +
         '"odradek groups list", run "odradek groups reset GROUP --all-topics --shift-by 0 --execute".',

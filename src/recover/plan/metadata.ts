@@ -1,161 +1,154 @@
-import { LEADER_EPOCH_MARGIN } from "../../kafka/broker/lifecycle/generations.ts";
-import { encodeClusterId, encodeProducerIdBlock } from "../../kafka/znodes/cluster.ts";
-import { encodeGeneration } from "../../kafka/znodes/generation.ts";
+import { encodeClusterId } from "../../kafka/znodes/cluster.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
-import { must } from "../../lib/assert.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
 import { counted } from "../../lib/text/wording.ts";
-import { epochOf, zxid } from "../../zookeeper/protocol/ids.ts";
-import { ascending, listing, nameOf } from "../elections.ts";
-import type { NewZnode, Order, Plan, Situation } from "../orders.ts";
-import { refusal, type BrokerReport, type BrokerSettings, type Metadata } from "../report.ts";
-import { planAccess, planStaleAccess } from "./access.ts";
-import { chooseSource, isOutvoted, rankSources, unlistedLogs, type Source } from "./source.ts";
-import { newest, planTopics } from "./topics.ts";
+import { epochOf, makeZxid, zxid } from "../../zookeeper/protocol/ids.ts";
+import { ascending, nameOf } from "../elections.ts";
+import type { NewMetadata, Order, Plan, PlanText } from "../orders.ts";
+import type { BrokerReport } from "../report.ts";
+import { compareWithBackup } from "./backup-records.ts";
+import { planCounters } from "./counters.ts";
+import { holdersOfMetadata } from "./diagnosis.ts";
+import { assertSafeMetadata } from "./invariants.ts";
+import type { Inventory } from "./inventory.ts";
+import { describeOutcomes, electLeaders, type PartitionOutcome } from "./partitions.ts";
+import { requireEnoughBrokers, znodeOwners } from "./refusals.ts";
+import { planSettings, settingZnodes } from "./settings.ts";
+import { ensembleZxid, type Source } from "./source.ts";
+import { joinTexts, listing } from "./text.ts";
+import { clusterCreation, findTopics, topicZnode, type FoundTopic } from "./topics.ts";
 import { acceptances, lostByRepairs } from "./waiting.ts";
 
 /** Covers the elections of ZooKeeper leaders and of controllers that only the lost servers knew of. */
 const EPOCH_MARGIN = 1000;
+
 /**
- * A producer may hold an id that is on no disk. So new ids start at a multiple of the time, which is beyond what a
- * cluster can have handed out, even since an earlier recovery.
+ * Plans ZooKeeper's new data: the best history that is left, if any, corrected from the brokers' disks and the backup.
+ * Nothing can show that a survivor is up to date, so the plan never assumes it. invariants.ts says what it guarantees.
  */
-const PRODUCER_IDS_PER_MS = 1000;
-const PRODUCER_ID_MARGIN = 2 ** 24;
-
-/** Plans ZooKeeper's new data: the best history that is left, if any, corrected from the brokers' disks. */
-export function planMetadata(situation: Situation, clusterId: string): Plan {
-  const { reports, roster, backup } = situation;
-  const brokers = reports
-    .flatMap(({ broker }) => (broker !== undefined && broker.id >= 0 ? broker : []))
-    .toSorted((a, b) => a.id - b.id);
-  const survivors = brokers.filter((one) =>
-    one.clusterId === undefined ? one.logs.length > 0 : one.clusterId === clusterId,
-  );
-  const strangers = brokers.filter((one) => (one.clusterId ?? clusterId) !== clusterId);
-  const { settings } = must(survivors[0], "a broker of the cluster");
-  const ranked = rankSources(reports, survivors, settings.chroot);
-  const source = chooseSource(ranked, clusterId);
-  const target = source ?? ranked[0];
-  if (target === undefined)
-    throw refusal(
-      "ZooKeeper does not serve this cluster, and no member's files were found. Name a member's config file with " +
-        "--zookeeper-config, or add the reports of the members' servers with --with",
-    );
-  const metadata = source?.metadata;
-  const hasMetadata = metadata?.clusterId === clusterId;
-  const { voters } = target.member;
-  const assigned = ascending(metadata?.partitions.flatMap(({ replicas }) => replicas) ?? []);
-  requireAccounted(situation, voters, assigned);
-
-  const present = roster ?? brokers.map(({ id }) => id);
-  const all = ascending([...present, ...assigned, ...situation.lost]);
-  const lost = all.filter((id) => !survivors.some((one) => one.id === id));
-  const logs = survivors.flatMap((one) => one.logs);
-  const lacksTopics = (one: Source): boolean => unlistedLogs(one, logs).some(({ isNewer }) => isNewer);
-  const keepers = ranked.filter(
-    (one) =>
-      one.isCurrent &&
-      !one.isStale &&
-      one.metadata?.clusterId === clusterId &&
-      one.history.damage === undefined &&
-      !lacksTopics(one) &&
-      voters.includes(one.member.id),
-  );
-  if (2 * keepers.length > voters.length && lost.length === 0 && !isOutvoted(reports, clusterId)) {
-    const summary = "Nothing to recover: the brokers and a majority of ZooKeeper's members have their data.";
-    return {
-      kind: "nothing",
-      summary,
-      steps: [],
-      losses: [],
-      advice: [
-        ...listing(
-          "ZooKeeper does not list some logs, so the brokers will not serve them. Unless their topics were deleted, restore them with odradek set-aside after the start",
-          "partition",
-          [...new Set(unlistedLogs(must(keepers[0], "member"), logs).map(nameOf))],
-        ),
-        "The cluster is not running. Start it, or run odradek doctor.",
-      ],
-      orders: [],
-    };
-  }
-  if (!hasMetadata && roster === undefined) requireEnoughBrokers(survivors, all);
-  if ((backup?.manifest.clusterId ?? clusterId) !== clusterId)
-    throw refusal(
-      `the backup is of cluster ${backup?.manifest.clusterId}, and the disks are of ${clusterId}. Check --backup`,
-    );
-
-  // One epoch for all, since a transaction coordinator's must also exceed those in other partitions' markers.
-  const leaderEpoch =
-    highest([...logs.map(({ epoch }) => epoch), ...(metadata?.partitions ?? []).map((one) => one.leaderEpoch)]) +
-    LEADER_EPOCH_MARGIN;
-  const created = metadata?.created ?? newest(logs.map(({ identity }) => identity?.cluster));
-  const isStale = target.isStale || lacksTopics(target) || target.history.damage !== undefined;
-  const topics = planTopics({
-    clusterCreated: created,
-    clusterId,
-    survivors,
-    settings,
-    metadata,
-    isMetadataIncomplete: !hasMetadata || isStale,
-    backup,
-    present,
-    future: roster ?? all,
-    lost,
-    hostOf: situation.hostOf,
-    leaderEpoch,
-  });
-  const access = !hasMetadata
-    ? planAccess(survivors, backup, topics.unknown)
-    : isStale
-      ? planStaleAccess(survivors, backup, topics.unknown, metadata.activeMs ?? 0)
-      : undefined;
-  const zxids = [
-    ...ranked.map(({ history }) => history.zxid),
-    ...logs.map(({ identity }) => Number.parseInt(identity?.topic ?? "0", 10)),
-  ];
-  const write: Order = {
-    server: target.server,
-    kind: "write-metadata",
-    base: source && { name: source.history.name, zxid: source.history.zxid },
-    epoch: epochOf(zxid(highest(zxids))) + EPOCH_MARGIN,
-    chroot: settings.chroot,
-    owners: ownersOf(survivors),
+export function planMetadata(inventory: Inventory, target: Source): Plan {
+  const { reports, roster, clusterId, survivors, strangers, starting, base, metadata, hasMetadata } = inventory;
+  if (!hasMetadata && roster === undefined) requireEnoughBrokers(survivors, inventory.allBrokers);
+  const topics = findTopics(inventory);
+  const outcomes = electLeaders(inventory, topics);
+  const settings = planSettings(inventory, topics, "stopped");
+  const clusterZnode = {
+    path: paths.clusterId,
+    data: encodeClusterId(clusterId).toString(),
+    created: clusterCreation(inventory),
+  };
+  const written: NewMetadata = {
+    base: base && { name: base.history.name, zxid: base.history.zxid },
+    epoch: newEpoch(inventory, target),
+    recoveredFrom: recoveredFrom(inventory, target),
+    chroot: inventory.settings.chroot,
+    owners: znodeOwners(survivors),
     znodes: [
-      ...(hasMetadata ? [] : [{ path: paths.clusterId, data: encodeClusterId(clusterId).toString(), created }]),
-      ...counters(survivors, metadata, situation.wallMs),
-      ...topics.znodes,
-      ...(access?.znodes ?? []),
+      ...(hasMetadata ? [] : [clusterZnode]),
+      ...planCounters(inventory, settings.asOfMs),
+      ...topics.filter(({ isRebuilt }) => isRebuilt).map(topicZnode),
+      ...settingZnodes(inventory, settings.changes),
     ],
-    elections: topics.elections,
+    elections: outcomes.map(({ election }) => election),
     controllerEpoch: (metadata?.controllerEpoch ?? 0) + EPOCH_MARGIN,
   };
-  // A deploy starts all members together that have ever been in a quorum, even if it had no transaction.
-  const others = ranked.filter(
-    ({ isCurrent, server, history }) =>
-      isCurrent &&
-      server !== target.server &&
-      (roster !== undefined || history.zxid > 0 || history.damage !== undefined),
-  );
-  const waiting = topics.elections.filter(({ replicas }) => replicas.some((id) => !present.includes(id)));
+  assertSafeMetadata(inventory, topics, written);
+
+  const emptied = membersToEmpty(inventory, target);
+  const waiting = written.elections.filter(({ replicas }) => replicas.some((id) => !starting.includes(id)));
   const accepted = acceptances(reports, new Set(waiting.map(nameOf)));
-  const ids = (some: readonly { readonly id: number }[]): string[] => ascending(some.map(({ id }) => id)).map(String);
-  const disks = `the disks of broker ${ids(survivors).join(", ")}`;
+  const serverOf = (one: BrokerReport): number => reports.findIndex(({ broker }) => broker === one);
   return {
     kind: hasMetadata ? "survivor" : "rebuild",
-    summary:
-      `The data of cluster ${clusterId} is ${hasMetadata && isStale ? "up to date " : ""}on ${keepers.length} of ${counted(voters.length, "ZooKeeper member")}, ` +
-      `and on ${survivors.length} of ${counted(all.length, "broker")}.`,
+    summary: summaryOf(inventory, target),
+    ...joinTexts([
+      describeServers(inventory, target, emptied),
+      describeOutcomes(inventory, outcomes),
+      describeBackup(inventory, topics, outcomes),
+      { losses: lostByRepairs(accepted) },
+      settings,
+    ]),
+    orders: [
+      // First, so that some member has the cluster whenever the recovery is interrupted.
+      { server: target.server, kind: "write-metadata", ...written },
+      ...emptied.map(({ server }): Order => ({ server, kind: "empty-member" })),
+      ...strangers.map((one): Order => ({ server: serverOf(one), kind: "join-cluster", clusterId })),
+      ...accepted,
+    ],
+  };
+}
+
+/** It differs between members: two that were each recovered as the only survivor must not take their data for equal. */
+function newEpoch(inventory: Inventory, { member }: Source): number {
+  const highest = maxOf(
+    inventory.ranked.map(({ history }) => history.zxid),
+    lastZxidOnDisks(inventory),
+  );
+  return epochOf(zxid(highest)) + EPOCH_MARGIN + ascending(member.voters).indexOf(member.id);
+}
+
+function recoveredFrom(inventory: Inventory, { member, history }: Source): number | undefined {
+  const hasReported = (id: number): boolean => inventory.reports.some((report) => report.member?.id === id);
+  if (member.voters.every(hasReported)) return undefined;
+  const known = inventory.hasMetadata ? ensembleZxid(history) : lastZxidOnDisks(inventory);
+  // It must still beat an empty member.
+  return Math.max(known, makeZxid(1, 1));
+}
+
+/** That of the newest topic's creation. */
+function lastZxidOnDisks({ logs }: Inventory): number {
+  return maxOf(
+    logs.map(({ identity }) => Number.parseInt(identity?.topic ?? "0", 10)),
+    0,
+  );
+}
+
+function membersToEmpty({ ranked, roster }: Inventory, target: Source): Source[] {
+  const others = ranked.filter(({ isCurrent, server }) => isCurrent && server !== target.server);
+  // A deploy starts all members together that have ever been in a quorum, even if it had no transaction.
+  if (roster !== undefined) return others;
+  return others.filter(({ history }) => history.zxid > 0 || history.damage !== undefined);
+}
+
+function summaryOf(inventory: Inventory, { member: { voters } }: Source): string {
+  const { clusterId, survivors, allBrokers, hasMetadata } = inventory;
+  const holders = holdersOfMetadata(inventory, voters).length;
+  const hasOnlyOldCopy = hasMetadata && holders === 0;
+  return (
+    `The data of cluster ${clusterId} is on ${holders} of ${counted(voters.length, "ZooKeeper member")}, ` +
+    `and on ${survivors.length} of ${counted(allBrokers.length, "broker")}.` +
+    (hasOnlyOldCopy ? " A member has a copy that is out of date, damaged or set aside." : "")
+  );
+}
+
+function describeServers(
+  inventory: Inventory,
+  { member, history }: Source,
+  emptied: readonly Source[],
+): Partial<PlanText> {
+  const { brokers, survivors, strangers, returned, lost, withoutData, hasMetadata } = inventory;
+  const survivorIds = survivors.map(({ id }) => id);
+  const from = hasMetadata ? `its ${member.dataDir}/${history.name} and ` : "";
+  return {
     steps: [
-      `Write ZooKeeper's data on member ${target.member.id}, from ${hasMetadata ? `its ${pathOf(target)} and ` : ""}${disks}. What it has now is kept as version-2.before-TIME.`,
-      ...topics.steps,
-      ...(access?.steps ?? []),
+      `Write ZooKeeper's data on member ${member.id}, from ${from}the disks of broker ${survivorIds.join(", ")}. ` +
+        "What it has now is kept as version-2.before-TIME.",
       ...listing(
         "Empty the other members, and keep their data in the same way",
         "member",
-        ids(others.map(({ member }) => member)),
+        ascending(emptied.map((one) => one.member.id)),
       ),
-      ...listing("Set aside the logs of brokers that have joined another cluster", "broker", ids(strangers)),
+      ...listing(
+        "Set aside the logs of brokers that have joined another cluster",
+        "broker",
+        strangers.map(({ id }) => id),
+      ),
+      ...listing(
+        "Use the data of brokers that were taken for lost",
+        "broker",
+        survivorIds.filter((id) => lost.includes(id) || returned.includes(id)),
+      ),
+      ...listing("Give up brokers, which can then only join with empty log directories", "broker", withoutData),
     ],
     losses: [
       ...listing(
@@ -166,100 +159,26 @@ export function planMetadata(situation: Situation, clusterId: string): Plan {
       ...listing(
         "ZooKeeper's data of other clusters, so check zookeeper.connect",
         "cluster",
-        displaced(ranked, source, clusterId),
+        displacedClusters(inventory),
       ),
-      ...topics.losses,
-      ...lostByRepairs(accepted),
-      ...(hasMetadata ? [lostChanges(target, isStale)] : []),
-      ...(access?.losses ?? []),
-      ...(backup?.manifest.problems ?? []).map((problem) => `The backup is incomplete: ${problem}`),
-    ],
-    advice: [...topics.advice, ...(access?.advice ?? [])],
-    orders: [
-      write,
-      ...others.map(({ server }) => ({ server, kind: "empty-member" }) as const),
-      ...strangers.map(
-        (one) =>
-          ({ server: reports.findIndex(({ broker }) => broker === one), kind: "join-cluster", clusterId }) as const,
-      ),
-      ...accepted,
     ],
   };
 }
 
-/** A server that is silent may have the newest data. */
-function requireAccounted(
-  { reports, lost, roster }: Situation,
-  voters: readonly number[],
-  brokers: readonly number[],
-): void {
-  const silent = ascending([
-    ...voters.filter((id) => !reports.some(({ member }) => member?.id === id)),
-    ...brokers.filter((id) => !reports.some(({ broker }) => broker?.id === id)),
-  ]).filter((id) => !lost.includes(id) && roster?.includes(id) !== true);
-  if (silent.length === 0) return;
-  const include =
-    roster === undefined
-      ? 'start it; or run "odradek recover --report >FILE" there, and add --with FILE here'
-      : "add it to the cluster file";
-  throw refusal(
-    `the cluster is not running, and nothing is known of node ${silent.join(", ")}. If it still has its disks, ${include}. ` +
-      `If it is lost for good, give --lost ${ascending([...lost, ...silent]).join()}`,
-  );
-}
-
-/** Nothing lists the brokers any more, but an internal topic is not created with fewer than its replication factor. */
-function requireEnoughBrokers(survivors: readonly BrokerReport[], all: readonly number[]): void {
-  for (const { settings, logs } of survivors)
-    for (const { name, replicationFactor } of settings.internalTopics)
-      if (replicationFactor > all.length && logs.some(({ topic }) => topic === name))
-        throw refusal(
-          `${name} is configured with ${replicationFactor} replicas, but only broker ${all.join(", ")} is known. Add the ` +
-            "other brokers' reports with --with, or their ids with --lost",
-        );
-}
-
-function ownersOf(survivors: readonly BrokerReport[]): BrokerSettings["znodeOwners"] {
-  const anonymous = survivors.find(({ settings }) => settings.znodeOwners?.length === 0);
-  if (anonymous !== undefined)
-    throw refusal(
-      `broker ${anonymous.id} has zookeeper.set.acl=true, but its login to ZooKeeper is unknown. Run the command with the broker's KAFKA_OPTS`,
-    );
-  const owners = new Map(
-    survivors.flatMap(({ settings }) => settings.znodeOwners ?? []).map((one) => [`${one.scheme}:${one.id}`, one]),
-  );
-  return owners.size === 0 ? undefined : [...owners.values()];
-}
-
-/** The generations match the disks, since the plan has already compared the replicas. */
-function counters(survivors: readonly BrokerReport[], metadata: Metadata | undefined, wallMs: number): NewZnode[] {
-  const last = Math.max(Math.floor(wallMs) * PRODUCER_IDS_PER_MS, (metadata?.lastProducerId ?? 0) + PRODUCER_ID_MARGIN);
-  const block = { brokerId: must(survivors[0], "broker").id, first: last, last };
-  return [
-    { path: paths.producerIdBlock, data: encodeProducerIdBlock(block).toString() },
-    ...survivors.map(({ id, generation }) => ({
-      path: paths.generation(id),
-      data: encodeGeneration(generation).toString(),
-    })),
-  ];
-}
-
 /** The clusters that a member has now, and that the new history lacks. */
-function displaced(ranked: readonly Source[], source: Source | undefined, own: string): string[] {
+function displacedClusters({ ranked, base, clusterId: own }: Inventory): string[] {
   const idsIn = ({ history }: Source): string[] => history.clusters.flatMap(({ clusterId }) => clusterId ?? []);
-  const kept = new Set([own, ...(source === undefined ? [] : idsIn(source))]);
+  const kept = new Set([own, ...(base === undefined ? [] : idsIn(base))]);
   return [...new Set(ranked.filter(({ isCurrent }) => isCurrent).flatMap(idsIn))].filter((id) => !kept.has(id));
 }
 
-function lostChanges({ member, history }: Source, isStale: boolean): string {
-  if (!isStale) return `Anything that the other servers accepted while node ${member.id} was down or cut off.`;
-  return `The latest changes to configs, users and ACLs: member ${member.id} is ${history.damage === undefined ? "out of date" : "damaged"}. Check them.`;
-}
-
-function pathOf({ member, history }: Source): string {
-  return `${member.dataDir}/${history.name}`;
-}
-
-function highest(numbers: readonly number[]): number {
-  return numbers.reduce((most, one) => Math.max(most, one), 0);
+function describeBackup(
+  inventory: Inventory,
+  topics: readonly FoundTopic[],
+  outcomes: readonly PartitionOutcome[],
+): Partial<PlanText> {
+  const matched = new Set(topics.map(({ copy }) => copy));
+  const missing = inventory.backup?.manifest.topics.filter((copy) => !matched.has(copy)).map(({ name }) => name);
+  const ends = outcomes.map(({ election, best }) => ({ ...election, offset: best?.offset }));
+  return compareWithBackup(inventory, ends, missing);
 }

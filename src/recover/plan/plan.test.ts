@@ -1,8 +1,10 @@
 import { expect, test } from "vitest";
 import { newTree } from "../../../test/support/zookeeper/zookeeper-tree.ts";
-import { writeMetadata } from "../metadata-tree.ts";
+import { LOST_CONFIGS, resumeRetention, suspendRetention } from "../../kafka/protocol/suspended-retention.ts";
 import type { Backup, Situation } from "../orders.ts";
-import { parseReports, type BrokerSettings, type Metadata, type Report, type StoredLog } from "../report.ts";
+import { digestOf, parseReports, type BrokerSettings, type Metadata, type Report, type StoredLog } from "../report.ts";
+import { clustersIn } from "../tree/read.ts";
+import { writeMetadata } from "../tree/write.ts";
 import { planRecovery } from "./plan.ts";
 import { requireRecent } from "./report-age.ts";
 
@@ -53,7 +55,9 @@ function backupOf(copy: object, clusterId = "c"): Backup {
   const topics = [{ ...topic, configs: {}, inherited: DEFAULTS, ...copy }];
   const quotas = [{ entity: { user: "a" }, values: { producer_byte_rate: 5 } }];
   return {
+    directory: "/my backups",
     manifest: {
+      readMs: {},
       clusterId,
       startedMs: 0,
       problems: ["The ACLs were not copied."],
@@ -110,11 +114,10 @@ test.each<[string, number, Partial<StoredLog>, Partial<StoredLog>, Partial<Metad
   expect(plan([keeper([first], more), node(2, [second])], { lost: [3] }).elections).toMatchObject([{ leader }]);
 });
 
-test("the plan names committed records that an election overrules, and what the backup lacks or deletes", () => {
+test("the plan names committed records that an election overrules, and what the backup lacks", () => {
   const reports = [node(1, [{ epoch: 2 }]), node(2, [{ offset: 20, highWatermark: 20 }])];
   const { losses, advice } = planRecovery({ reports, lost: [], wallMs: 1, backup: backupOf({}) });
   expect(losses.join()).toMatch(/t-0 from offset 10.*STOP THE PRODUCERS.*The ACLs were not copied/);
-  expect(losses.join()).toContain("t (retention.ms=1000)");
   expect(advice.join()).toMatch(/find-hanging.*groups reset/);
 });
 
@@ -138,19 +141,145 @@ const STALE = {
   topics: [{ name: "t", created: "2@2", configs: { "retention.ms": "5", "segment.ms": "9" } }],
 };
 
-test("the retention in an out-of-date history deletes nothing, and the plan gives its value", () => {
-  const reports = [keeper([{}], STALE), node(2, [{}])];
-  expect(plan(reports, { backup: backupOf({}) }).at("/config/topics/t").config).toEqual({
-    ...DEFAULTS,
-    "retention.ms": "-1",
-    "segment.ms": "9",
-  });
-  expect(planRecovery({ reports, lost: [], wallMs: 1 }).losses.join()).toContain("t (retention.ms=5)");
-  const current = [keeper([{}], { topics: STALE.topics }), node(2, [{}])];
-  expect(plan(current, { lost: [3] }).at("/config/topics/t")).toBeNull();
+test.each([
+  ["is out of date", STALE],
+  ["looks up to date", { topics: STALE.topics }],
+])("the retention in a history that %s is suspended", (_, metadata) => {
+  const reports = [keeper([{}], metadata), node(2, [{}])];
+  expect(plan(reports, { lost: [3] }).at("/config/topics/t").config).toEqual(suspendRetention(STALE.topics[0].configs));
+  expect(planRecovery({ reports, lost: [3], wallMs: 1 }).advice.join()).toContain("odradek retention confirm");
 });
 
-test("an out-of-date history leaves nothing open, and takes what it lacks only from a newer backup", () => {
+const readBy = (user: string, name = "t") =>
+  ({
+    resourceType: "Topic",
+    name,
+    patternType: "Literal",
+    principal: `User:${user}`,
+    host: "*",
+    operation: "Read",
+    permission: "Allow",
+  }) as const;
+
+/** It disagrees with WITH_ACCESS in every kind of setting. */
+function backupAt(ms: number, readMs: object = { acls: ms, users: ms, passwords: ms, quotas: ms }): Backup {
+  const partitions = [{ next: 25 }, { next: 3 }];
+  const backup = backupOf({ seenMs: ms, configs: { "retention.ms": "-1" }, partitions, replicationFactor: 3 });
+  return { ...backup, manifest: { ...backup.manifest, startedMs: ms, readMs, acls: [readBy("new")] } };
+}
+
+const storedUser = (name: string) => ({
+  type: "users",
+  name,
+  config: { "SCRAM-SHA-256": digestOf("old") },
+  changedMs: 0,
+});
+const WITH_ACCESS = {
+  topics: STALE.topics,
+  access: { acls: [{ acl: readBy("old"), changedMs: 0 }], entities: [storedUser("a"), storedUser("b")] },
+};
+
+test("a newer backup replaces the survivor's settings, and the plan names each disagreement", () => {
+  const situation = { reports: [keeper([{}], WITH_ACCESS)], lost: [2], backup: backupAt(51), wallMs: 99 };
+  const { at, elections } = plan(situation.reports, situation);
+  expect(resumeRetention(at("/config/topics/t").config)).toEqual({ "retention.ms": "-1" });
+  expect(at("/kafka-acl/Topic/t").acls).toMatchObject([{ principal: "User:new" }]);
+  expect(at("/config/users/a").config).toEqual({ producer_byte_rate: "5", "SCRAM-SHA-256": "x" });
+  expect(at("/config/users/b").config).toEqual({});
+  expect(elections).toHaveLength(2);
+  const { steps, losses, advice } = planRecovery(situation);
+  expect(steps.join()).toMatch(/retention.ms: -1 instead of 5.*Allow User:new Read on Topic t/);
+  expect(losses.join()).toMatch(/t-0 at offsets 10 to 24, t-1 at offsets 0 to 2.*t \(2 of 3\).*users\/b.*User:old/);
+  expect(advice.join()).toContain("odradek restore '/my backups' --topic t");
+});
+
+test.each([
+  ["is older", backupAt(49)],
+  ["last read them earlier", backupAt(51, { acls: 49, users: 49, quotas: 49 })],
+])("a backup that %s changes no access rule, and the plan names what it has", (_, backup) => {
+  const situation = { reports: [keeper([{}], WITH_ACCESS)], lost: [2], backup, wallMs: 99 };
+  expect(plan(situation.reports, situation).znodes.filter(({ path }) => /acl|users/.test(path))).toEqual([]);
+  expect(planRecovery(situation).losses.join()).toMatch(/users\/a \(producer_byte_rate SCRAM-SHA-256\).*User:new/);
+});
+
+test("a new quota keeps a password that is newer than the backup's, which no report shows", () => {
+  const order = {
+    ...plan([keeper([{}], WITH_ACCESS)], { lost: [2], backup: backupAt(51, { users: 51, quotas: 51 }) }),
+    elections: [],
+  };
+  const tree = newTree();
+  const data = JSON.stringify({ config: { "SCRAM-SHA-256": "old" } });
+  writeMetadata(tree, { ...order, epoch: 1, znodes: [{ path: "/config/users/a", data }] }, 1);
+  writeMetadata(tree, order, 2);
+  expect(clustersIn(tree)[0].access?.entities[0].config).toEqual({
+    producer_byte_rate: "5",
+    "SCRAM-SHA-256": digestOf("old"),
+  });
+});
+
+const RECOVERED = { recoveredMs: 60, settingsMs: 0, givenUp: { 2: 7 }, notStarted: [] };
+const LIVE = { clusterId: "c", brokers: [1, 2], stuck: [] };
+
+test("a second run adds a backup to the running cluster, and keeps what the operator has set meanwhile", () => {
+  const metadata = {
+    activeMs: 80,
+    recovery: RECOVERED,
+    topics: [{ name: "t", created: "2@2", configs: { ...LOST_CONFIGS, "retention.ms": "7" }, changedMs: 80 }],
+    access: {
+      acls: [
+        { acl: readBy("later"), changedMs: 80 },
+        { acl: readBy("odradek-recover", "*"), changedMs: 0 },
+      ],
+      entities: [],
+    },
+  };
+  const backup = backupAt(51);
+  const situation = { lost: [2], backup, backupAtRecovery: backup, wallMs: 99 };
+  const reports = [{ ...keeper([{}], metadata), live: LIVE }];
+  const [{ changes, recovery }] = planRecovery({ ...situation, reports }).orders;
+  expect(changes).toMatchObject({ addedAcls: [readBy("new")], removedAcls: [readBy("odradek-recover", "*")] });
+  expect(changes.configs[0].values).toEqual(suspendRetention({ "retention.ms": "7" }));
+
+  const afterwards = [{ ...keeper([{}], { ...metadata, recovery: { ...RECOVERED, ...recovery } }), live: LIVE }];
+  expect(planRecovery({ ...situation, reports: afterwards }).kind).toBe("nothing");
+  expect(planRecovery({ ...situation, reports, lost: [], wallMs: 1e12 }).kind).toBe("nothing");
+});
+
+test("with a cluster file, a recovery is unfinished until every broker has started", () => {
+  const kindWith = (notStarted: number[]) => {
+    const first = { ...keeper([{}], { recovery: { ...RECOVERED, notStarted } }), live: { ...LIVE, brokers: [1] } };
+    return planRecovery({ reports: [first, node(2, [{}])], lost: [], roster: [1, 2], wallMs: 99 }).kind;
+  };
+  expect([kindWith([2]), kindWith([])]).toEqual(["survivor", "nothing"]);
+});
+
+test.each([
+  ["is a prefix", { epoch: 1, offset: 6 }, false],
+  ["went on in the old epoch", { epoch: 1, offset: 7 }, true],
+  ["has an epoch of its own", { epoch: 2, offset: 5 }, true],
+])("a shorter replica that %s is named only if it loses records", (_, log, isNamed) => {
+  const reports = [
+    node(1, [
+      {
+        epoch: 9,
+        epochs: [
+          [1, 0],
+          [9, 6],
+        ],
+      },
+    ]),
+    node(2, [log]),
+  ];
+  expect(planRecovery({ reports, lost: [], wallMs: 1 }).losses.join().includes("t-0 on broker 2")).toBe(isNamed);
+});
+
+test("a node goes by its broker's id if the members count from 1 and the brokers from 0", () => {
+  const report = { ...node(0, [{}]), member: { ...node(1, []).member!, voters: [1, 2, 3] } };
+  expect(() => plan([report])).toThrow("--lost 1,2");
+  expect(plan([report], { lost: [1, 2] }).elections).toMatchObject([{ leader: 0 }]);
+});
+
+test("with a report of 0.6.0, a history leaves nothing open, and takes what it lacks only from a newer backup", () => {
   const reports = [keeper([{}], STALE), node(2, [{}], { authorizer: { allowsWithoutAcl: true, isSuperUser: false } })];
   const acl = {
     resourceType: "Topic",
@@ -163,7 +292,12 @@ test("an out-of-date history leaves nothing open, and takes what it lacks only f
   } as const;
   const takenAt = (startedMs: number) => {
     const backup = backupOf({});
-    return { backup: { ...backup, manifest: { ...backup.manifest, startedMs, acls: [acl] } } };
+    return {
+      backup: {
+        ...backup,
+        manifest: { ...backup.manifest, startedMs, readMs: { acls: startedMs, users: startedMs }, acls: [acl] },
+      },
+    };
   };
   const protectedBy = (more = {}) =>
     plan(reports, more).znodes.flatMap(({ path }) => /^\/kafka-acl\/(.*)/.exec(path)?.[1] ?? []);
@@ -172,7 +306,7 @@ test("an out-of-date history leaves nothing open, and takes what it lacks only f
 
   const tree = newTree();
   const order = { ...plan(reports, takenAt(51)), elections: [] };
-  writeMetadata(tree, { ...order, znodes: [{ path: "/config/users/a", data: "kept" }] }, 1);
+  writeMetadata(tree, { ...order, epoch: 1, znodes: [{ path: "/config/users/a", data: "kept" }] }, 1);
   writeMetadata(tree, order, 2);
   expect(String(tree.dataOf(tree.find("/config/users/a")!))).toBe("kept");
   expect(String(tree.dataOf(tree.find("/kafka-acl/Topic/t")!))).toContain("User:a");
@@ -205,14 +339,14 @@ test("internal topics keep their partition count and compaction, and others keep
   expect(elections.filter(({ topic }) => topic === OFFSETS.name)).toHaveLength(5);
   expect(plan(reports).elections).toHaveLength(3);
   for (const name of [OFFSETS.name, "_schemas"]) expect(at(`/config/topics/${name}`).config).toEqual(OFFSETS.configs);
-  expect(at("/config/topics/t").config).toEqual({ ...DEFAULTS, "retention.ms": "-1" });
+  expect(at("/config/topics/t").config).toEqual(LOST_CONFIGS);
 });
 
 test("a backup gives configs, lost dynamic defaults, users and quotas, but not to another topic of that name", () => {
   const reports = [node(1, [{ identity: { cluster: "1@1", topic: "2@2" } }])];
   const copy = { configs: { "segment.ms": "9" }, inherited: { ...DEFAULTS, "retention.ms": "5000" } };
   const { at } = plan(reports, { backup: backupOf(copy) });
-  expect(at("/config/topics/t").config).toEqual({ "segment.ms": "9", "retention.ms": "5000" });
+  expect(at("/config/topics/t").config).toEqual(suspendRetention({ "segment.ms": "9", "retention.ms": "5000" }));
   expect(at("/config/users/a").config).toEqual({ producer_byte_rate: "5", "SCRAM-SHA-256": "x" });
   const other = plan(reports, { backup: backupOf({ ...copy, topicId: "other" }) });
   expect(other.at("/config/topics/t").config["retention.ms"]).toBe("-1");

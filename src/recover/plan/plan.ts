@@ -1,79 +1,105 @@
-import { counted } from "../../lib/text/wording.ts";
-import { ascending, grouped, listing } from "../elections.ts";
-import type { Plan, Situation } from "../orders.ts";
+import { must } from "../../lib/assert.ts";
+import { nameOf } from "../elections.ts";
+import type { Backup, Order, Plan, Situation } from "../orders.ts";
 import { refusal } from "../report.ts";
+import { diagnose } from "./diagnosis.ts";
+import { recentRecovery, takeInventory, type Inventory } from "./inventory.ts";
 import { planMetadata } from "./metadata.ts";
-import { isOutvoted } from "./source.ts";
+import { planSettings } from "./settings.ts";
+import { unlistedLogs, type Source } from "./source.ts";
+import { joinTexts, listing, restoreCommand, timeText } from "./text.ts";
+import { findTopics } from "./topics.ts";
 import { planWaiting } from "./waiting.ts";
 
 /** Decides what to do, without I/O. Throws ERR_RECOVER if the operator has to decide or supply something first. */
-export function planRecovery(given: Situation): Plan {
-  const situation = withLostHosts(given);
-  const { reports } = situation;
-  for (const role of ["broker", "member"] as const)
-    for (const [id, same] of grouped(
-      reports.flatMap((report) => report[role] ?? []),
-      (one) => String(one.id),
-    ))
-      if (same.length > 1 && id !== "-1")
-        throw refusal(`there are ${same.length} reports of ${role} ${id}. Give one for each server`);
-  const clusterId = chooseCluster(situation);
-  const live = reports.find((report) => report.live?.clusterId === clusterId)?.live;
-  const hasStranger = reports.some(({ broker }) => (broker?.clusterId ?? clusterId) !== clusterId);
-  const plan =
-    live !== undefined && live.brokers.length > 0 && !hasStranger && !isOutvoted(reports, clusterId)
-      ? planWaiting(situation, live)
-      : planMetadata(situation, clusterId);
+export function planRecovery(situation: Situation): Plan {
+  const inventory = takeInventory(situation);
+  const plan = planFor(inventory);
   const setAside = listing(
     'Some logs are set aside, and this command does not use them. Run "odradek set-aside list" on their servers',
     "log",
-    reports.flatMap(({ broker }) => broker?.setAside.map((name) => `${name} on broker ${broker.id}`) ?? []),
+    inventory.brokers.flatMap((broker) => broker.setAside.map((name) => `${name} on broker ${broker.id}`)),
   );
   return { ...plan, advice: [...plan.advice, ...setAside] };
 }
 
-function withLostHosts(situation: Situation): Situation {
-  const { reports, lost, roster = [], hostOf } = situation;
-  if (hostOf === undefined) return situation;
-  const partitions = reports.flatMap(({ member, live }) => [
-    ...(live?.stuck ?? []),
-    ...(member?.histories.flatMap(({ clusters }) => clusters.flatMap((one) => one.partitions)) ?? []),
-  ]);
-  // Only the disk of the host's first broker may be lost.
-  const isLeft = (id: number): boolean =>
-    reports.some(
-      ({ live, broker }) =>
-        live?.brokers.includes(id) === true || (broker?.id === id && broker.clusterId !== undefined),
-    );
-  const known = [...roster, ...partitions.flatMap(({ replicas }) => replicas)];
-  return {
-    ...situation,
-    lost: ascending([...lost, ...known.filter((id) => lost.includes(hostOf(id)) && !isLeft(id))]),
-  };
+/** When the cluster was recovered, if that was recently. The caller needs it for `backupAtRecovery`. */
+export function recentRecoveryMs(situation: Situation): number | undefined {
+  return recentRecovery(takeInventory(situation))?.recoveredMs;
 }
 
-/** Empty brokers that start with an empty ZooKeeper found a second cluster. */
-function chooseCluster({ reports, clusterId: wanted }: Situation): string {
-  const brokers = reports.flatMap(({ broker }) => (broker?.clusterId === undefined ? [] : broker));
-  const clusters = Array.from(
-    grouped(brokers, ({ clusterId = "" }) => clusterId),
-    ([id, own]) => ({
-      id,
-      brokers: own.map((one) => one.id),
-      logs: own.flatMap(({ logs }) => logs).filter(({ offset }) => offset > 0).length,
-    }),
-  );
-  if (clusters.length === 0)
+function planFor(inventory: Inventory): Plan {
+  const diagnosis = diagnose(inventory);
+  const lateBackup = backupThatRecoveryLacked(inventory);
+  const { backup } = inventory;
+  switch (diagnosis.kind) {
+    case "running": {
+      const plan = planWaiting(inventory, diagnosis.live);
+      if (lateBackup !== undefined) return withLateBackup(plan, inventory, lateBackup);
+      return withUnusedBackup(plan, backup);
+    }
+    case "stopped":
+      if (lateBackup !== undefined) return planMetadata({ ...inventory, backup: lateBackup }, diagnosis.target);
+      return withUnusedBackup(planStart(inventory, diagnosis.target), backup);
+    case "broken":
+      return planMetadata(inventory, diagnosis.target);
+  }
+}
+
+/** The backup as it was at a recent recovery, if its settings are newer than those that the recovery had. */
+function backupThatRecoveryLacked(inventory: Inventory): Backup | undefined {
+  const { backupAtRecovery: backup } = inventory;
+  const recovery = recentRecovery(inventory);
+  if (backup === undefined || recovery === undefined) return undefined;
+  return backup.manifest.startedMs > recovery.settingsMs ? backup : undefined;
+}
+
+/** Adds the backup's settings to a cluster that runs again. */
+function withLateBackup(plan: Plan, inventory: Inventory, backup: Backup): Plan {
+  const { reports, clusterId, metadata } = inventory;
+  const { recoveredMs, givenUp } = must(recentRecovery(inventory), "recent recovery");
+  if (metadata?.access === undefined)
     throw refusal(
-      "found no broker that has data. Check log.dirs, and that the disks are mounted. Add other servers' reports with " +
-        "--with. If all disks are lost, set up a new cluster and run odradek restore",
+      "the cluster's ACLs and users are too many to compare with the backup's, or one is malformed. Run " +
+        restoreCommand(backup, `--metadata-only --until ${timeText(recoveredMs)}`),
     );
-  const [only, ...others] = clusters.filter(({ id, logs }) =>
-    wanted === undefined ? logs > 0 || clusters.length === 1 : id === wanted,
+  const withBackup = { ...inventory, backup };
+  const existing = findTopics(withBackup).filter(({ isRebuilt }) => !isRebuilt);
+  const settings = planSettings(withBackup, existing, "running");
+  const order: Order = {
+    server: reports.findIndex(({ live, broker }) => live?.clusterId === clusterId && broker?.clusterId === clusterId),
+    kind: "change-settings",
+    changes: settings.changes,
+    recovery: { recoveredMs, givenUp, settingsMs: settings.asOfMs },
+  };
+  const advice = [`For records that only the backup has, run ${restoreCommand(backup, "--topic TOPIC")}.`];
+  const combined = { ...plan, ...joinTexts([plan, settings, { advice }]), orders: [...plan.orders, order] };
+  if (plan.kind !== "nothing") return combined;
+  const summary = `The cluster runs, but its recovery of ${timeText(recoveredMs)} did not have this backup.`;
+  return { ...combined, kind: "settings", summary };
+}
+
+function withUnusedBackup(plan: Plan, backup: Backup | undefined): Plan {
+  if (backup === undefined) return plan;
+  const line =
+    "The backup's topic configs, users, ACLs and quotas are not used, because ZooKeeper has its own. To add them, run " +
+    `${restoreCommand(backup, "--metadata-only")}.`;
+  return { ...plan, advice: [...plan.advice, line] };
+}
+
+function planStart({ logs }: Inventory, target: Source): Plan {
+  const unlisted = listing(
+    "ZooKeeper does not list some logs, so the brokers will not serve them. Unless their topics were deleted, restore " +
+      "them with odradek set-aside after the start",
+    "partition",
+    [...new Set(unlistedLogs(target, logs).map(nameOf))],
   );
-  if (only !== undefined && others.length === 0) return only.id;
-  const found = clusters.map(
-    (one) => `${one.id} (broker ${one.brokers.join(", ")}; ${counted(one.logs, "log")} with records)`,
-  );
-  throw refusal(`the disks belong to cluster ${found.join(" and ")}. Name the one to keep with --cluster-id`);
+  return {
+    kind: "nothing",
+    summary: "Nothing to recover: the brokers and a majority of ZooKeeper's members have their data.",
+    steps: [],
+    losses: [],
+    advice: [...unlisted, "The cluster is not running. Start it, or run odradek doctor."],
+    orders: [],
+  };
 }

@@ -8,8 +8,10 @@ import { nodeText, refusal, type Report } from "../report.ts";
 export function requireRecent(own: readonly Report[], given: readonly Report[]): void {
   const activeMs = maxOf([...own, ...given].flatMap(activityOf), 0);
   // This much shows even if the clocks are wrong.
-  const hasAdvanced = ({ broker: then }: Report): boolean =>
-    then !== undefined && own.some(({ broker }) => broker?.id === then.id && broker.generation > then.generation);
+  const hasAdvanced = ({ broker: then }: Report): boolean => {
+    if (then === undefined) return false;
+    return own.some(({ broker }) => broker?.id === then.id && broker.generation > then.generation);
+  };
   const old = given.filter((report) => report.writtenMs < activeMs || hasAdvanced(report));
   if (old.length > 0)
     throw refusal(

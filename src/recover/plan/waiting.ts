@@ -1,91 +1,151 @@
-import { must } from "../../lib/assert.ts";
+import { assert, must } from "../../lib/assert.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
-import { ascending, filled, listing, mostComplete, nameOf, rotated } from "../elections.ts";
-import type { Election, Order, Plan, Situation } from "../orders.ts";
+import { ascending, filled, mostComplete, nameOf, rotated } from "../elections.ts";
+import type { Election, Order, Plan } from "../orders.ts";
 import { refusal, type LiveReport, type Report, type StuckPartition } from "../report.ts";
+import { compareWithBackup } from "./backup-records.ts";
 import { describeCuts, type Cut } from "./cuts.ts";
+import { assertSafeElection } from "./invariants.ts";
+import { recentRecovery, type Inventory } from "./inventory.ts";
+import { joinTexts, lineIf, listing } from "./text.ts";
 
 /** Plans for a running cluster, whose partitions may wait for replicas that will not return. */
-export function planWaiting({ reports, lost, hostOf }: Situation, live: LiveReport): Plan {
-  const isUp = (id: number): boolean => live.brokers.includes(id);
-  if (lost.some(isUp))
-    throw refusal(
-      `broker ${someOf(lost.filter(isUp))} is registered in ZooKeeper, so it is not lost. If it has only just failed, try again in a moment`,
-    );
-  const awaited = ({ replicas }: StuckPartition): number[] => replicas.filter((id) => !isUp(id) && !lost.includes(id));
-  const isMute = ({ replicas, ends }: StuckPartition): boolean => ends.length < replicas.filter(isUp).length;
-  // An interrupted run leaves this state, which only a new controller notices.
-  const isPending = ({ leader, isr }: StuckPartition): boolean => leader < 0 && isr.length === 1 && isr.every(isUp);
-  const isDue = (one: StuckPartition): boolean =>
-    lost.length > 0 && awaited(one).length === 0 && (isPending(one) || !isMute(one));
-  const due = live.stuck.filter(isDue);
-  const left = live.stuck.filter((one) => !isDue(one));
-  const missing = ascending(left.flatMap(awaited));
-  const remedy =
-    missing.length > 0
-      ? `Start broker ${missing.join(", ")}. If it will never return with its data, run odradek recover with --lost ${ascending([...lost, ...missing]).join()}`
-      : "Their brokers run, but do not serve them: run odradek doctor";
-  const unavailable = `${counted(left.length, "partition")} can't be served: ${someOf(left.map(nameOf))}. ${remedy}`;
-  if (due.length === 0 && left.length > 0) throw refusal(unavailable);
 
-  const cuts: Cut[] = [];
-  const elections = due
-    .filter(({ isr }) => !isr.some(isUp))
-    .map((one, index): Election => {
-      const { topic, partition } = one;
-      const best = mostComplete(one.ends);
-      const replicas =
-        best === undefined ? filled([], rotated(live.brokers, index), one.replicas.length, hostOf) : one.replicas;
-      cuts.push({ topic, partition, offset: best?.offset, transactions: best?.transactions });
-      return {
-        topic,
-        partition,
-        replicas,
-        leader: best?.broker ?? must(replicas[0], "replica"),
-        leaderEpoch: one.leaderEpoch + 1,
-      };
-    });
-  const repairs = due.filter(({ isr, replicas }) => isr.some(isUp) && !replicas.every(isUp));
-  const accepted = acceptances(reports, new Set(due.filter(({ replicas }) => !replicas.every(isUp)).map(nameOf)));
-  const acceptedNames = [...new Set(accepted.flatMap(({ partitions }) => partitions))];
-  const elsewhere = ascending(repairs.flatMap(({ isr }) => isr)).filter(
-    (id) => isUp(id) && !reports.some(({ broker }) => broker?.id === id),
-  );
+/** Why a partition is not served. */
+type Cause =
+  /** A replica's broker is down but not given up, or it runs and does not respond. Nothing may be decided without it. */
+  | "blocked"
+  /** Every in-sync replica is lost. */
+  | "needs-leader"
+  /** An interrupted run has written the election, which only a new controller notices. */
+  | "elected"
+  /** An in-sync replica runs, but is under repair, which may wait for a lost one. */
+  | "repairing";
+
+export function planWaiting(inventory: Inventory, live: LiveReport): Plan {
+  const { reports } = inventory;
+  const lost = stillLost(inventory, live);
+  const isUp = (id: number): boolean => live.brokers.includes(id);
+  const withCause = (cause: Cause): StuckPartition[] => live.stuck.filter((one) => causeOf(one, live, lost) === cause);
+  const blocked = withCause("blocked");
+  const leaderless = withCause("needs-leader");
+  const elected = withCause("elected");
+  const repairing = withCause("repairing");
+  const due = [...leaderless, ...elected, ...repairing];
+  if (due.length === 0 && blocked.length > 0) throw refusal(blockedText(blocked, live, lost));
+
+  const elections = leaderless.map((one, turn) => electionFor(inventory, live, one, turn));
+  const cuts = [
+    ...leaderless.map((one, index) => cutAt(one, must(elections[index], "election"))),
+    ...elected.map((one) => cutAt(one, { leader: must(one.isr[0], "elected broker"), replicas: one.replicas })),
+  ];
+  const hasLostReplica = ({ replicas }: StuckPartition): boolean => !replicas.every(isUp);
+  const accepted = acceptances(reports, new Set(due.filter(hasLostReplica).map(nameOf)));
+  const repairers = ascending([...elected, ...repairing].filter(hasLostReplica).flatMap(({ isr }) => isr)).filter(isUp);
+  const elsewhere = repairers.filter((id) => !reports.some(({ broker }) => broker?.id === id));
+  const needsNewController = cuts.length > 0;
   const server = reports.findIndex(
     (report) => report.live?.clusterId === live.clusterId && report.broker?.clusterId !== undefined,
   );
-  for (const { topic, partition, isr, ends } of due.filter(isPending))
-    for (const end of ends) if (isr.includes(end.broker)) cuts.push({ topic, partition, ...end });
-  const cut = describeCuts(cuts, accepted.length > 0);
-  const elects = elections.length > 0 || due.some(isPending);
-  return {
-    kind: due.length === 0 ? "nothing" : "partitions",
-    summary:
-      due.length === 0
-        ? "Nothing to recover: ZooKeeper has a quorum, and every partition has a leader."
-        : `Broker ${lost.join(", ")} is lost, and keeps ${counted(due.length, "partition")} from being served.`,
+  const own = {
     steps: [
       ...listing(
         "Elect the most complete replica that is left",
         "partition",
         elections.map((one) => `${nameOf(one)} on broker ${one.leader}`),
       ),
-      ...listing("Let repairs go on without the lost replicas", "partition", acceptedNames),
-      ...(elects
-        ? ["Elect a new controller. Replaced znodes are kept in znodes.before-TIME.json in a log directory."]
-        : []),
+      ...listing("Let repairs go on without the lost replicas", "partition", [
+        ...new Set(accepted.flatMap(({ partitions }) => partitions)),
+      ]),
+      ...lineIf(
+        needsNewController,
+        "Elect a new controller. Replaced znodes are kept in znodes.before-TIME.json in a log directory.",
+      ),
     ],
-    losses: [...cut.losses, ...lostByRepairs(accepted)],
+    losses: [
+      ...lostByRepairs(accepted),
+      ...listing(
+        "Those records are STILL ON THE DISKS of brokers that you call lost. Start them instead, if you can",
+        "broker",
+        needsNewController ? lost.filter((id) => inventory.survivors.some((one) => one.id === id)) : [],
+      ),
+    ],
     advice: [
-      ...cut.advice,
-      ...(left.length > 0 ? [`${unavailable}.`] : []),
-      ...(elsewhere.length > 0 ? [`Repairs wait on broker ${elsewhere.join(", ")}: run this command there too.`] : []),
-      ...(lost.length > 0
-        ? [`If broker ${lost.join(", ")} has replicas, replace it with an empty one, or drain it.`]
-        : []),
+      ...lineIf(blocked.length > 0, `${blockedText(blocked, live, lost)}.`),
+      ...lineIf(elsewhere.length > 0, `Repairs wait on broker ${elsewhere.join(", ")}: run this command there too.`),
+      ...lineIf(
+        lost.length > 0,
+        `If broker ${lost.join(", ")} has replicas, replace it with an empty one, or drain it.`,
+      ),
     ],
-    orders: [...accepted, ...(elects ? [{ server, kind: "elect", elections } as const] : [])],
   };
+  return {
+    kind: due.length === 0 ? "nothing" : "partitions",
+    summary:
+      due.length === 0
+        ? "Nothing to recover: ZooKeeper has a quorum, and every partition has a leader."
+        : `Broker ${lost.join(", ")} is lost, and keeps ${counted(due.length, "partition")} from being served.`,
+    ...joinTexts([describeCuts(cuts, accepted.length > 0), own, compareWithBackup(inventory, cuts)]),
+    orders: [...accepted, ...(needsNewController ? [{ server, kind: "elect", elections } as const] : [])],
+  };
+}
+
+/** The command line of a recent recovery may be repeated, although the brokers that it gave up have been replaced. */
+function stillLost(inventory: Inventory, live: LiveReport): number[] {
+  const registered = inventory.lost.filter((id) => live.brokers.includes(id));
+  const mistaken = registered.filter((id) => recentRecovery(inventory)?.givenUp[id] === undefined);
+  if (mistaken.length > 0)
+    throw refusal(
+      `broker ${someOf(mistaken)} is registered in ZooKeeper, so it is not lost. If it has only just failed, try again in a moment`,
+    );
+  return inventory.lost.filter((id) => !registered.includes(id));
+}
+
+function causeOf(partition: StuckPartition, live: LiveReport, lost: readonly number[]): Cause {
+  const { replicas, isr, leader, ends } = partition;
+  const isUp = (id: number): boolean => live.brokers.includes(id);
+  if (lost.length === 0 || awaitedBy(partition, live, lost).length > 0) return "blocked";
+  const hasSingleLiveIsr = isr.length === 1 && isr.every(isUp);
+  if (leader < 0 && hasSingleLiveIsr) return "elected";
+  const haveAllResponded = ends.length >= replicas.filter(isUp).length;
+  if (!haveAllResponded) return "blocked";
+  return isr.some(isUp) ? "repairing" : "needs-leader";
+}
+
+/** The replicas that are down, and that the operator has not given up. */
+function awaitedBy({ replicas }: StuckPartition, live: LiveReport, lost: readonly number[]): number[] {
+  return replicas.filter((id) => !live.brokers.includes(id) && !lost.includes(id));
+}
+
+function blockedText(blocked: readonly StuckPartition[], live: LiveReport, lost: readonly number[]): string {
+  const problem = `${counted(blocked.length, "partition")} can't be served: ${someOf(blocked.map(nameOf))}.`;
+  const awaited = ascending(blocked.flatMap((one) => awaitedBy(one, live, lost)));
+  if (awaited.length === 0) return `${problem} Their brokers run, but do not serve them: run odradek doctor`;
+  return (
+    `${problem} Start broker ${awaited.join(", ")}. If it will never return with its data, run odradek recover with ` +
+    `--lost ${ascending([...lost, ...awaited]).join()}`
+  );
+}
+
+/** A partition without any replica left moves to running brokers, which `turn` spreads. */
+function electionFor({ hostOf }: Inventory, live: LiveReport, stuck: StuckPartition, turn: number): Election {
+  const { topic, partition, isr, ends } = stuck;
+  assert(!isr.some((id) => live.brokers.includes(id)), "no election overrules a running in-sync replica");
+  const best = mostComplete(ends);
+  const replicas =
+    best === undefined ? filled([], rotated(live.brokers, turn), stuck.replicas.length, hostOf) : stuck.replicas;
+  const leader = best?.broker ?? must(replicas[0], "replica");
+  const election = { topic, partition, replicas, leader, leaderEpoch: stuck.leaderEpoch + 1 };
+  assertSafeElection(election, ends);
+  return election;
+}
+
+function cutAt(
+  { topic, partition, ends }: StuckPartition,
+  { leader, replicas }: Pick<Election, "leader" | "replicas">,
+): Cut {
+  const end = ends.find(({ broker }) => broker === leader);
+  return { topic, partition, replicas, offset: end?.offset, transactions: end?.transactions };
 }
 
 type Acceptance = Order & { readonly kind: "accept-loss" };
@@ -93,7 +153,8 @@ type Acceptance = Order & { readonly kind: "accept-loss" };
 /** For the damaged replicas of these partitions. Elsewhere the file would stay, and decide some later repair. */
 export function acceptances(reports: readonly Report[], names: ReadonlySet<string>): Acceptance[] {
   return reports.flatMap(({ broker }, server) => {
-    const partitions = broker?.logs.filter((log) => log.isDamaged && names.has(nameOf(log))).map(nameOf) ?? [];
+    const damaged = broker?.logs.filter((log) => log.isDamaged) ?? [];
+    const partitions = damaged.map(nameOf).filter((name) => names.has(name));
     return partitions.length === 0 ? [] : { server, kind: "accept-loss", partitions };
   });
 }

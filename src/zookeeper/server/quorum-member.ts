@@ -12,7 +12,7 @@ import { juteLimits } from "../jute/limits.ts";
 import { counterOf, zxid, type Zxid } from "../protocol/ids.ts";
 import { Elector, type Elected } from "../quorum/election/elector.ts";
 import type { Vote } from "../quorum/election/notification.ts";
-import type { History } from "../quorum/zab/history.ts";
+import { electionRank, type History } from "../quorum/zab/history.ts";
 import { withMemberSecurity, type MemberSecurity } from "../security/member-security.ts";
 import { QuorumNetwork, type QuorumSecurity } from "../security/quorum-network.ts";
 import { EpochFiles } from "../store/epochs.ts";
@@ -246,8 +246,8 @@ export class QuorumMember {
   }
 
   async #chooseLeader(): Promise<Elected> {
-    const { database, epochs } = this.#history;
-    const candidacy = { lastZxid: database.tree.lastZxid, currentEpoch: epochs.current, resignedAt: this.#resignedAt };
+    const { database } = this.#history;
+    const candidacy = { ...electionRank(this.#history), resignedAt: this.#resignedAt };
     const successor = this.#successor;
     this.#successor = undefined;
     if (successor !== undefined) return this.#elector.designate(successor, candidacy);

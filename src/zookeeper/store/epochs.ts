@@ -1,7 +1,7 @@
 import type { Disk } from "../../host/disk.ts";
 import { replaceTextFile } from "../../host/durable-file.ts";
-import { errorCode, OperationalError } from "../../lib/error.ts";
-import { epochOf, type Zxid } from "../protocol/ids.ts";
+import { errorCode, ignoreCodes, OperationalError } from "../../lib/error.ts";
+import { epochOf, zxid, type Zxid } from "../protocol/ids.ts";
 
 /**
  * A member's persistent epochs: the newest epoch for which it accepted a leader, and the epoch of the history it has
@@ -12,6 +12,7 @@ export class EpochFiles {
   readonly #directory: string;
   #accepted: number;
   #current: number;
+  #recovery: RecoveryMark | undefined;
 
   private constructor(disk: Disk, directory: string, accepted: number, current: number) {
     this.#disk = disk;
@@ -26,6 +27,7 @@ export class EpochFiles {
     const accepted = await readEpoch(disk, directory, ACCEPTED);
     const current = await readEpoch(disk, directory, CURRENT);
     const files = new EpochFiles(disk, directory, accepted ?? epoch, current ?? epoch);
+    files.#recovery = await readRecoveryMark(disk, directory);
     if (epoch > files.current) {
       // The member crashed after logging a new leader's transactions but before adopting its epoch. The log holds a
       // prefix of that leader's history, which counts as the history of its last transaction's epoch.
@@ -47,6 +49,20 @@ export class EpochFiles {
     return this.#current;
   }
 
+  /**
+   * Defined while the history is one that `odradek recover` wrote and no quorum has adopted: the last zxid that an
+   * ensemble had given it. Its own epoch is made up, and must not beat members that were only thought to be lost.
+   */
+  get recoveredFrom(): Zxid | undefined {
+    return this.#recovery?.epoch === this.#current ? this.#recovery.from : undefined;
+  }
+
+  /** The mark loses its effect with the next `setCurrent`. */
+  async markRecovered(from: Zxid): Promise<void> {
+    await replaceTextFile(this.#disk, this.#directory, RECOVERED, `epoch=${this.#current}\nfrom=${from}\n`);
+    this.#recovery = { epoch: this.#current, from };
+  }
+
   /** Resolves once the epoch is on disk. */
   async setAccepted(epoch: number): Promise<void> {
     await replaceTextFile(this.#disk, this.#directory, ACCEPTED, String(epoch));
@@ -61,6 +77,19 @@ export class EpochFiles {
 
 const ACCEPTED = "acceptedEpoch";
 const CURRENT = "currentEpoch";
+/** Odradek's own. Apache ZooKeeper ignores it. */
+const RECOVERED = "recoveredEpoch";
+
+interface RecoveryMark {
+  readonly epoch: number;
+  readonly from: Zxid;
+}
+
+export async function readRecoveryMark(disk: Disk, directory: string): Promise<RecoveryMark | undefined> {
+  const content = await disk.readFile(`${directory}/${RECOVERED}`).catch(ignoreCodes("ENOENT"));
+  const match = /^epoch=(\d{1,10})\nfrom=(\d{1,15})\n$/.exec(content?.toString("latin1") ?? "");
+  return match === null ? undefined : { epoch: Number(match[1]), from: zxid(Number(match[2])) };
+}
 
 async function readEpoch(disk: Disk, directory: string, name: string): Promise<number | undefined> {
   const path = `${directory}/${name}`;

@@ -5,6 +5,7 @@ import type { OnServerOptions } from "../../recover/on-server.ts";
 import { positive, type RunAdmin } from "../cluster-command.ts";
 import { addFileOptions, WAIT_MS, withDeployer } from "../servers/deploy-commands.ts";
 import { filesOf, subjectOf, subjectOptions, type SubjectOptions } from "../subject.ts";
+import { untilTime } from "./backup.ts";
 
 type Options = SubjectOptions & OnServerOptions & Omit<PlanOptions, "file"> & { readonly file?: string };
 
@@ -21,6 +22,7 @@ export function addRecover(program: Command, directory: string, run: RunAdmin): 
     .description("get a cluster going again after it has lost servers or ZooKeeper's data; shows a plan, and asks")
     .option("--lost <id,...>", "nodes that will never return with their data", nodeIds)
     .option("--backup <directory>", "a backup, for the configs, users, ACLs and quotas that ZooKeeper has lost")
+    .option("--until <time>", "use the backup's configs, users, ACLs and quotas as they were at this time", untilTime)
     .option("--cluster-id <id>", "the cluster to keep, if the disks have records of two")
     .option("--plan", "only print the plan")
     .addOption(new Option("--dry-run", "same as --plan").implies({ plan: true }))

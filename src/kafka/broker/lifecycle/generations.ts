@@ -5,7 +5,7 @@ import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { ignoreOperational, isOperational, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
-import { maxOf } from "../../../lib/collections/lists.ts";
+import { maxOf, minOf } from "../../../lib/collections/lists.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { readTextFile } from "../../log/files/checkpoint.ts";
 import type { PartitionLog } from "../../log/log.ts";
@@ -14,6 +14,7 @@ import { markOutdated } from "../../log/recovery/repair-log.ts";
 import { RESTORED_FILE } from "../../log/set-aside/entry.ts";
 import { raiseLeaderEpochs, readGeneration, skipProducerIds, writeGeneration } from "../../znodes/generation.ts";
 import { paths } from "../../znodes/paths.ts";
+import { isGivenUp, readRecovery } from "../../znodes/recovery.ts";
 import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /** Stored next to meta.properties. Apache Kafka ignores it. */
@@ -74,6 +75,11 @@ export class Generations {
     const [stored, expected] = await Promise.all([zookeeper.run(readGeneration(brokerId)), readFiles(options)]);
     const isZooKeeperOlder = [...expected.values()].some(({ from }) => stored < from);
     const older = [...expected].filter(([, { to }]) => to < stored).map(([directory]) => directory);
+    if (older.length > 0) {
+      const oldest = minOf(Array.from(expected.values(), ({ to }) => to));
+      const refusal = await refusalIfGivenUp(options, oldest);
+      if (refusal !== undefined) throw refusal;
+    }
     const restored = await readRestored(options);
     const ahead = [...logs.logs].filter(({ name }) => isZooKeeperOlder || restored.names.has(name));
     if (isZooKeeperOlder)
@@ -139,20 +145,21 @@ export class Generations {
     if (await this.#writeFiles({ from: next, to: next })) this.#fingerprint = fingerprint;
   }
 
-  /** Nothing that a running broker knows of the cluster holds after a restore of ZooKeeper, so it stops. */
+  /** Nothing that a running broker knows of the cluster holds after a restore or a recovery of ZooKeeper, so it stops. */
   async #verify(): Promise<void> {
-    const { host, brokerId, zookeeper } = this.#options;
+    const { brokerId, zookeeper } = this.#options;
     const known = this.#stored;
     const found = await zookeeper.run(readGeneration(brokerId));
-    if (found >= known || this.#closed) return;
+    if (found < known) return this.#stopBroker(restoredZooKeeper(brokerId, found, known));
+    if (found <= this.#highest) return;
+    const refusal = await refusalIfGivenUp(this.#options, this.#highest);
+    if (refusal !== undefined) this.#stopBroker(refusal);
+  }
+
+  #stopBroker(reason: OperationalError): void {
+    if (this.#closed) return;
     this.#closed = true;
-    host.fail(
-      new OperationalError(
-        "ERR_ZOOKEEPER_RESTORED",
-        `ZooKeeper was restored from an older copy, or ${paths.generation(brokerId)} was removed: it has generation ` +
-          `${found} instead of ${known}. Restart all brokers; they then bring ZooKeeper up to date`,
-      ),
-    );
+    this.#options.host.fail(reason);
   }
 
   /** False if the broker is stopping. */
@@ -177,6 +184,30 @@ export class Generations {
         this.#options.log.warn("Failed to advance the generation", { reason: plainMessage(toError(error)) });
     }
   }
+}
+
+function restoredZooKeeper(brokerId: number, found: number, known: number): OperationalError {
+  return new OperationalError(
+    "ERR_ZOOKEEPER_RESTORED",
+    `ZooKeeper was restored from an older copy, or ${paths.generation(brokerId)} was removed: it has generation ` +
+      `${found} instead of ${known}. Restart all brokers; they then bring ZooKeeper up to date`,
+  );
+}
+
+/** As a follower, a broker that a recovery took for lost would truncate the records that only it has. */
+async function refusalIfGivenUp(
+  options: GenerationsOptions,
+  generation: number,
+): Promise<OperationalError | undefined> {
+  const { brokerId, zookeeper } = options;
+  const recovery = await zookeeper.run(readRecovery());
+  if (!isGivenUp(recovery, brokerId, generation)) return undefined;
+  return new OperationalError(
+    "ERR_BROKER_GIVEN_UP",
+    `"odradek recover" took broker ${brokerId} for lost, but it still has its data. It stays out, because joining would ` +
+      "discard the records that only it has. To use them, run odradek recover again with this server. To join without " +
+      "them, move the contents of log.dirs away. See docs/operate/recover.md#a-lost-server-comes-back",
+  );
 }
 
 type Owner = Pick<GenerationsOptions, "brokerId" | "clusterId">;

@@ -1,4 +1,4 @@
-import { epochOf } from "../../protocol/ids.ts";
+import { epochOf, zxid, type Zxid } from "../../protocol/ids.ts";
 import type { Transaction } from "../../protocol/transactions.ts";
 import type { Database } from "../../store/database.ts";
 import type { EpochFiles } from "../../store/epochs.ts";
@@ -7,6 +7,19 @@ import type { EpochFiles } from "../../store/epochs.ts";
 export interface History {
   readonly database: Database;
   readonly epochs: EpochFiles;
+}
+
+/**
+ * What this member votes for itself with. A recovered history ranks just below the one that it was made from, so it beats
+ * empty and older members, and loses to those that went on without it.
+ */
+export function electionRank({ database, epochs }: History): {
+  readonly currentEpoch: number;
+  readonly lastZxid: Zxid;
+} {
+  const { recoveredFrom } = epochs;
+  if (recoveredFrom === undefined) return { currentEpoch: epochs.current, lastZxid: database.tree.lastZxid };
+  return { currentEpoch: epochOf(recoveredFrom), lastZxid: zxid(recoveredFrom - 1) };
 }
 
 /**

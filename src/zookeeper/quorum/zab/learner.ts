@@ -101,7 +101,8 @@ export class Learner {
       initLimit: options.initLimit,
       syncLimit: options.syncLimit,
       acceptedEpoch: epochs.accepted,
-      currentEpoch: epochs.current,
+      // A recovered history has lost the election, so the leader must not take it for a newer one. It sends a snapshot.
+      currentEpoch: epochs.recoveredFrom === undefined ? epochs.current : 0,
       lastZxid: database.tree.lastZxid,
       configVersion: options.configVersion,
       wantsSnapshot: options.wantsSnapshot,

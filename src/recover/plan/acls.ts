@@ -1,0 +1,129 @@
+import { CLUSTER_NAME, entryKey, patternKey, WILDCARD, type Acl } from "../../kafka/protocol/acls.ts";
+import { grouped } from "../elections.ts";
+import type { PlanText } from "../orders.ts";
+import { refusal, type BrokerReport } from "../report.ts";
+import { combine, isCompared, precedenceOf, type Comparison, type Values } from "./newest.ts";
+import { lineIf, listing } from "./text.ts";
+
+/** Gives every resource its newest ACLs, and restricts those whose ACLs may be missing. */
+
+/** Its ACLs allow nothing, but a resource that has one is no longer open under allow.everyone.if.no.acl.found. */
+const PLACEHOLDER = "User:odradek-recover";
+
+interface AclsPlan extends PlanText {
+  readonly added: readonly Acl[];
+  readonly removed: readonly Acl[];
+}
+
+/** `unknownTopics` are those that neither ZooKeeper's data nor the backup has. */
+export function planAcls(comparison: Comparison, unknownTopics: readonly string[]): AclsPlan {
+  const { metadata, hasMetadata, backup, survivors } = comparison;
+  const stored = metadata?.access?.acls.map(({ acl }) => acl) ?? [];
+  const copied = backup?.manifest.acls ?? [];
+  const newest = newestAcls(comparison);
+  if (!hasMetadata && newest.length === 0) requireSuperUsers(survivors);
+  const placeholders = placeholdersFor(comparison, unknownTopics, newest);
+  const added = without([...newest, ...placeholders], stored);
+  const removed = without(stored, [...newest, ...placeholders]);
+  const texts = (acls: readonly Acl[]): string[] => acls.filter((acl) => !isPlaceholder(acl)).map(aclText);
+  return {
+    added,
+    removed,
+    steps: [
+      ...listing("Add ACLs from the backup", "ACL", texts(added)),
+      ...lineIf(
+        added.some(isPlaceholder),
+        `Restrict resources that may have lost their ACLs, with ACLs for ${PLACEHOLDER}. Under ` +
+          "allow.everyone.if.no.acl.found they would be open to everyone.",
+      ),
+      ...lineIf(removed.some(isPlaceholder), `Remove the ACLs for ${PLACEHOLDER} that are no longer needed.`),
+    ],
+    losses: [
+      ...listing("ACLs that the backup shows to have been removed", "ACL", texts(removed)),
+      ...listing(
+        "ACLs that only the backup has, because ZooKeeper's data is newer",
+        "ACL",
+        isCompared(comparison) ? texts(without(copied, newest)) : [],
+      ),
+    ],
+    advice: lineIf(
+      placeholders.length > 0,
+      `Check and add your ACLs as a super user, and then remove those of ${PLACEHOLDER}.`,
+    ),
+  };
+}
+
+function newestAcls(comparison: Comparison): Acl[] {
+  const { metadata, backup } = comparison;
+  const stored = grouped(metadata?.access?.acls ?? [], ({ acl }) => patternKey(acl));
+  const copied = grouped(backup?.manifest.acls ?? [], patternKey);
+  const byEntry = (acls: readonly Acl[] = []): Values<Acl> =>
+    Object.fromEntries(acls.map((acl) => [entryKey(acl), acl]));
+  return [...new Set([...stored.keys(), ...copied.keys()])].flatMap((resource) => {
+    const own = stored.get(resource) ?? [];
+    const precedence = precedenceOf(comparison, backup?.manifest.readMs.acls, own[0]?.changedMs);
+    // The placeholders of an earlier run are planned again.
+    const real = own.map(({ acl }) => acl).filter((acl) => !isPlaceholder(acl));
+    return Object.values(combine(precedence, byEntry(real), byEntry(copied.get(resource))));
+  });
+}
+
+function placeholdersFor(comparison: Comparison, unknownTopics: readonly string[], newest: readonly Acl[]): Acl[] {
+  const { survivors, backup, metadata, cluster } = comparison;
+  const isOpenWithoutAcl = survivors.some(({ settings }) => settings.authorizer?.allowsWithoutAcl === true);
+  if (!isOpenWithoutAcl) return [];
+  const hasOperatorRemovedThem =
+    cluster === "running" && metadata?.access?.acls.some(({ acl }) => isPlaceholder(acl)) !== true;
+  if (hasOperatorRemovedThem) return [];
+  const isBackupNewest = precedenceOf(comparison, backup?.manifest.readMs.acls) === "backup";
+  if (isBackupNewest && newest.length > 0)
+    return without(
+      unknownTopics.map((name) => placeholder("Topic", name)),
+      newest,
+    );
+  const everything = [placeholder("Topic"), placeholder("Group"), placeholder("TransactionalId")];
+  // A broker that is no super user relies on the cluster being open.
+  if (!survivors.some(needsAcls)) everything.unshift(placeholder("Cluster", CLUSTER_NAME));
+  return everything;
+}
+
+function requireSuperUsers(survivors: readonly BrokerReport[]): void {
+  const shutOut = survivors.find(needsAcls);
+  if (shutOut === undefined) return;
+  throw refusal(
+    `the ACLs are lost, and broker ${shutOut.id} is not a super user, so the brokers would refuse each other. Add their ` +
+      "principal to super.users, or give a backup that has the ACLs with --backup",
+  );
+}
+
+function needsAcls({ settings }: BrokerReport): boolean {
+  return settings.authorizer?.isSuperUser === false;
+}
+
+export function without(acls: readonly Acl[], others: readonly Acl[]): Acl[] {
+  const keyOf = (acl: Acl): string => entryKey(acl) + patternKey(acl);
+  const excluded = new Set(others.map(keyOf));
+  return acls.filter((acl) => !excluded.has(keyOf(acl)));
+}
+
+function aclText({ permission, principal, host, operation, resourceType, name, patternType }: Acl): string {
+  const from = host === WILDCARD ? "" : ` from ${host}`;
+  const prefix = patternType === "Prefixed" ? "prefix " : "";
+  return `${permission} ${principal}${from} ${operation} on ${resourceType} ${prefix}${name}`;
+}
+
+function isPlaceholder({ principal }: Acl): boolean {
+  return principal === PLACEHOLDER;
+}
+
+function placeholder(resourceType: Acl["resourceType"], name = WILDCARD): Acl {
+  return {
+    resourceType,
+    name,
+    patternType: "Literal",
+    principal: PLACEHOLDER,
+    host: WILDCARD,
+    operation: "All",
+    permission: "Deny",
+  };
+}

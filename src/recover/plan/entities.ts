@@ -1,0 +1,135 @@
+import { isScram } from "../../kafka/security/sasl/mechanism.ts";
+import type { ConfigEntity } from "../../kafka/znodes/config.ts";
+import { paths } from "../../kafka/znodes/paths.ts";
+import { configEntityOf, withQuotaChanges } from "../../kafka/znodes/quotas.ts";
+import { userEntity } from "../../kafka/znodes/users.ts";
+import type { ConfigChange, PlanText } from "../orders.ts";
+import { digestOf } from "../report.ts";
+import { combine, isCompared, precedenceOf, type Comparison, type Values } from "./newest.ts";
+import { listing } from "./text.ts";
+
+/** Gives every user, client and address its newest passwords and quotas, which share one znode. */
+
+interface Entity {
+  readonly entity: ConfigEntity;
+  /** With digests in place of the credentials. */
+  stored: Values;
+  changedMs: number;
+  copiedQuotas: Values;
+  /** Undefined if the backup lists the user, but could not read the password. */
+  copiedCredentials: Values | undefined;
+  /** From the settings of a broker that logs in as this user, which are newer than any other source. */
+  ownCredentials: Values;
+}
+
+interface EntitiesPlan extends Partial<PlanText> {
+  readonly changes: readonly ConfigChange[];
+}
+
+export function planEntities(comparison: Comparison): EntitiesPlan {
+  const changes: ConfigChange[] = [];
+  const fromBackup: string[] = [];
+  const removed: string[] = [];
+  const notFromBackup: string[] = [];
+  const withoutPassword: string[] = [];
+  const ofBrokers: string[] = [];
+  for (const one of gatherEntities(comparison)) {
+    const { entity, stored, copiedQuotas, copiedCredentials, ownCredentials } = one;
+    const newest = newestConfig(comparison, one);
+    const keptKeys = Object.keys(newest).filter((key) => isSame(newest[key], stored[key]));
+    const taken = Object.keys(newest).filter((key) => !keptKeys.includes(key));
+    const dropped = Object.keys(stored).filter((key) => newest[key] === undefined);
+    const available = { ...copiedQuotas, ...copiedCredentials, ...ownCredentials };
+    if (taken.length + dropped.length > 0)
+      changes.push({ entity, values: only(available, (key) => taken.includes(key)), keptKeys });
+
+    const note = (list: string[], keys: readonly string[]): void => {
+      const shown = keys.filter((key) => ownCredentials[key] === undefined);
+      if (shown.length > 0) list.push(`${entity.type}/${entity.name} (${shown.join(" ")})`);
+    };
+    const copied = { ...copiedQuotas, ...digests(copiedCredentials ?? {}) };
+    note(fromBackup, taken);
+    note(removed, dropped);
+    if (isCompared(comparison))
+      note(
+        notFromBackup,
+        Object.keys(copied).filter((key) => !isSame(copied[key], newest[key])),
+      );
+    if (copiedCredentials === undefined && !Object.keys(newest).some(isScram)) withoutPassword.push(entity.name);
+    if (taken.some((key) => ownCredentials[key] !== undefined)) ofBrokers.push(entity.name);
+  }
+  return {
+    changes,
+    steps: [
+      ...listing("Take passwords and quotas from the backup", "name", fromBackup),
+      ...listing("Create the brokers' own SCRAM logins from their settings", "user", ofBrokers),
+    ],
+    losses: [
+      ...listing("Passwords and quotas that the backup shows to have been removed", "name", removed),
+      ...listing("The backup's passwords and quotas, because ZooKeeper's data is newer", "name", notFromBackup),
+      ...listing("Passwords that the backup lacks", "user", withoutPassword),
+    ],
+  };
+}
+
+/** With digests in place of the credentials. */
+function newestConfig(comparison: Comparison, one: Entity): Values {
+  const { stored, changedMs, copiedQuotas, ownCredentials } = one;
+  const readMs = comparison.backup?.manifest.readMs;
+  const quotas = combine(
+    precedenceOf(comparison, readMs?.quotas, changedMs),
+    only(stored, (key) => !isScram(key)),
+    copiedQuotas,
+  );
+  // A broker that runs has proved its stored login.
+  const own = comparison.cluster === "running" ? only(stored, (key) => key in ownCredentials) : digests(ownCredentials);
+  return { ...quotas, ...newestCredentials(comparison, one), ...own };
+}
+
+function newestCredentials(comparison: Comparison, { stored, changedMs, copiedCredentials }: Entity): Values {
+  const readMs = comparison.backup?.manifest.readMs;
+  const own = only(stored, isScram);
+  if (copiedCredentials === undefined) return own;
+  const copied = digests(copiedCredentials);
+  // Every run of a backup lists the users, but only one with access to ZooKeeper reads their passwords.
+  const haveBothTheUser = Object.keys(own).length > 0 && Object.keys(copied).length > 0;
+  const copiedMs = haveBothTheUser ? readMs?.passwords : readMs?.users;
+  return combine(precedenceOf(comparison, copiedMs, changedMs), own, copied);
+}
+
+function gatherEntities({ metadata, backup, survivors }: Comparison): Entity[] {
+  const entities = new Map<string, Entity>();
+  const entryOf = ({ type, name }: ConfigEntity): Entity => {
+    const empty = { stored: {}, changedMs: 0, copiedQuotas: {}, copiedCredentials: {}, ownCredentials: {} };
+    const entry = entities.get(paths.config(type, name)) ?? { entity: { type, name }, ...empty };
+    entities.set(paths.config(type, name), entry);
+    return entry;
+  };
+  for (const stored of metadata?.access?.entities ?? []) {
+    entryOf(stored).stored = stored.config;
+    entryOf(stored).changedMs = stored.changedMs;
+  }
+  for (const { entity, values } of backup?.manifest.quotas ?? [])
+    entryOf(configEntityOf(entity)).copiedQuotas = Object.fromEntries(
+      withQuotaChanges(new Map(), new Map(Object.entries(values))),
+    );
+  const credentials = new Map(backup?.credentials.map((user) => [user.name, user.credentials]));
+  for (const { name } of backup?.manifest.users ?? [])
+    entryOf(userEntity(name)).copiedCredentials = credentials.get(name);
+  for (const login of survivors.flatMap(({ settings }) => settings.scram ?? []))
+    entryOf(userEntity(login.name)).ownCredentials = login.credentials;
+  return [...entities.values()];
+}
+
+/** Tools write the same quota as "50" and as "50.0". */
+function isSame(a: string | undefined, b: string | undefined): boolean {
+  return a === b || Number(a) === Number(b);
+}
+
+function only(values: Values, isWanted: (key: string) => boolean): Values {
+  return Object.fromEntries(Object.entries(values).filter(([key]) => isWanted(key)));
+}
+
+function digests(credentials: Values): Values {
+  return Object.fromEntries(Object.entries(credentials).map(([mechanism, value]) => [mechanism, digestOf(value)]));
+}

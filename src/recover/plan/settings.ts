@@ -1,0 +1,96 @@
+import { byPattern, patternKey } from "../../kafka/protocol/acls.ts";
+import { aclPath, encodeAcls } from "../../kafka/znodes/acl.ts";
+import { encodeConfig } from "../../kafka/znodes/config.ts";
+import { paths } from "../../kafka/znodes/paths.ts";
+import { grouped } from "../elections.ts";
+import type { NewZnode, PlanText, SettingChanges } from "../orders.ts";
+import { planAcls, without } from "./acls.ts";
+import { planEntities } from "./entities.ts";
+import { recentRecovery, type Inventory } from "./inventory.ts";
+import { isCompared, type Comparison } from "./newest.ts";
+import { joinTexts, timeText } from "./text.ts";
+import { planTopicConfigs } from "./topic-configs.ts";
+import type { FoundTopic } from "./topics.ts";
+
+/** Plans the topic configs, users, ACLs and quotas, each from the newest source that has it. */
+
+interface SettingsPlan extends PlanText {
+  readonly changes: SettingChanges;
+  /** The time of the newest source; 0 without any. */
+  readonly asOfMs: number;
+}
+
+export function planSettings(
+  inventory: Inventory,
+  topics: readonly FoundTopic[],
+  cluster: Comparison["cluster"],
+): SettingsPlan {
+  const comparison = { ...inventory, cluster, storedMs: storedAsOf(inventory) };
+  const configs = planTopicConfigs(comparison, topics);
+  const entities = planEntities(comparison);
+  const acls = planAcls(comparison, configs.unknown);
+  const asOfMs = Math.max(comparison.storedMs, inventory.backup?.manifest.startedMs ?? 0);
+  return {
+    changes: { configs: [...configs.changes, ...entities.changes], addedAcls: acls.added, removedAcls: acls.removed },
+    asOfMs,
+    ...joinTexts([configs, entities, acls, { losses: unknownChanges(comparison, asOfMs) }]),
+  };
+}
+
+/** The changes as whole znodes, which servers of every release can write. */
+export function settingZnodes(inventory: Inventory, { configs, addedAcls, removedAcls }: SettingChanges): NewZnode[] {
+  const keepsExisting = !isCompared(inventory);
+  const stored = inventory.metadata?.access?.acls.map(({ acl }) => acl) ?? [];
+  const remaining = grouped([...without(stored, removedAcls), ...addedAcls], patternKey);
+  return [
+    ...configs.map(({ entity, values, keptKeys }) => ({
+      path: paths.config(entity.type, entity.name),
+      data: encodeConfig(new Map(Object.entries(values))).toString(),
+      keptKeys,
+      keepsExisting: keepsExisting && entity.type !== "topics",
+    })),
+    ...byPattern([...addedAcls, ...removedAcls]).map(({ pattern }) => ({
+      path: aclPath(pattern),
+      data: encodeAcls(remaining.get(patternKey(pattern)) ?? []).toString(),
+      keepsExisting,
+    })),
+  ];
+}
+
+function storedAsOf(inventory: Inventory): number {
+  const { metadata, hasMetadata, backup } = inventory;
+  if (!hasMetadata) return 0;
+  const recovery = recentRecovery(inventory);
+  const activeMs = metadata?.activeMs ?? 0;
+  if (recovery === undefined) return activeMs;
+  // That brokers have run since a recovery does not bring back what the recovery lacked.
+  const backupMs = backup?.manifest.startedMs ?? Infinity;
+  const didRecoveryLackBackup = backupMs > recovery.settingsMs && backupMs <= recovery.recoveredMs;
+  if (backup === undefined || didRecoveryLackBackup) return recovery.settingsMs;
+  const hasRun = activeMs > recovery.recoveredMs;
+  return hasRun ? activeMs : recovery.settingsMs;
+}
+
+function unknownChanges(comparison: Comparison, asOfMs: number): string[] {
+  const { backup, hasMetadata, cluster } = comparison;
+  const lines = (backup?.manifest.problems ?? []).map((problem) => `The backup is incomplete: ${problem}`);
+  if (cluster === "running") return lines;
+  if (asOfMs > 0)
+    lines.push(
+      `Any changes to topic configs, users, ACLs and quotas after ${timeText(asOfMs)} that no survivor has. Check them.`,
+    );
+  else if (backup === undefined)
+    lines.push(
+      "Any SCRAM users, ACLs and quotas. --backup DIRECTORY takes them and the topics' configs from a backup.",
+    );
+  if (backup !== undefined && !isCompared(comparison))
+    lines.push(
+      "The backup's ACLs, passwords and quotas for resources and users that already have some. ZooKeeper's could not be " +
+        "compared, because they are too many, one is malformed, or the server runs 0.6.0.",
+    );
+  if (!hasMetadata)
+    lines.push(
+      "Any dynamic configs of brokers and groups, reassignments in progress, and the choice of preferred leaders.",
+    );
+  return lines;
+}
