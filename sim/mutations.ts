@@ -40,6 +40,8 @@ export interface Scenario {
     | "failover-scenarios"
     | "full-disk-scenarios"
     | "hand-over-scenarios"
+    | "recover"
+    | "recover-scenarios"
     | "kafka-incidents"
     | "late-request-scenarios"
     | "outage-scenarios"
