@@ -88,6 +88,10 @@ export function isOpenEnded({ to }: OffsetRange): boolean {
   return to === OPEN_END;
 }
 
+export function isInRanges(offset: number, ranges: readonly OffsetRange[]): boolean {
+  return ranges.some(({ from, to }) => from <= offset && offset < to);
+}
+
 /** For log messages. Both ends are inclusive, as in "5-9, 20-end". */
 export function formatRanges(ranges: readonly OffsetRange[]): string {
   return ranges.map(({ from, to }) => `${from}-${to === OPEN_END ? "end" : to - 1}`).join(", ");

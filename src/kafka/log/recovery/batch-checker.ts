@@ -35,9 +35,12 @@ export function correctEpoch(
   const agrees = (one?: EpochOfBatch): boolean => !one || one.leaderEpoch === history.epochAt(one.lastOffset);
   // The first batch of an epoch is between equal neighbours too, if the next one's epoch has flipped to the old value.
   if (agrees(batch) && !agrees(after)) return batch.leaderEpoch;
-  if (before !== undefined && before.leaderEpoch >= 0 && before.leaderEpoch === after?.leaderEpoch)
-    return before.leaderEpoch;
-  return (agrees(before) && agrees(after) ? history.epochAt(batch.lastOffset) : undefined) ?? batch.leaderEpoch;
+  const epochBefore = before?.leaderEpoch ?? NO_LEADER_EPOCH;
+  const hasEqualNeighbours = epochBefore >= 0 && epochBefore === after?.leaderEpoch;
+  if (hasEqualNeighbours) return epochBefore;
+  const isHistoryConfirmed = agrees(before) && agrees(after);
+  if (!isHistoryConfirmed) return batch.leaderEpoch;
+  return history.epochAt(batch.lastOffset) ?? batch.leaderEpoch;
 }
 
 /** The current state of the log that a segment belongs to. */
@@ -101,7 +104,9 @@ export class BatchChecker {
       if (batchRecordCount(buffer, at) > 0) this.#open.add(producerId);
       return true;
     }
-    if (!this.#open.delete(producerId) || readEndTxnMarker(buffer, at, size)?.committed !== false) return true;
+    const hadRecords = this.#open.delete(producerId);
+    const abortsRecords = hadRecords && readEndTxnMarker(buffer, at, size)?.committed === false;
+    if (!abortsRecords) return true;
     return this.#segment.txns.producerAbortedAt(batchBaseOffset(buffer, at)) === producerId;
   }
 }

@@ -30,8 +30,9 @@ export async function measureCorruptBytes(
   offsets: OffsetRange,
 ): Promise<CorruptBytes> {
   const header = Buffer.alloc(BATCH_PREFIX_BYTES);
-  if ((await file.read(header, start)) < header.length || header.every((byte) => byte === 0))
-    return { end: await findBatch(file, start + 1, fileBytes, offsets), kind: "partial" };
+  const headerBytes = await file.read(header, start);
+  const lacksHeader = headerBytes < header.length || header.every((byte) => byte === 0);
+  if (lacksHeader) return { end: await findBatch(file, start + 1, fileBytes, offsets), kind: "partial" };
   const baseOffset = batchBaseOffset(header, 0);
   const inPlace = baseOffset === offsets.from;
   const declaredEnd = start + LENGTH_END + header.readInt32BE(LENGTH_AT);
@@ -44,8 +45,8 @@ export async function measureCorruptBytes(
   if (await hasValidChecksum(file, start, end)) return { end, kind: "batch", baseOffset };
   // A record's value may itself contain a batch. Prefer the header's word that the bytes belong to this batch.
   if (fits && (await isBatchAt(file, declaredEnd, fileBytes))) return { end: declaredEnd, kind: "batch", baseOffset };
-  if (inPlace && declaredEnd > fileBytes && declaredEnd - start <= BATCH_BYTES_MAX)
-    return { end: fileBytes, kind: "partial" };
+  const isHeaderPlausible = inPlace && declaredEnd - start <= BATCH_BYTES_MAX;
+  if (isHeaderPlausible && declaredEnd > fileBytes) return { end: fileBytes, kind: "partial" };
   return { end, kind: isWritten && inPlace ? "more" : "partial" };
 }
 
@@ -72,8 +73,8 @@ async function findBatch(file: File, start: number, fileBytes: number, offsets: 
     for (let at = 0; at < candidates; at++) {
       if (declaredBatchSize(window, at, filled) <= 0) continue;
       const baseOffset = batchBaseOffset(window, at);
-      if (baseOffset >= offsets.from && baseOffset < to && (await isBatchAt(file, position + at, fileBytes)))
-        return position + at;
+      const isInRange = baseOffset >= offsets.from && baseOffset < to;
+      if (isInRange && (await isBatchAt(file, position + at, fileBytes))) return position + at;
     }
     position += starts;
   }

@@ -1,4 +1,5 @@
 import type { DirectoryEntry } from "../../../host/disk.ts";
+import { assert } from "../../../lib/assert.ts";
 import { minOf } from "../../../lib/collections/lists.ts";
 import { batchLastOffset } from "../../records/batch.ts";
 import { parseSegmentFile, segmentFileName, stageSuffix, type SegmentFile } from "../files/names.ts";
@@ -26,34 +27,31 @@ export async function completeInterrupted(
   const renamed = new Set(logs.filter((log) => !live.has(log.offset)).map((log) => log.offset));
   // These go first: an index without any `.log` file would show that a segment has been lost.
   for (const file of files)
-    if (file.stage === "live" && file.kind !== "snapshot" && renamed.has(file.offset))
-      await disk.remove(pathOf(directory, file));
+    if (isOfLiveSegment(file) && renamed.has(file.offset)) await disk.remove(pathOf(directory, file));
   for (const file of files) if (file.stage === "deleted") await disk.remove(pathOf(directory, file));
   const cleaned = files.filter((file) => file.stage === "cleaned");
   const firstCleaned = minOf(cleaned.map((file) => file.offset));
   const swaps = files.filter((file) => file.stage === "swap");
   // A swap is committed only when all its files have left the `.cleaned` stage; the first segment is renamed last.
-  for (const swap of swaps) {
-    const isAlive =
-      swap.kind !== "log" &&
-      swap.offset < firstCleaned &&
-      !swaps.some((one) => one.kind === "log" && one.offset === swap.offset);
+  const isCommitted = (swap: SegmentFile): boolean => swap.offset < firstCleaned;
+  const committedLogs = swaps.filter((swap) => swap.kind === "log" && isCommitted(swap));
+  for (const swap of swaps.filter((one) => !committedLogs.includes(one))) {
+    const isLogLive = isCommitted(swap) && !committedLogs.some(({ offset }) => offset === swap.offset);
     // The `.log` is already live but this index is not. Remove the offset index to force a rebuild of all indexes.
-    if (isAlive) {
+    if (isLogLive) {
       await disk.remove(pathOf(directory, { offset: swap.offset, kind: "index", stage: "live" }));
       await disk.syncDirectory(directory);
     }
-    if (swap.kind !== "log" || swap.offset >= firstCleaned) await disk.remove(pathOf(directory, swap));
+    await disk.remove(pathOf(directory, swap));
   }
   for (const file of cleaned) await disk.remove(pathOf(directory, file));
-  for (const swap of swaps) {
-    if (swap.kind === "log" && swap.offset < firstCleaned) await completeSwap(context, directory, swap);
-  }
+  for (const swap of committedLogs) await completeSwap(context, directory, swap);
   return segmentFilesIn(disk.readDirectorySync(directory)).filter((file) => file.stage === "live");
 }
 
 /** Replaces the segments that the swap file covers. Its indexes are rebuilt later. */
 async function completeSwap({ disk, log }: LogContext, directory: string, swap: SegmentFile): Promise<void> {
+  assert(swap.kind === "log" && swap.stage === "swap", "only a committed swap may replace segments");
   let endOffset = swap.offset;
   const file = await disk.open(pathOf(directory, swap), "read");
   try {
@@ -64,16 +62,18 @@ async function completeSwap({ disk, log }: LogContext, directory: string, swap: 
     await file.close();
   }
   log.info("Completing interrupted segment swap", { log: directory, baseOffset: swap.offset });
-  const replaced = segmentFilesIn(disk.readDirectorySync(directory)).filter(
-    ({ offset, stage, kind }) =>
-      stage === "live" &&
-      kind !== "snapshot" &&
-      offset >= swap.offset &&
-      (offset === swap.offset || offset < endOffset),
-  );
+  // Even an empty swap file replaces the segment of its own name.
+  const coveredTo = Math.max(endOffset, swap.offset + 1);
+  const replaced = segmentFilesIn(disk.readDirectorySync(directory))
+    .filter(isOfLiveSegment)
+    .filter(({ offset }) => offset >= swap.offset && offset < coveredTo);
   for (const old of replaced) if (old.kind !== "log") await disk.remove(pathOf(directory, old));
   for (const old of replaced) if (old.kind === "log") await disk.remove(pathOf(directory, old));
   await disk.rename(pathOf(directory, swap), pathOf(directory, { ...swap, stage: "live" }));
+}
+
+function isOfLiveSegment({ stage, kind }: SegmentFile): boolean {
+  return stage === "live" && kind !== "snapshot";
 }
 
 function pathOf(directory: string, { offset, kind, stage }: SegmentFile): string {

@@ -31,40 +31,75 @@ export interface Judgement {
 
 /** Compares a log's files with its manifest. Another engine may have run since, so this finds only reasons to check. */
 export function judgeFiles(evidence: FileEvidence): Judgement {
-  const { files, segments, manifest, isCompacted } = evidence;
+  const { files, manifest } = evidence;
   const listed = new Map(manifest.segments.map((segment) => [segment[0], segment]));
-  const present = new Set(segments.map(([base]) => base));
+  const segments = evidence.segments.map((segment) => compare(segment, listed.get(segment[0])));
+  const present = basesOf(segments);
   const orphans = new Set(
     files.filter(({ kind, offset }) => kind !== "snapshot" && !present.has(offset)).map(({ offset }) => offset),
   );
-  const growth = ([base, sizeBytes]: ListedSegment): number => sizeBytes - (listed.get(base)?.[1] ?? NaN);
-  const changed = segments.filter(
-    (one) => growth(one) < 0 || (growth(one) > 0 && one[0] !== manifest.segments.at(-1)?.[0]),
-  );
-  // A cleaner works from the oldest segment on.
-  const hasCleanerRun = isCompacted
-    ? !manifest.isFinal || segments.some((one) => growth(one) !== 0)
-    : changed.length > 1 || changed[0] === segments[0];
-  const doubtful = new Map(segments.slice(0, -1).flatMap((one) => (growth(one) < 0 ? [[one[0], hasCleanerRun]] : [])));
-  const all = [...new Set([...present, ...listed.keys(), ...orphans])].toSorted((a, b) => a - b);
-  const [first = -1, last = -1] = [segments[0]?.[0], segments.at(-1)?.[0]];
+  const known = [...new Set([...present, ...listed.keys(), ...orphans])].toSorted((a, b) => a - b);
+  const first = segments[0]?.base ?? -1;
+  const last = segments.at(-1)?.base ?? -1;
+  const hasCleanerRun = mayCleanerHaveRun(segments, evidence);
+
+  // Records may be missing after a segment that has shrunk, or whose successor is gone.
+  const doubtful = new Map<number, boolean>();
+  for (const { base, size } of segments.slice(0, -1)) if (size === "shrunk") doubtful.set(base, hasCleanerRun);
   let before = first;
-  for (const base of all.filter((one) => one > first && one < last)) {
-    if (present.has(base)) before = base;
+  for (const base of known.filter((one) => one > first && one < last)) {
+    if (present.has(base)) {
+      before = base;
+      continue;
+    }
     // No cleaner leaves an index behind.
-    else doubtful.set(before, hasCleanerRun && !orphans.has(base) && doubtful.get(before) !== false);
+    const mayBeCompacted = hasCleanerRun && !orphans.has(base);
+    const isExplainedSoFar = doubtful.get(before) ?? true;
+    doubtful.set(before, mayBeCompacted && isExplainedSoFar);
   }
+
+  const isUnchanged = ({ base, size }: ComparedSegment, index: number): boolean => {
+    const nextBase = segments[index + 1]?.base ?? -1;
+    const hasSameSuccessor = listed.has(nextBase) && !doubtful.has(base);
+    return size === "same" && hasSameSuccessor;
+  };
   // Retention saves the history before it removes a segment.
-  const start = Math.max(evidence.startOffset, evidence.historyStart ?? all[0] ?? 0);
-  const basesOf = (isWanted: (one: ListedSegment, index: number) => boolean): Set<number> =>
-    new Set(segments.filter(isWanted).map(([base]) => base));
+  const oldestKnown = known[0] ?? 0;
+  const start = Math.max(evidence.startOffset, evidence.historyStart ?? oldestKnown);
   return {
     removedStart: start < first ? { from: start, to: first } : undefined,
     doubtful,
-    unchanged: basesOf(
-      (one, index) => growth(one) === 0 && !doubtful.has(one[0]) && listed.has(segments[index + 1]?.[0] ?? -1),
-    ),
-    lackingAborts: basesOf(([base, , txnIndexBytes]) => txnIndexBytes < (listed.get(base)?.[2] ?? 0)),
+    unchanged: basesOf(segments.filter(isUnchanged)),
+    lackingAborts: basesOf(segments.filter(({ lacksAborts }) => lacksAborts)),
     lacksEnd: [...orphans].some((base) => base > last),
   };
+}
+
+/** A segment, compared with its entry in the manifest. */
+interface ComparedSegment {
+  readonly base: number;
+  readonly size: "same" | "shrunk" | "grown" | "unlisted";
+  readonly lacksAborts: boolean;
+}
+
+function compare([base, sizeBytes, txnIndexBytes]: ListedSegment, listed: ListedSegment | undefined): ComparedSegment {
+  if (listed === undefined) return { base, size: "unlisted", lacksAborts: false };
+  const [, listedBytes, listedTxnIndexBytes] = listed;
+  const lacksAborts = txnIndexBytes < listedTxnIndexBytes;
+  if (sizeBytes === listedBytes) return { base, size: "same", lacksAborts };
+  return { base, size: sizeBytes < listedBytes ? "shrunk" : "grown", lacksAborts };
+}
+
+/** Since the manifest was written. */
+function mayCleanerHaveRun(segments: readonly ComparedSegment[], { manifest, isCompacted }: FileEvidence): boolean {
+  if (isCompacted) return !manifest.isFinal || segments.some(({ size }) => size !== "same");
+  // Appends explain the growth of the segment that was active.
+  const activeBase = manifest.segments.at(-1)?.[0];
+  const rewritten = segments.filter(({ base, size }) => (size === "grown" ? base !== activeBase : size === "shrunk"));
+  // A cleaner works from the oldest segment on, so it does not change a later one alone.
+  return rewritten.length > 1 || rewritten[0] === segments[0];
+}
+
+function basesOf(segments: readonly ComparedSegment[]): Set<number> {
+  return new Set(segments.map(({ base }) => base));
 }

@@ -1,10 +1,11 @@
 import { replaceTextFile } from "../../../host/durable-file.ts";
+import { assert } from "../../../lib/assert.ts";
 import { closeAll } from "../../../lib/async/close-all.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { Slots } from "../../../lib/async/slots.ts";
 import type { NewLogOptions } from "../create-log.ts";
 import { formatLeaderEpochs, readLeaderEpochs } from "../files/checkpoint.ts";
-import { combineDamage, formatRanges, OPEN_END, type Hole, type Suspect } from "../files/damage.ts";
+import { formatRanges, OPEN_END, type Hole, type OffsetRange, type Suspect } from "../files/damage.ts";
 import { hasRoom } from "../files/disk-room.ts";
 import { LeaderEpochs } from "../files/leader-epochs.ts";
 import { LEADER_EPOCH_FILE, segmentFileName, type SegmentFile, type SegmentFileKind } from "../files/names.ts";
@@ -19,6 +20,7 @@ import type { ScanOptions } from "../segments/scan.ts";
 import { SegmentList } from "../segments/segment-list.ts";
 import { Segment } from "../segments/segment.ts";
 import { completeInterrupted, segmentFilesIn } from "./interrupted.ts";
+import { judgeDamage } from "./judge-damage.ts";
 import { judgeFiles, type Judgement } from "./judge-files.ts";
 import { inspectEnd, recoverSegment, type RecoveredSegment } from "./recover-segment.ts";
 
@@ -43,6 +45,8 @@ export interface OpenLogOptions extends NewLogOptions {
  * Loads a log written by this broker or by Apache Kafka. After an unclean shutdown, validates every batch from the
  * recovery point on. A torn tail is truncated. Anything else is left as it is, and recorded in `log.damage` or as a
  * suspect gap. Source: Log.loadSegments.
+ *
+ * Invariant: loading removes no valid batch at or above the log start offset (../truncation-rules.ts).
  */
 export async function openLog(context: LogContext, options: OpenLogOptions): Promise<PartitionLog> {
   const { disk, log } = context;
@@ -59,6 +63,7 @@ export async function openLog(context: LogContext, options: OpenLogOptions): Pro
   try {
     return await loader.open();
   } catch (error) {
+    // The caller needs the error that stopped the load, which a failure to close would replace.
     await closeAll(loader.segments.all).catch(ignoreOperational);
     throw error;
   }
@@ -110,13 +115,7 @@ class LogLoader {
     const { directory, files, sideFiles, history } = this.#found;
     const { disk } = this.#context;
     const [segments, epochs] = [this.segments, this.#epochs];
-    const orphans = new Set(files.filter(({ kind }) => kind !== "snapshot"));
-    for (const file of orphans) {
-      const segment = segments.floor(file.offset);
-      if (segment?.baseOffset !== file.offset) continue;
-      orphans.delete(file);
-      if (file.kind === "txnindex") await segment.loadTxns();
-    }
+    const orphans = await this.#loadTxnsAndFindOrphans();
     const judgement = judgeFiles({
       files,
       segments: segments.all.map((one) => [one.baseOffset, one.sizeBytes, one.txns.table.sizeBytes]),
@@ -133,19 +132,11 @@ class LogLoader {
     await this.#recordSuspects(judgement, unflushed);
     for (const { offset, kind } of orphans)
       if (offset !== segments.active.baseOffset) await disk.remove(this.#path(offset, kind));
-    epochs.truncateFromEnd(endOffset);
-    epochs.truncateFromStart(startOffset);
-    // The file is written even if the batches have no epochs, so that the next load need not read them.
-    if (epochs.changed || (history === undefined && segments.sizeBytes > 0))
-      await replaceTextFile(disk, directory.path, LEADER_EPOCH_FILE, formatLeaderEpochs(epochs.entries));
-    epochs.changed = false;
+    await this.#saveEpochs(startOffset, endOffset);
     const producers = await this.#finalProducers(startOffset, endOffset);
     // The recovery point now covers these files, but the previous process may have died before syncing the directory.
     if (this.#recovered.size > 0 && endOffset > 0) await disk.syncDirectory(directory.path);
-    const undecided = this.#undecided?.filter(({ to }) => to > startOffset && segments.floor(to)?.baseOffset === to);
-    if (repair === "ends" && this.#corrupt.length === 0) await sideFiles.update({ damage: undefined, undecided });
-    else if (sideFiles.state.damage === undefined && undecided?.length !== sideFiles.state.undecided?.length)
-      await sideFiles.update({ undecided });
+    await this.#recordOutcome(startOffset);
     return new PartitionLog(this.#context, {
       ...this.#options,
       directory,
@@ -159,6 +150,43 @@ class LogLoader {
       recoveryPoint: endOffset,
       skipFlushIfEmpty: clean && !config.preallocate,
     });
+  }
+
+  /** Loads the segments' transaction indexes. Returns the index files that have no segment. */
+  async #loadTxnsAndFindOrphans(): Promise<SegmentFile[]> {
+    const orphans: SegmentFile[] = [];
+    for (const file of this.#found.files.filter(({ kind }) => kind !== "snapshot")) {
+      const segment = this.segments.floor(file.offset);
+      if (segment?.baseOffset !== file.offset) orphans.push(file);
+      else if (file.kind === "txnindex") await segment.loadTxns();
+    }
+    return orphans;
+  }
+
+  get #lacksHistory(): boolean {
+    return this.#found.history === undefined && this.segments.sizeBytes > 0;
+  }
+
+  async #saveEpochs(startOffset: number, endOffset: number): Promise<void> {
+    const epochs = this.#epochs;
+    const { path } = this.#found.directory;
+    epochs.truncateFromEnd(endOffset);
+    epochs.truncateFromStart(startOffset);
+    // The file is written even if the batches have no epochs, so that the next load need not read them.
+    if (epochs.changed || this.#lacksHistory)
+      await replaceTextFile(this.#context.disk, path, LEADER_EPOCH_FILE, formatLeaderEpochs(epochs.entries));
+    epochs.changed = false;
+  }
+
+  /** Clears the damage if a repair has succeeded, and forgets the undecided gaps that the log no longer has. */
+  async #recordOutcome(startOffset: number): Promise<void> {
+    const { sideFiles } = this.#found;
+    const isInLog = ({ to }: OffsetRange): boolean => to > startOffset && this.segments.floor(to)?.baseOffset === to;
+    const undecided = this.#undecided?.filter(isInLog);
+    const isRepaired = this.#options.repair === "ends" && this.#corrupt.length === 0;
+    if (isRepaired) return sideFiles.update({ damage: undefined, undecided });
+    const hasFewerGaps = undecided?.length !== sideFiles.state.undecided?.length;
+    if (hasFewerGaps && sideFiles.state.damage === undefined) await sideFiles.update({ undecided });
   }
 
   #path(offset: number, kind: SegmentFileKind): string {
@@ -205,9 +233,9 @@ class LogLoader {
   /** The first segment whose batches must be read again, with all after it. */
   async #firstToRecover(unindexed: ReadonlySet<Segment>): Promise<Segment | undefined> {
     const { clean, recoveryPoint, repair } = this.#options;
-    const { history, sideFiles } = this.#found;
+    const { sideFiles } = this.#found;
     // Only the batches can restore a lost epoch history.
-    if (history === undefined && this.segments.sizeBytes > 0) return this.segments.first;
+    if (this.#lacksHistory) return this.segments.first;
     if (repair === "ends") return this.segments.from(sideFiles.state.damage?.from ?? 0)[0];
     const [first] = clean ? [] : this.segments.from(recoveryPoint);
     const previous = first && this.segments.floor(first.baseOffset - 1);
@@ -254,7 +282,9 @@ class LogLoader {
     const { recoveries, recoveryPoint, clean, repair, pace } = this.#options;
     const { directory, sideFiles } = this.#found;
     const nextBase = this.segments.after(segment)?.baseOffset;
-    const mayBeTorn = sideFiles.state.damage?.isCorrupt !== true && (!clean || nextBase === undefined);
+    const mayHaveUnflushedWrites = !clean || nextBase === undefined;
+    // In a log that is known to be corrupt, only the repair may cut bytes.
+    const mayBeTorn = mayHaveUnflushedWrites && sideFiles.state.damage?.isCorrupt !== true;
     const recover = (): Promise<RecoveredSegment> =>
       recoverSegment(this.#context, segment, {
         directory: directory.path,
@@ -300,35 +330,38 @@ class LogLoader {
     const gaps: Hole[] = [];
     for (const [segment, { kind, endOffset: from }] of this.#recovered) {
       const to = this.segments.after(segment)?.baseOffset ?? from;
-      if (kind === "corrupt" || to <= Math.max(from, recoveryPoint, startOffset)) continue;
-      const mayBeCompacted = this.#isCompacted && (to <= cleanerOffset || this.#knownOffset === 0);
-      if (kind === "intact" && (mayBeCompacted || unchanged.has(segment.baseOffset))) continue;
-      if (to > lastBase) await this.#remove(this.segments.from(to));
-      else gaps.push({ from, to, lost: kind === "torn" ? "anything" : "unproven" });
+      const isUnflushedGap = to > Math.max(from, recoveryPoint, startOffset);
+      if (kind === "corrupt" || !isUnflushedGap) continue;
+      // Without checkpoints, nothing shows how far the cleaner has come.
+      const isInCleanersReach = to <= cleanerOffset || this.#knownOffset === 0;
+      const mayBeCompacted = this.#isCompacted && isInCleanersReach;
+      const isExplained = mayBeCompacted || unchanged.has(segment.baseOffset);
+      if (kind === "intact" && isExplained) continue;
+      if (to <= lastBase) {
+        gaps.push({ from, to, lost: kind === "torn" ? "anything" : "unproven" });
+        continue;
+      }
+      const rest = this.segments.from(to);
+      assert(!rest.some(hasRecords), "loading may remove only empty segments after a gap");
+      await this.#remove(rest);
     }
     return gaps;
   }
 
-  /** Apache's cleaner does not wait for a checkpoint of the recovery point, but it stays below the high watermark. */
-  #mayBeCompacted({ lost, to }: Hole): boolean {
-    return lost === "unproven" && this.#isCompacted && to <= this.#knownOffset;
-  }
-
   /** Gives the log an active segment, and returns the log end offset. */
   async #resume(): Promise<number> {
-    const { startOffset, recoveryPoint, repair } = this.#options;
+    const { startOffset } = this.#options;
     const active = this.segments.all.at(-1);
     if (active !== undefined) {
       const endOffset = await active.resume();
-      // After a clean shutdown the log ends exactly at its recovery point, if it has one.
-      const isDamaged = this.#found.sideFiles.state.damage !== undefined;
-      const isOdd = repair === undefined && endOffset !== recoveryPoint && (recoveryPoint > 0 || isDamaged);
-      if (isOdd && !this.#recovered.has(active)) {
+      if (!this.#recovered.has(active) && this.#isUnexpectedEnd(endOffset)) {
         active.deactivate();
         await this.#recoverFrom(active.baseOffset);
         return this.#resume();
       }
-      if (endOffset >= startOffset || this.#corrupt.includes(active)) return Math.max(endOffset, startOffset);
+      if (endOffset >= startOffset) return endOffset;
+      // Valid batches may follow the corrupt bytes.
+      if (this.#corrupt.includes(active)) return startOffset;
       this.#context.log.warn("Emptying log that ends below its start offset; segments are missing", {
         log: this.#found.directory.path,
         startOffset,
@@ -337,6 +370,15 @@ class LogLoader {
     }
     this.#addSegment(startOffset);
     return startOffset;
+  }
+
+  /** After a clean shutdown the log ends exactly at its recovery point, if it has one. */
+  #isUnexpectedEnd(endOffset: number): boolean {
+    const { recoveryPoint, repair } = this.#options;
+    if (repair !== undefined) return false;
+    // 0 usually means that the checkpoint has no entry, but a damaged log may really have ended there.
+    const hasRecoveryPoint = recoveryPoint > 0 || this.#found.sideFiles.state.damage !== undefined;
+    return hasRecoveryPoint && endOffset !== recoveryPoint;
   }
 
   #addSegment(baseOffset: number): void {
@@ -354,35 +396,30 @@ class LogLoader {
   async #recordDamage({ lacksEnd }: Judgement, unflushed: readonly Hole[], endOffset: number): Promise<void> {
     const { recoveryPoint, clean, repair } = this.#options;
     const { sideFiles, history, isEmptied } = this.#found;
-    const corrupt = this.#corrupt;
-    const holes = unflushed.filter((gap) => !this.#mayBeCompacted(gap));
-    const isShort = endOffset < this.#knownOffset && !corrupt.includes(this.segments.active);
-    const lacksFlushed = isShort && endOffset < recoveryPoint;
-    if (isShort || lacksEnd || isEmptied)
-      holes.push({ from: endOffset, to: OPEN_END, lost: lacksFlushed ? "anything" : "unproven" });
-    // A crash may have come in the middle of a step, so an earlier repair starts over.
-    const isAffected = repair === undefined && (holes.length > 0 || sideFiles.state.damage !== undefined);
-    if (!isAffected && corrupt.length === 0) return;
-    // Another engine may have gone on from a lost end.
-    const { damage: stored } = sideFiles.state;
-    const isPast = ({ from, to }: Hole): boolean =>
-      to === OPEN_END && endOffset > Math.max(from, stored?.knownOffset ?? 0);
-    const damage = combineDamage(stored && { ...stored, holes: stored.holes.filter((hole) => !isPast(hole)) }, {
-      isCorrupt: corrupt.length > 0 || lacksFlushed,
-      isUnflushed:
-        !lacksFlushed && !(clean && holes.length > 0) && corrupt.every((one) => this.#recovered.get(one)?.isUnwritten),
-      from: Math.min(corrupt[0]?.baseOffset ?? endOffset, Math.max(0, (holes[0]?.from ?? Infinity) - 1)),
+    const damage = judgeDamage({
+      stored: sideFiles.state.damage,
+      clean,
+      isRepairing: repair !== undefined,
+      isCompacted: this.#isCompacted,
+      endOffset,
+      recoveryPoint,
       knownOffset: this.#knownOffset,
-      holes,
+      corrupt: this.#corrupt.map((segment) => ({
+        baseOffset: segment.baseOffset,
+        isActive: segment === this.segments.active,
+        isUnwritten: this.#recovered.get(segment)?.isUnwritten === true,
+      })),
+      unflushedGaps: unflushed,
+      lacksLastSegment: lacksEnd || isEmptied,
       epochs: history?.entries ?? [],
-      hasAllEpochs: clean,
     });
-    await sideFiles.update({ damage });
+    if (damage !== undefined) await sideFiles.update({ damage });
   }
 
   async #recordSuspects({ doubtful, removedStart }: Judgement, unflushed: readonly Hole[]): Promise<void> {
-    const { config, repair } = this.#options;
+    const { repair } = this.#options;
     const { directory, sideFiles } = this.#found;
+    /** By their ends. */
     const suspects = new Map<number, Suspect>();
     for (const { from, to } of unflushed) suspects.set(to, { from, to, mayBeCompacted: true });
     for (const [base, mayBeCompacted] of doubtful) {
@@ -396,27 +433,34 @@ class LogLoader {
         log: directory.path,
         offsets: formatRanges([removedStart]),
       });
-      const { absentStart, manifest } = sideFiles;
+      const { absentStart } = sideFiles;
       const from = absentStart?.to === removedStart.from ? absentStart.from : removedStart.from;
       sideFiles.absentStart = { from, to: removedStart.to };
-      // A compacted topic's oldest records are as current as its newest, so they come back if there is ample room.
-      const listedBytes = manifest.segments.reduce((sum, [, sizeBytes]) => sum + sizeBytes, 0);
-      const bytes = 2 * Math.max(listedBytes, this.segments.sizeBytes);
-      if (!config.cleanupPolicy.includes("delete") && (await hasRoom(this.#context.disk, directory.path, bytes)))
+      if (await this.#wantsStartBack())
         suspects.set(removedStart.to, { ...sideFiles.absentStart, mayBeCompacted: false });
     }
     for (const earlier of sideFiles.suspects) suspects.set(earlier.to, earlier);
     const holes = repair === undefined ? (sideFiles.state.damage?.holes ?? []) : [];
-    const left = [...suspects.values()].filter(({ from, to }) => !holes.some((one) => one.from < to && from < one.to));
+    const overlapsHole = ({ from, to }: Suspect): boolean => holes.some((hole) => hole.from < to && from < hole.to);
+    const left = [...suspects.values()].filter((suspect) => !overlapsHole(suspect));
     if (suspects.size > 0 || removedStart)
       await sideFiles.update({ suspects: left, absentStart: sideFiles.absentStart });
     if (doubtful.size > 0 || repair !== undefined) sideFiles.saveManifest(this.segments.all);
   }
 
+  /** A compacted topic's oldest records are as current as its newest, so they come back if there is ample room. */
+  async #wantsStartBack(): Promise<boolean> {
+    const { directory, sideFiles } = this.#found;
+    if (this.#options.config.cleanupPolicy.includes("delete")) return false;
+    const listedBytes = sideFiles.manifest.segments.reduce((sum, [, sizeBytes]) => sum + sizeBytes, 0);
+    return hasRoom(this.#context.disk, directory.path, 2 * Math.max(listedBytes, this.segments.sizeBytes));
+  }
+
   async #finalProducers(startOffset: number, endOffset: number): Promise<ProducerState> {
     const snapshots = this.#snapshots;
-    if (this.#options.clean && snapshots.offsets.length === 0 && this.#epochs.entries.length === 0) {
-      // The log predates producer state, so there is nothing to replay. Empty snapshots avoid a scan next time.
+    const predatesProducerState = snapshots.offsets.length === 0 && this.#epochs.entries.length === 0;
+    if (this.#options.clean && predatesProducerState) {
+      // There is nothing to replay. Empty snapshots avoid a scan next time.
       const state = this.#context.producers.newState(snapshots);
       for (const offset of [...this.segments.all.slice(-2).map((segment) => segment.baseOffset), endOffset]) {
         state.reset(offset);

@@ -29,7 +29,9 @@ export function areBatchesIntact(bytes: Buffer, end: number, leftBytes: number, 
     at += size;
   } while (at < end);
   // No checksum covers a base offset. One that has grown overlaps the next batch, or leaves the segment's range.
-  return next <= offsets.to && (declaredBatchSize(bytes, at, bytes.length) <= 0 || batchBaseOffset(bytes, at) >= next);
+  const hasNextHeader = declaredBatchSize(bytes, at, bytes.length) > 0;
+  const overlapsNext = hasNextHeader && batchBaseOffset(bytes, at) < next;
+  return next <= offsets.to && !overlapsNext;
 }
 
 /** Whether the batches that a search for `offset` has skipped, up to `position`, are valid: else they may contain it. */

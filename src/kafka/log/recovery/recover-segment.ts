@@ -1,4 +1,5 @@
 import { replaceFile } from "../../../host/durable-file.ts";
+import { assert } from "../../../lib/assert.ts";
 import {
   NO_LEADER_EPOCH,
   NO_PRODUCER_ID,
@@ -56,22 +57,38 @@ export function recoverSegment(
   let endOffset = baseOffset;
   let lastEpoch = NO_LEADER_EPOCH;
   let isMisplaced = false;
+  const areOffsetsInPlace = (first: number, last: number): boolean => {
+    const isInOrder = first >= endOffset && last >= first;
+    const isInSegment = last < nextBase && fitsSegment(baseOffset, last);
+    return isInOrder && isInSegment;
+  };
+  /** The log's last batch has no successor to overlap. Its base offset has grown if it would otherwise end where a batch did. */
+  const hasLastBatchMoved = (first: number, last: number, endPosition: number): boolean => {
+    const isLast = nextBase === Infinity && endPosition === sizeBytes;
+    if (!isLast) return false;
+    const endWithoutGap = endOffset + last + 1 - first;
+    return first > endOffset && endWithoutGap === recovery.knownOffset;
+  };
+  const hasEpochFallen = (epoch: number): boolean => {
+    if (epochs === undefined || epoch === NO_LEADER_EPOCH) return false;
+    return epoch < lastEpoch;
+  };
+  /** Returns true to stop at an invalid batch. */
   const visit = (buffer: Buffer, at: number, size: number, position: number): boolean => {
     if (!isBatchChecksumValid(buffer, at, size)) return true;
     const first = batchBaseOffset(buffer, at);
     const last = batchLastOffset(buffer, at);
     const epoch = batchLeaderEpoch(buffer, at);
-    isMisplaced = first < endOffset || last < first || last >= nextBase || !fitsSegment(baseOffset, last);
-    if (checksHeaders && batchMagic(buffer, at) >= 2) {
-      const isLast = nextBase === Infinity && position + size === sizeBytes;
-      const hasMoved = isLast && first > endOffset && endOffset + last + 1 - first === recovery.knownOffset;
-      isMisplaced ||= hasMoved || (epochs !== undefined && epoch < lastEpoch && epoch !== NO_LEADER_EPOCH);
-    }
+    isMisplaced = !areOffsetsInPlace(first, last);
     if (isMisplaced) return true;
+    if (checksHeaders && batchMagic(buffer, at) >= 2) {
+      isMisplaced = hasLastBatchMoved(first, last, position + size) || hasEpochFallen(epoch);
+      if (isMisplaced) return true;
+    }
     producers.endOffset = endOffset = last + 1;
     lastEpoch = epoch;
     segment.trackBatch(buffer, at, size);
-    if (epochs !== undefined && epoch > (epochs.latestEpoch ?? -1)) epochs.assign(epoch, first);
+    if (epoch > (epochs?.latestEpoch ?? -1)) epochs?.assign(epoch, first);
     const completed = batchProducerId(buffer, at) > NO_PRODUCER_ID ? producers.apply(buffer, at, size) : undefined;
     if (completed?.aborted === true) segment.addAbortedTxn(completed);
     return false;
@@ -81,11 +98,16 @@ export function recoverSegment(
     const scan = await scanBatches(file, 0, sizeBytes, { bodies: "all", windowBytes: WINDOW_BYTES, pace }, visit);
     let kind: RecoveredSegment["kind"] = scan.reason === "end" ? "intact" : "corrupt";
     let isUnwritten = false;
-    if (kind === "corrupt" && !isMisplaced && endOffset >= recovery.flushedOffset) {
+    // A misplaced batch has a valid checksum, so it was written in full.
+    const mayBeInterrupted = !isMisplaced && endOffset >= recovery.flushedOffset;
+    if (kind === "corrupt" && mayBeInterrupted) {
       const rest = await measureCorruptBytes(file, scan.position, sizeBytes, { from: endOffset, to: nextBase });
-      if (rest.kind === "partial" && rest.end === sizeBytes) kind = "torn";
+      const isTorn = rest.kind === "partial" && rest.end === sizeBytes;
+      if (isTorn) kind = "torn";
       else isUnwritten = await hasZeroSector(file, scan.position, rest.end);
     }
+    assert(segment.sizeBytes === scan.position, "recovery must keep every batch before the first invalid one");
+    // This cuts the file if it is said to be longer than its valid batches, so only if it is torn.
     await segment.finishRecovery(kind === "corrupt" ? scan.position : sizeBytes);
     const bytesCut = sizeBytes - scan.position;
     if (kind === "torn") log.warn("Truncated log at an incomplete write", { log: directory, endOffset, bytesCut });
@@ -113,9 +135,11 @@ export function inspectEnd(
     const options = { bodies: "none", windowBytes: WINDOW_BYTES } as const;
     const scan = await scanBatches(file, start, sizeBytes, options, (buffer, at, _size, position) => {
       end.endOffset = batchLastOffset(buffer, at) + 1;
-      end.isIndexed &&=
-        batchMaxTimestamp(buffer, at) <= timeIndex.lastTimestamp && position - start <= indexIntervalBytes;
+      const lacksTimeEntry = batchMaxTimestamp(buffer, at) > timeIndex.lastTimestamp;
+      const lacksOffsetEntry = position - start > indexIntervalBytes;
+      if (lacksTimeEntry || lacksOffsetEntry) end.isIndexed = false;
     });
-    return scan.reason === "end" && (start === 0 || start < sizeBytes) ? end : undefined;
+    const isEntryInFile = start === 0 || start < sizeBytes;
+    return scan.reason === "end" && isEntryInFile ? end : undefined;
   });
 }

@@ -1,10 +1,11 @@
 import { syncFile, writeFileSync } from "../../../host/durable-file.ts";
-import { assertNever, must } from "../../../lib/assert.ts";
+import { assert, assertNever, must } from "../../../lib/assert.ts";
 import type { Outcome } from "../../protocol/extensions.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { BATCH_PREFIX_BYTES, setBatchOffsetAndEpoch } from "../../records/batch.ts";
 import {
   combineDamage,
+  isInRanges,
   OPEN_END,
   type Damage,
   type Hole,
@@ -26,9 +27,19 @@ export type LogRepair =
   | { readonly kind: "salvage"; readonly survey: Survey }
   /** Deletes the segments in these ranges, to make room for their copies. */
   | { readonly kind: "delete"; readonly ranges: readonly OffsetRange[]; readonly freedBytes: number }
-  /** The only step that creates a batch: the marker that an operator has ordered. */
-  | { readonly kind: "decide"; readonly gap: UndecidedGap; readonly index: number; readonly outcome: Outcome }
+  | Decision
   | EndOfRepair;
+
+/** The only step that creates a batch: the marker that an operator has ordered. */
+interface Decision {
+  readonly kind: "decide";
+  readonly gap: UndecidedGap;
+  /** Of the transaction, among those of the gap. */
+  readonly index: number;
+  readonly outcome: Outcome;
+}
+
+type LoadOptions = Pick<OpenLogOptions, "repair" | "startOffset">;
 
 interface EndOfRepair {
   readonly kind: "end";
@@ -62,12 +73,14 @@ function mark(
   return log.sideFiles.update({ damage: combineDamage(log.damage, found) });
 }
 
-/** Applies the step to a closed log's files, and returns how to load them. After a crash the repair starts over. */
-export async function repairLog(
-  context: LogContext,
-  log: PartitionLog,
-  step: LogRepair,
-): Promise<Pick<OpenLogOptions, "repair" | "startOffset">> {
+/**
+ * Applies the step to a closed log's files, and returns how to load them.
+ *
+ * Invariant: the damage is durably recorded before a segment changes, and the offsets of a segment are recorded as a hole
+ * before it is removed. So after a crash at any point the replica stays out of service, and the repair starts over.
+ */
+export async function repairLog(context: LogContext, log: PartitionLog, step: LogRepair): Promise<LoadOptions> {
+  assert(!log.isOpen, `${log.name} must be closed before a repair changes its files`);
   const files = new SegmentFiles(context.disk, log.directory);
   const { startOffset, sideFiles } = log;
   switch (step.kind) {
@@ -80,53 +93,63 @@ export async function repairLog(
       return { startOffset, repair: "continues" };
     case "delete":
       await sideFiles.update({ damage: { ...must(log.damage, "damage"), freedBytes: step.freedBytes } });
-      await clear(context, log, step.ranges, false);
+      await clear(context, log, step.ranges, { setsAside: false });
       return { startOffset, repair: "continues" };
-    case "decide": {
-      const { gap, index, outcome } = step;
-      const { producerId, producerEpoch, coordinatorEpoch } = must(gap.transactions[index], "the transaction");
-      const timestamp = Math.floor(context.clock.wallMs());
-      const marker = { committed: outcome === "committed", coordinatorEpoch: Math.max(0, coordinatorEpoch), timestamp };
-      const batch = buildEndTxnMarker(producerId, producerEpoch, marker);
-      setBatchOffsetAndEpoch(batch, 0, gap.from, log.epochs.findLast((one) => one.startOffset < gap.from)?.epoch ?? 0);
-      const staged = outcome === "continued" ? [] : [gap.from];
-      const continued = outcome === "continued" ? [...gap.continued, producerId] : gap.continued;
-      for (const path of staged.map((base) => stagedPath(files.empty(base)))) {
-        writeFileSync(files.disk, path, batch);
-        await syncFile(files.disk, path);
-      }
-      // No follower could reach the end of a log that ends in a gap, so unused offsets are given back.
-      const ranges = gap.to === log.endOffset ? [{ from: gap.to, to: OPEN_END }] : [];
-      const undecided = [{ ...gap, to: ranges[0]?.to ?? gap.to, continued }];
-      return repairLog(context, log, { kind: "end", ranges, staged, undecided });
-    }
-    case "end": {
-      const { ranges = [], staged = [], undecided = [] } = step;
-      const kept = log.undecided.filter(
-        (gap) =>
-          !undecided.some(({ from, to }) => from === gap.from || to === gap.to) &&
-          !ranges.some((range) => contains(range, gap.from)),
-      );
-      await mark(log, REWRITTEN, Math.max(0, (undecided[0]?.from ?? OPEN_END) - 1));
-      await clear(context, log, ranges, true);
-      await sideFiles.update({
-        undecided: [...kept, ...undecided].toSorted((a, b) => a.to - b.to),
-        // The history may lack the epochs of the copied batches.
-        damage: { ...must(log.damage, "damage"), hasAllEpochs: false },
-      });
-      for (const baseOffset of staged) await files.adopt(files.empty(baseOffset));
-      const [first, second] = await files.from(0);
-      const start = step.startOffset ?? startOffset;
-      if (first?.sizeBytes === 0 && (second?.baseOffset ?? start) <= start) await files.remove(first);
-      return { startOffset: start, repair: "ends" };
-    }
+    case "decide":
+      return endRepair(context, log, await stageDecision(context, log, step));
+    case "end":
+      return endRepair(context, log, step);
     default:
       return assertNever(step);
   }
 }
 
-function contains({ from, to }: OffsetRange, offset: number): boolean {
-  return from <= offset && offset < to;
+/** Stages the transaction's marker at the start of the gap, unless the transaction continued after it. */
+async function stageDecision(
+  { disk, clock }: LogContext,
+  log: PartitionLog,
+  { gap, index, outcome }: Decision,
+): Promise<EndOfRepair> {
+  const { producerId, producerEpoch, coordinatorEpoch } = must(gap.transactions[index], "the transaction");
+  // No follower could reach the end of a log that ends in a gap, so unused offsets are given back.
+  const endsLog = gap.to === log.endOffset;
+  const ranges = endsLog ? [{ from: gap.to, to: OPEN_END }] : [];
+  const rest = { ...gap, to: endsLog ? OPEN_END : gap.to };
+  if (outcome === "continued")
+    return { kind: "end", ranges, undecided: [{ ...rest, continued: [...gap.continued, producerId] }] };
+
+  const timestamp = Math.floor(clock.wallMs());
+  const marker = { committed: outcome === "committed", coordinatorEpoch: Math.max(0, coordinatorEpoch), timestamp };
+  const batch = buildEndTxnMarker(producerId, producerEpoch, marker);
+  const leaderEpoch = log.epochs.findLast((one) => one.startOffset < gap.from)?.epoch ?? 0;
+  setBatchOffsetAndEpoch(batch, 0, gap.from, leaderEpoch);
+  const path = stagedPath(new SegmentFiles(disk, log.directory).empty(gap.from));
+  writeFileSync(disk, path, batch);
+  await syncFile(disk, path);
+  return { kind: "end", ranges, staged: [gap.from], undecided: [rest] };
+}
+
+/** Swaps the staged segments in. The load that follows clears the damage, unless it finds corrupt bytes. */
+async function endRepair(context: LogContext, log: PartitionLog, step: EndOfRepair): Promise<LoadOptions> {
+  const { ranges = [], staged = [], undecided = [], startOffset = log.startOffset } = step;
+  const files = new SegmentFiles(context.disk, log.directory);
+  const isUpdated = (gap: OffsetRange): boolean => undecided.some(({ from, to }) => from === gap.from || to === gap.to);
+  const kept = log.undecided.filter((gap) => !isUpdated(gap) && !isInRanges(gap.from, ranges));
+  // The load must read the segment before the first undecided gap, to find the transactions that are open there.
+  await mark(log, REWRITTEN, Math.max(0, (undecided[0]?.from ?? OPEN_END) - 1));
+  await clear(context, log, ranges, { setsAside: true });
+  await log.sideFiles.update({
+    undecided: [...kept, ...undecided].toSorted((a, b) => a.to - b.to),
+    // The history may lack the epochs of the copied batches.
+    damage: { ...must(log.damage, "damage"), hasAllEpochs: false },
+  });
+  assert(log.damage?.isSalvaged === false, "a crash while segments are swapped must lead to a new survey");
+  for (const baseOffset of staged) await files.adopt(files.empty(baseOffset));
+  // An empty first segment is needed only to keep the log start offset below the second.
+  const [first, second] = await files.from(0);
+  const needsFirst = second !== undefined && second.baseOffset > startOffset;
+  if (first?.sizeBytes === 0 && !needsFirst) await files.remove(first);
+  return { startOffset, repair: "ends" };
 }
 
 /** Turns the ranges into holes. */
@@ -134,14 +157,19 @@ async function clear(
   { disk, setAside }: LogContext,
   log: PartitionLog,
   ranges: readonly OffsetRange[],
-  setsAside: boolean,
+  { setsAside }: { setsAside: boolean },
 ): Promise<void> {
   if (ranges[0] === undefined) return;
   const files = new SegmentFiles(disk, log.directory);
   const holes = ranges.map(({ from, to }) => ({ from, to, lost: "anything" }) as const);
   await mark(log, REWRITTEN, ranges[0].from, holes);
   const all = await files.from(0);
-  const gone = all.filter(({ baseOffset }) => ranges.some((range) => contains(range, baseOffset)));
+  const gone = all.filter(({ baseOffset }) => isInRanges(baseOffset, ranges));
+  const damage = must(log.damage, "damage");
+  for (const { baseOffset } of gone) {
+    assert(isInRanges(baseOffset, damage.holes), "a segment must be recorded as a hole before it is removed");
+    assert(baseOffset >= damage.from, "the next survey must cover a segment that is removed");
+  }
   const remove = async (keptIn?: string): Promise<void> => {
     for (const segment of gone.toReversed()) await files.remove(segment, keptIn);
     // An empty segment keeps the log start offset in place.
@@ -150,7 +178,7 @@ async function clear(
   const sizeBytes = gone.reduce((sum, segment) => sum + segment.sizeBytes, 0);
   if (!setsAside || sizeBytes === 0) return remove();
   const { topic, partition, highWatermark } = log;
-  const endOffset = Math.min(ranges.at(-1)?.to ?? 0, must(log.damage, "damage").knownOffset);
+  const endOffset = Math.min(ranges.at(-1)?.to ?? 0, damage.knownOffset);
   const offsets = { startOffset: gone[0]?.baseOffset ?? 0, endOffset, highWatermark };
   const removal = { sizeBytes, copyBytes: 0, isDurable: true, copy: () => Promise.resolve(), run: remove };
   await setAside.addTail(log.logDirectory, { topic, partition, reason: "damaged", ...offsets }, removal);
@@ -159,6 +187,7 @@ async function clear(
 /** Splits the segment at its damage, from the end. Each run leaves the file only once its copy is durable. */
 async function salvage({ disk, clock, log }: LogContext, files: SegmentFiles, segment: DamagedSegment): Promise<void> {
   const { path, runs, corrected } = segment;
+  assert(runs[0]?.start === 0, "the first run of a segment starts its file");
   const modifiedMs = (await disk.stat(path))?.modifiedMs ?? clock.wallMs();
   await files.removeIndexes(segment);
   const file = await disk.open(path, "update");
@@ -172,17 +201,21 @@ async function salvage({ disk, clock, log }: LogContext, files: SegmentFiles, se
     }
     let end = segment.sizeBytes;
     for (const run of runs.toReversed()) {
+      assert(run.end <= end, "salvage may not cut a run that it has yet to copy");
       const kept = `${path}.${Math.floor(clock.wallMs())}-${run.end}.damaged`;
-      if (run.end < end && (await hasRoom(disk, files.directory, end - run.end)))
+      const corruptBytes = end - run.end;
+      if (corruptBytes > 0 && (await hasRoom(disk, files.directory, corruptBytes)))
         await files.copyTo(kept, segment, { start: run.end, end });
       const piece = files.empty(run.baseOffset);
-      if (run !== runs[0]) {
+      const staysInFile: boolean = run === runs[0];
+      if (!staysInFile) {
         await files.copyTo(stagedPath(piece), segment, run);
         await files.adopt(piece);
         // The corrupt bytes came before the segment's first offset, so the piece has replaced it.
         if (piece.path === path) break;
       }
-      await file.truncate((end = run === runs[0] ? run.end : run.start));
+      end = staysInFile ? run.end : run.start;
+      await file.truncate(end);
       await file.sync();
     }
   } finally {

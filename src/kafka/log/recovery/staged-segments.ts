@@ -69,7 +69,8 @@ export class StagedSegments {
     this.#writtenBytes = this.#sizeBytes;
     if (this.isOverflowed || this.#sizeBytes === 0) return;
     try {
-      if (this.bytes <= WRITE_BYTES + this.allowanceBytes || (await hasRoom(disk, directory, bytes.length))) {
+      const mayUseReserve = this.bytes <= WRITE_BYTES + this.allowanceBytes;
+      if (mayUseReserve || (await hasRoom(disk, directory, bytes.length))) {
         if (this.#file === undefined) this.baseOffsets.push(this.#baseOffset);
         this.#file ??= await disk.open(stagedPath(this.#files.empty(this.#baseOffset)), "truncate");
         await this.#file.write([bytes], position);

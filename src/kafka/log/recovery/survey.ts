@@ -19,6 +19,8 @@ import type { SegmentFiles, Span, StoredSegment } from "./segment-files.ts";
 const WINDOW_BYTES = 1024 * 1024;
 /** Salvage moves one run at a time, so it needs no more free space than this share of a segment. */
 const RUNS_PER_SEGMENT = 16;
+/** In place of a base offset. */
+const ILLEGIBLE = -1;
 /** Every transaction marker has this size. */
 const MARKER_BYTES = buildEndTxnMarker(0, 0, { committed: false, coordinatorEpoch: 0, timestamp: 0 }).length;
 
@@ -108,8 +110,14 @@ class SegmentSurvey {
       if (scan.reason === "end") break;
       this.#settleHeld(Infinity);
       const from = this.#next;
-      const { end, kind, baseOffset = -1 } = await measureCorruptBytes(file, scan.position, sizeBytes, { from, to });
-      const isTorn = to === OPEN_END && end === sizeBytes && kind === "partial" && this.#next >= knownOffset;
+      const {
+        end,
+        kind,
+        baseOffset = ILLEGIBLE,
+      } = await measureCorruptBytes(file, scan.position, sizeBytes, { from, to });
+      const endsLog = to === OPEN_END && end === sizeBytes;
+      const mayBeInterrupted = kind === "partial" && from >= knownOffset;
+      const isTorn = endsLog && mayBeInterrupted;
       if (kind === "batch") this.#losses.push({ lost: lossOf({ start: scan.position, end }), batches: [baseOffset] });
       else if (!isTorn) this.#losses.push({ lost: "anything" });
       position = end;
@@ -118,7 +126,8 @@ class SegmentSurvey {
     this.#reach(to);
     if (hasAllEpochs) this.#checkEpoch(undefined);
     this.#survey.endOffset = this.#next;
-    if (this.#runs.length + this.#corrected.length > 0 || this.#run.end < sizeBytes)
+    const isOneRun = this.#runs.length === 0 && this.#run.end >= sizeBytes;
+    if (!isOneRun || this.#corrected.length > 0)
       this.#survey.damaged.push({ ...this.#segment, runs: [...this.#runs, this.#run], corrected: this.#corrected });
   }
 
@@ -138,35 +147,63 @@ class SegmentSurvey {
 
   /** `limit`: where the next batch starts. `end`: where the held one ends, unless a gap follows it. */
   #settleHeld(limit: number, end = limit): void {
-    const [held, next] = [this.#held, this.#next];
+    const held = this.#held;
     if (held === undefined) return;
-    const { baseOffset, lastOffset, offsetCount } = held;
     this.#held = undefined;
-    const isOvertaken = baseOffset > next && limit > next && limit <= lastOffset;
-    const isFarAhead = limit === OPEN_END && !fitsSegment(next, lastOffset);
-    const fits = baseOffset >= next && lastOffset < this.#segment.to && !isOvertaken && !isFarAhead;
-    const followsHole = baseOffset > next && this.#damage.holes.some(({ to }) => to === baseOffset);
-    if (baseOffset !== next && next + offsetCount === end && !held.isLegacy && !followsHole && !this.#losses[0]) {
-      const restored = { ...held, baseOffset: next, lastOffset: end - 1 };
+    if (this.#hasFlippedOffset(held, end)) {
+      const restored = { ...held, baseOffset: this.#next, lastOffset: end - 1 };
       this.#corrected.push(restored);
       this.#accept(restored, false);
-    } else if (fits) this.#accept(held, this.#reach(baseOffset));
+    } else if (this.#isInPlace(held, limit)) this.#accept(held, this.#reach(held.baseOffset));
     else this.#losses.push({ lost: lossOf(held) });
+  }
+
+  /** Whether the batch exactly fills the offsets between its neighbours, although its base offset says otherwise. */
+  #hasFlippedOffset({ baseOffset, offsetCount, isLegacy }: Batch, end: number): boolean {
+    const next = this.#next;
+    if (baseOffset === next || isLegacy) return false;
+    const followsHole = baseOffset > next && this.#damage.holes.some(({ to }) => to === baseOffset);
+    const followsCorruptBytes = this.#losses.length > 0;
+    if (followsHole || followsCorruptBytes) return false;
+    return next + offsetCount === end;
+  }
+
+  #isInPlace({ baseOffset, lastOffset }: Batch, limit: number): boolean {
+    const next = this.#next;
+    if (baseOffset < next || lastOffset >= this.#segment.to) return false;
+    // Of two batches that overlap, the first is at fault only if there is a gap before it.
+    const overlapsSuccessor = limit > next && limit <= lastOffset;
+    if (overlapsSuccessor && baseOffset > next) return false;
+    const isFarAhead = limit === OPEN_END && !fitsSegment(next, lastOffset);
+    return !isFarAhead;
   }
 
   /** Accounts for the offsets between the last accepted batch and `to`. Returns whether they are a hole. */
   #reach(to: number): boolean {
     const from = this.#next;
     if (from >= to) return false;
-    const known = this.#damage.holes.filter((hole) => hole.to === to || (from <= hole.from && hole.to <= to));
+    const isInside = (hole: Hole): boolean => from <= hole.from && hole.to <= to;
+    const known = this.#damage.holes.filter((hole) => hole.to === to || isInside(hole));
     const losses = [...known, ...this.#losses];
-    if (losses.length === 0 && to < OPEN_END) this.#survey.denseFrom = Math.max(this.#survey.denseFrom, to);
-    if (losses.length === 0 && (to < OPEN_END || from >= this.#damage.knownOffset)) return false;
-    const lost =
-      (["anything", "records"] as const).find((one) => losses.some((loss) => loss.lost === one)) ?? "unproven";
-    const batches = losses.flatMap((loss) => loss.batches ?? -1);
-    const areLegible = batches.every((base) => base >= Math.min(from, known[0]?.from ?? from) && base < to);
-    this.#survey.holes.push({ ...known[0], from, to, lost, batches: areLegible ? batches : undefined });
+    if (losses.length === 0) {
+      // A gap without a sign of damage is a cleaner's work.
+      if (to < OPEN_END) {
+        this.#survey.denseFrom = Math.max(this.#survey.denseFrom, to);
+        return false;
+      }
+      const isEndComplete = from >= this.#damage.knownOffset;
+      if (isEndComplete) return false;
+    }
+    const batches = losses.flatMap((loss) => loss.batches ?? ILLEGIBLE);
+    const lowest = Math.min(from, known[0]?.from ?? from);
+    const areLegible = batches.every((base) => base >= lowest && base < to);
+    this.#survey.holes.push({
+      ...known[0],
+      from,
+      to,
+      lost: worstOf(losses),
+      batches: areLegible ? batches : undefined,
+    });
     return true;
   }
 
@@ -175,7 +212,10 @@ class SegmentSurvey {
     const bytesMax = Math.max(WINDOW_BYTES, this.#segment.sizeBytes / RUNS_PER_SEGMENT);
     // Kafka versions before 2.0 could write offsets that do not fit their segment.
     const isApart = followsHole || !fitsSegment(run.baseOffset, batch.lastOffset);
-    if (isApart || batch.start > run.end || (this.#runs.length > 0 && batch.end - run.start > bytesMax)) {
+    const isContiguous = !isApart && batch.start <= run.end;
+    // The first run stays in its file, so it may have any size.
+    const isRunFull = this.#runs.length > 0 && batch.end - run.start > bytesMax;
+    if (!isContiguous || isRunFull) {
       this.#runs.push(run);
       this.#run = { start: batch.start, end: batch.end, baseOffset: isApart ? batch.baseOffset : this.#next };
     } else run.end = batch.end;
@@ -189,9 +229,17 @@ class SegmentSurvey {
     let batch = this.#last;
     if (batch === undefined) return;
     const leaderEpoch = correctEpoch(this.#history, this.#before, batch, after);
-    if (leaderEpoch !== batch.leaderEpoch) this.#corrected.push((batch = { ...batch, leaderEpoch }));
+    if (leaderEpoch !== batch.leaderEpoch) {
+      batch = { ...batch, leaderEpoch };
+      this.#corrected.push(batch);
+    }
     this.#before = batch;
   }
+}
+
+function worstOf(losses: readonly Pick<Hole, "lost">[]): Hole["lost"] {
+  if (losses.some(({ lost }) => lost === "anything")) return "anything";
+  return losses.some(({ lost }) => lost === "records") ? "records" : "unproven";
 }
 
 function lossOf(batch: Span): Hole["lost"] {
