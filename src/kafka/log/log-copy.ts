@@ -2,6 +2,7 @@ import { must } from "../../lib/assert.ts";
 import type { BufferPool } from "../../lib/bytes/buffer-pool.ts";
 import type { PartitionLog } from "./log.ts";
 import type { LogRead } from "./read/log-reader.ts";
+import { restartReplica, truncateReplica } from "./truncation-rules.ts";
 
 /**
  * Brings a future log level with the current log of its partition, which stays in use. The source must not be compacted
@@ -41,7 +42,7 @@ export class LogCopy {
     await this.written;
     if (!source.isIdle) return undefined;
     if (this.#matchedAt !== source.truncations) await this.#match();
-    if (future.endOffset < source.startOffset) await future.truncateFullyAndStartAt(source.startOffset);
+    if (future.endOffset < source.startOffset) await restartReplica(future, source.startOffset, "matchesSource");
     if (!this.#isPrefix) return undefined;
     const limits = { offset: future.endOffset, maxBytes, maxOffset: source.endOffset, minOneMessage: true };
     // Without a wait for the last records, the copy draws level even while producers keep appending.
@@ -64,7 +65,7 @@ export class LogCopy {
     if (appended.kind === "unexpected-offset") {
       // The source starts inside a batch. If the future log has records, they cannot be the source's.
       const isEmpty = future.startOffset === future.endOffset;
-      await future.truncateFullyAndStartAt(isEmpty ? appended.firstOffset : this.source.startOffset);
+      await restartReplica(future, isEmpty ? appended.firstOffset : this.source.startOffset, "matchesSource");
       return isEmpty && this.#append(records);
     }
     if (appended.kind === "appended") this.written = written;
@@ -80,15 +81,14 @@ export class LogCopy {
     const { truncations } = source;
     if (!(await this.#cutToMatch(source.endOffset)) && !(await this.#cutToMatch(future.highWatermark))) {
       const isFresh = future.sizeBytes === 0 && future.endOffset === source.startOffset;
-      if (!isFresh) await future.truncateFullyAndStartAt(source.startOffset);
+      if (!isFresh) await restartReplica(future, source.startOffset, "matchesSource");
     }
     this.#matchedAt = truncations;
   }
 
   async #cutToMatch(endOffset: number): Promise<boolean> {
     const { source, future } = this;
-    // Committed records that the source lacks may be the last copy: the source may replace a log that has vanished.
-    await future.truncateTo(endOffset, { setsAside: endOffset < future.highWatermark });
+    await truncateReplica(future, endOffset, "matchesSource");
     if (future.startOffset > source.startOffset || future.endOffset <= source.startOffset) return false;
     const last = { offset: future.endOffset - 1, maxBytes: 1, maxOffset: future.endOffset, minOneMessage: true };
     const batchOf = async (log: PartitionLog): Promise<Buffer | undefined> => {

@@ -445,7 +445,7 @@ export class PartitionLog {
     return (offsets ?? (await this.#successor?.segmentOffsetsBefore(timestamp, countMax)) ?? []).slice(0, countMax);
   }
 
-  // ---- truncation
+  // ---- truncation: only for truncation-rules.ts, which says when a replica may be truncated
 
   /**
    * Removes all records at and above `offset`. If `offset` is inside a batch, the whole batch is removed and the log

@@ -427,7 +427,7 @@ export class FetcherCore {
     }
   }
 
-  /** Needed even at the log end offset, to remove leader epochs that have no records. */
+  /** See "followsLeader" in log/truncation-rules.ts. Needed even at the log end offset, to remove epochs without records. */
   #truncateTo(followed: Followed, offset: number, complete: boolean): void {
     const { highWatermark, endOffset } = followed.replica.log;
     if (offset < highWatermark)

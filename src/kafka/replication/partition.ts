@@ -6,6 +6,7 @@ import type { Appended, LeaderAppend, UnexpectedOffset } from "../log/log-contex
 import type { EpochEnd } from "../log/files/leader-epochs.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { WriteDone } from "../log/append/write-queue.ts";
+import { restartReplica, truncateReplica } from "../log/truncation-rules.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { toLeaderEpoch, type LeaderEpoch } from "../protocol/ids.ts";
 import { refused, type Refusal } from "../records/validate.ts";
@@ -536,14 +537,14 @@ export class Partition implements FollowedReplica, IsrSubject {
    */
   async truncate(epoch: number, offset: number): Promise<void> {
     this.#mustFollow(epoch);
-    await this.log.truncateTo(offset, { setsAside: true });
+    await truncateReplica(this.log, offset, "followsLeader");
     this.#wake("end");
   }
 
   /** Removes all records and restarts the log at `offset`. Rejects like `truncate`. */
   async restartAt(epoch: number, offset: number): Promise<void> {
     this.#mustFollow(epoch);
-    await this.log.truncateFullyAndStartAt(offset);
+    await restartReplica(this.log, offset, "followsLeader");
     this.#wake("end");
   }
 

@@ -12,6 +12,7 @@ import { partitionName } from "../log/files/names.ts";
 import type { TopicIdentity } from "../log/files/topic-identity.ts";
 import { markOutdated } from "../log/recovery/repair-log.ts";
 import type { SetAsideReason } from "../log/set-aside/entry.ts";
+import { truncateReplica } from "../log/truncation-rules.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { leaderAndIsrRequest, leaderAndIsrResponse } from "../protocol/messages/leader-and-isr.ts";
 import type { stopReplicaRequest, stopReplicaResponse } from "../protocol/messages/stop-replica.ts";
@@ -512,7 +513,7 @@ export class ReplicaManager {
         await logs.assignments.setAside(name, "reason" in verdict ? verdict.reason : "unassigned");
         return;
       }
-      await log.truncateTo(verdict.sharedEnd, { setsAside: true });
+      await truncateReplica(log, verdict.sharedEnd, "movedAway");
       if (await logs.delete(topic, partition))
         this.#log.info("Deleted a replica that was moved to another broker", { partition: name });
     });

@@ -4,22 +4,33 @@ import { readFetched } from "../../client/fetched-batches.ts";
 import { formatRanges, type OffsetRange, type Suspect } from "../../log/files/damage.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { batchBaseOffset } from "../../records/batch.ts";
-import { crc32c } from "../../records/crc.ts";
 import type { RepairContext } from "./context.ts";
+import { LostRecordSearch } from "./lost-record-search.ts";
 import { localBatchAt, Peer } from "./peer.ts";
+import { isServing } from "./plan.ts";
 
 /** For this long, readers wait at a gap that is probably a loss, instead of skipping it. */
 const HOLD_MS = 10_000;
 const BACKOFF_MS = [100, 2000] as const;
-const KEYS_MAX = 100_000;
 
-/** Asks the other replicas about a log's suspect and undecided gaps. The replica stays in service meanwhile. */
+/** What another replica shows about a gap of this log. */
+type GapEvidence =
+  /** It has records there that belong to this log. */
+  | "hasRecords"
+  /** It has the same gap, and no doubt about it. */
+  | "accountsForGap"
+  | "nothing";
+
+/**
+ * Asks the other replicas about a log's suspect and undecided gaps. The replica stays in service meanwhile, and no record
+ * changes. One replica with records in a gap shows a loss, but it takes all of them to clear a suspect.
+ */
 export class GapCheck {
   readonly #context: RepairContext;
   readonly #log: PartitionLog;
   readonly #sleeper: Sleeper;
   readonly #undecided: Condition;
-  /** The cleaner cannot have relied on any record from here on. */
+  /** The cleaner cannot have relied on any record from here on. Infinity until that offset is known. */
   #cleanedBelow: number;
   /** The replicas that have nothing that is missing from the suspect gaps. */
   readonly #agreed = new Set<number>();
@@ -49,42 +60,55 @@ export class GapCheck {
       log.gapCheck = hold.sleep(HOLD_MS).then(() => (log.gapCheck = undefined));
     const backoff = new Backoff(...BACKOFF_MS);
     let missing: readonly OffsetRange[] = [];
-    while (!this.#isClosed && log.isOpen && log.hasOpenGaps && missing.length === 0) {
+    while (this.#isActive && log.hasOpenGaps) {
       this.#reportUndecided();
       missing = await this.#askAll();
-      if (log.hasOpenGaps && missing.length === 0) await this.#sleeper.sleep(backoff.next());
+      if (missing.length > 0) break;
+      if (log.hasOpenGaps) await this.#sleeper.sleep(backoff.next());
     }
     hold.close();
     // Retention may have passed an undecided gap.
-    if (!this.#isClosed && !log.hasOpenGaps && log.sideFiles.state.undecided?.[0]) await log.setGaps({ undecided: [] });
+    const { undecided: stored = [] } = log.sideFiles.state;
+    const hasExpiredGaps = stored.length > 0 && !log.hasOpenGaps;
+    if (hasExpiredGaps && !this.#isClosed) await log.setGaps({ undecided: [] });
     return missing;
   }
 
+  get #isActive(): boolean {
+    return !this.#isClosed && this.#log.isOpen;
+  }
+
   async #askAll(): Promise<readonly OffsetRange[]> {
-    const { cluster, brokerId, logger } = this.#context;
+    const { cluster, brokerId } = this.#context;
     const log = this.#log;
-    const { replicas, isr } = cluster.assignmentOf(log.topic, log.partition) ?? {};
+    const assignment = cluster.assignmentOf(log.topic, log.partition);
+    const isInSync = assignment?.isr.includes(brokerId) === true;
     // A gap that was copied is the work of a cleaner that knew later records, which this log has once it is in sync.
-    if (this.#cleanedBelow === Infinity && isr?.includes(brokerId) !== true) return [];
+    if (this.#cleanedBelow === Infinity && !isInSync) return [];
     this.#cleanedBelow = Math.min(this.#cleanedBelow, log.endOffset);
-    const others = replicas?.filter((id) => id !== brokerId);
-    for (const broker of others ?? []) {
+    if (assignment === undefined) return [];
+    const others = assignment.replicas.filter((id) => id !== brokerId);
+    for (const broker of others) {
       const link = () => (this.#isClosed ? undefined : cluster.linkTo(broker));
-      const missing = await this.#ask(
-        new Peer(broker, link, log, (bytes) => this.#context.throttle(bytes, this.#sleeper)),
-      );
+      const peer = new Peer(broker, link, log, (bytes) => this.#context.throttle(bytes, this.#sleeper));
+      const missing = await this.#ask(peer);
       if (missing.length > 0) return missing;
     }
-    if (this.#isClosed || others?.every((id) => this.#agreed.has(id)) !== true || log.sideFiles.suspects.length === 0)
-      return [];
+    const haveAllAgreed = others.every((id) => this.#agreed.has(id));
+    if (haveAllAgreed) await this.#clearSuspects();
+    return [];
+  }
+
+  async #clearSuspects(): Promise<void> {
+    const log = this.#log;
+    if (this.#isClosed || log.sideFiles.suspects.length === 0) return;
     const gone = (await this.#suspects()).filter((gap) => !gap.mayBeCompacted && gap.to > log.startOffset);
     if (gone.length > 0)
-      logger.warn("A log has a gap where it had segments, and no other replica has records there", {
+      this.#context.logger.warn("A log has a gap where it had segments, and no other replica has records there", {
         partition: log.name,
         offsets: formatRanges(gone),
       });
     if (!this.#isClosed) await log.setGaps({ suspects: [] });
-    return [];
   }
 
   /** Those that are still gaps. */
@@ -100,58 +124,72 @@ export class GapCheck {
     return gaps.toSorted((a, b) => a.from - b.from);
   }
 
+  /** Returns the gaps whose records the peer has. */
   async #ask(peer: Peer): Promise<readonly OffsetRange[]> {
     const log = this.#log;
-    const isAsked = !this.#agreed.has(peer.broker);
-    const state = isAsked || log.undecided.length > 0 ? await peer.state() : undefined;
+    const hasAgreed = this.#agreed.has(peer.broker);
+    if (hasAgreed && log.undecided.length === 0) return [];
+    const state = await peer.state();
     if (state === undefined) return [];
-    const start = await peer.startOffset();
-    const suspects = isAsked ? await this.#suspects() : [];
-    const missing: OffsetRange[] = [];
-    const accounted = new Set<OffsetRange>();
-    for (const gap of [...suspects.filter((one) => !one.mayBeCompacted), ...log.undecided]) {
-      const batch = await peer.batchAt(Math.max(gap.from, start), 1);
-      const first = batch === undefined ? Infinity : batchBaseOffset(batch, 0);
-      if (first < gap.to && (first < peer.highWatermark || (await peer.shares(log, gap.to)))) missing.push(gap);
-      else if (batch && first >= gap.to && start <= gap.from && peer.lastStableOffset >= gap.to) accounted.add(gap);
-    }
-    if (missing[0] || state.leaderEpoch < 0 || peer.hasFailed || peer.isCorrupt || this.#isClosed) return missing;
-    // An operator has decided there that no transaction ended in the gap.
-    const undecided = log.undecided.filter((gap) => !accounted.has(gap));
+    const peerStart = await peer.startOffset();
+    const suspects = hasAgreed ? [] : await this.#suspects();
+
+    // In a gap that no cleaner explains, any batch shows a loss.
+    const unexplained = [...suspects.filter((gap) => !gap.mayBeCompacted), ...log.undecided];
+    const evidence = new Map<OffsetRange, GapEvidence>();
+    for (const gap of unexplained) evidence.set(gap, await this.#evidenceOn(gap, peer, peerStart));
+    const missing = unexplained.filter((gap) => evidence.get(gap) === "hasRecords");
+    if (missing.length > 0) return missing;
+
+    // That the peer has nothing counts only if it is healthy.
+    const isHealthy = isServing(state) && peer.isReliable;
+    if (!isHealthy || this.#isClosed) return [];
+    // If it accounts for an undecided gap, an operator has decided there that no transaction ended in it.
+    const undecided = log.undecided.filter((gap) => evidence.get(gap) !== "accountsForGap");
     if (undecided.length < log.undecided.length) await log.setGaps({ undecided });
-    if (Math.max(start, peer.highWatermark) < (suspects.at(-1)?.to ?? 0)) return [];
-    const gaps = suspects.filter((gap) => gap.mayBeCompacted && gap.to > start);
-    const lost = gaps[0] && (await this.#context.turns.background.run(() => this.#unexplained(peer, gaps, start)));
+    const isBehind = Math.max(peerStart, peer.highWatermark) < (suspects.at(-1)?.to ?? 0);
+    if (isBehind) return [];
+
+    const compactable = suspects.filter((gap) => gap.mayBeCompacted && gap.to > peerStart);
+    let lost: OffsetRange | undefined;
+    if (compactable.length > 0)
+      lost = await this.#context.turns.background.run(() => this.#findLoss(compactable, peer, peerStart));
     if (!peer.hasFailed) this.#agreed.add(peer.broker);
-    return lost ? [lost] : [];
+    return lost === undefined ? [] : [lost];
   }
 
-  /**
-   * A replica that has compacted less has records in every gap. Only one that no cleaner removes shows a loss: it is
-   * committed, no tombstone, and the latest of its key.
-   */
-  async #unexplained(peer: Peer, gaps: readonly Suspect[], start: number): Promise<Suspect | undefined> {
-    /** By a hash of the key. A collision can only hide a loss. */
-    const latest = new Map<number, Suspect>();
-    let index = 0;
-    for (let next = start; ;) {
-      while (next >= (gaps[index]?.to ?? Infinity)) index++;
-      const from = latest.size > 0 ? next : Math.max(next, gaps[index]?.from ?? Infinity);
-      if (from === Infinity) return undefined;
-      const read = readFetched(await peer.fetch(from, { committed: true }));
-      peer.hasFailed ||= peer.lastStableOffset < this.#cleanedBelow;
-      if (peer.hasFailed || read.problem !== undefined || read.next === from) return undefined;
-      for (const { offset, key, value } of read.records) {
-        while (offset >= (gaps[index]?.to ?? Infinity)) index++;
-        const gap = offset >= (gaps[index]?.from ?? Infinity) ? gaps[index] : undefined;
-        // A cleaner removes records without a key.
-        if (key === null && gap !== undefined && !this.#context.logs.isCompacted(this.#log)) return gap;
-        if (key === null) continue;
-        latest.delete(crc32c(key));
-        if (gap !== undefined && value !== null && latest.size < KEYS_MAX) latest.set(crc32c(key), gap);
-      }
-      if ((next = read.next) >= peer.lastStableOffset) return latest.values().next().value;
+  async #evidenceOn(gap: OffsetRange, peer: Peer, peerStart: number): Promise<GapEvidence> {
+    const batch = await peer.batchAt(Math.max(gap.from, peerStart), 1);
+    if (batch === undefined) return "nothing";
+    const first = batchBaseOffset(batch, 0);
+    if (first < gap.to) {
+      const isCommitted = first < peer.highWatermark;
+      const belongsHere = isCommitted || (await peer.shares(this.#log, gap.to));
+      return belongsHere ? "hasRecords" : "nothing";
     }
+    const coversGap = peerStart <= gap.from && peer.lastStableOffset >= gap.to;
+    return coversGap ? "accountsForGap" : "nothing";
+  }
+
+  /** Returns a gap in which the peer has a record that no cleaner removes. */
+  async #findLoss(gaps: readonly Suspect[], peer: Peer, peerStart: number): Promise<OffsetRange | undefined> {
+    const search = new LostRecordSearch(gaps);
+    let from = search.nextOffset(peerStart);
+    while (from !== undefined) {
+      const read = readFetched(await peer.fetch(from, { committed: true }));
+      // It cannot yet show all the records that this log's cleaner knew, so it must be asked again.
+      if (peer.lastStableOffset < this.#cleanedBelow) peer.hasFailed = true;
+      const hasAdvanced = read.problem === undefined && read.next !== from;
+      if (peer.hasFailed || !hasAdvanced) return undefined;
+      const isCompacted = this.#context.logs.isCompacted(this.#log);
+      for (const record of read.records) {
+        const lost = search.add(record, isCompacted);
+        if (lost !== undefined) return lost;
+      }
+      if (read.next >= peer.lastStableOffset) return search.lostGap;
+      from = search.nextOffset(read.next);
+    }
+    return undefined;
   }
 
   #reportUndecided(): void {

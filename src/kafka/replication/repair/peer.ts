@@ -65,6 +65,12 @@ export class Peer {
     this.#pace = pace;
   }
 
+  /** Whether a batch that it did not send is one that it does not have. */
+  get isReliable(): boolean {
+    return !this.hasFailed && !this.isCorrupt;
+  }
+
+  /** Undefined if it does not respond. */
   async state(): Promise<PeerState | undefined> {
     const end = await this.#listOffset(LATEST);
     const last = end !== undefined && end.offset > 0 ? await this.batchAt(end.offset - 1, 1) : undefined;

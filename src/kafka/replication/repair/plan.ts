@@ -5,8 +5,13 @@ import type { LogEnd, PeerState } from "./peer.ts";
 /** An election usually takes less. A copy from the new leader then makes salvage unnecessary. */
 const ELECTION_MS = 1000;
 
-export interface RepairInputs {
-  readonly self: LogEnd & { readonly broker: number; readonly highWatermark: number };
+export interface OwnEnd extends LogEnd {
+  readonly broker: number;
+  readonly highWatermark: number;
+}
+
+export interface PlanInputs {
+  readonly self: OwnEnd;
   readonly assignment: Leadership;
   readonly damage: Damage;
   /** The other replicas that respond. */
@@ -29,13 +34,19 @@ export type RepairPlan =
   | Work
   | Wait;
 
-export type Work = { readonly kind: "copy"; readonly leader: PeerState } | { readonly kind: "salvage" } | Fill;
+export type Work =
+  /** Replace the damaged segments with the leader's batches. */
+  | { readonly kind: "copy"; readonly leader: PeerState }
+  /** Cut out the corrupt bytes, so that the rest of the log can be read and compared. */
+  | { readonly kind: "salvage" }
+  | Fill;
 
 /** Copy the holes' batches from any replica, and return to service. */
 export interface Fill {
   readonly kind: "fill";
   /** The most complete first. */
   readonly peers: readonly PeerState[];
+  /** The other replicas, which do not respond. */
   readonly silent: readonly number[];
   /** Whether to go on even if the silent ones may have what is missing. */
   readonly mayLose: boolean;
@@ -49,35 +60,65 @@ export type Wait =
   | { readonly kind: "wait"; readonly for: "replicas"; readonly brokers: readonly number[] };
 
 /** Decides on a damaged replica's next step. */
-export function planRepair(inputs: RepairInputs): RepairPlan {
+export function planRepair(inputs: PlanInputs): RepairPlan {
   const { self, assignment, damage } = inputs;
   const { isr, replicas } = assignment;
   const peers = inputs.peers.toSorted((a, b) => compareEnds(b, a));
   const silent = replicas.filter((id) => id !== self.broker && !peers.some(({ broker }) => broker === id));
-  const mayLose = inputs.acceptsLoss || (damage.isUnflushed && inputs.hasWaited);
+  const hasOutwaitedPowerCut = damage.isUnflushed && inputs.hasWaited;
+  const mayLose = inputs.acceptsLoss || hasOutwaitedPowerCut;
   const leader = peers.find((peer) => isLeading(peer, assignment));
   const isInSync = isr.includes(self.broker);
-  if (leader !== undefined && !isInSync) {
+
+  // The usual case: the replica leaves the ISR, and then copies from the leader.
+  if (isInSync) {
+    // It leaves only for a replica that responds. Otherwise the ISR could end up with a dead broker alone.
+    const successor = leader ?? peers.find((peer) => isr.includes(peer.broker) && isPreferred(peer, inputs));
+    if (successor !== undefined) return { kind: "leave", to: successor };
+  } else if (leader !== undefined) {
     if (inputs.mayCopy) return { kind: "copy", leader };
     return damage.isSalvaged ? { kind: "fill", peers, silent, mayLose, leads: false } : { kind: "salvage" };
   }
-  // It leaves only for a replica that responds. Otherwise the ISR could end up with a dead broker alone.
-  const successor = leader ?? peers.find((peer) => isr.includes(peer.broker) && isPreferred(peer, inputs));
-  if (isInSync && successor !== undefined) return { kind: "leave", to: successor };
-  const isLast = isInSync && isr.length === 1;
-  if (!damage.isSalvaged && (isLast || inputs.elapsedMs >= ELECTION_MS)) return { kind: "salvage" };
-  if (!damage.isSalvaged || !(isLast || assignment.leader === self.broker)) return { kind: "wait", for: "leader" };
-  if (damage.holes.some(isOpenEnded)) {
+
+  // No leader works.
+  if (!damage.isSalvaged) {
+    const expectsElection = !isLastInSync(self.broker, assignment) && inputs.elapsedMs < ELECTION_MS;
+    return expectsElection ? { kind: "wait", for: "leader" } : { kind: "salvage" };
+  }
+  if (!speaksForPartition(self.broker, assignment)) return { kind: "wait", for: "leader" };
+  return planForPartition(inputs, { kind: "fill", peers, silent, mayLose, leads: true });
+}
+
+/** The partition depends on this replica. It goes on from its own log with `fill`, unless another's may be better. */
+function planForPartition({ self, damage, isCompacted }: PlanInputs, fill: Fill): RepairPlan {
+  const { peers, silent, mayLose } = fill;
+  const isEndInDoubt = damage.holes.some(isOpenEnded);
+  if (isEndInDoubt) {
     // The others were in sync until they left, perhaps only moments ago.
     if (silent.length > 0 && !mayLose) return { kind: "wait", for: "replicas", brokers: silent };
-    const best = peers.find((peer) => compareEnds(peer, self) > 0 && peer.offset >= self.highWatermark);
+    const best = peers.find((peer) => isMoreComplete(peer, self));
     if (best !== undefined) return { kind: "handOver", to: best };
   }
-  // A whole copy is safer than a mixture of two cleaners' work.
-  const equal = peers.find((peer) => peer.leaderEpoch >= 0 && compareEnds(peer, self) === 0);
-  if (equal && inputs.isCompacted && damage.isCorrupt && !damage.holes.every(isOpenEnded))
-    return { kind: "handOver", to: equal };
-  return { kind: "fill", peers, silent, mayLose, leads: true };
+  const isCorruptInside = damage.isCorrupt && !damage.holes.every(isOpenEnded);
+  if (isCompacted && isCorruptInside) {
+    // A whole copy is safer than a mixture of two cleaners' work.
+    const equal = peers.find((peer) => isServing(peer) && compareEnds(peer, self) === 0);
+    if (equal !== undefined) return { kind: "handOver", to: equal };
+  }
+  return fill;
+}
+
+/** Whether this broker may decide from which log the partition goes on. */
+export function speaksForPartition(broker: number, assignment: Leadership): boolean {
+  return assignment.leader === broker || isLastInSync(broker, assignment);
+}
+
+function isLastInSync(broker: number, { isr }: Leadership): boolean {
+  return isr.length === 1 && isr[0] === broker;
+}
+
+export function isServing({ leaderEpoch }: PeerState): boolean {
+  return leaderEpoch >= 0;
 }
 
 export function isLeading({ broker, leaderEpoch }: PeerState, assignment: Leadership): boolean {
@@ -93,19 +134,30 @@ export function hasQuorum(
   { present, replicas, allowsUnclean }: { present: number; replicas: number; allowsUnclean: boolean },
 ): boolean {
   const lacksRecords = holes.some((hole) => isOpenEnded(hole) || hole.from < knownOffset);
-  return !lacksRecords || (allowsUnclean ? 2 * present >= replicas : 2 * present > replicas);
+  if (!lacksRecords) return true;
+  return allowsUnclean ? 2 * present >= replicas : 2 * present > replicas;
 }
 
 /** As in Raft, the log with the latest epoch, and of those the longest, is the most complete. */
 export function compareEnds(a: LogEnd, b: LogEnd): number {
-  return (Math.min(a.epoch, b.epoch) < 0 ? 0 : a.epoch - b.epoch) || a.offset - b.offset;
+  const areEpochsKnown = a.epoch >= 0 && b.epoch >= 0;
+  if (areEpochsKnown && a.epoch !== b.epoch) return a.epoch - b.epoch;
+  return a.offset - b.offset;
 }
 
-/** Of two in-sync replicas, at most one prefers the other. */
-function isPreferred(peer: PeerState, { self, damage, assignment: { leader } }: RepairInputs): boolean {
-  const isServing = peer.leaderEpoch >= 0;
-  if (!damage.isSalvaged || (isServing && !damage.isUnflushed)) return isServing;
-  const order = compareEnds(peer, self);
-  if (order !== 0) return order > 0 && peer.offset >= self.highWatermark;
-  return isServing || peer.broker === leader || (self.broker !== leader && peer.broker < self.broker);
+/** A later epoch does not make up for committed records that only this replica has. */
+function isMoreComplete(peer: PeerState, self: OwnEnd): boolean {
+  return compareEnds(peer, self) > 0 && peer.offset >= self.highWatermark;
+}
+
+/** Whether to leave the ISR for this peer. Of two in-sync replicas, at most one prefers the other. */
+function isPreferred(peer: PeerState, { self, damage, assignment: { leader } }: PlanInputs): boolean {
+  // Before salvage, this log's end is unknown.
+  if (!damage.isSalvaged) return isServing(peer);
+  // After a power cut, a replica that serves may have lost more than this one without noticing.
+  if (isServing(peer) && !damage.isUnflushed) return true;
+  if (compareEnds(peer, self) !== 0) return isMoreComplete(peer, self);
+  // The logs are level. A healthy replica wins, then the leader, then the lower id.
+  if (isServing(peer) || peer.broker === leader) return true;
+  return self.broker !== leader && peer.broker < self.broker;
 }

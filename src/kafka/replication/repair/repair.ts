@@ -1,7 +1,8 @@
 import { Condition, type ConditionReport } from "../../../host/condition.ts";
-import { Backoff, Sleeper, within } from "../../../host/wait.ts";
+import { Sleeper, within } from "../../../host/wait.ts";
+import { assert, assertNever } from "../../../lib/assert.ts";
 import { pushAll } from "../../../lib/collections/lists.ts";
-import { formatRanges, isOpenEnded, OPEN_END, type Damage, type OffsetRange } from "../../log/files/damage.ts";
+import { formatRanges, type Damage, type OffsetRange } from "../../log/files/damage.ts";
 import { hasRoom } from "../../log/files/disk-room.ts";
 import { ACCEPT_LOSS_FILE } from "../../log/files/names.ts";
 import type { PartitionLog } from "../../log/log.ts";
@@ -12,91 +13,80 @@ import type { Leadership } from "../partition.ts";
 import type { IsrSubject } from "../ports.ts";
 import type { RepairContext } from "./context.ts";
 import { epochOf, localBatchAt, Peer, type PeerState } from "./peer.ts";
-import { hasQuorum, isLeading, planRepair, type RepairPlan, type Wait, type Work } from "./plan.ts";
+import { isLeading, type Wait, type Work } from "./plan.ts";
+import {
+  isChange,
+  RepairCore,
+  type ProbeResult,
+  type RepairCause,
+  type RepairEffect,
+  type RepairInput,
+  type RepairTask,
+  type RequestedChange,
+} from "./repair-core.ts";
 import { RepairSteps } from "./steps.ts";
 
 /** A repair that needs no operator ends sooner. */
 const GRACE_MS = 2000;
 const PROBE_MS_MAX = 3000;
 const PROGRESS_MS = 10_000;
-const BACKOFF_MS = [1000, 60_000] as const;
-const FAILED_COPIES_MAX = 2;
-/** How often files that were just repaired may turn out to be corrupt. */
-const FAILED_ENDS_MAX = 3;
 
-/** Drives the repair of one replica, which neither leads nor follows meanwhile, whatever the controller says. */
+/** Runs the repair of one replica, performing the core's effects and tasks on the log, the network and timers. */
 export class Repair {
   log: PartitionLog;
-  /** What to do before the next plan. */
-  readonly pending: LogRepair[] = [];
   readonly #context: RepairContext;
-  /** The leader epoch in which this broker was leading when the repair began; -1 if none. */
-  readonly #ledEpoch: number;
+  readonly #core: RepairCore;
   readonly #steps: RepairSteps;
   readonly #sleeper: Sleeper;
   readonly #waiting: Condition;
-  readonly #beganMs: number;
-  /** `whole`: the log is fit for use, and the replica waits for LeaderAndIsr. */
-  #state: "working" | "whole" | "closed" = "working";
-  /** Undefined if it only applies a decision. */
-  #isUnflushed: boolean | undefined;
-  /** The in-sync replica for which this one leaves the ISR. */
-  #successor = -1;
-  /** The state version at which it last proposed to hand over. */
-  #proposedAt = -1;
-  /** From the last LeaderAndIsr, because the metadata does not show a reassignment. */
-  #addingReplicas: readonly number[] = [];
-  #quorumSinceMs = Infinity;
-  #failedEnds = 0;
-  #hasReportedLoss = false;
-  #progress = { bytes: 0, loggedMs: 0, isThrottled: false };
-  #notice = { subject: "", dueMs: 0, backoff: new Backoff(...BACKOFF_MS) };
-  /** A step that could not be completed. It is repeated only when it may end differently. */
-  #blocked: { readonly key: string; readonly wait: Wait; readonly untilMs: number } | undefined;
-  readonly #retries = new Backoff(...BACKOFF_MS);
+  readonly #progress = { bytes: 0, loggedMs: 0, isThrottled: false };
 
   constructor(context: RepairContext, log: PartitionLog, ledEpoch: number) {
-    const { host, logger } = context;
+    const { host, logger, brokerId } = context;
     this.log = log;
     this.#context = context;
-    this.#ledEpoch = ledEpoch;
+    this.#core = new RepairCore({ brokerId, ledEpoch, beganMs: this.#nowMs });
     this.#sleeper = new Sleeper(host.timers);
     this.#waiting = new Condition(host, logger, { graceMs: GRACE_MS });
-    this.#beganMs = this.#progress.loggedMs = this.#nowMs;
+    this.#progress.loggedMs = this.#nowMs;
     const pace = async (bytes: number): Promise<void> => {
       await this.#pace(bytes);
       if (this.#isClosed) throw new SegmentGone();
     };
     const peer = (broker: number): Peer => this.#peer(broker, pace);
-    this.#steps = new RepairSteps(
-      { disk: host.disk, logger, pace, peer, onLoss: (lost) => this.#reportLoss(lost) },
-      log,
-    );
+    const onLoss = (ranges: readonly OffsetRange[]): void => this.#tell({ kind: "lost", ranges });
+    this.#steps = new RepairSteps({ disk: host.disk, logger, pace, peer, onLoss }, log);
   }
 
   async run(): Promise<void> {
-    while (!this.#isClosed) await this.#advance();
+    while (!this.#isClosed) await this.#advance({ kind: "next" });
   }
 
   close(): void {
-    this.#state = "closed";
+    this.#tell({ kind: "close" });
     this.#waiting.close();
     this.#sleeper.close();
   }
 
+  /** The change is applied before the next plan. */
+  request(change: RequestedChange): void {
+    this.#tell({ kind: "requested", change });
+  }
+
+  willCheck(offset: number): boolean {
+    return this.#core.willCheck(offset);
+  }
+
   /** The response to a LeaderAndIsr state that the replica must not act on. Undefined if it may. */
-  refusal({ leader, leaderEpoch, isr, replicas, addingReplicas = [] }: Leadership): ErrorCode | undefined {
-    this.#addingReplicas = addingReplicas;
+  refusal(leadership: Leadership): ErrorCode | undefined {
+    const decision = this.#core.onLeaderAndIsr(leadership);
+    if (decision === "stayOut") return ErrorCode.NONE;
+    // A storage error makes any controller remove the replica from the ISR, and raise the leader epoch.
+    if (decision !== "serve") return ErrorCode.KAFKA_STORAGE_ERROR;
     const { brokerId, logger } = this.#context;
     const partition = this.log.name;
-    // A storage error makes any controller remove the replica from the ISR.
-    if (this.#state !== "whole" || this.pending.length > 0)
-      return isr.includes(brokerId) && isr.includes(this.#successor) ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NONE;
-    // This broker has forgotten its pending ISR changes and perhaps the end of its log, so it needs a new epoch.
-    if (leader === brokerId && leaderEpoch <= this.#ledEpoch && replicas.length > 1)
-      return ErrorCode.KAFKA_STORAGE_ERROR;
     this.#waiting.end("Replica is back in service", { partition });
-    if (leader < 0 && isr.includes(brokerId))
+    if (leadership.leader < 0 && leadership.isr.includes(brokerId))
       logger.warn("Replica awaits its election; under Apache Kafka's controller, restart this broker", { partition });
     return undefined;
   }
@@ -106,7 +96,7 @@ export class Repair {
   }
 
   get #isClosed(): boolean {
-    return this.#state === "closed";
+    return this.#core.state.kind === "closed";
   }
 
   get #acceptLossPath(): string {
@@ -117,100 +107,152 @@ export class Repair {
     return new Peer(broker, () => (this.#isClosed ? undefined : this.#context.cluster.linkTo(broker)), this.log, pace);
   }
 
-  async #advance(): Promise<void> {
-    const { cluster } = this.#context;
-    const { log } = this;
-    const { damage } = log;
-    const next = this.pending.shift();
-    if (next !== undefined) {
-      this.#state = "working";
-      this.#progress.isThrottled = false;
-      return this.#apply(next);
-    }
-    if (damage === undefined && this.#state === "working") return this.#finish();
-    const assignment = cluster.assignmentOf(log.topic, log.partition);
-    if (damage === undefined || assignment === undefined) return this.#wait({ kind: "wait", for: "controller" });
-    this.#isUnflushed = damage.isUnflushed;
-    if (this.#failedEnds >= FAILED_ENDS_MAX) return this.#wait({ kind: "wait", for: "disk" });
-    const plan = await this.#context.turns.probes.run(() => this.#plan(damage, assignment));
-    const isStale = cluster.assignmentOf(log.topic, log.partition)?.zkVersion !== assignment.zkVersion;
-    if (this.#isClosed || this.pending.length > 0 || isStale) return;
-    this.#successor = "to" in plan ? plan.to.broker : -1;
-    if (plan.kind === "wait") return this.#wait(plan);
-    if (plan.kind === "handOver") this.#handOver(plan.to, assignment, damage);
-    if ("to" in plan) return this.#wait({ kind: "wait", for: "controller" });
-    const wait = await this.#attempt(plan, damage);
-    if (wait !== undefined) await this.#wait(wait);
+  #step(input: RepairInput): RepairTask | undefined {
+    const { topic, partition, damage } = this.log;
+    const assignment = this.#context.cluster.assignmentOf(topic, partition);
+    const { effects, task } = this.#core.step(input, { nowMs: this.#nowMs, damage, assignment });
+    for (const effect of effects) this.#perform(effect);
+    return task;
   }
 
-  async #plan(damage: Damage, assignment: Leadership): Promise<RepairPlan> {
-    const { host, brokerId, config } = this.#context;
-    const { log } = this;
-    const probe = async (isWanted: (broker: number) => boolean): Promise<PeerState[]> => {
-      const brokers = assignment.replicas.filter((id) => id !== brokerId && isWanted(id));
-      const states = await Promise.all(brokers.map((id) => within(host.timers, PROBE_MS_MAX, this.#peer(id).state())));
-      return states.filter((state) => state !== undefined);
-    };
-    const mayCopy = this.#steps.failedCopies < FAILED_COPIES_MAX;
-    const peers = await probe((id) => id === assignment.leader);
-    if (!mayCopy || !peers.some((peer) => isLeading(peer, assignment)))
-      pushAll(peers, await probe((id) => id !== assignment.leader));
-    // A replica that is still being filled says nothing about what was committed.
-    const voters = assignment.replicas.filter(
-      (id) => !this.#addingReplicas.includes(id) || assignment.isr.includes(id),
-    );
-    const isQuorum =
-      config.recoveryWaitMs >= 0 &&
-      hasQuorum(damage, {
-        present: voters.filter((id) => id === brokerId || peers.some(({ broker }) => broker === id)).length,
-        replicas: voters.length,
-        allowsUnclean: log.config.uncleanLeaderElectionEnable,
-      });
-    this.#quorumSinceMs = isQuorum ? Math.min(this.#quorumSinceMs, this.#nowMs) : Infinity;
-    const epoch = epochOf(damage.isSalvaged ? await localBatchAt(log, log.endOffset - 1) : undefined);
-    return planRepair({
-      self: { broker: brokerId, epoch, offset: log.endOffset, highWatermark: log.highWatermark },
-      assignment,
-      damage,
-      peers,
-      mayCopy,
-      isCompacted: this.#context.logs.isCompacted(log),
-      elapsedMs: this.#nowMs - this.#beganMs,
-      hasWaited: this.#nowMs - this.#quorumSinceMs >= config.recoveryWaitMs,
-      acceptsLoss: (await log.guarded(() => host.disk.stat(this.#acceptLossPath))) !== undefined,
-    });
+  /** For an input that starts no task. */
+  #tell(input: RepairInput): void {
+    const task = this.#step(input);
+    assert(task === undefined, "a repair runs one task at a time");
   }
 
-  async #attempt(plan: Work, damage: Damage): Promise<Wait | undefined> {
+  /** Resolves at the end of the round. */
+  async #advance(input: RepairInput): Promise<void> {
     const { host, turns } = this.#context;
-    const [log, blocked] = [this.log, this.#blocked];
-    const key = plan.kind === "fill" ? `${plan.silent.join()} ${plan.mayLose}` : plan.kind;
-    if (blocked?.key === key) {
-      const lacksRoom = blocked.wait.for === "room" && !(await hasRoom(host.disk, log.directory, blocked.wait.bytes));
-      if (lacksRoom || this.#nowMs < blocked.untilMs) return blocked.wait;
+    const task = this.#step(input);
+    if (task === undefined) return;
+    switch (task.kind) {
+      case "probe": {
+        const result = await turns.probes.run(() => this.#probe(task.assignment, task.leaderSuffices));
+        return this.#advance({ kind: "probed", result });
+      }
+      case "checkRoom":
+        return this.#advance({
+          kind: "roomChecked",
+          hasRoom: await hasRoom(host.disk, this.log.directory, task.bytes),
+        });
+      case "prepare":
+        return this.#prepare(task.work, task.damage, task.isThrottled);
+      case "apply":
+        return this.#apply(task.change, task.isThrottled);
+      case "finish":
+        await this.log.guarded(() => host.disk.remove(this.#acceptLossPath));
+        return this.#tell({ kind: "finished" });
+      case "sleep":
+        return this.#sleep(task.wait, task.cause);
+      default:
+        return assertNever(task);
     }
-    this.#progress.isThrottled = plan.kind === "copy" || (plan.kind === "fill" && !plan.leads);
-    this.#progress.loggedMs = this.#nowMs;
-    const turn = damage.isCorrupt ? turns[this.#progress.isThrottled ? "background" : "urgent"] : turns.probes;
-    this.#waiting.end("Replica is no longer waiting", { partition: log.name });
-    const wait = await turn.run(async () => {
-      const step = this.#isClosed ? undefined : await log.guarded(() => this.#steps.prepare(log, damage, plan));
-      if (!log.isOpen) this.close();
-      if (step !== undefined && step.kind !== "wait") await this.#apply(step);
-      return step?.kind === "wait" ? step : undefined;
-    });
-    const isFutile = plan.kind === "fill" && wait?.for === "replicas" && wait.brokers.length === plan.silent.length;
-    this.#blocked = wait && { key, wait, untilMs: isFutile ? Infinity : this.#nowMs + this.#retries.next() };
-    return wait;
   }
 
-  async #apply(step: LogRepair): Promise<void> {
-    const loaded = await this.#context.logs.repair(this.log, step, (bytes) => this.#pace(bytes));
+  #perform(effect: RepairEffect): void {
+    const { cluster, isr, logger, counts } = this.#context;
+    const { name: partition, damage, endOffset } = this.log;
+    switch (effect.kind) {
+      case "notifyController":
+        return cluster.notifyController();
+      case "proposeIsr": {
+        const isrDecided: IsrSubject["isrDecided"] = (_, result) => {
+          if (result.kind === "error") this.#tell({ kind: "handOverRefused" });
+          else this.#tell({ kind: "handOverAccepted", handOver: effect.handOver });
+          return "done";
+        };
+        return isr.propose({ topic: this.log.topic, partition: this.log.partition, isrDecided }, effect.proposal);
+      }
+      case "reportHandOver":
+        return logger.warn("The last in-sync replica lacks records; handing over to the most complete replica", {
+          partition,
+          broker: effect.broker,
+        });
+      case "reportLoss": {
+        const fields = { partition, offsets: formatRanges(effect.ranges), knownEndOffset: damage?.knownOffset };
+        if (effect.isUnflushedEnd)
+          return logger.warn("Going on without records that were not flushed before a crash", fields);
+        counts.losses++;
+        return logger.error(
+          "Records are lost: no replica has them. The partition goes on with the remaining records",
+          fields,
+        );
+      }
+      case "reportRepaired":
+        if (effect.cause === "crash")
+          return logger.info("Compared a log with the other replicas after a crash", { partition, endOffset });
+        return logger.info("Repaired a damaged replica", { partition, endOffset, bytesRead: this.#progress.bytes });
+      default:
+        return assertNever(effect);
+    }
+  }
+
+  async #probe(assignment: Leadership, leaderSuffices: boolean): Promise<ProbeResult> {
+    const { host, brokerId, config, logs } = this.#context;
+    const { log } = this;
+    const others = assignment.replicas.filter((id) => id !== brokerId);
+    const peers = await this.#statesOf(others.filter((id) => id === assignment.leader));
+    const knowsEnough = leaderSuffices && peers.some((peer) => isLeading(peer, assignment));
+    if (!knowsEnough) pushAll(peers, await this.#statesOf(others.filter((id) => id !== assignment.leader)));
+    const atMs = this.#nowMs;
+    // Before salvage, the last batch may be corrupt.
+    const lastBatch = log.damage?.isSalvaged === true ? await localBatchAt(log, log.endOffset - 1) : undefined;
+    return {
+      peers,
+      atMs,
+      self: { broker: brokerId, epoch: epochOf(lastBatch), offset: log.endOffset, highWatermark: log.highWatermark },
+      isCompacted: logs.isCompacted(log),
+      allowsUnclean: log.config.uncleanLeaderElectionEnable,
+      recoveryWaitMs: config.recoveryWaitMs,
+      acceptsLoss: (await log.guarded(() => host.disk.stat(this.#acceptLossPath))) !== undefined,
+    };
+  }
+
+  /** Leaves out the brokers that do not respond in time. */
+  async #statesOf(brokers: readonly number[]): Promise<PeerState[]> {
+    const { timers } = this.#context.host;
+    const states = await Promise.all(brokers.map((id) => within(timers, PROBE_MS_MAX, this.#peer(id).state())));
+    return states.filter((state) => state !== undefined);
+  }
+
+  async #prepare(work: Work, damage: Damage, isThrottled: boolean): Promise<void> {
+    const { turns } = this.#context;
+    const { log } = this;
+    this.#progress.isThrottled = isThrottled;
+    this.#progress.loggedMs = this.#nowMs;
+    this.#waiting.end("Replica is no longer waiting", { partition: log.name });
+    const readingTurns = isThrottled ? turns.background : turns.urgent;
+    // Sound files need little reading, so they do not queue behind long repairs.
+    const queue = damage.isCorrupt ? readingTurns : turns.probes;
+    const prepared = await queue.run(async () => {
+      const result = this.#isClosed ? undefined : await log.guarded(() => this.#steps.prepare(log, damage, work));
+      if (!log.isOpen) this.close();
+      // Applying a change reads the log again, so it keeps the turn. A wait does not.
+      if (isChange(result)) await this.#advance({ kind: "prepared", result });
+      return result;
+    });
+    if (!isChange(prepared)) await this.#advance({ kind: "prepared", result: prepared });
+  }
+
+  async #apply(change: LogRepair, isThrottled: boolean): Promise<void> {
+    this.#progress.isThrottled = isThrottled;
+    const loaded = await this.#context.logs.repair(this.log, change, (bytes) => this.#pace(bytes));
     if (loaded === undefined || this.#isClosed) return this.close();
-    if (step.kind !== "delete") this.#steps.survey = undefined;
-    if (step.kind === "end" ? loaded.damage : step.kind === "salvage" && !loaded.damage?.isSalvaged) this.#failedEnds++;
-    this.#blocked = undefined;
-    this.#context.install((this.log = loaded));
+    this.log = loaded;
+    this.#steps.applied(change);
+    this.#tell({ kind: "applied" });
+    this.#context.install(loaded);
+  }
+
+  #sleep(wait: Wait, cause: RepairCause | undefined): Promise<void> {
+    const { name, damage } = this.log;
+    this.#waiting.holds(() => ({
+      message: cause === "crash" ? "Replica is waiting after a crash" : "Damaged replica is waiting",
+      ...explanationOf(wait, this.#acceptLossPath),
+      fields: { partition: name, lostOffsets: formatRanges(damage?.holes ?? []) },
+    }));
+    return this.#sleeper.sleep(this.#context.retryMs());
   }
 
   async #pace(bytes: number): Promise<void> {
@@ -224,74 +266,15 @@ export class Repair {
     }
     if (progress.isThrottled) await this.#context.throttle(bytes, this.#sleeper);
   }
-
-  async #finish(): Promise<void> {
-    const { host, logger } = this.#context;
-    const { name: partition, endOffset } = this.log;
-    await this.log.guarded(() => host.disk.remove(this.#acceptLossPath));
-    if (this.#isClosed) return;
-    this.#state = "whole";
-    if (this.#isUnflushed === true)
-      logger.info("Compared a log with the other replicas after a crash", { partition, endOffset });
-    else if (this.#isUnflushed === false)
-      logger.info("Repaired a damaged replica", { partition, endOffset, bytesRead: this.#progress.bytes });
-  }
-
-  #reportLoss(lost: readonly OffsetRange[]): void {
-    if (lost.length === 0 || this.#hasReportedLoss) return;
-    const { logger, counts } = this.#context;
-    const { name: partition, damage } = this.log;
-    const fields = { partition, offsets: formatRanges(lost), knownEndOffset: damage?.knownOffset };
-    this.#hasReportedLoss = true;
-    if (this.#isUnflushed === true && lost.every(isOpenEnded))
-      return logger.warn("Going on without records that were not flushed before a crash", fields);
-    counts.losses++;
-    logger.error("Records are lost: no replica has them. The partition goes on with the remaining records", fields);
-  }
-
-  #handOver(to: PeerState, { leader, leaderEpoch, zkVersion, isr }: Leadership, { knownOffset }: Damage): void {
-    const { brokerId, logger } = this.#context;
-    const { topic, partition, name } = this.log;
-    if (leader !== brokerId || zkVersion === this.#proposedAt) return;
-    this.#proposedAt = zkVersion;
-    const isrDecided: IsrSubject["isrDecided"] = (_, result) => {
-      if (result.kind === "error") this.#proposedAt = -1;
-      else {
-        logger.warn("The last in-sync replica lacks records; handing over to the most complete replica", {
-          partition: name,
-          broker: to.broker,
-        });
-        if (to.offset < knownOffset) this.#reportLoss([{ from: to.offset, to: OPEN_END }]);
-      }
-      return "done";
-    };
-    this.#context.isr.propose({ topic, partition, isrDecided }, { leaderEpoch, zkVersion, isr: [...isr, to.broker] });
-  }
-
-  /** The controller learns this replica's state only from a response to LeaderAndIsr, so it is asked for one. */
-  #wait(wait: Wait): Promise<void> {
-    const { cluster } = this.#context;
-    const { topic, partition, name, damage } = this.log;
-    const subject = `${this.#state} ${this.#successor} ${cluster.assignmentOf(topic, partition)?.zkVersion}`;
-    if (subject !== this.#notice.subject) this.#notice = { subject, dueMs: 0, backoff: new Backoff(...BACKOFF_MS) };
-    if (this.#nowMs >= this.#notice.dueMs && !this.#isClosed) {
-      cluster.notifyController();
-      this.#notice.dueMs = wait.for === "controller" ? this.#nowMs + this.#notice.backoff.next() : Infinity;
-    }
-    this.#waiting.holds(() => ({
-      message: this.#isUnflushed === true ? "Replica is waiting after a crash" : "Damaged replica is waiting",
-      ...explanationOf(wait, this.#acceptLossPath),
-      fields: { partition: name, lostOffsets: formatRanges(damage?.holes ?? []) },
-    }));
-    return this.#sleeper.sleep(this.#context.retryMs());
-  }
 }
 
 function explanationOf(wait: Wait, acceptLossPath: string): Pick<ConditionReport, "reason" | "action"> {
   if (wait.for === "replicas")
     return {
       reason: `brokers ${wait.brokers.join(", ")} may have the missing records and do not respond`,
-      action: `Start them. To give up those records instead, run "odradek recover --lost ${wait.brokers.join()}", or create the file ${acceptLossPath}`,
+      action:
+        `Start them. To give up those records instead, run "odradek recover --lost ${wait.brokers.join()}", ` +
+        `or create the file ${acceptLossPath}`,
     };
   if (wait.for === "room")
     return {

@@ -67,11 +67,12 @@ export class Repairs {
   /** Called when a read has found a corrupt batch in the segment at `from`. */
   corrupt(log: PartitionLog, from: number): void {
     const { damage } = log;
-    const { pending } = this.#repairOf(log);
-    const isCovered = damage?.isCorrupt === true && !damage.isSalvaged && damage.from <= from;
-    if (isCovered || pending.some((one) => "from" in one && one.from <= from)) return;
+    const repair = this.#repairOf(log);
+    const awaitsSurvey = damage?.isCorrupt === true && !damage.isSalvaged;
+    const isKnown = awaitsSurvey && damage.from <= from;
+    if (isKnown || repair.willCheck(from)) return;
     this.#options.logger.error("Read a corrupt batch; checking the log", { partition: log.name, segment: from });
-    pending.push({ kind: "check", from });
+    repair.request({ kind: "check", from });
   }
 
   /** The leader may have lost records there that a third replica still has. */
@@ -91,7 +92,7 @@ export class Repairs {
     if (gap === undefined || index < 0) return;
     this.#options.logger.warn("An operator has decided a transaction", { partition: log.name, producerId, outcome });
     // It goes on in its epoch. Another leader could put the next marker at the same offset.
-    this.#repairOf(log, -1).pending.push({ kind: "decide", gap, index, outcome });
+    this.#repairOf(log, -1).request({ kind: "decide", gap, index, outcome });
   }
 
   /** The response to a LeaderAndIsr state that the replica must not act on. Undefined if it may, which ends a repair. */
@@ -145,7 +146,7 @@ export class Repairs {
       });
       const holes = missing.map(({ from, to }) => ({ from, to, lost: "anything" }) as const);
       const from = Math.max(0, minOf(holes.map((hole) => hole.from)) - 1);
-      this.#repairOf(log).pending.push({ kind: "check", from, holes });
+      this.#repairOf(log).request({ kind: "check", from, holes });
     });
   }
 }

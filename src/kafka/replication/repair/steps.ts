@@ -1,7 +1,14 @@
 import type { Disk } from "../../../host/disk.ts";
 import type { Logger } from "../../../host/log.ts";
-import { pushAll } from "../../../lib/collections/lists.ts";
-import { formatRanges, isOpenEnded, OPEN_END, type Damage, type Hole } from "../../log/files/damage.ts";
+import { assert, must } from "../../../lib/assert.ts";
+import {
+  formatRanges,
+  isInRanges,
+  isOpenEnded,
+  type Damage,
+  type Hole,
+  type OffsetRange,
+} from "../../log/files/damage.ts";
 import { spaceOf } from "../../../host/space-probe.ts";
 import { hasRoom } from "../../log/files/disk-room.ts";
 import type { PartitionLog } from "../../log/log.ts";
@@ -9,9 +16,13 @@ import type { LogRepair } from "../../log/recovery/repair-log.ts";
 import { SegmentFiles } from "../../log/recovery/segment-files.ts";
 import { StagedSegments } from "../../log/recovery/staged-segments.ts";
 import { surveyLog, type Survey } from "../../log/recovery/survey.ts";
-import { copyFromLeader, fillHole, startOffsetWith } from "./copy.ts";
+import { truncateReplica } from "../../log/truncation-rules.ts";
+import { copyFromLeader, startOffsetWith } from "./copy.ts";
+import { fillHole } from "./fill-hole.ts";
+import { endsLog, settleFill, type FilledHole } from "./fill.ts";
 import type { Peer, PeerState } from "./peer.ts";
-import type { Fill, Wait, Work } from "./plan.ts";
+import type { Fill, Work } from "./plan.ts";
+import type { Prepared } from "./repair-core.ts";
 
 export interface StepContext {
   readonly disk: Disk;
@@ -22,15 +33,10 @@ export interface StepContext {
   onLoss(lost: readonly Hole[]): void;
 }
 
-/** The change to apply to the log's files, a reason to wait, or undefined to plan again. */
-type StepResult = LogRepair | Wait | undefined;
-
-/** Does the reading and staging for each step of one repair. */
+/** Does the reading and staging for each step of one repair, and truncates the log where a hole requires that. */
 export class RepairSteps {
-  /** Copies that failed although the leader was working. */
-  failedCopies = 0;
   /** Of the log's files as they are, or as they were before a `delete`. */
-  survey: Survey | undefined;
+  #survey: Survey | undefined;
   readonly #context: StepContext;
   readonly #files: SegmentFiles;
   readonly #staged: StagedSegments;
@@ -41,20 +47,27 @@ export class RepairSteps {
     this.#staged = new StagedSegments(this.#files, config.segmentBytes);
   }
 
-  async prepare(log: PartitionLog, damage: Damage, work: Work): Promise<StepResult> {
-    let result: StepResult;
+  async prepare(log: PartitionLog, damage: Damage, work: Work): Promise<Prepared> {
+    let result: Prepared;
     this.#staged.allowanceBytes = damage.freedBytes ?? 0;
     await this.#staged.reset();
     try {
-      if (work.kind === "copy") return (result = await this.#copy(log, damage, work.leader));
-      return (result = await (work.kind === "fill" ? this.#fill(log, damage, work) : this.#salvage(log, damage)));
+      if (work.kind === "copy") result = await this.#copy(log, damage, work.leader);
+      else if (work.kind === "fill") result = await this.#fill(log, damage, work);
+      else result = await this.#salvage(log, damage);
+      if (result?.kind === "end") assert(!this.#staged.isOverflowed, "a repair may not end with an incomplete copy");
+      return result;
     } finally {
       if (result?.kind !== "end") await this.#staged.reset();
     }
   }
 
-  async #salvage(log: PartitionLog, damage: Damage): Promise<StepResult> {
-    const survey = await this.#survey(log, damage);
+  applied(change: LogRepair): void {
+    if (change.kind !== "delete") this.#survey = undefined;
+  }
+
+  async #salvage(log: PartitionLog, damage: Damage): Promise<Prepared> {
+    const survey = await this.#surveyOf(log, damage);
     let bytes = 0;
     for (const { runs } of survey.damaged)
       for (const run of runs.slice(1)) bytes = Math.max(bytes, 2 * (run.end - run.start));
@@ -63,89 +76,85 @@ export class RepairSteps {
     return bytes > usableBytes ? { kind: "wait", for: "room", bytes } : { kind: "salvage", survey };
   }
 
-  async #copy(log: PartitionLog, damage: Damage, leader: PeerState): Promise<StepResult> {
+  async #copy(log: PartitionLog, damage: Damage, leader: PeerState): Promise<Prepared> {
     const [context, staged] = [this.#context, this.#staged];
-    if (!damage.isCorrupt) return this.#resume(log, damage.holes.find((hole) => !isOpenEnded(hole))?.from);
-    const survey = await this.#survey(log, damage);
-    const copied = await copyFromLeader(log, survey, context.peer(leader.broker), staged);
-    // A leader does not truncate within its epoch.
-    if ((await context.peer(leader.broker).state())?.leaderEpoch !== leader.leaderEpoch) return undefined;
-    if (copied === undefined) {
-      this.failedCopies++;
-      return { kind: "wait", for: "leader" };
+    if (!damage.isCorrupt) {
+      const firstHole = damage.holes.find((hole) => !isOpenEnded(hole));
+      if (firstHole !== undefined) await truncateReplica(log, firstHole.from, "refetchesFromHole");
+      return this.#resume(log);
     }
-    if (!staged.isOverflowed) return { kind: "end", ...copied, staged: staged.baseOffsets };
-    // The leader's batches have been read and are intact, so the damaged segments may go first.
-    const { ranges } = copied;
-    const freed = (await this.#files.from(0))
-      .filter(({ baseOffset }) => ranges.some(({ from, to }) => from <= baseOffset && baseOffset < to))
-      .reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-    const bytes = staged.bytes - freed;
-    if (freed === 0 || (bytes > 0 && !(await hasRoom(context.disk, log.directory, bytes))))
-      return { kind: "wait", for: "room", bytes };
-    return { kind: "delete", ranges, freedBytes: staged.allowanceBytes + freed };
+    const survey = await this.#surveyOf(log, damage);
+    const copied = await copyFromLeader(log, survey, context.peer(leader.broker), staged);
+    // A leader does not truncate within its epoch, so the copy is valid if that epoch still lasts.
+    const leaderNow = await context.peer(leader.broker).state();
+    if (leaderNow?.leaderEpoch !== leader.leaderEpoch) return undefined;
+    if (copied === undefined) return { kind: "wait", for: "leader" };
+    if (staged.isOverflowed) return this.#makeRoom(log, copied.ranges);
+    return { kind: "end", ...copied, staged: staged.baseOffsets };
   }
 
-  async #fill(log: PartitionLog, damage: Damage, plan: Fill): Promise<StepResult> {
-    const { isCorrupt, isUnflushed, knownOffset } = damage;
+  /** The leader's batches have been read and are intact, so the segments that they replace may go first. */
+  async #makeRoom(log: PartitionLog, ranges: readonly OffsetRange[]): Promise<Prepared> {
+    const staged = this.#staged;
+    const replaced = (await this.#files.from(0)).filter(({ baseOffset }) => isInRanges(baseOffset, ranges));
+    const freedBytes = replaced.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    const bytes = staged.bytes - freedBytes;
+    if (freedBytes === 0) return { kind: "wait", for: "room", bytes };
+    const wouldFit = bytes <= 0 || (await hasRoom(this.#context.disk, log.directory, bytes));
+    if (!wouldFit) return { kind: "wait", for: "room", bytes };
+    return { kind: "delete", ranges, freedBytes: staged.allowanceBytes + freedBytes };
+  }
+
+  async #fill(log: PartitionLog, damage: Damage, plan: Fill): Promise<Prepared> {
     const peers = plan.peers.map(({ broker }) => this.#context.peer(broker));
     const staged = this.#staged;
-    const gaps: Hole[] = [];
-    let cutAt: number | undefined;
+    const filled: FilledHole[] = [];
     for (const hole of damage.holes.filter((one) => !isOpenEnded(one))) {
-      const filled = await fillHole(log, hole, peers, staged);
-      const last = filled.gaps.at(-1);
-      // Records that were not known to be committed, and that reached no other replica, were never acknowledged. Their
-      // producers will send them again, so nothing may remain after them.
-      const isUnacknowledged = peers.length > 0 && plan.silent.length === 0 && (last?.from ?? 0) >= knownOffset;
-      // Nor after a power cut's hole that may have had markers, as in Apache Kafka.
-      const isTorn = isUnflushed && hole.lost === "anything";
-      if ((isUnacknowledged || isTorn) && last?.to === hole.to && !filled.isContinued) cutAt = hole.from;
-      pushAll(
-        gaps,
-        filled.gaps.map((gap) => (gap === last && cutAt !== undefined ? { ...gap, to: OPEN_END } : gap)),
-      );
-      if (cutAt !== undefined) break;
+      const result = await fillHole(log, hole, peers, staged);
+      filled.push(result);
+      if (endsLog(result, damage, plan)) break;
     }
-    const silent = [...plan.silent, ...peers.filter((peer) => peer.hasFailed).map(({ broker }) => broker)];
-    if (gaps.length > 0 && silent.length > 0 && !plan.mayLose)
-      return { kind: "wait", for: "replicas", brokers: silent };
+    const failed = peers.filter((peer) => peer.hasFailed).map(({ broker }) => broker);
+    const settlement = settleFill(filled, failed, damage, plan);
+    if (settlement.kind === "wait") return settlement;
     if (staged.isOverflowed) return { kind: "wait", for: "room", bytes: staged.bytes };
-    const end = plan.leads && cutAt === undefined ? damage.holes.find(isOpenEnded) : undefined;
-    const isEndLost = end !== undefined && (end.lost !== "unproven" || end.from < knownOffset || silent.length > 0);
-    const lost = [...gaps.filter((gap) => gap.lost !== "unproven"), ...(isEndLost ? [end] : [])];
+
+    const { cutAt, lost, undecided, suspects } = settlement;
     if (plan.leads) this.#context.onLoss(lost);
-    const undecided = lost
-      .filter((gap) => gap.lost === "anything" && !(isOpenEnded(gap) && (isUnflushed || !plan.leads)))
-      .map(({ from, to, aborted = [] }) => ({ from, to, aborted, continued: [], transactions: [] }));
-    // A replica that returns may still have them.
-    const suspects = lost.flatMap(({ from, to }) => (to === OPEN_END ? [] : { from, to, mayBeCompacted: false }));
-    if (silent.length > 0 && suspects[0])
-      await log.sideFiles.update({ suspects: [...log.sideFiles.suspects, ...suspects] });
-    if (!isCorrupt && staged.bytes === 0 && undecided.length === 0) return this.#resume(log, cutAt);
-    if (cutAt !== undefined && isUnflushed) log.setHighWatermark(knownOffset);
-    if (cutAt !== undefined) await log.truncateTo(cutAt, { setsAside: true });
+    if (suspects.length > 0) await log.sideFiles.update({ suspects: [...log.sideFiles.suspects, ...suspects] });
+    const addsNothing = staged.bytes === 0 && undecided.length === 0;
+    if (addsNothing && !damage.isCorrupt) {
+      if (cutAt !== undefined) await truncateReplica(log, cutAt, "resumesAtHole");
+      return this.#resume(log);
+    }
+    if (cutAt !== undefined) {
+      // The high watermark tells whether the records that are set aside were committed.
+      if (damage.isUnflushed) log.setHighWatermark(damage.knownOffset);
+      await truncateReplica(log, cutAt, "endsAtHole");
+    }
     return { kind: "end", staged: staged.baseOffsets, startOffset: startOffsetWith(log, damage.holes), undecided };
   }
 
-  /** For a log whose files are sound, which need not be loaded again. */
-  async #resume(log: PartitionLog, cutAt: number | undefined): Promise<undefined> {
-    if (cutAt !== undefined) await log.truncateTo(cutAt, { setsAside: "damaged" });
+  /** Ends the repair of a log whose files are sound, and which need not be loaded again. */
+  async #resume(log: PartitionLog): Promise<undefined> {
+    assert(!must(log.damage, "damage").isCorrupt, "a corrupt log must be loaded again before it serves");
     await log.saveCheckpoints();
     if (log.isOpen) await log.sideFiles.update({ damage: undefined });
     return undefined;
   }
 
-  async #survey(log: PartitionLog, damage: Damage): Promise<Survey> {
+  async #surveyOf(log: PartitionLog, damage: Damage): Promise<Survey> {
     const { pace, logger } = this.#context;
-    if (this.survey !== undefined) return this.survey;
-    const { damaged, holes } = (this.survey = await surveyLog(this.#files, damage, pace));
-    if (!damage.isUnflushed && !damage.isSalvaged && damaged.length + holes.length > 0)
+    if (this.#survey !== undefined) return this.#survey;
+    this.#survey = await surveyLog(this.#files, damage, pace);
+    const { damaged, holes } = this.#survey;
+    const isExpected = damage.isUnflushed || damage.isSalvaged;
+    if (!isExpected && damaged.length + holes.length > 0)
       logger.error("Found damage in a log; this replica is out of service until it is repaired", {
         log: log.directory,
         segments: damaged.map(({ baseOffset }) => baseOffset),
         lostOffsets: formatRanges(holes),
       });
-    return this.survey;
+    return this.#survey;
   }
 }

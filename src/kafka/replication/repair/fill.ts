@@ -1,0 +1,84 @@
+import { assert } from "../../../lib/assert.ts";
+import {
+  isOpenEnded,
+  OPEN_END,
+  type Damage,
+  type Hole,
+  type Suspect,
+  type UndecidedGap,
+} from "../../log/files/damage.ts";
+import type { Fill, Wait } from "./plan.ts";
+
+/** Decides, without I/O, what becomes of the offsets that no replica could supply. */
+
+export interface FilledHole {
+  readonly hole: Hole;
+  /** The parts of the hole that no replica has or accounts for. */
+  readonly gaps: readonly Hole[];
+  /** A replica has records after the hole, so it does not lack those in it merely by being behind. */
+  readonly isContinued: boolean;
+}
+
+export interface Settlement {
+  readonly kind: "settled";
+  /** The log is truncated here. What was copied into the hole at this offset then becomes its end. */
+  readonly cutAt: number | undefined;
+  readonly lost: readonly Hole[];
+  /** The losses in which transactions may have ended. */
+  readonly undecided: readonly UndecidedGap[];
+  /** The losses to ask the silent replicas about when they return. */
+  readonly suspects: readonly Suspect[];
+}
+
+/** Whether the log must end in this hole. Usually it keeps the records after a hole, even one that stays empty. */
+export function endsLog({ hole, gaps, isContinued }: FilledHole, damage: Damage, plan: Fill): boolean {
+  const last = gaps.at(-1);
+  const lacksEndOfHole = last?.to === hole.to;
+  if (!lacksEndOfHole || isContinued) return false;
+  // Records that were not known to be committed, and that reached no other replica, were never acknowledged. Their
+  // producers will send them again, so nothing may remain after them.
+  const haveAllResponded = plan.peers.length > 0 && plan.silent.length === 0;
+  const isUnacknowledged = haveAllResponded && last.from >= damage.knownOffset;
+  // As in Apache Kafka, nothing remains after a power cut's hole that may have had markers.
+  const isTorn = damage.isUnflushed && hole.lost === "anything";
+  return isUnacknowledged || isTorn;
+}
+
+/** `filled` stops at the first hole that ends the log. `failed` are the replicas that stopped responding meanwhile. */
+export function settleFill(
+  filled: readonly FilledHole[],
+  failed: readonly number[],
+  damage: Damage,
+  plan: Fill,
+): Settlement | Wait {
+  const cut = filled.find((one) => endsLog(one, damage, plan));
+  assert(cut === undefined || cut === filled.at(-1), "a hole was filled beyond the log's new end");
+  const gapAtCut = cut?.gaps.at(-1);
+  const gaps = filled.flatMap((one) => one.gaps).map((gap) => (gap === gapAtCut ? { ...gap, to: OPEN_END } : gap));
+  const silent = [...plan.silent, ...failed];
+  const isAnySilent = silent.length > 0;
+  const mayGiveUp = !isAnySilent || plan.mayLose;
+  if (gaps.length > 0 && !mayGiveUp) return { kind: "wait", for: "replicas", brokers: silent };
+  assert(cut === undefined || mayGiveUp, "a log may not be cut while a silent replica may have its missing records");
+
+  const lost = gaps.filter((gap) => gap.lost !== "unproven");
+  // A follower gets its end from the leader, and a cut has replaced the old end.
+  const end = plan.leads && cut === undefined ? damage.holes.find(isOpenEnded) : undefined;
+  if (end !== undefined) {
+    const hadRecords = end.lost !== "unproven" || end.from < damage.knownOffset;
+    if (hadRecords || isAnySilent) lost.push(end);
+  }
+  const undecided = lost
+    .filter((gap) => mayHideMarkers(gap, damage, plan))
+    .map(({ from, to, aborted = [] }) => ({ from, to, aborted, continued: [], transactions: [] }));
+  const recoverable = isAnySilent ? lost.filter((gap) => !isOpenEnded(gap)) : [];
+  const suspects = recoverable.map(({ from, to }) => ({ from, to, mayBeCompacted: false }));
+  return { kind: "settled", cutAt: cut?.hole.from, lost, undecided, suspects };
+}
+
+function mayHideMarkers(gap: Hole, damage: Damage, plan: Fill): boolean {
+  if (gap.lost !== "anything") return false;
+  if (!isOpenEnded(gap)) return true;
+  // A follower fetches its end again, and an end that was never flushed counts as never written.
+  return plan.leads && !damage.isUnflushed;
+}

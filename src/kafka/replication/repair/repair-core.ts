@@ -1,0 +1,457 @@
+import { Backoff } from "../../../host/wait.ts";
+import { assert, assertNever } from "../../../lib/assert.ts";
+import { isOpenEnded, OPEN_END, type Damage, type OffsetRange } from "../../log/files/damage.ts";
+import type { LogRepair } from "../../log/recovery/repair-log.ts";
+import type { Leadership } from "../partition.ts";
+import type { IsrProposal } from "../ports.ts";
+import type { PeerState } from "./peer.ts";
+import { hasQuorum, planRepair, speaksForPartition, type OwnEnd, type Wait, type Work } from "./plan.ts";
+
+const BACKOFF_MS = [1000, 60_000] as const;
+const FAILED_COPIES_MAX = 2;
+/** How often files that were just repaired may turn out to be corrupt. */
+const FAILED_CHANGES_MAX = 3;
+const FOR_CONTROLLER: Wait = { kind: "wait", for: "controller" };
+
+export interface RepairOptions {
+  readonly brokerId: number;
+  /** The leader epoch in which this broker was leading when the repair began; -1 if none. */
+  readonly ledEpoch: number;
+  readonly beganMs: number;
+}
+
+export type RepairState =
+  /** Between two rounds. */
+  | { readonly kind: "idle" }
+  /** Asks the other replicas where their logs end. The plan will rest on this damage and assignment. */
+  | { readonly kind: "probing"; readonly damage: Damage; readonly assignment: Leadership }
+  /** Waits for the controller to remove this replica from the ISR, in which a better one stays. */
+  | { readonly kind: "leaving" }
+  | { readonly kind: "waiting"; readonly wait: Wait }
+  /** The same work lacked disk space last time. */
+  | { readonly kind: "checkingRoom"; readonly work: Work; readonly damage: Damage; readonly setback: Setback }
+  /** Reads the log and the other replicas, and stages what it copies (steps.ts). */
+  | { readonly kind: "preparing"; readonly work: Work }
+  /** Closes the log, changes its files, and loads it again (log/recovery/repair-log.ts). */
+  | { readonly kind: "applying"; readonly change: LogRepair }
+  /** The damage is gone. Removes the operator's consent to a loss, so that it does not cover a later one. */
+  | { readonly kind: "finishing" }
+  /** The log is fit for use, and the replica waits for LeaderAndIsr. */
+  | { readonly kind: "whole" }
+  | { readonly kind: "closed" };
+
+/** What the driver sees at the time of an input. Times are monotonic clock times in ms. */
+export interface Situation {
+  readonly nowMs: number;
+  readonly damage: Damage | undefined;
+  /** Undefined until the controller has sent the partition's metadata. */
+  readonly assignment: Leadership | undefined;
+}
+
+export interface ProbeResult {
+  /** The other replicas that responded, and when the last one did so or timed out. */
+  readonly peers: readonly PeerState[];
+  readonly atMs: number;
+  readonly self: OwnEnd;
+  readonly isCompacted: boolean;
+  /** unclean.leader.election.enable */
+  readonly allowsUnclean: boolean;
+  /** odradek.recovery.wait.ms. If it is negative, only an operator can give up records. */
+  readonly recoveryWaitMs: number;
+  readonly acceptsLoss: boolean;
+}
+
+/** The change to apply to the log's files, a reason to wait, or undefined to plan again. */
+export type Prepared = LogRepair | Wait | undefined;
+
+export type RepairInput =
+  /** Begins a round. Only valid while no task is running. */
+  | { readonly kind: "next" }
+  // The results of tasks.
+  | { readonly kind: "probed"; readonly result: ProbeResult }
+  | { readonly kind: "roomChecked"; readonly hasRoom: boolean }
+  | { readonly kind: "prepared"; readonly result: Prepared }
+  | { readonly kind: "applied" }
+  | { readonly kind: "finished" }
+  // These may come at any time, and start no task.
+  | { readonly kind: "requested"; readonly change: RequestedChange }
+  | { readonly kind: "handOverAccepted"; readonly handOver: HandOver }
+  | { readonly kind: "handOverRefused" }
+  | { readonly kind: "lost"; readonly ranges: readonly OffsetRange[] }
+  | { readonly kind: "close" };
+
+/** New damage to record, or an operator's decision. */
+export type RequestedChange = Extract<LogRepair, { kind: "check" | "decide" }>;
+
+export interface HandOver {
+  readonly to: PeerState;
+  /** Everything below was known to be flushed or committed here. */
+  readonly knownOffset: number;
+}
+
+/** Effects are performed at once, in order, and before the task. */
+export type RepairEffect =
+  /** Make the controller send LeaderAndIsr again. It learns this replica's state only from the response. */
+  | { readonly kind: "notifyController" }
+  /** Respond with "handOverAccepted" or "handOverRefused". */
+  | { readonly kind: "proposeIsr"; readonly proposal: IsrProposal; readonly handOver: HandOver }
+  | { readonly kind: "reportHandOver"; readonly broker: number }
+  /** `isUnflushedEnd`: Apache Kafka loses such records too, so they raise no alarm. */
+  | { readonly kind: "reportLoss"; readonly ranges: readonly OffsetRange[]; readonly isUnflushedEnd: boolean }
+  | { readonly kind: "reportRepaired"; readonly cause: RepairCause };
+
+/** I/O whose result is fed back as an input. A round ends after a `sleep`, or with a step that has no task. */
+export type RepairTask =
+  /** With `leaderSuffices`, the other replicas are asked only if the leader does not work. */
+  | { readonly kind: "probe"; readonly assignment: Leadership; readonly leaderSuffices: boolean }
+  | { readonly kind: "checkRoom"; readonly bytes: number }
+  | { readonly kind: "prepare"; readonly work: Work; readonly damage: Damage; readonly isThrottled: boolean }
+  | { readonly kind: "apply"; readonly change: LogRepair; readonly isThrottled: boolean }
+  | { readonly kind: "finish" }
+  | { readonly kind: "sleep"; readonly wait: Wait; readonly cause: RepairCause | undefined };
+
+export type RepairCause = "crash" | "damage";
+
+/** What the replica does with a LeaderAndIsr request. Only `serve` gives it a role. */
+export type RoleDecision = "serve" | "stayOut" | "leaveIsr" | "needNewEpoch";
+
+/** Work that could not be completed. It is repeated only when it may end differently. */
+interface Setback {
+  readonly work: Work;
+  readonly wait: Wait;
+  readonly untilMs: number;
+}
+
+/**
+ * Decides how one replica is repaired. Each round probes the other replicas, plans one step (plan.ts), and carries it
+ * out. testdata/ has the scenarios, and log/truncation-rules.ts lists every way in which a replica loses records.
+ *
+ * Invariants:
+ * 1. The replica neither leads nor follows until it is `whole`, whatever the controller says.
+ * 2. It leaves the ISR only while a replica that responded stays in it.
+ * 3. It defers to another leader's log only from outside the ISR, where nobody counts on its records.
+ * 4. The partition goes on from this log only if the replica is the leader or the last one in sync.
+ * 5. Only a copy from a working leader replaces segments. A fill adds batches, and at most cuts the log at a hole.
+ * 6. One task runs at a time. No plan is made from a probe that a change of the ISR or new damage has overtaken.
+ */
+export class RepairCore {
+  readonly #options: RepairOptions;
+  #state: RepairState = { kind: "idle" };
+  #effects: RepairEffect[] = [];
+  /** To apply before the next plan. */
+  readonly #requested: RequestedChange[] = [];
+  /** Undefined if the repair only applies an operator's decision. */
+  #cause: RepairCause | undefined;
+  /** The replica for which the latest plan leaves the ISR. It stands during the next probe. */
+  #successor: number | undefined;
+  /** The version of the partition's state at which a hand-over was last proposed. */
+  #proposedAt: number | undefined;
+  /** From the last LeaderAndIsr, because the metadata does not show a reassignment. */
+  #addingReplicas: readonly number[] = [];
+  #quorumSinceMs: number | undefined;
+  /** Copies that failed although the leader was working. */
+  #failedCopies = 0;
+  #failedChanges = 0;
+  #hasReportedLoss = false;
+  #setback: Setback | undefined;
+  readonly #retries = new Backoff(...BACKOFF_MS);
+  /** What the controller was last notified of, and when to repeat that. */
+  #notice = { subject: "", dueMs: 0, backoff: new Backoff(...BACKOFF_MS) };
+
+  constructor(options: RepairOptions) {
+    this.#options = options;
+  }
+
+  get state(): RepairState {
+    return this.#state;
+  }
+
+  /** Whether a requested check will cover the segment at this offset. */
+  willCheck(offset: number): boolean {
+    return this.#requested.some((change) => change.kind === "check" && change.from <= offset);
+  }
+
+  step(input: RepairInput, now: Situation): { effects: RepairEffect[]; task: RepairTask | undefined } {
+    this.#effects = [];
+    const task = this.#handle(input, now);
+    return { effects: this.#effects, task };
+  }
+
+  onLeaderAndIsr({ leader, leaderEpoch, isr, replicas, addingReplicas = [] }: Leadership): RoleDecision {
+    const { brokerId, ledEpoch } = this.#options;
+    this.#addingReplicas = addingReplicas;
+    const isFit = this.#state.kind === "whole" && this.#requested.length === 0;
+    if (!isFit) {
+      const isSuccessorInSync = this.#successor !== undefined && isr.includes(this.#successor);
+      return isSuccessorInSync && isr.includes(brokerId) ? "leaveIsr" : "stayOut";
+    }
+    // This broker has forgotten its pending ISR changes and perhaps the end of its log, which followers may still have.
+    const leadsInOldEpoch = leader === brokerId && leaderEpoch <= ledEpoch;
+    return leadsInOldEpoch && replicas.length > 1 ? "needNewEpoch" : "serve";
+  }
+
+  #handle(input: RepairInput, now: Situation): RepairTask | undefined {
+    switch (input.kind) {
+      case "next":
+        return this.#beginRound(now);
+      case "probed":
+        return this.#onProbed(input.result, now);
+      case "roomChecked":
+        return this.#onRoomChecked(input.hasRoom, now);
+      case "prepared":
+        return this.#onPrepared(input.result, now);
+      case "applied":
+        this.#onApplied(now);
+        break;
+      case "finished":
+        this.#onFinished(now);
+        break;
+      case "requested":
+        this.#requested.push(input.change);
+        break;
+      case "handOverAccepted":
+        this.#onHandedOver(input.handOver);
+        break;
+      case "handOverRefused":
+        this.#proposedAt = undefined;
+        break;
+      case "lost":
+        this.#reportLoss(input.ranges);
+        break;
+      case "close":
+        this.#state = { kind: "closed" };
+        break;
+      default:
+        assertNever(input);
+    }
+    return undefined;
+  }
+
+  #beginRound(now: Situation): RepairTask {
+    const { kind } = this.#state;
+    assert(["idle", "leaving", "waiting", "whole"].includes(kind), `a repair began a round while ${kind}`);
+    const change = this.#requested.shift();
+    if (change !== undefined) {
+      this.#state = { kind: "applying", change };
+      return { kind: "apply", change, isThrottled: false };
+    }
+    const { damage, assignment } = now;
+    if (damage === undefined) {
+      if (kind === "whole") return this.#sleep(FOR_CONTROLLER, now);
+      this.#state = { kind: "finishing" };
+      return { kind: "finish" };
+    }
+    if (assignment === undefined) return this.#wait(FOR_CONTROLLER, now);
+    this.#cause = damage.isUnflushed ? "crash" : "damage";
+    if (this.#failedChanges >= FAILED_CHANGES_MAX) return this.#wait({ kind: "wait", for: "disk" }, now);
+    this.#state = { kind: "probing", damage, assignment };
+    return { kind: "probe", assignment, leaderSuffices: this.#mayCopy };
+  }
+
+  // ---- planning
+
+  get #mayCopy(): boolean {
+    return this.#failedCopies < FAILED_COPIES_MAX;
+  }
+
+  #onProbed(probe: ProbeResult, now: Situation): RepairTask | undefined {
+    if (this.#state.kind === "closed") return undefined;
+    assert(this.#state.kind === "probing", "a repair got the result of a probe that it did not start");
+    const { damage, assignment } = this.#state;
+    if (this.#hasQuorum(probe, damage, assignment)) this.#quorumSinceMs ??= probe.atMs;
+    else this.#quorumSinceMs = undefined;
+
+    const isOvertaken = now.assignment?.zkVersion !== assignment.zkVersion || this.#requested.length > 0;
+    if (isOvertaken) {
+      this.#state = { kind: "idle" };
+      return undefined;
+    }
+    const plan = planRepair({
+      ...probe,
+      assignment,
+      damage,
+      mayCopy: this.#mayCopy,
+      elapsedMs: probe.atMs - this.#options.beganMs,
+      hasWaited: this.#quorumSinceMs !== undefined && probe.atMs - this.#quorumSinceMs >= probe.recoveryWaitMs,
+    });
+    this.#successor = undefined;
+    switch (plan.kind) {
+      case "wait":
+        return this.#wait(plan, now);
+      case "leave":
+        return this.#leaveFor(plan.to, now);
+      case "handOver":
+        this.#proposeHandOver({ to: plan.to, knownOffset: damage.knownOffset }, assignment);
+        return this.#leaveFor(plan.to, now);
+      default:
+        this.#assertMayDo(plan, damage, assignment);
+        return this.#attempt(plan, damage, now);
+    }
+  }
+
+  #hasQuorum({ peers, recoveryWaitMs, allowsUnclean }: ProbeResult, damage: Damage, assignment: Leadership): boolean {
+    if (recoveryWaitMs < 0) return false;
+    // A replica that is still being filled says nothing about what was committed.
+    const isVoter = (id: number): boolean => !this.#addingReplicas.includes(id) || assignment.isr.includes(id);
+    const voters = assignment.replicas.filter(isVoter);
+    const present = voters.filter((id) => id === this.#options.brokerId || peers.some(({ broker }) => broker === id));
+    return hasQuorum(damage, { present: present.length, replicas: voters.length, allowsUnclean });
+  }
+
+  /** Invariants 3 and 4. Salvage keeps every valid batch, so any replica may do it. */
+  #assertMayDo(work: Work, damage: Damage, assignment: Leadership): void {
+    const { brokerId } = this.#options;
+    if (work.kind === "salvage") return;
+    if (work.kind === "fill") assert(damage.isSalvaged, "a log must be salvaged before its holes are filled");
+    if (hasOtherLeader(work))
+      assert(!assignment.isr.includes(brokerId), "a replica must leave the ISR before it copies");
+    else assert(speaksForPartition(brokerId, assignment), "a follower may not decide what a partition has lost");
+  }
+
+  // ---- leaving the ISR
+
+  #leaveFor({ broker }: PeerState, now: Situation): RepairTask {
+    assert(broker !== this.#options.brokerId, "a replica cannot succeed itself");
+    this.#successor = broker;
+    this.#state = { kind: "leaving" };
+    return this.#sleep(FOR_CONTROLLER, now);
+  }
+
+  #proposeHandOver(handOver: HandOver, { leader, leaderEpoch, zkVersion, isr }: Leadership): void {
+    // Only the leader may change the ISR.
+    if (leader !== this.#options.brokerId) return;
+    if (zkVersion === this.#proposedAt) return;
+    this.#proposedAt = zkVersion;
+    const proposal = { leaderEpoch, zkVersion, isr: [...isr, handOver.to.broker] };
+    this.#effects.push({ kind: "proposeIsr", proposal, handOver });
+  }
+
+  #onHandedOver({ to, knownOffset }: HandOver): void {
+    this.#effects.push({ kind: "reportHandOver", broker: to.broker });
+    if (to.offset < knownOffset) this.#reportLoss([{ from: to.offset, to: OPEN_END }]);
+  }
+
+  // ---- work on the log
+
+  #attempt(work: Work, damage: Damage, now: Situation): RepairTask {
+    const setback = this.#setback;
+    if (setback === undefined || !isSameAttempt(setback.work, work)) return this.#prepare(work, damage);
+    if (setback.wait.for === "room") {
+      this.#state = { kind: "checkingRoom", work, damage, setback };
+      return { kind: "checkRoom", bytes: setback.wait.bytes };
+    }
+    return now.nowMs >= setback.untilMs ? this.#prepare(work, damage) : this.#wait(setback.wait, now);
+  }
+
+  #onRoomChecked(hasRoom: boolean, now: Situation): RepairTask | undefined {
+    if (this.#state.kind === "closed") return undefined;
+    assert(this.#state.kind === "checkingRoom", "a repair got the result of a check that it did not start");
+    const { work, damage, setback } = this.#state;
+    const mayRetry = hasRoom && now.nowMs >= setback.untilMs;
+    return mayRetry ? this.#prepare(work, damage) : this.#wait(setback.wait, now);
+  }
+
+  #prepare(work: Work, damage: Damage): RepairTask {
+    this.#state = { kind: "preparing", work };
+    return { kind: "prepare", work, damage, isThrottled: hasOtherLeader(work) };
+  }
+
+  #onPrepared(result: Prepared, now: Situation): RepairTask | undefined {
+    if (this.#state.kind === "closed") {
+      // A change that is fully staged is still applied, unless the log manager has let go of the log.
+      return isChange(result) ? { kind: "apply", change: result, isThrottled: false } : undefined;
+    }
+    assert(this.#state.kind === "preparing", "a repair got the result of work that it did not start");
+    const { work } = this.#state;
+    this.#setback = undefined;
+    if (result === undefined) {
+      this.#state = { kind: "idle" };
+      return undefined;
+    }
+    if (result.kind === "wait") return this.#onSetback(work, result, now);
+    if (removesSegments(result)) assert(work.kind === "copy", "only a copy from the leader may replace segments");
+    this.#state = { kind: "applying", change: result };
+    return { kind: "apply", change: result, isThrottled: hasOtherLeader(work) };
+  }
+
+  #onSetback(work: Work, wait: Wait, now: Situation): RepairTask {
+    const hasCopyFailed = work.kind === "copy" && wait.for === "leader";
+    if (hasCopyFailed) this.#failedCopies++;
+    const untilMs = isRetryFutile(work, wait) ? Infinity : now.nowMs + this.#retries.next();
+    this.#setback = { work, wait, untilMs };
+    return this.#wait(wait, now);
+  }
+
+  #onApplied({ damage }: Situation): void {
+    assert(this.#state.kind === "applying", "a repair got the result of a change that it did not start");
+    if (leftDamage(this.#state.change, damage)) this.#failedChanges++;
+    this.#setback = undefined;
+    this.#state = { kind: "idle" };
+  }
+
+  #onFinished({ damage }: Situation): void {
+    if (this.#state.kind === "closed") return;
+    assert(this.#state.kind === "finishing", "a repair finished out of turn");
+    assert(damage === undefined, "a damaged replica may not return to service");
+    this.#state = { kind: "whole" };
+    if (this.#cause !== undefined) this.#effects.push({ kind: "reportRepaired", cause: this.#cause });
+  }
+
+  #reportLoss(ranges: readonly OffsetRange[]): void {
+    if (ranges.length === 0 || this.#hasReportedLoss) return;
+    this.#hasReportedLoss = true;
+    const isUnflushedEnd = this.#cause === "crash" && ranges.every(isOpenEnded);
+    this.#effects.push({ kind: "reportLoss", ranges, isUnflushedEnd });
+  }
+
+  // ---- waiting
+
+  #wait(wait: Wait, now: Situation): RepairTask {
+    this.#state = { kind: "waiting", wait };
+    return this.#sleep(wait, now);
+  }
+
+  /** Notifies the controller whenever the response to LeaderAndIsr may have changed, and again while it has to act. */
+  #sleep(wait: Wait, { nowMs, assignment }: Situation): RepairTask {
+    const subject = `${this.#state.kind === "whole"} ${this.#successor} ${assignment?.zkVersion}`;
+    if (subject !== this.#notice.subject) this.#notice = { subject, dueMs: 0, backoff: new Backoff(...BACKOFF_MS) };
+    if (nowMs >= this.#notice.dueMs) {
+      this.#effects.push({ kind: "notifyController" });
+      this.#notice.dueMs = wait.for === "controller" ? nowMs + this.#notice.backoff.next() : Infinity;
+    }
+    return { kind: "sleep", wait, cause: this.#cause };
+  }
+}
+
+export function isChange(result: Prepared): result is LogRepair {
+  return result !== undefined && result.kind !== "wait";
+}
+
+/** Whether the work relies on another replica that leads. The partition is available then, so there is no hurry. */
+function hasOtherLeader(work: Work): boolean {
+  if (work.kind === "fill") return !work.leads;
+  return work.kind === "copy";
+}
+
+function isSameAttempt(a: Work, b: Work): boolean {
+  if (a.kind !== "fill" || b.kind !== "fill") return a.kind === b.kind;
+  return a.silent.join() === b.silent.join() && a.mayLose === b.mayLose;
+}
+
+/** A fill that has read all the replicas that respond would find the same again. */
+function isRetryFutile(work: Work, wait: Wait): boolean {
+  if (work.kind !== "fill" || wait.for !== "replicas") return false;
+  return wait.brokers.length === work.silent.length;
+}
+
+function removesSegments(change: LogRepair): boolean {
+  if (change.kind === "end") return change.ranges !== undefined;
+  return change.kind === "delete";
+}
+
+/** Whether a change that should have settled the damage has left it in place. */
+function leftDamage(change: LogRepair, damage: Damage | undefined): boolean {
+  if (change.kind === "end") return damage !== undefined;
+  if (change.kind === "salvage") return damage?.isSalvaged !== true;
+  return false;
+}
