@@ -113,7 +113,7 @@ export type RepairTask =
 export type RepairCause = "crash" | "damage";
 
 /** What the replica does with a LeaderAndIsr request. Only `serve` gives it a role. */
-export type RoleDecision = "serve" | "stayOut" | "leaveIsr" | "needNewEpoch";
+export type RoleDecision = "serve" | "takeNoRole" | "leaveIsr" | "needNewEpoch";
 
 /** Work that could not be completed. It is repeated only when it may end differently. */
 interface Setback {
@@ -183,7 +183,7 @@ export class RepairCore {
     const isFit = this.#state.kind === "whole" && this.#requested.length === 0;
     if (!isFit) {
       const isSuccessorInSync = this.#successor !== undefined && isr.includes(this.#successor);
-      return isSuccessorInSync && isr.includes(brokerId) ? "leaveIsr" : "stayOut";
+      return isSuccessorInSync && isr.includes(brokerId) ? "leaveIsr" : "takeNoRole";
     }
     // This broker has forgotten its pending ISR changes and perhaps the end of its log, which followers may still have.
     const leadsInOldEpoch = leader === brokerId && leaderEpoch <= ledEpoch;

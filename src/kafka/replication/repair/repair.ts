@@ -80,7 +80,7 @@ export class Repair {
   /** The response to a LeaderAndIsr state that the replica must not act on. Undefined if it may. */
   refusal(leadership: Leadership): ErrorCode | undefined {
     const decision = this.#core.onLeaderAndIsr(leadership);
-    if (decision === "stayOut") return ErrorCode.NONE;
+    if (decision === "takeNoRole") return ErrorCode.NONE;
     // A storage error makes any controller remove the replica from the ISR, and raise the leader epoch.
     if (decision !== "serve") return ErrorCode.KAFKA_STORAGE_ERROR;
     const { brokerId, logger } = this.#context;
