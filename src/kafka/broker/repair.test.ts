@@ -67,6 +67,26 @@ describe("with a healthy leader", () => {
     await c.settle();
     expect(c.stored(2).equals(c.stored(1))).toBe(true);
   });
+
+  test.each([0, 1])(
+    "a replica that has deleted segment %i to make room survives the loss of its leader",
+    async (index) => {
+      const c = await filled(2, { "segment.bytes": "1700000" }, [], "x".repeat(400_000));
+      const { disk } = c.brokers.node(2);
+      const path = c.segments(2)[index];
+      const offsets = c.batches(2).flatMap((batch) => (batch.path === path ? batch.offset : []));
+      disk.options.capacityBytes = disk.files.usedBytes + 1_200_000;
+      c.flip(2, offsets[1]);
+      await c.world.run({ until: () => !c.segments(2).includes(path), withinMs: 30_000 });
+      c.brokers.kill(1);
+      disk.options.capacityBytes = Infinity;
+      await c.world.run({ forMs: 10_000 });
+      expect(c.said("Damaged replica is waiting", 2).at(-1)).toContain(`'${offsets[0]}-${offsets.at(-1)}'`);
+      await c.brokers.start(1);
+      await c.settle();
+      expect(c.stored(2).equals(c.stored(1))).toBe(true);
+    },
+  );
 });
 
 describe("the oldest segments of a leader", () => {

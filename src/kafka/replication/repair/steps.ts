@@ -37,6 +37,7 @@ export interface StepContext {
 export class RepairSteps {
   /** Of the log's files as they are, or as they were before a `delete`. */
   #survey: Survey | undefined;
+  #hasDeletedSinceSurvey = false;
   readonly #context: StepContext;
   readonly #files: SegmentFiles;
   readonly #staged: StagedSegments;
@@ -63,10 +64,14 @@ export class RepairSteps {
   }
 
   applied(change: LogRepair): void {
-    if (change.kind !== "delete") this.#survey = undefined;
+    // The copy that follows a `delete` needs to know what the log had.
+    if (change.kind === "delete") this.#hasDeletedSinceSurvey = true;
+    else this.#survey = undefined;
   }
 
   async #salvage(log: PartitionLog, damage: Damage): Promise<Prepared> {
+    // Salvage edits the surveyed files and records the surveyed holes, so both must be current.
+    if (this.#hasDeletedSinceSurvey) this.#survey = undefined;
     const survey = await this.#surveyOf(log, damage);
     let bytes = 0;
     for (const { runs } of survey.damaged)
@@ -147,6 +152,7 @@ export class RepairSteps {
     const { pace, logger } = this.#context;
     if (this.#survey !== undefined) return this.#survey;
     this.#survey = await surveyLog(this.#files, damage, pace);
+    this.#hasDeletedSinceSurvey = false;
     const { damaged, holes } = this.#survey;
     const isExpected = damage.isUnflushed || damage.isSalvaged;
     if (!isExpected && damaged.length + holes.length > 0)
