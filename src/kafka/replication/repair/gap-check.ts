@@ -3,11 +3,11 @@ import { Backoff, Sleeper } from "../../../host/wait.ts";
 import { readFetched } from "../../client/fetched-batches.ts";
 import { formatRanges, type OffsetRange, type Suspect } from "../../log/files/damage.ts";
 import type { PartitionLog } from "../../log/log.ts";
+import { isInService } from "../../protocol/extensions.ts";
 import { batchBaseOffset } from "../../records/batch.ts";
 import type { RepairContext } from "./context.ts";
 import { LostRecordSearch } from "./lost-record-search.ts";
 import { localBatchAt, Peer } from "./peer.ts";
-import { isServing } from "./plan.ts";
 
 /** For this long, readers wait at a gap that is probably a loss, instead of skipping it. */
 const HOLD_MS = 10_000;
@@ -142,7 +142,7 @@ export class GapCheck {
     if (missing.length > 0) return missing;
 
     // That the peer has nothing counts only if it is healthy.
-    const isHealthy = isServing(state) && peer.isReliable;
+    const isHealthy = isInService(state.leaderEpoch) && peer.isReliable;
     if (!isHealthy || this.#isClosed) return [];
     // If it accounts for an undecided gap, an operator has decided there that no transaction ended in it.
     const undecided = log.undecided.filter((gap) => evidence.get(gap) !== "accountsForGap");

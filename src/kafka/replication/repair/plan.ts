@@ -1,4 +1,5 @@
 import { isOpenEnded, type Damage } from "../../log/files/damage.ts";
+import { isInService } from "../../protocol/extensions.ts";
 import type { Leadership } from "../partition.ts";
 import type { LogEnd, PeerState } from "./peer.ts";
 
@@ -102,7 +103,7 @@ function planForPartition({ self, damage, isCompacted }: PlanInputs, fill: Fill)
   const isCorruptInside = damage.isCorrupt && !damage.holes.every(isOpenEnded);
   if (isCompacted && isCorruptInside) {
     // A whole copy is safer than a mixture of two cleaners' work.
-    const equal = peers.find((peer) => isServing(peer) && compareEnds(peer, self) === 0);
+    const equal = peers.find((peer) => isInService(peer.leaderEpoch) && compareEnds(peer, self) === 0);
     if (equal !== undefined) return { kind: "handOver", to: equal };
   }
   return fill;
@@ -115,10 +116,6 @@ export function speaksForPartition(broker: number, assignment: Leadership): bool
 
 function isLastInSync(broker: number, { isr }: Leadership): boolean {
   return isr.length === 1 && isr[0] === broker;
-}
-
-export function isServing({ leaderEpoch }: PeerState): boolean {
-  return leaderEpoch >= 0;
 }
 
 export function isLeading({ broker, leaderEpoch }: PeerState, assignment: Leadership): boolean {
@@ -152,12 +149,13 @@ function isMoreComplete(peer: PeerState, self: OwnEnd): boolean {
 
 /** Whether to leave the ISR for this peer. Of two in-sync replicas, at most one prefers the other. */
 function isPreferred(peer: PeerState, { self, damage, assignment: { leader } }: PlanInputs): boolean {
+  const isServing = isInService(peer.leaderEpoch);
   // Before salvage, this log's end is unknown.
-  if (!damage.isSalvaged) return isServing(peer);
+  if (!damage.isSalvaged) return isServing;
   // After a power cut, a replica that serves may have lost more than this one without noticing.
-  if (isServing(peer) && !damage.isUnflushed) return true;
+  if (isServing && !damage.isUnflushed) return true;
   if (compareEnds(peer, self) !== 0) return isMoreComplete(peer, self);
   // The logs are level. A healthy replica wins, then the leader, then the lower id.
-  if (isServing(peer) || peer.broker === leader) return true;
+  if (isServing || peer.broker === leader) return true;
   return self.broker !== leader && peer.broker < self.broker;
 }
