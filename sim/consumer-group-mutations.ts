@@ -13,7 +13,7 @@ export const CONSUMER_GROUP_MUTATIONS = [
   {
     name: "a consumer group responds before its changes are replicated",
     file: `${FOLDER}/storage.ts`,
-    find: "consumer.unsaved.hold(response);",
+    find: "group.unsaved.hold(response);",
     replace: "context.effects.push(response.effect);",
     by,
   },
@@ -41,7 +41,7 @@ export const CONSUMER_GROUP_MUTATIONS = [
   {
     name: "a consumer group forgets its members in a failover",
     file: `${FOLDER}/storage.ts`,
-    find: "if (subscription?.incarnation !== consumer.incarnation) return false;",
+    find: "if (subscription?.incarnation !== group.incarnation) return false;",
     replace: "return false;",
     by: "groups",
   },

@@ -122,8 +122,7 @@ export function checkCoordinators(
         fold(log),
         (key, known, logged) => {
           const group = [...broker.groups.core.groups()].find(({ id }) => id === key);
-          if (group !== undefined && group.consumer === undefined)
-            return group.members.size === 0 && isUnstored(key, group.generation);
+          if (group?.kind === "classic") return group.members.size === 0 && isUnstored(key, group.generation);
           // The numbers may be equal, because clients retry a commit that got no response.
           return (
             logged !== undefined &&
@@ -145,9 +144,8 @@ function inMemory(broker: Broker, partition: number): LoadedGroup[] {
     const offsets = [...group.offsets.entries()].flatMap(({ topic, partition: of, committed, appendedOffset }) =>
       committed === undefined ? [] : [{ topic, partition: of, committed, appendedOffset }],
     );
-    const { id: groupId, consumer } = group;
-    const common = { groupId, offsets, transactional: [] };
-    if (consumer !== undefined) loaded.push({ ...common, group: storedGroup(consumer), members: membersOf(consumer) });
+    const common = { groupId: group.id, offsets, transactional: [] };
+    if (group.kind === "consumer") loaded.push({ ...common, group: storedGroup(group), members: membersOf(group) });
     else
       loaded.push({
         ...common,
@@ -158,7 +156,7 @@ function inMemory(broker: Broker, partition: number): LoadedGroup[] {
 }
 
 function membersOf(consumer: ConsumerGroup): Map<string, LoadedMember> {
-  const valueOf = (id: string, kind: keyof LoadedMember) => [kind, memberRecord("", consumer, kind, id).value] as const;
+  const valueOf = (id: string, kind: keyof LoadedMember) => [kind, memberRecord(consumer, kind, id).value] as const;
   return new Map(
     Array.from(consumer.members.keys(), (id) => [
       id,

@@ -440,7 +440,7 @@ export class GroupsWork {
     await this.#harness.convergence.until("groups become empty", () => {
       for (const { id } of this.#harness.convergence.running) {
         for (const group of this.#harness.cluster.running(id)?.groups.core.groups() ?? []) {
-          const { state } = group.consumer ?? group;
+          const { state } = group;
           if (state !== "Empty" || group.offsets.isEmpty) return `${group.id} is ${state}`;
         }
       }

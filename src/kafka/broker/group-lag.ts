@@ -93,8 +93,7 @@ function* readCommits(sources: GroupLagSources): Steps<Pick<Report, "groups" | "
   for (const isEmpty of [false, true])
     for (const group of sources.groups()) {
       yield 0.25;
-      const { id, offsets } = group;
-      const { members } = group.consumer ?? group;
+      const { id, offsets, members } = group;
       if (offsets.size === 0 || (members.size === 0) !== isEmpty) continue;
       const label = offsets.size > room || id.length > GROUP_ID_CHARS_MAX ? undefined : labels({ consumergroup: id });
       // Two ids can have the same label if one spells out the other's control characters.

@@ -356,7 +356,7 @@ function serverFamilies({ groups, timers, connections, state }: BrokerSources): 
   const prepare = async (): Promise<void> => {
     const counts = new Map<string, number>();
     await forEachInTurns(timers, groups.core.groups(), (group) => {
-      const { state: name } = group.consumer ?? group;
+      const { state: name } = group;
       counts.set(name, (counts.get(name) ?? 0) + 1);
     });
     byState = counts;

@@ -4,7 +4,7 @@ import { textBytes } from "../../lib/bytes/heap-bytes.ts";
 export const Bytes = {
   group: 580,
   /** More for a group of the consumer protocol. */
-  consumerGroup: 800,
+  consumerGroup: 450,
   offset: 160,
   time: 16,
   /** An offset in an open transaction. */

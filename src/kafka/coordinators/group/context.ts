@@ -1,9 +1,12 @@
 import type { LogFields } from "../../../host/log.ts";
+import { assert, assertNever } from "../../../lib/assert.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { Deadlines } from "../deadlines.ts";
+import type { ClassicGroup } from "./classic-group.ts";
 import type { ConsumerGroup } from "./consumer/consumer-group.ts";
 import type { ConsumerMember } from "./consumer/member.ts";
 import type { ConsumerEnvironment } from "./consumer/types.ts";
+import type { GroupBase } from "./group-base.ts";
 import type { Group } from "./group.ts";
 import type { OffsetEntry, StagedOffset } from "./group-offsets.ts";
 import { noBytes, type Member } from "./member.ts";
@@ -31,21 +34,21 @@ export interface GroupRules {
 
 /** What a deadline is for. */
 export type DeadlineEvent =
-  | { readonly kind: "session"; readonly group: Group; readonly member: Member }
-  | { readonly kind: "pending member"; readonly group: Group; readonly memberId: string }
-  | { readonly kind: "join"; readonly group: Group }
-  | { readonly kind: "sync"; readonly group: Group }
-  | { readonly kind: "consumer session"; readonly group: Group; readonly member: ConsumerMember }
+  | { readonly kind: "session"; readonly group: ClassicGroup; readonly member: Member }
+  | { readonly kind: "pending member"; readonly group: ClassicGroup; readonly memberId: string }
+  | { readonly kind: "join"; readonly group: ClassicGroup }
+  | { readonly kind: "sync"; readonly group: ClassicGroup }
+  | { readonly kind: "consumer session"; readonly group: ConsumerGroup; readonly member: ConsumerMember }
   | {
       readonly kind: "consumer rebalance";
-      readonly group: Group;
+      readonly group: ConsumerGroup;
       readonly member: ConsumerMember;
       readonly reason: string;
     };
 
 /** A static member that has a new member id, and the values to restore if storing the new id fails. */
 export interface Replacement {
-  readonly group: Group;
+  readonly group: ClassicGroup;
   readonly member: Member;
   readonly ticket: number;
   readonly supportsSkipping: boolean;
@@ -60,10 +63,10 @@ export interface Replacement {
 
 /** The purpose of an append, kept until its outcome is known. */
 export type PendingAppend =
-  | { readonly kind: "assignments"; readonly group: Group; readonly assignments: ReadonlyMap<string, Buffer> }
+  | { readonly kind: "assignments"; readonly group: ClassicGroup; readonly assignments: ReadonlyMap<string, Buffer> }
   | { readonly kind: "replacement"; readonly replacement: Replacement }
-  | { readonly kind: "consumer group"; readonly group: Group; readonly consumer: ConsumerGroup }
-  | { readonly kind: "empty group"; readonly group: Group; readonly generation: number }
+  | { readonly kind: "consumer group"; readonly group: ConsumerGroup }
+  | { readonly kind: "empty group"; readonly group: ClassicGroup; readonly generation: number }
   | {
       readonly kind: "commit";
       readonly group: Group;
@@ -129,11 +132,11 @@ export class GroupContext {
   }
 
   /** Gives the member a full session timeout. Called on its requests and on the responses it waited for. */
-  restartSession(group: Group, member: Member, now: Now): void {
+  restartSession(group: ClassicGroup, member: Member, now: Now): void {
     this.expireAt(group, member, now.ms + member.sessionTimeoutMs);
   }
 
-  expireAt(group: Group, member: Member, atMs: number): void {
+  expireAt(group: ClassicGroup, member: Member, atMs: number): void {
     member.expiresAtMs = atMs;
     // An earlier timer can stay: when it fires, it sees the later expiry and is set again.
     if (member.deadline !== undefined && !member.deadline.cancelled && member.deadline.atMs <= atMs) return;
@@ -141,7 +144,7 @@ export class GroupContext {
     member.deadline = atMs === Infinity ? undefined : this.deadlines.set(atMs, { kind: "session", group, member });
   }
 
-  respondToJoin(group: Group, member: Member, result: JoinResult): void {
+  respondToJoin(group: ClassicGroup, member: Member, result: JoinResult): void {
     const ticket = group.endJoin(member);
     if (ticket !== undefined) this.effects.push({ kind: "joined", ticket, result });
   }
@@ -156,48 +159,64 @@ export class GroupContext {
   }
 
   /** Removes the member. Its waiting requests get UNKNOWN_MEMBER_ID, so a live client rejoins. */
-  dropMember(group: Group, member: Member): void {
+  dropMember(group: ClassicGroup, member: Member): void {
     this.respondToJoin(group, member, joinError(ErrorCode.UNKNOWN_MEMBER_ID, ""));
     this.respondToSync(member, syncError(ErrorCode.UNKNOWN_MEMBER_ID));
     this.deadlines.cancel(member.deadline);
     group.remove(member.id);
   }
 
-  dropPending(group: Group, memberId: string): boolean {
+  dropPending(group: ClassicGroup, memberId: string): boolean {
     this.deadlines.cancel(group.pendingMembers.get(memberId));
     return group.removePending(memberId);
   }
 
   /** Removes the group and cancels its deadlines. The caller has already responded to its classic members. */
   dropGroup(group: Group): void {
-    this.endConsumerGroup(group, ErrorCode.NOT_COORDINATOR);
-    this.cancelDeadlines(group);
+    switch (group.kind) {
+      case "classic":
+        this.endClassicGroup(group);
+        break;
+      case "consumer":
+        this.endConsumerGroup(group, ErrorCode.NOT_COORDINATOR);
+        break;
+      default:
+        assertNever(group);
+    }
     group.home.groups.delete(group.id);
     group.home.inTransaction.delete(group);
     this.recount(group);
   }
 
-  /** Brings `usage` up to date. Call it after each input that may have changed the group. */
-  recount(group: Group | undefined): void {
-    if (group === undefined) return;
-    const isLoaded = group.home.groups.get(group.id) === group;
-    this.count(group, isLoaded ? group.bytes : 0, isLoaded ? group.memberBytes : 0);
+  /** Completes a conversion. The old group must already have been ended. */
+  replaceGroup(old: Group, converted: Group): void {
+    assert(old.isCurrent, `group ${old.id} is converted after its removal`);
+    assert(converted.offsets === old.offsets, `group ${old.id} loses its offsets in a conversion`);
+    const { groups, inTransaction } = old.home;
+    groups.set(old.id, converted);
+    if (inTransaction.delete(old)) inTransaction.add(converted);
+    this.recount(old);
   }
 
-  count(group: Group, bytes: number, memberBytes: number): void {
+  /** Brings `usage` up to date. Call it after each input that may have changed, converted or removed the group. */
+  recount(group: Group | undefined): void {
+    if (group === undefined) return;
+    const current = group.home.groups.get(group.id);
+    if (current !== group) this.count(group, 0, 0);
+    if (current !== undefined) this.count(current, current.bytes, current.memberBytes);
+  }
+
+  count(group: GroupBase, bytes: number, memberBytes: number): void {
     this.usage.groupBytes += bytes - group.countedBytes;
     this.usage.memberBytes += memberBytes - group.countedMemberBytes;
     group.countedBytes = bytes;
     group.countedMemberBytes = memberBytes;
   }
 
-  /** Discards the group's consumer protocol state, if it has any. Held responses get `error`. */
-  endConsumerGroup(group: Group, error: ErrorCode): void {
-    const { consumer } = group;
-    if (consumer === undefined) return;
-    group.consumer = undefined;
-    for (const member of consumer.members.values()) this.cancelConsumerDeadlines(member);
-    for (const effect of consumer.unsaved.fail(error)) this.effects.push(effect);
+  /** Stops all that the consumer protocol waits for. Held responses get `error`. */
+  endConsumerGroup(group: ConsumerGroup, error: ErrorCode): void {
+    for (const member of group.members.values()) this.cancelConsumerDeadlines(member);
+    for (const effect of group.unsaved.fail(error)) this.effects.push(effect);
   }
 
   cancelConsumerDeadlines(member: ConsumerMember): void {
@@ -206,7 +225,7 @@ export class GroupContext {
   }
 
   /** Stops all that the classic protocol waits for. */
-  cancelDeadlines(group: Group): void {
+  endClassicGroup(group: ClassicGroup): void {
     for (const member of group.members.values()) this.deadlines.cancel(member.deadline);
     for (const deadline of group.pendingMembers.values()) this.deadlines.cancel(deadline);
     this.deadlines.cancel(group.rebalance?.deadline);
@@ -238,7 +257,7 @@ export function syncError(error: ErrorCode): SyncResult {
  */
 export function checkMember(
   context: GroupContext,
-  group: Group,
+  group: ClassicGroup,
   memberId: string,
   instanceId: string | null,
   api: string,

@@ -4,8 +4,8 @@ import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { assert, must } from "../../../lib/assert.ts";
 import { Prng } from "../../../lib/prng.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { ClassicGroup } from "./classic-group.ts";
 import { GroupCore } from "./group-core.ts";
-import type { Group } from "./group.ts";
 import { noBytes } from "./member.ts";
 import { foldLog } from "./testing/group-script.ts";
 import type { CommitPartition, CommittedOffset, GroupEffect, JoinResult, MemberRef, StoredRecord } from "./types.ts";
@@ -318,8 +318,12 @@ class World {
     return this.#ticket;
   }
 
-  #group(id: string): Group | undefined {
-    for (const group of this.#core.groups()) if (group.id === id) return group;
+  #groups(): ClassicGroup[] {
+    return [...this.#core.groups()].filter((group) => group.kind === "classic");
+  }
+
+  #group(id: string): ClassicGroup | undefined {
+    for (const group of this.#groups()) if (group.id === id) return group;
     return undefined;
   }
 
@@ -446,7 +450,7 @@ class World {
   #check(): void {
     const waiting = new Set<number>();
     const known = new Set<string>();
-    for (const group of this.#core.groups()) {
+    for (const group of this.#groups()) {
       known.add(group.id);
       this.#checkGroup(group, waiting);
       this.#checkOffsets(group);
@@ -458,7 +462,7 @@ class World {
       this.#compareWithLog();
   }
 
-  #checkGroup(group: Group, tickets: Set<number>): void {
+  #checkGroup(group: ClassicGroup, tickets: Set<number>): void {
     const { members, state } = group;
     let waiting = 0;
     for (const [id, member] of members) {
@@ -528,7 +532,7 @@ class World {
   }
 
   /** Every visible offset is in the log. */
-  #checkOffsets(group: Group): void {
+  #checkOffsets(group: ClassicGroup): void {
     for (const { topic, partition, committed, appendedOffset, pendingCommits } of group.offsets.entries()) {
       assert(committed !== undefined || pendingCommits > 0, "an entry has an offset, or waits for one");
       if (committed !== undefined)
@@ -546,7 +550,7 @@ class World {
   /** With no append pending and none misreported, memory matches what the next coordinator would read. */
   #compareWithLog(): void {
     const fold = new Map(foldLog(this.#log).map((loaded) => [loaded.groupId, loaded]));
-    for (const group of this.#core.groups()) {
+    for (const group of this.#groups()) {
       const loaded = fold.get(group.id);
       fold.delete(group.id);
       let offsets = 0;

@@ -1,27 +1,28 @@
-import { assert, assertNever, must } from "../../../lib/assert.ts";
+import { assert, assertNever } from "../../../lib/assert.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
 import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { partitionForKey } from "../../protocol/internal-topics.ts";
 import { Sweeps } from "../sweeps.ts";
 import { groupAppendError } from "./append-errors.ts";
+import { ClassicGroup } from "./classic-group.ts";
 import { classicHeartbeat, classicJoin, classicLeave, classicSync } from "./consumer/classic-members.ts";
 import { consumerHeartbeat, notAConsumerGroup } from "./consumer/heartbeat.ts";
 import { checkConsumerFetch } from "./consumer/offset-checks.ts";
 import { fence, onChangesStored, onConsumerSessionDeadline } from "./consumer/removal.ts";
-import { scopeOf } from "./consumer/scope.ts";
-import { keepRecordFresh, restoreMembers } from "./consumer/storage.ts";
+import { keepRecordFresh } from "./consumer/storage.ts";
 import type { ConsumerEnvironment, ConsumerGroupDescription, ConsumerHeartbeat, Refusal } from "./consumer/types.ts";
 import { heartbeatProblem } from "./consumer/validate.ts";
 import { GroupContext, joinError, syncError, type GroupRules, type PendingAppend } from "./context.ts";
-import { Group, type GroupsPartition } from "./group.ts";
+import { newIdentity } from "./group-base.ts";
+import { restoreGroup } from "./group-restore.ts";
+import type { Group, GroupsPartition } from "./group.ts";
 import { joinGroup } from "./join.ts";
-import { Member } from "./member.ts";
 import { heartbeat, leaveGroup } from "./membership.ts";
 import type { MissedDeletion } from "./missed-deletions.ts";
 import { commitOffsets, fetchOffsets, onCommitStored, rejectCommit } from "./offset-commits.ts";
 import { deleteGroup, deleteOffsets, expireOffsets, Removal, removeMissed, TopicDeletions } from "./offset-removal.ts";
-import { onJoinDeadline, onSessionDeadline, onSyncDeadline, prepareRebalance, removePending } from "./rebalance.ts";
+import { onJoinDeadline, onSessionDeadline, onSyncDeadline, removePending } from "./rebalance.ts";
 import { onReplacementStored } from "./static-member.ts";
 import { onAssignmentsStored, syncGroup } from "./sync.ts";
 import type {
@@ -50,7 +51,7 @@ export interface ListedGroup {
   readonly groupId: string;
   readonly protocolType: string;
   readonly state: string;
-  readonly type: "classic" | "consumer";
+  readonly type: Group["kind"];
 }
 
 export interface GroupDescription {
@@ -127,36 +128,13 @@ export class GroupCore {
     home.state = "owned";
     let members = 0;
     for (const loaded of groups) {
-      const group = this.#restore(home, loaded, now);
+      const group = restoreGroup(this.#context, home, loaded, now);
+      if (loaded.group === undefined) this.#dropIfUnused(group);
       this.#context.recount(group);
       if (group.offsets.transactional.size > 0) home.inTransaction.add(group);
-      members += (group.consumer ?? group).members.size;
+      members += group.members.size;
     }
     this.#context.log("info", "Loaded groups", { partition, epoch, groups: home.groups.size, members });
-  }
-
-  #restore(home: GroupsPartition, loaded: LoadedGroup, now: Now): Group {
-    const group = new Group(loaded.groupId, home, now.wallMs);
-    group.offsets.restore(loaded);
-    if (loaded.group !== undefined) {
-      const protocol = loaded.group.protocolName ?? "";
-      group.restore(
-        loaded.group,
-        loaded.group.members.map((stored) => {
-          const member = new Member(stored);
-          member.protocols = [{ name: protocol, metadata: stored.subscription }];
-          member.assignment = stored.assignment;
-          return member;
-        }),
-      );
-    }
-    home.groups.set(group.id, group);
-    restoreMembers(this.#context, group, loaded, now);
-    if (loaded.group === undefined) this.#dropIfUnused(group);
-    if (group.members.size > this.#context.rules.maxSize)
-      prepareRebalance(this.#context, group, "the group exceeds group.max.size", now);
-    for (const member of group.members.values()) this.#context.restartSession(group, member, now);
-    return group;
   }
 
   /** This broker no longer leads the partition. Waiting requests get NOT_COORDINATOR. */
@@ -168,16 +146,32 @@ export class GroupCore {
     let waiting = 0;
     for (const group of home.groups.values()) {
       this.#context.count(group, 0, 0);
-      if (!group.hasMembers && group.pendingMembers.size === 0 && group.consumer === undefined) continue;
-      for (const member of group.members.values()) {
-        if (member.joinTicket !== undefined || member.syncTicket !== undefined) waiting++;
-        this.#context.respondToJoin(group, member, joinError(ErrorCode.NOT_COORDINATOR, member.id));
-        this.#context.respondToSync(member, syncError(ErrorCode.NOT_COORDINATOR));
+      switch (group.kind) {
+        case "classic":
+          waiting += this.#unloadClassic(group);
+          break;
+        case "consumer":
+          this.#context.dropGroup(group);
+          break;
+        default:
+          assertNever(group);
       }
-      this.#context.dropGroup(group);
     }
     home.groups.clear();
     this.#context.log("info", "Unloaded groups", { partition, epoch: home.epoch, groups, waiting });
+  }
+
+  /** Returns the number of members that had a waiting request. */
+  #unloadClassic(group: ClassicGroup): number {
+    if (!group.hasMembers && group.pendingMembers.size === 0) return 0;
+    let waiting = 0;
+    for (const member of group.members.values()) {
+      if (member.joinTicket !== undefined || member.syncTicket !== undefined) waiting++;
+      this.#context.respondToJoin(group, member, joinError(ErrorCode.NOT_COORDINATOR, member.id));
+      this.#context.respondToSync(member, syncError(ErrorCode.NOT_COORDINATOR));
+    }
+    this.#context.dropGroup(group);
+    return waiting;
   }
 
   join(request: JoinRequest, ticket: number, now: Now): void {
@@ -190,11 +184,20 @@ export class GroupCore {
     if (sessionTimeoutMs < rules.minSessionTimeoutMs || sessionTimeoutMs > rules.maxSessionTimeoutMs)
       return reject(ErrorCode.INVALID_SESSION_TIMEOUT);
     const known = home.groups.get(groupId);
-    const scope = scopeOf(this.#context, known, now);
-    if (scope !== undefined && classicJoin(scope, request, ticket)) return this.#context.recount(known);
     if (known === undefined && memberId !== "") return reject(ErrorCode.UNKNOWN_MEMBER_ID);
     const group = known ?? newGroup(groupId, home, now);
-    joinGroup(this.#context, group, request, ticket, now);
+    switch (group.kind) {
+      case "classic":
+        joinGroup(this.#context, group, request, ticket, now);
+        break;
+      case "consumer": {
+        const converted = classicJoin({ context: this.#context, group, now }, request, ticket);
+        if (converted !== undefined) joinGroup(this.#context, converted, request, ticket, now);
+        break;
+      }
+      default:
+        assertNever(group);
+    }
     this.#context.recount(group);
     if (known === undefined) this.#dropIfUnused(group);
   }
@@ -208,9 +211,14 @@ export class GroupCore {
       return reject(home === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.REBALANCE_IN_PROGRESS : home);
     const group = home.groups.get(request.groupId);
     if (group === undefined) return reject(ErrorCode.UNKNOWN_MEMBER_ID);
-    const scope = scopeOf(this.#context, group, now);
-    if (scope === undefined) syncGroup(this.#context, group, request, ticket, now);
-    else classicSync(scope, request, ticket);
+    switch (group.kind) {
+      case "classic":
+        return syncGroup(this.#context, group, request, ticket, now);
+      case "consumer":
+        return classicSync({ context: this.#context, group, now }, request, ticket);
+      default:
+        return assertNever(group);
+    }
   }
 
   heartbeat(request: MemberRef, now: Now): ErrorCode {
@@ -218,9 +226,15 @@ export class GroupCore {
     // While loading, a heartbeat succeeds: the session restarts once the group is loaded.
     if (typeof home === "number") return home === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.NONE : home;
     const group = home.groups.get(request.groupId);
-    const scope = scopeOf(this.#context, group, now);
-    if (scope !== undefined) return classicHeartbeat(scope, request);
-    return group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : heartbeat(this.#context, group, request, now);
+    if (group === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
+    switch (group.kind) {
+      case "classic":
+        return heartbeat(this.#context, group, request, now);
+      case "consumer":
+        return classicHeartbeat({ context: this.#context, group, now }, request);
+      default:
+        return assertNever(group);
+    }
   }
 
   consumerHeartbeat(request: ConsumerHeartbeat, ticket: number, now: Now): void {
@@ -240,7 +254,8 @@ export class GroupCore {
   ): string | undefined {
     const home = this.#partitionOrError(request.groupId, "named");
     if (typeof home === "number") return undefined;
-    const consumer = home.groups.get(request.groupId)?.consumer;
+    const group = home.groups.get(request.groupId);
+    const consumer = group?.kind === "consumer" ? group : undefined;
     const pattern = request.pattern ?? consumer?.members.get(request.memberId)?.subscription.pattern ?? "";
     return pattern === "" || consumer?.subscriptions.matchOf(pattern)?.version === version ? undefined : pattern;
   }
@@ -249,8 +264,8 @@ export class GroupCore {
     const home = this.#partitionOrError(groupId, "named");
     if (typeof home === "number") return { error: home, message: null };
     const group = home.groups.get(groupId);
-    const description = group?.consumer?.describe(this.#context.consumers.assignors);
-    return description ?? { error: ErrorCode.GROUP_ID_NOT_FOUND, message: notAConsumerGroup(groupId, group) };
+    if (group?.kind !== "consumer") return notAConsumerGroup(groupId, group);
+    return group.describe(this.#context.consumers.assignors);
   }
 
   /** Returns one code per member in request order, or none if there is a group-level error. */
@@ -261,13 +276,20 @@ export class GroupCore {
   ): { readonly error: ErrorCode; readonly members: readonly ErrorCode[] } {
     const home = this.#partitionOrError(groupId, "named");
     if (typeof home === "number") return { error: home, members: [] };
-    const group = home.groups.get(groupId);
     const errors = members.map((leaving) => {
-      const scope = scopeOf(this.#context, group, now);
-      if (scope !== undefined) return classicLeave(scope, leaving);
-      return group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : leaveGroup(this.#context, group, leaving, now);
+      // Each member that leaves may convert the group.
+      const group = home.groups.get(groupId);
+      if (group === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
+      switch (group.kind) {
+        case "classic":
+          return leaveGroup(this.#context, group, leaving, now);
+        case "consumer":
+          return classicLeave({ context: this.#context, group, now }, leaving);
+        default:
+          return assertNever(group);
+      }
     });
-    this.#context.recount(group);
+    this.#context.recount(home.groups.get(groupId));
     return { error: ErrorCode.NONE, members: errors };
   }
 
@@ -329,10 +351,7 @@ export class GroupCore {
     const home = this.#partitionOrError(groupId, "any");
     if (typeof home === "number") return { error: home, offsets: [] };
     const group = home.groups.get(groupId);
-    const error =
-      member && group?.consumer
-        ? checkConsumerFetch(group.consumer, member.memberId, member.memberEpoch)
-        : ErrorCode.NONE;
+    const error = member && group ? checkFetch(group, member.memberId, member.memberEpoch) : ErrorCode.NONE;
     return { error, offsets: error === ErrorCode.NONE ? fetchOffsets(group, wanted, requireStable) : [] };
   }
 
@@ -353,9 +372,9 @@ export class GroupCore {
       let count = 0;
       for (const group of Array.from(home.groups.values())) {
         if (++count % 100 === 0) yield 25;
-        const type = group.consumer === undefined ? "classic" : "consumer";
+        const type = group.kind;
         if (wantedTypes.size > 0 && !wantedTypes.has(type)) continue;
-        const { state } = group.consumer ?? group;
+        const { state } = group;
         if (wanted.size === 0 || wanted.has(state.toLowerCase()))
           groups.push({ groupId: group.id, protocolType: group.protocolType ?? "", state, type });
       }
@@ -370,8 +389,7 @@ export class GroupCore {
     const nothing = { protocolType: "", protocolName: "", members: [] };
     if (typeof home === "number") return { error: home, state: "", ...nothing };
     const group = home.groups.get(groupId);
-    if (group === undefined || group.consumer !== undefined)
-      return { error: ErrorCode.NONE, state: "Dead", ...nothing };
+    if (group?.kind !== "classic") return { error: ErrorCode.NONE, state: "Dead", ...nothing };
     const { state, protocolType = "", protocolName = "" } = group;
     const members = [...group.members.values()];
     if (state !== "Stable")
@@ -444,8 +462,7 @@ export class GroupCore {
     const context = this.#context;
     if (append.kind === "commit" || append.kind === "transactional commit")
       return onCommitStored(context, append, error, baseOffset);
-    if (append.kind === "consumer group")
-      return onChangesStored({ context, group: append.group, consumer: append.consumer, now }, error);
+    if (append.kind === "consumer group") return onChangesStored({ context, group: append.group, now }, error);
     const { group } = append.kind === "replacement" ? append.replacement : append;
     const clientError = groupAppendError(error);
     if (error !== ErrorCode.NONE)
@@ -484,8 +501,7 @@ export class GroupCore {
 
   *#expireOffsets(home: GroupsPartition, now: Now, removal: Removal): Steps<void> {
     yield* expireOffsets(this.#context, home, now, removal, (group) => {
-      const scope = scopeOf(this.#context, group, now);
-      if (scope !== undefined) keepRecordFresh(scope);
+      if (group.kind === "consumer") keepRecordFresh({ context: this.#context, group, now });
     });
     this.#expiring.delete(home);
   }
@@ -524,10 +540,10 @@ export class GroupCore {
           onSyncDeadline(context, event.group, now);
           break;
         case "consumer session":
-          onConsumerSessionDeadline(must(scopeOf(context, event.group, now), "consumer group"), event.member);
+          onConsumerSessionDeadline({ context, group: event.group, now }, event.member);
           break;
         case "consumer rebalance":
-          fence(must(scopeOf(context, event.group, now), "consumer group"), event.member, event.reason);
+          fence({ context, group: event.group, now }, event.member, event.reason);
           break;
         default:
           assertNever(event);
@@ -560,8 +576,19 @@ export class GroupCore {
   }
 }
 
+function checkFetch(group: Group, memberId: string | null, memberEpoch: number): ErrorCode {
+  switch (group.kind) {
+    case "classic":
+      return ErrorCode.NONE;
+    case "consumer":
+      return checkConsumerFetch(group, memberId, memberEpoch);
+    default:
+      return assertNever(group);
+  }
+}
+
 function newGroup(groupId: string, home: GroupsPartition, now: Now): Group {
-  const group = new Group(groupId, home, now.wallMs);
+  const group = new ClassicGroup(newIdentity(groupId, home), now.wallMs);
   home.groups.set(groupId, group);
   return group;
 }

@@ -28,11 +28,8 @@ export class GroupLimits {
     const group = this.#core().find(groupId);
     if (typeof group === "number") return undefined;
     if (group !== undefined) {
-      const replaced =
-        instanceId === null
-          ? undefined
-          : (group.consumer?.staticMember(instanceId) ?? group.staticMemberId(instanceId));
-      if (replaced !== undefined || (group.consumer ?? group).members.has(memberId)) return undefined;
+      const replacesMember = instanceId !== null && group.staticMemberId(instanceId) !== undefined;
+      if (replacesMember || group.members.has(memberId)) return undefined;
     }
     // This lets the consumers of an application restart while another one at the same address leaks them.
     const isModest = group !== undefined && group.memberBytes <= this.#members.bytes / 4;

@@ -1,6 +1,6 @@
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { ClassicGroup } from "./classic-group.ts";
 import { checkMember, joinError, type GroupContext } from "./context.ts";
-import type { Group } from "./group.ts";
 import { copyProtocols, Member } from "./member.ts";
 import { currentGeneration, rebalanceIfNeeded, removePending, tryComplete } from "./rebalance.ts";
 import { replaceStaticMember } from "./static-member.ts";
@@ -17,7 +17,13 @@ const pendingMembersMax = 10_000;
 /** A longer member id might not fit a Kafka string, and the group could be neither stored nor described. */
 const memberPrefixLengthMax = 10_000;
 
-export function joinGroup(context: GroupContext, group: Group, request: JoinRequest, ticket: number, now: Now): void {
+export function joinGroup(
+  context: GroupContext,
+  group: ClassicGroup,
+  request: JoinRequest,
+  ticket: number,
+  now: Now,
+): void {
   const error =
     request.memberId === ""
       ? joinNew(context, group, request, ticket, now)
@@ -42,7 +48,7 @@ function rejected(code: ErrorCode, memberId: string): JoinRejection {
  * return. A group formed under a higher limit therefore loses the members that rejoin last. Source:
  * GroupCoordinator.acceptJoiningMember.
  */
-function hasRoom(context: GroupContext, group: Group, memberId: string): boolean {
+function hasRoom(context: GroupContext, group: ClassicGroup, memberId: string): boolean {
   const { maxSize } = context.rules;
   switch (group.state) {
     case "Empty":
@@ -57,7 +63,7 @@ function hasRoom(context: GroupContext, group: Group, memberId: string): boolean
 
 function joinNew(
   context: GroupContext,
-  group: Group,
+  group: ClassicGroup,
   request: JoinRequest,
   ticket: number,
   now: Now,
@@ -87,7 +93,7 @@ export function newMemberId({ instanceId, clientId, memberSuffix }: JoinRequest)
 
 function rejoin(
   context: GroupContext,
-  group: Group,
+  group: ClassicGroup,
   request: JoinRequest,
   ticket: number,
   now: Now,
@@ -128,7 +134,7 @@ function rejoin(
 
 function add(
   context: GroupContext,
-  group: Group,
+  group: ClassicGroup,
   request: JoinRequest,
   memberId: string,
   ticket: number,
@@ -143,7 +149,13 @@ function add(
   rebalanceIfNeeded(context, group, `member ${memberId} joined: ${reasonOf(request)}`, now);
 }
 
-function addPending(context: GroupContext, group: Group, memberId: string, sessionTimeoutMs: number, now: Now): void {
+function addPending(
+  context: GroupContext,
+  group: ClassicGroup,
+  memberId: string,
+  sessionTimeoutMs: number,
+  now: Now,
+): void {
   if (group.pendingMembers.size >= pendingMembersMax) {
     for (const oldest of group.pendingMembers.keys()) {
       context.dropPending(group, oldest);
@@ -157,7 +169,13 @@ function addPending(context: GroupContext, group: Group, memberId: string, sessi
 }
 
 /** Updates the member from its request, which then waits for the next generation. */
-function update(context: GroupContext, group: Group, member: Member, request: JoinRequest, ticket: number): void {
+function update(
+  context: GroupContext,
+  group: ClassicGroup,
+  member: Member,
+  request: JoinRequest,
+  ticket: number,
+): void {
   if (!member.matches(request.protocols)) group.setProtocols(member, copyProtocols(request.protocols));
   member.rebalanceTimeoutMs = request.rebalanceTimeoutMs;
   member.sessionTimeoutMs = request.sessionTimeoutMs;

@@ -1,11 +1,11 @@
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { ClassicGroup } from "./classic-group.ts";
 import { checkMember, type GroupContext } from "./context.ts";
-import type { Group } from "./group.ts";
 import { removeMember, removePending } from "./rebalance.ts";
 import type { MemberRef, Now } from "./types.ts";
 
 /** Handles Heartbeat once the group is looked up. Source: GroupCoordinator.handleHeartbeat at 3.8.0. */
-export function heartbeat(context: GroupContext, group: Group, request: MemberRef, now: Now): ErrorCode {
+export function heartbeat(context: GroupContext, group: ClassicGroup, request: MemberRef, now: Now): ErrorCode {
   const error = checkMember(context, group, request.memberId, request.instanceId, "Heartbeat");
   const member = group.members.get(request.memberId);
   if (error !== ErrorCode.NONE || member === undefined) return error;
@@ -21,7 +21,7 @@ export function heartbeat(context: GroupContext, group: Group, request: MemberRe
  */
 export function leaveGroup(
   context: GroupContext,
-  group: Group,
+  group: ClassicGroup,
   leaving: { readonly memberId: string; readonly instanceId: string | null },
   now: Now,
 ): ErrorCode {

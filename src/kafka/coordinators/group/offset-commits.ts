@@ -1,6 +1,8 @@
+import { assertNever } from "../../../lib/assert.ts";
 import { addLongs, type Long } from "../../../lib/bytes/long.ts";
 import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
 import { commitAppendError } from "./append-errors.ts";
+import type { ClassicGroup } from "./classic-group.ts";
 import { checkConsumerCommit } from "./consumer/offset-checks.ts";
 import { checkMember, type PendingAppend, type GroupContext } from "./context.ts";
 import type { Group } from "./group.ts";
@@ -18,8 +20,7 @@ export function commitOffsets(
   ticket: number,
   now: Now,
 ): void {
-  const error =
-    group.consumer === undefined ? check(context, group, request) : checkConsumerCommit(group.consumer, request);
+  const error = check(context, group, request);
   if (error !== ErrorCode.NONE) {
     rejectCommit(context, request, ticket, error);
     return;
@@ -28,8 +29,11 @@ export function commitOffsets(
     storeInTransaction(context, group, request, request.producer, ticket, now);
     return;
   }
-  const member = group.members.get(request.memberId);
-  if (member !== undefined) context.restartSession(group, member, now);
+  // Only the classic protocol takes a commit for a heartbeat.
+  if (group.kind === "classic") {
+    const member = group.members.get(request.memberId);
+    if (member !== undefined) context.restartSession(group, member, now);
+  }
   store(context, group, request, ticket, now);
 }
 
@@ -37,11 +41,22 @@ export function rejectCommit(context: GroupContext, request: CommitRequest, tick
   context.effects.push({ kind: "committed", ticket, errors: request.partitions.map(() => error) });
 }
 
+function check(context: GroupContext, group: Group, request: CommitRequest): ErrorCode {
+  switch (group.kind) {
+    case "classic":
+      return checkClassicCommit(context, group, request);
+    case "consumer":
+      return checkConsumerCommit(group, request);
+    default:
+      return assertNever(group);
+  }
+}
+
 /**
  * An empty group accepts any commit with a negative generation, and every group accepts a transactional commit that
  * names no member. Source: GroupCoordinator.validateOffsetCommit.
  */
-function check(context: GroupContext, group: Group, request: CommitRequest): ErrorCode {
+function checkClassicCommit(context: GroupContext, group: ClassicGroup, request: CommitRequest): ErrorCode {
   const { generation, memberId, instanceId } = request;
   const isTransactional = request.producer !== undefined;
   if (generation < 0 && group.state === "Empty") return ErrorCode.NONE;

@@ -1,7 +1,10 @@
+import { assertNever } from "../../../lib/assert.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
+import type { ClassicGroup } from "./classic-group.ts";
+import type { ConsumerGroup } from "./consumer/consumer-group.ts";
 import type { GroupContext } from "./context.ts";
 import type { Group, GroupsPartition } from "./group.ts";
 import type { OffsetEntry, PartitionsByTopic } from "./group-offsets.ts";
@@ -71,6 +74,11 @@ class Tombstones {
   }
 }
 
+/** For the log. Only classic groups have generations. */
+function generationOf(group: Group): number {
+  return group.kind === "classic" ? group.generation : 0;
+}
+
 /** Deletes the group if it has no members and no offsets. */
 function deleteIfUnused(context: GroupContext, group: Group, tombstones: Tombstones, reason: string): void {
   if (!group.isUnused) return context.recount(group);
@@ -78,7 +86,7 @@ function deleteIfUnused(context: GroupContext, group: Group, tombstones: Tombsto
     context.log("info", "Deleted group", {
       group: group.id,
       partition: group.home.partition,
-      generation: group.generation,
+      generation: generationOf(group),
       reason,
     });
   tombstones.group(group);
@@ -94,7 +102,7 @@ export function deleteGroup(context: GroupContext, group: Group): ErrorCode {
   context.log("info", "Deleted group", {
     group: group.id,
     partition: group.home.partition,
-    generation: group.generation,
+    generation: generationOf(group),
     reason: "on request",
     offsets: removed.length,
   });
@@ -110,7 +118,8 @@ export function deleteOffsets(
   group: Group,
   partitions: readonly TopicPartition[],
 ): { error: ErrorCode; partitions: readonly ErrorCode[] } {
-  if (group.state !== "Empty" && !group.isConsumerGroup) return { error: ErrorCode.NON_EMPTY_GROUP, partitions: [] };
+  if (group.hasMembers && group.protocolType !== "consumer")
+    return { error: ErrorCode.NON_EMPTY_GROUP, partitions: [] };
   const errors = partitions.map(({ topic }) =>
     group.hasMembers && group.isSubscribedTo(topic) ? ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC : ErrorCode.NONE,
   );
@@ -285,20 +294,31 @@ interface Expiry {
 
 /** Returns undefined if no offset can expire in the group's current state. */
 function expiryOf(group: Group): Expiry | undefined {
+  switch (group.kind) {
+    case "classic":
+      return classicExpiry(group);
+    case "consumer":
+      return consumerExpiry(group);
+    default:
+      return assertNever(group);
+  }
+}
+
+function consumerExpiry(group: ConsumerGroup): Expiry {
+  const emptyWallMs = group.hasMembers ? -Infinity : group.activeWallMs;
+  return {
+    sinceMs: ({ commitWallMs }) => (commitWallMs > emptyWallMs ? commitWallMs : emptyWallMs),
+    keeps: (topic) => group.isSubscribedTo(topic),
+  };
+}
+
+function classicExpiry(group: ClassicGroup): Expiry | undefined {
   const { protocolType, stateWallMs, subscribedTopics } = group;
   const sinceCommit = (committed: CommittedOffset): Long => committed.commitWallMs;
-  const { consumer } = group;
-  if (consumer !== undefined) {
-    const emptyWallMs = group.hasMembers ? -Infinity : consumer.activeWallMs;
-    return {
-      sinceMs: ({ commitWallMs }) => (commitWallMs > emptyWallMs ? commitWallMs : emptyWallMs),
-      keeps: (topic) => group.isSubscribedTo(topic),
-    };
-  }
   // Simple consumers have no membership, so only their commits show that an offset is still in use.
   if (protocolType === undefined) return { sinceMs: sinceCommit, keeps: () => false };
   if (group.state === "Empty")
     return { sinceMs: stateWallMs === undefined ? sinceCommit : () => stateWallMs, keeps: () => false };
-  if (group.state !== "Stable" || !group.isConsumerGroup || subscribedTopics === undefined) return undefined;
+  if (group.state !== "Stable" || !group.hasConsumerProtocolType || subscribedTopics === undefined) return undefined;
   return { sinceMs: sinceCommit, keeps: (topic) => subscribedTopics.has(topic) };
 }

@@ -1,8 +1,8 @@
 import { assert, must } from "../../../lib/assert.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { ClassicGroup, Rebalance } from "./classic-group.ts";
 import type { GroupContext } from "./context.ts";
 import { syncError } from "./context.ts";
-import type { Group, Rebalance } from "./group.ts";
 import { noBytes, type Member } from "./member.ts";
 import type { JoinResult, Now } from "./types.ts";
 
@@ -13,11 +13,11 @@ import type { JoinResult, Now } from "./types.ts";
  */
 
 /** Starts a rebalance unless the group is already in the join phase. */
-export function rebalanceIfNeeded(context: GroupContext, group: Group, reason: string, now: Now): void {
+export function rebalanceIfNeeded(context: GroupContext, group: ClassicGroup, reason: string, now: Now): void {
   if (group.state !== "PreparingRebalance") prepareRebalance(context, group, reason, now);
 }
 
-export function prepareRebalance(context: GroupContext, group: Group, reason: string, now: Now): void {
+export function prepareRebalance(context: GroupContext, group: ClassicGroup, reason: string, now: Now): void {
   if (group.state === "CompletingRebalance") abortAssignments(context, group, ErrorCode.REBALANCE_IN_PROGRESS, now);
   endPendingSync(context, group);
   group.assignmentToken = undefined;
@@ -41,7 +41,13 @@ export function prepareRebalance(context: GroupContext, group: Group, reason: st
   tryComplete(context, group, now);
 }
 
-function initial(context: GroupContext, group: Group, delayMs: number, remainingMs: number, now: Now): Rebalance {
+function initial(
+  context: GroupContext,
+  group: ClassicGroup,
+  delayMs: number,
+  remainingMs: number,
+  now: Now,
+): Rebalance {
   return {
     kind: "initial",
     deadline: context.deadlines.set(now.ms + delayMs, { kind: "join", group }),
@@ -50,16 +56,16 @@ function initial(context: GroupContext, group: Group, delayMs: number, remaining
   };
 }
 
-function join(context: GroupContext, group: Group, atMs: number): Rebalance {
+function join(context: GroupContext, group: ClassicGroup, atMs: number): Rebalance {
   return { kind: "join", deadline: context.deadlines.set(atMs, { kind: "join", group }) };
 }
 
 /** Ends the join phase if all members have joined. Call after a member joins or an awaited member is removed. */
-export function tryComplete(context: GroupContext, group: Group, now: Now): void {
+export function tryComplete(context: GroupContext, group: ClassicGroup, now: Now): void {
   if (group.rebalance?.kind === "join" && group.allJoined) complete(context, group, now);
 }
 
-export function onJoinDeadline(context: GroupContext, group: Group, now: Now): void {
+export function onJoinDeadline(context: GroupContext, group: ClassicGroup, now: Now): void {
   const rebalance = must(group.rebalance, `rebalance of group ${group.id}`);
   if (rebalance.kind === "initial" && group.newMemberAdded && rebalance.remainingMs !== 0) {
     group.newMemberAdded = false;
@@ -70,7 +76,7 @@ export function onJoinDeadline(context: GroupContext, group: Group, now: Now): v
   complete(context, group, now);
 }
 
-function complete(context: GroupContext, group: Group, now: Now): void {
+function complete(context: GroupContext, group: ClassicGroup, now: Now): void {
   assert(
     group.state === "PreparingRebalance",
     `group ${group.id} cannot complete the join phase in state ${group.state}`,
@@ -101,7 +107,7 @@ function complete(context: GroupContext, group: Group, now: Now): void {
   else respondToJoins(context, group, now);
 }
 
-function storeEmpty(context: GroupContext, group: Group): void {
+function storeEmpty(context: GroupContext, group: ClassicGroup): void {
   const { id: groupId, generation } = group;
   context.log("info", "Group is empty", { group: groupId, partition: group.home.partition, generation });
   const value = group.stored(() => noBytes);
@@ -112,7 +118,7 @@ function storeEmpty(context: GroupContext, group: Group): void {
   });
 }
 
-function respondToJoins(context: GroupContext, group: Group, now: Now): void {
+function respondToJoins(context: GroupContext, group: ClassicGroup, now: Now): void {
   context.log("info", "Group started a new generation", {
     group: group.id,
     partition: group.home.partition,
@@ -133,7 +139,7 @@ function respondToJoins(context: GroupContext, group: Group, now: Now): void {
 }
 
 /** The JoinGroup response for the current generation. The leader's also lists the members to assign to. */
-export function currentGeneration(group: Group, member: Member): JoinResult {
+export function currentGeneration(group: ClassicGroup, member: Member): JoinResult {
   return {
     error: ErrorCode.NONE,
     memberId: member.id,
@@ -147,7 +153,7 @@ export function currentGeneration(group: Group, member: Member): JoinResult {
 }
 
 /** Clears all assignments and fails the waiting SyncGroups with `error`. */
-export function abortAssignments(context: GroupContext, group: Group, error: ErrorCode, now: Now): void {
+export function abortAssignments(context: GroupContext, group: ClassicGroup, error: ErrorCode, now: Now): void {
   for (const member of group.members.values()) {
     group.assign(member, noBytes);
     // Session timeouts are suspended while a member waits, so restart the session.
@@ -156,19 +162,19 @@ export function abortAssignments(context: GroupContext, group: Group, error: Err
 }
 
 /** Records that the member has sent its SyncGroup. */
-export function endPendingSyncOf(context: GroupContext, group: Group, member: Member): void {
+export function endPendingSyncOf(context: GroupContext, group: ClassicGroup, member: Member): void {
   group.pendingSync.delete(member);
   if (group.pendingSync.size === 0) endPendingSync(context, group);
 }
 
-function endPendingSync(context: GroupContext, group: Group): void {
+function endPendingSync(context: GroupContext, group: ClassicGroup): void {
   group.pendingSync.clear();
   context.deadlines.cancel(group.syncDeadline);
   group.syncDeadline = undefined;
 }
 
 /** Removes members that never sent their SyncGroup, since they would block the group (KAFKA-12890). */
-export function onSyncDeadline(context: GroupContext, group: Group, now: Now): void {
+export function onSyncDeadline(context: GroupContext, group: ClassicGroup, now: Now): void {
   assert(
     group.state === "CompletingRebalance" || group.state === "Stable",
     `group ${group.id} has a sync deadline in state ${group.state}`,
@@ -185,13 +191,19 @@ export function onSyncDeadline(context: GroupContext, group: Group, now: Now): v
 }
 
 /** Removes a member that left or timed out, and rebalances. */
-export function removeMember(context: GroupContext, group: Group, member: Member, reason: string, now: Now): void {
+export function removeMember(
+  context: GroupContext,
+  group: ClassicGroup,
+  member: Member,
+  reason: string,
+  now: Now,
+): void {
   context.dropMember(group, member);
   if (group.state === "PreparingRebalance") tryComplete(context, group, now);
   else prepareRebalance(context, group, reason, now);
 }
 
-export function removePending(context: GroupContext, group: Group, memberId: string, now: Now): void {
+export function removePending(context: GroupContext, group: ClassicGroup, memberId: string, now: Now): void {
   context.dropPending(group, memberId);
   if (group.state === "PreparingRebalance") tryComplete(context, group, now);
 }
@@ -200,7 +212,7 @@ export function removePending(context: GroupContext, group: Group, memberId: str
  * Removes the member, unless its session was extended or it is waiting for a response.
  * Source: GroupCoordinator.onExpireHeartbeat.
  */
-export function onSessionDeadline(context: GroupContext, group: Group, member: Member, now: Now): void {
+export function onSessionDeadline(context: GroupContext, group: ClassicGroup, member: Member, now: Now): void {
   if (member.expiresAtMs > now.ms) return context.expireAt(group, member, member.expiresAtMs);
   if (!member.isNew && (member.joinTicket !== undefined || member.syncTicket !== undefined))
     return context.expireAt(group, member, Infinity);

@@ -1,7 +1,7 @@
 import { assert, must } from "../../../lib/assert.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { ClassicGroup } from "./classic-group.ts";
 import { joinError, syncError, type GroupContext, type Replacement } from "./context.ts";
-import type { Group } from "./group.ts";
 import { copyProtocols } from "./member.ts";
 import { currentGeneration, prepareRebalance } from "./rebalance.ts";
 import type { JoinRequest, JoinResult, Now } from "./types.ts";
@@ -13,7 +13,7 @@ import type { JoinRequest, JoinResult, Now } from "./types.ts";
  */
 export function replaceStaticMember(
   context: GroupContext,
-  group: Group,
+  group: ClassicGroup,
   join: { request: JoinRequest; oldId: string; newId: string; ticket: number },
   now: Now,
 ): void {

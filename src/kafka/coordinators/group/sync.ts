@@ -1,12 +1,18 @@
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { ClassicGroup } from "./classic-group.ts";
 import { checkMember, syncError, type GroupContext } from "./context.ts";
-import type { Group } from "./group.ts";
 import { noBytes, type Member } from "./member.ts";
 import { endPendingSyncOf, abortAssignments, prepareRebalance } from "./rebalance.ts";
 import type { Now, SyncRequest, SyncResult } from "./types.ts";
 
 /** Handles SyncGroup once the group is looked up. Source: GroupCoordinator.doSyncGroup at 3.8.0. */
-export function syncGroup(context: GroupContext, group: Group, request: SyncRequest, ticket: number, now: Now): void {
+export function syncGroup(
+  context: GroupContext,
+  group: ClassicGroup,
+  request: SyncRequest,
+  ticket: number,
+  now: Now,
+): void {
   const error = check(context, group, request);
   const member = group.members.get(request.memberId);
   if (error !== ErrorCode.NONE || member === undefined) {
@@ -26,7 +32,7 @@ export function syncGroup(context: GroupContext, group: Group, request: SyncRequ
   if (group.leaderId === member.id && group.assignmentToken === undefined) store(context, group, request);
 }
 
-function check(context: GroupContext, group: Group, request: SyncRequest): ErrorCode {
+function check(context: GroupContext, group: ClassicGroup, request: SyncRequest): ErrorCode {
   const error = checkMember(context, group, request.memberId, request.instanceId, "SyncGroup");
   if (error !== ErrorCode.NONE) return error;
   if (request.generation !== group.generation) return ErrorCode.ILLEGAL_GENERATION;
@@ -46,7 +52,7 @@ function check(context: GroupContext, group: Group, request: SyncRequest): Error
 }
 
 /** The leader's assignments are stored before any member receives them. */
-function store(context: GroupContext, group: Group, request: SyncRequest): void {
+function store(context: GroupContext, group: ClassicGroup, request: SyncRequest): void {
   const assignments = new Map<string, Buffer>();
   for (const { memberId, assignment } of request.assignments)
     if (group.members.has(memberId)) assignments.set(memberId, Buffer.from(assignment));
@@ -70,7 +76,7 @@ function store(context: GroupContext, group: Group, request: SyncRequest): void 
 /** `error` is already mapped to a client-facing error. The outcome for an earlier generation is ignored. */
 export function onAssignmentsStored(
   context: GroupContext,
-  group: Group,
+  group: ClassicGroup,
   token: number,
   assignments: ReadonlyMap<string, Buffer>,
   error: ErrorCode,
@@ -91,7 +97,7 @@ export function onAssignmentsStored(
   }
 }
 
-function assigned(group: Group, member: Member): SyncResult {
+function assigned(group: ClassicGroup, member: Member): SyncResult {
   return {
     error: ErrorCode.NONE,
     protocolType: group.protocolType ?? null,

@@ -1,5 +1,6 @@
 import { decodeSubscription } from "../../../protocol/consumer-protocol.ts";
 import { ErrorCode } from "../../../protocol/error-codes.ts";
+import type { ClassicGroup } from "../classic-group.ts";
 import { joinError, syncError } from "../context.ts";
 import { newMemberId } from "../join.ts";
 import { copyProtocols } from "../member.ts";
@@ -23,9 +24,10 @@ import { respondWhenSaved, save } from "./storage.ts";
 /** A subscription is parsed in one turn of the event loop, and must fit a record. */
 const SUBSCRIPTION_BYTES_MAX = 1024 * 1024;
 
-/** Returns false if the group has turned classic instead, and must handle the request as such. */
-export function classicJoin(scope: Scope, request: JoinRequest, ticket: number): boolean {
-  if (request.memberId === "" && turnsClassic(scope, request)) return false;
+/** If the request converts the group, returns the classic group, which must then handle it. */
+export function classicJoin(scope: Scope, request: JoinRequest, ticket: number): ClassicGroup | undefined {
+  const converted = request.memberId === "" ? downgradeOnJoin(scope, request) : undefined;
+  if (converted !== undefined) return converted;
   const response = (result: JoinResult): GroupEffect => ({ kind: "joined", ticket, result });
   const memberId = request.memberId === "" ? newMemberId(request) : request.memberId;
   const result = join(scope, request, memberId);
@@ -36,44 +38,43 @@ export function classicJoin(scope: Scope, request: JoinRequest, ticket: number):
     const failure = (error: ErrorCode): GroupEffect => response(joinError(error, memberId));
     respondWhenSaved(scope, { memberId, effect: response(result), failure });
   }
-  return true;
+  return undefined;
 }
 
 /** A new member converts a group that is empty, or whose last member of the consumer protocol it replaces. */
-function turnsClassic(scope: Scope, request: JoinRequest): boolean {
-  const { consumer } = scope;
-  const { size } = consumer.members;
+function downgradeOnJoin(scope: Scope, request: JoinRequest): ClassicGroup | undefined {
+  const { group } = scope;
+  const { size } = group.members;
   if (size > 0) {
-    const replaced = consumer.staticMember(request.instanceId);
-    const isLast = replaced?.details.classic === null && consumer.classicMembers === size - 1;
-    if (!isLast || !mayDowngrade(scope, size) || !isCompatible(scope, request)) return false;
+    const replaced = group.staticMember(request.instanceId);
+    const isLast = replaced?.details.classic === null && group.classicMembers === size - 1;
+    if (!isLast) return undefined;
+    if (!mayDowngrade(scope, size) || !isCompatible(scope, request)) return undefined;
     dropMember(scope, replaced);
   }
-  downgrade(scope);
-  return true;
+  return downgrade(scope);
 }
 
-function isCompatible({ consumer }: Scope, { protocolType, protocols }: JoinRequest): boolean {
-  return protocolType === "consumer" && protocols.some(({ name }) => consumer.isCommonProtocol(name));
+function isCompatible({ group }: Scope, { protocolType, protocols }: JoinRequest): boolean {
+  return protocolType === "consumer" && protocols.some(({ name }) => group.isCommonProtocol(name));
 }
 
 function join(scope: Scope, request: JoinRequest, memberId: string): JoinResult | ErrorCode {
-  const { context, consumer } = scope;
+  const { context, group } = scope;
   const { instanceId, clientId, clientHost, rebalanceTimeoutMs, sessionTimeoutMs } = request;
   const isNew = request.memberId === "";
-  if (consumer.members.size === 0 || !fits(memberId)) return ErrorCode.UNKNOWN_MEMBER_ID;
+  if (group.members.size === 0 || !fits(memberId)) return ErrorCode.UNKNOWN_MEMBER_ID;
   if (context.consumers.migrationPolicy === "disabled" || !isCompatible(scope, request))
     return ErrorCode.INCONSISTENT_GROUP_PROTOCOL;
   const { name: protocolName, metadata } = firstOf(request.protocols);
   const subscription = metadata.length > SUBSCRIPTION_BYTES_MAX ? undefined : decodeSubscription(metadata);
   if (subscription === undefined) return ErrorCode.INCONSISTENT_GROUP_PROTOCOL;
-  let member = consumer.staticMember(instanceId) ?? consumer.members.get(memberId);
+  let member = group.staticMember(instanceId) ?? group.members.get(memberId);
   if (!isNew && (member !== undefined || instanceId !== null)) {
     const found = findClassicMember(scope, request);
     if (typeof found === "number") return found;
   }
-  if (member === undefined && consumer.members.size >= context.consumers.maxSize)
-    return ErrorCode.GROUP_MAX_SIZE_REACHED;
+  if (member === undefined && group.members.size >= context.consumers.maxSize) return ErrorCode.GROUP_MAX_SIZE_REACHED;
   if (isNew && request.requireKnownMemberId) return ErrorCode.MEMBER_ID_REQUIRED;
 
   const details = {
@@ -85,10 +86,10 @@ function join(scope: Scope, request: JoinRequest, memberId: string): JoinResult 
     assignor: null,
     classic: { sessionTimeoutMs, protocols: copyProtocols(request.protocols) },
   };
-  if (member === undefined) member = consumer.add(memberId, details, [], "");
+  if (member === undefined) member = group.add(memberId, details, [], "");
   else if (isNew) member = replaceStaticMember(scope, member, memberId);
-  consumer.setDetails(member, details);
-  const hasNewSubscription = consumer.subscribe(member, subscription.topics, "");
+  group.setDetails(member, details);
+  const hasNewSubscription = group.subscribe(member, subscription.topics, "");
   updateTargets(scope, hasNewSubscription);
   const owned = new Map(subscription.ownedPartitions.map(({ topic, partitions }) => [topic, partitions]));
   reconcile(scope, member, { epoch: member.epoch, owned: (topic) => owned.get(nameOf(topic)), hasNewSubscription });
@@ -110,7 +111,7 @@ export function classicSync(scope: Scope, request: SyncRequest, ticket: number):
   restartSession(scope, member);
   endRebalanceTimeout(scope, member);
   // A member that is revoking needs its assignment in order to do so.
-  if (member.epoch < scope.consumer.assignmentEpoch && member.revoking.size === 0)
+  if (member.epoch < scope.group.assignmentEpoch && member.revoking.size === 0)
     return reject(askToRejoin(scope, member));
   const result = {
     error: ErrorCode.NONE,
@@ -122,22 +123,21 @@ export function classicSync(scope: Scope, request: SyncRequest, ticket: number):
 }
 
 export function classicHeartbeat(scope: Scope, request: MemberRef): ErrorCode {
-  const { consumer } = scope;
+  const { group } = scope;
   const member = currentMember(scope, request);
   if (typeof member === "number") return member;
   restartSession(scope, member);
   updateTargets(scope, false);
   save(scope);
-  const isDue = member.epoch < consumer.assignmentEpoch || member.revoking.size > 0 || isDoneWaiting(scope, member);
+  const isDue = member.epoch < group.assignmentEpoch || member.revoking.size > 0 || isDoneWaiting(scope, member);
   return isDue ? askToRejoin(scope, member) : ErrorCode.NONE;
 }
 
 /** Each rejoin may stop the member's consumption, so it waits until all of its target is free. */
-function isDoneWaiting({ consumer }: Scope, { isWaiting, target, assigned }: ConsumerMember): boolean {
+function isDoneWaiting({ group }: Scope, { isWaiting, target, assigned }: ConsumerMember): boolean {
   if (!isWaiting) return false;
   for (const [topic, partitions] of target)
-    if (partitions.some((each) => assigned.get(topic)?.has(each) !== true && consumer.isHeld(topic, each)))
-      return false;
+    if (partitions.some((each) => assigned.get(topic)?.has(each) !== true && group.isHeld(topic, each))) return false;
   return true;
 }
 
@@ -148,9 +148,9 @@ function askToRejoin(scope: Scope, member: ConsumerMember): ErrorCode {
 
 /** Administrators remove members of either protocol with LeaveGroup, static ones by instance id alone. */
 export function classicLeave(scope: Scope, leaving: Pick<MemberRef, "memberId" | "instanceId">): ErrorCode {
-  const { consumer } = scope;
+  const { group } = scope;
   const { memberId, instanceId } = leaving;
-  const member = instanceId === null ? consumer.members.get(memberId) : consumer.staticMember(instanceId);
+  const member = instanceId === null ? group.members.get(memberId) : group.staticMember(instanceId);
   if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
   if (memberId !== "" && member.id !== memberId) return ErrorCode.FENCED_INSTANCE_ID;
   leave(scope, member);
@@ -158,10 +158,10 @@ export function classicLeave(scope: Scope, leaving: Pick<MemberRef, "memberId" |
 }
 
 function findClassicMember(
-  { consumer }: Scope,
+  { group }: Scope,
   { memberId, instanceId }: Pick<MemberRef, "memberId" | "instanceId">,
 ): ConsumerMember | ErrorCode {
-  const member = instanceId === null ? consumer.members.get(memberId) : consumer.staticMember(instanceId);
+  const member = instanceId === null ? group.members.get(memberId) : group.staticMember(instanceId);
   if (member !== undefined && member.id !== memberId) return ErrorCode.FENCED_INSTANCE_ID;
   return member === undefined || member.details.classic === null ? ErrorCode.UNKNOWN_MEMBER_ID : member;
 }

@@ -2,6 +2,7 @@ import { assert, must } from "../../../../lib/assert.ts";
 import { textBytes } from "../../../../lib/bytes/heap-bytes.ts";
 import { LazyMap } from "../../../../lib/collections/lazy-map.ts";
 import { Bytes, protocolBytes } from "../../sizes.ts";
+import { GroupBase, type GroupIdentity } from "../group-base.ts";
 import { assignmentOf, hold, isSameAssignment, type Holdings, type TopicKey } from "./assignment.ts";
 import { assignors, type AssignorName } from "./assignors.ts";
 import { ConsumerMember } from "./member.ts";
@@ -13,7 +14,8 @@ import { Unsaved } from "./unsaved.ts";
  * The members, epochs and partition ownership of a group that uses the consumer protocol (KIP-848). It maintains its
  * own counters, and notes which records each change affects. Source: ConsumerGroup at 4.3.1.
  */
-export class ConsumerGroup {
+export class ConsumerGroup extends GroupBase {
+  readonly kind = "consumer";
   readonly incarnation: number;
   readonly members = new LazyMap<string, ConsumerMember>();
   readonly subscriptions = new Subscriptions();
@@ -35,7 +37,8 @@ export class ConsumerGroup {
   /** The partitions that some member is assigned or is revoking. */
   readonly #held = new LazyMap<TopicKey, Set<number>>();
 
-  constructor(incarnation: number, epoch: number, wallMs: number) {
+  constructor(identity: GroupIdentity, incarnation: number, epoch: number, wallMs: number) {
+    super(identity);
     this.incarnation = incarnation;
     this.epoch = this.assignmentEpoch = epoch;
     this.activeWallMs = wallMs;
@@ -49,9 +52,29 @@ export class ConsumerGroup {
     return "Stable";
   }
 
-  /** An estimate of the members' memory. */
+  override get bytes(): number {
+    return super.bytes + Bytes.consumerGroup;
+  }
+
   get memberBytes(): number {
-    return this.#memberBytes + this.subscriptions.bytes + this.#held.size * 2 * Bytes.topic;
+    const bytes = this.#memberBytes + this.subscriptions.bytes + this.#held.size * 2 * Bytes.topic;
+    return bytes === 0 ? 0 : bytes + Bytes.activeGroup;
+  }
+
+  get protocolType(): string {
+    return "consumer";
+  }
+
+  get hasMembers(): boolean {
+    return this.members.size > 0;
+  }
+
+  get isStored(): boolean {
+    return true;
+  }
+
+  get isUnused(): boolean {
+    return !this.hasMembers && this.offsets.isEmpty;
   }
 
   get classicMembers(): number {
@@ -60,6 +83,14 @@ export class ConsumerGroup {
 
   staticMember(instanceId: string | null): ConsumerMember | undefined {
     return instanceId === null ? undefined : this.#staticMembers.get(instanceId);
+  }
+
+  staticMemberId(instanceId: string): string | undefined {
+    return this.staticMember(instanceId)?.id;
+  }
+
+  isSubscribedTo(topic: string): boolean {
+    return this.subscriptions.anyIncludes(topic);
   }
 
   /** Whether all classic members support this assignment protocol. */

@@ -1,8 +1,8 @@
 import { must } from "../../../../lib/assert.ts";
 import { decodeAssignment, decodeSubscription, encodeAssignment } from "../../../protocol/consumer-protocol.ts";
 import { ErrorCode } from "../../../protocol/error-codes.ts";
+import { ClassicGroup } from "../classic-group.ts";
 import { joinError, syncError, type GroupContext } from "../context.ts";
-import type { Group } from "../group.ts";
 import { Member } from "../member.ts";
 import { prepareRebalance } from "../rebalance.ts";
 import type { Now } from "../types.ts";
@@ -23,8 +23,8 @@ const PARSED_BYTES_MAX = 4 * 1024 * 1024;
 const CONSUMER_PROTOCOL_VERSION_MAX = 3;
 
 /** The classic group is unchanged if this returns a refusal. */
-export function upgrade(context: GroupContext, group: Group, now: Now): Scope | Refusal {
-  const consumer = new ConsumerGroup(now.wallMs, Math.max(group.generation, 1), now.wallMs);
+export function upgrade(context: GroupContext, group: ClassicGroup, now: Now): Scope | Refusal {
+  const consumer = new ConsumerGroup(group, now.wallMs, Math.max(group.generation, 1), now.wallMs);
   const refusal = group.members.size === 0 ? undefined : copyMembers(context, group, consumer);
   if (refusal !== undefined) {
     // librdkafka does not show the message.
@@ -38,14 +38,14 @@ export function upgrade(context: GroupContext, group: Group, now: Now): Scope | 
     context.respondToJoin(group, member, joinError(ErrorCode.REBALANCE_IN_PROGRESS, member.id));
     context.respondToSync(member, syncError(ErrorCode.REBALANCE_IN_PROGRESS));
   }
-  context.cancelDeadlines(group);
-  group.becomeConsumerGroup(consumer);
-  const scope = { context, group, consumer, now };
+  context.endClassicGroup(group);
+  context.replaceGroup(group, consumer);
+  const scope = { context, group: consumer, now };
   for (const member of consumer.members.values()) restartSession(scope, member);
   return scope;
 }
 
-function copyMembers(context: GroupContext, group: Group, consumer: ConsumerGroup): Refusal | undefined {
+function copyMembers(context: GroupContext, group: ClassicGroup, consumer: ConsumerGroup): Refusal | undefined {
   const { migrationPolicy, maxSize, topics } = context.consumers;
   const refused = (reason: string): Refusal => ({
     error: ErrorCode.GROUP_ID_NOT_FOUND,
@@ -53,7 +53,7 @@ function copyMembers(context: GroupContext, group: Group, consumer: ConsumerGrou
   });
   if (migrationPolicy !== "bidirectional" && migrationPolicy !== "upgrade")
     return refused(`group.consumer.migration.policy is ${migrationPolicy}`);
-  if (!group.isConsumerGroup) return refused(`their protocol type is ${group.protocolType}`);
+  if (!group.hasConsumerProtocolType) return refused(`their protocol type is ${group.protocolType}`);
   if (group.members.size > maxSize) return refused(`they exceed group.consumer.max.size (${maxSize})`);
   const claims = [];
   let bytesLeft = PARSED_BYTES_MAX;
@@ -104,7 +104,7 @@ export function mayDowngrade({ context }: Scope, size: number): boolean {
 }
 
 /** All members must be classic. They keep their partitions until the rebalance that this starts. */
-export function downgrade({ context, group, consumer, now }: Scope): void {
+export function downgrade({ context, group: consumer, now }: Scope): ClassicGroup {
   const all = [...consumer.members.values()];
   const protocols = all[0]?.details.classic?.protocols;
   const protocolName = protocols?.find(({ name }) => consumer.isCommonProtocol(name))?.name ?? null;
@@ -116,18 +116,21 @@ export function downgrade({ context, group, consumer, now }: Scope): void {
     return member;
   });
   const memberIds = new Set([...consumer.members.keys(), ...consumer.unsaved.memberIds]);
-  context.endConsumerGroup(group, ErrorCode.REBALANCE_IN_PROGRESS);
+  context.endConsumerGroup(consumer, ErrorCode.REBALANCE_IN_PROGRESS);
+  const group = new ClassicGroup(consumer, now.wallMs);
   const generation = consumer.assignmentEpoch;
   group.restore(
     { protocolType: "consumer", generation, protocolName, leaderId: null, stateWallMs: now.wallMs, members: [] },
     members,
   );
+  context.replaceGroup(consumer, group);
   const stored = group.stored((member) => member.assignment);
   deleteMemberRecords(context, group, [...memberIds], stored);
-  if (members.length === 0) return;
+  if (members.length === 0) return group;
   context.log("info", "Converted group to the classic protocol", { group: group.id, members: members.length });
   for (const member of members) context.restartSession(group, member, now);
   prepareRebalance(context, group, "the last member of the consumer protocol left", now);
+  return group;
 }
 
 /** The member's assignment in the version of its subscription. */

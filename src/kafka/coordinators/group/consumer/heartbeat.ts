@@ -1,13 +1,16 @@
+import { assertNever } from "../../../../lib/assert.ts";
 import { ErrorCode } from "../../../protocol/error-codes.ts";
+import { ClassicGroup } from "../classic-group.ts";
 import type { GroupContext } from "../context.ts";
-import { Group, type GroupsPartition } from "../group.ts";
+import { newIdentity } from "../group-base.ts";
+import type { Group, GroupsPartition } from "../group.ts";
 import type { GroupEffect, Now } from "../types.ts";
 import { assignmentOf, idOf } from "./assignment.ts";
 import { upgrade } from "./conversion.ts";
 import type { ConsumerMember } from "./member.ts";
 import { finishRevoking, reconcile, updateTargets, type Owned } from "./reconcile.ts";
 import { dropMember, leave } from "./removal.ts";
-import { restartSession, scopeOf, type Scope } from "./scope.ts";
+import { restartSession, type Scope } from "./scope.ts";
 import { respondWhenSaved } from "./storage.ts";
 import {
   MemberEpoch,
@@ -49,59 +52,75 @@ function findGroup(
 ): Scope | Refusal {
   const { groupId, memberEpoch } = request;
   const known = home.groups.get(groupId);
-  const scope = scopeOf(context, known, now);
-  if (scope !== undefined) return scope;
-  if (memberEpoch !== MemberEpoch.join) {
-    // The group turned classic after this member was removed. Unlike GROUP_ID_NOT_FOUND, this error makes it rejoin.
-    if (known?.isConsumerGroup === true && memberEpoch > 0) return unknownMember(request);
-    return { error: ErrorCode.GROUP_ID_NOT_FOUND, message: notAConsumerGroup(groupId, known) };
+  if (known === undefined && memberEpoch !== MemberEpoch.join) return notAConsumerGroup(groupId, known);
+  const group = known ?? new ClassicGroup(newIdentity(groupId, home), now.wallMs);
+  switch (group.kind) {
+    case "classic":
+      return upgradeOnJoin(context, group, request, now);
+    case "consumer":
+      return { context, group, now };
+    default:
+      return assertNever(group);
   }
-  const group = known ?? new Group(groupId, home, now.wallMs);
+}
+
+function upgradeOnJoin(
+  context: GroupContext,
+  group: ClassicGroup,
+  request: ConsumerHeartbeat,
+  now: Now,
+): Scope | Refusal {
+  if (request.memberEpoch !== MemberEpoch.join) {
+    // The group turned classic after this member was removed. Unlike GROUP_ID_NOT_FOUND, this error makes it rejoin.
+    if (group.hasConsumerProtocolType && request.memberEpoch > 0) return unknownMember(request);
+    return notAConsumerGroup(group.id, group);
+  }
   const { maxSize } = context.consumers;
   const isReplacement = request.instanceId !== null && group.staticMemberId(request.instanceId) !== undefined;
   if (group.members.size === maxSize && !isReplacement) return full(maxSize);
-  home.groups.set(groupId, group);
+  group.home.groups.set(group.id, group);
   return upgrade(context, group, now);
 }
 
-export function notAConsumerGroup(groupId: string, group: Group | undefined): string {
-  return group === undefined ? `Group ${groupId} not found.` : `Group ${groupId} is not a consumer group.`;
+export function notAConsumerGroup(groupId: string, group: Group | undefined): Refusal {
+  const message = group === undefined ? `Group ${groupId} not found.` : `Group ${groupId} is not a consumer group.`;
+  return { error: ErrorCode.GROUP_ID_NOT_FOUND, message };
 }
 
 /** A member that joins owns no partitions, whether or not the group knows it. */
 function admit(scope: Scope, request: ConsumerHeartbeat): ConsumerMember | Refusal {
-  const { context, group, consumer } = scope;
+  const { context, group } = scope;
   const { memberId, instanceId } = request;
-  const known = consumer.members.get(memberId);
+  const known = group.members.get(memberId);
   if (known?.details.instanceId === instanceId) return known;
-  const previous = consumer.staticMember(instanceId);
+  const previous = group.staticMember(instanceId);
   if (previous !== undefined && previous.epoch !== MemberEpoch.away && previous.details.classic === null)
     return {
       error: ErrorCode.UNRELEASED_INSTANCE_ID,
       message: `Instance id ${instanceId} is still in use by member ${previous.id}. Stop that consumer, or wait until its session times out.`,
     };
   const { maxSize } = context.consumers;
-  if (known === undefined && previous === undefined && consumer.members.size >= maxSize) return full(maxSize);
+  if (known === undefined && previous === undefined && group.members.size >= maxSize) return full(maxSize);
   if (known !== undefined) {
     dropMember(scope, known);
-    consumer.raiseEpoch();
+    group.raiseEpoch();
   }
   if (previous !== undefined) return replaceStaticMember(scope, previous, memberId);
   context.log("info", "Member joined group", { group: group.id, member: memberId, instance: instanceId });
-  return consumer.add(memberId, detailsOf(request, undefined), [], "");
+  return group.add(memberId, detailsOf(request, undefined), [], "");
 }
 
 export function replaceStaticMember(scope: Scope, previous: ConsumerMember, memberId: string): ConsumerMember {
-  const { context, group, consumer } = scope;
+  const { context, group } = scope;
   const instance = previous.details.instanceId;
   context.log("info", "Replaced static member", { group: group.id, instance, member: previous.id, by: memberId });
   context.cancelConsumerDeadlines(previous);
-  return consumer.replace(previous, memberId);
+  return group.replace(previous, memberId);
 }
 
-function findMember({ consumer }: Scope, request: ConsumerHeartbeat): ConsumerMember | Refusal {
+function findMember({ group }: Scope, request: ConsumerHeartbeat): ConsumerMember | Refusal {
   const { memberId, instanceId, memberEpoch } = request;
-  const member = instanceId === null ? consumer.members.get(memberId) : consumer.staticMember(instanceId);
+  const member = instanceId === null ? group.members.get(memberId) : group.staticMember(instanceId);
   if (member !== undefined && member.id !== memberId)
     return {
       error: ErrorCode.FENCED_INSTANCE_ID,
@@ -130,28 +149,28 @@ function depart(scope: Scope, member: ConsumerMember, { memberEpoch }: ConsumerH
     // Its partitions wait for the next member with its instance id, until its session times out.
     member.epoch = MemberEpoch.away;
     finishRevoking(scope, member);
-    scope.consumer.unsaved.add("assignment", member.id);
+    scope.group.unsaved.add("assignment", member.id);
   }
   return { memberId: member.id, memberEpoch, heartbeatIntervalMs: 0, assignment: undefined };
 }
 
 function update(scope: Scope, member: ConsumerMember, request: ConsumerHeartbeat): ConsumerHeartbeatResult {
-  const { context, group, consumer } = scope;
+  const { context, group } = scope;
   const { memberEpoch: epoch, topicNames, pattern, match } = request;
   const { assignors } = context.consumers;
   const isBehind = epoch !== member.epoch;
-  const assignorBefore = consumer.assignor(assignors);
+  const assignorBefore = group.assignor(assignors);
   const details = detailsOf(request, member.details);
-  if (!isSame(details, member.details)) consumer.setDetails(member, details);
+  if (!isSame(details, member.details)) group.setDetails(member, details);
   const hasNewSubscription = subscribe(scope, member, request);
-  const hasNewMatch = match !== undefined && consumer.subscriptions.setMatch(match);
-  updateTargets(scope, hasNewSubscription || hasNewMatch || consumer.assignor(assignors) !== assignorBefore);
+  const hasNewMatch = match !== undefined && group.subscriptions.setMatch(match);
+  updateTargets(scope, hasNewSubscription || hasNewMatch || group.assignor(assignors) !== assignorBefore);
   const isChanged = reconcile(scope, member, { epoch, owned: ownedOf(request), hasNewSubscription });
   restartSession(scope, member);
   // A client sends every field when it joins and after an error, when it may have missed an assignment.
   const isFull = request.rebalanceTimeoutMs !== -1 && (topicNames ?? pattern) !== null && request.owned !== null;
   const { heartbeatIntervalMs } = context.consumers.timingOf(group.id);
-  const isWaiting = member.isWaiting || (consumer.epoch > consumer.assignmentEpoch && member.assigned.size === 0);
+  const isWaiting = member.isWaiting || (group.epoch > group.assignmentEpoch && member.assigned.size === 0);
   return {
     memberId: member.id,
     memberEpoch: member.epoch,
@@ -161,11 +180,11 @@ function update(scope: Scope, member: ConsumerMember, request: ConsumerHeartbeat
 }
 
 /** A restarted static member does not inherit the half of its predecessor's subscription that it leaves out. */
-function subscribe({ consumer }: Scope, member: ConsumerMember, request: ConsumerHeartbeat): boolean {
+function subscribe({ group }: Scope, member: ConsumerMember, request: ConsumerHeartbeat): boolean {
   const { topicNames, pattern } = request;
   return request.memberEpoch === MemberEpoch.join
-    ? consumer.subscribe(member, topicNames ?? [], pattern ?? "")
-    : consumer.subscribe(member, topicNames, pattern);
+    ? group.subscribe(member, topicNames ?? [], pattern ?? "")
+    : group.subscribe(member, topicNames, pattern);
 }
 
 function detailsOf(request: ConsumerHeartbeat, before: MemberDetails | undefined): MemberDetails {

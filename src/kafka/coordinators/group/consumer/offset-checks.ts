@@ -10,11 +10,11 @@ import type { ConsumerMember } from "./member.ts";
  * A commit can overtake the heartbeat response that raises its member's epoch. So an older epoch is accepted for
  * partitions that the member has held ever since (KIP-1251).
  */
-export function checkConsumerCommit(consumer: ConsumerGroup, request: CommitRequest): ErrorCode {
+export function checkConsumerCommit(group: ConsumerGroup, request: CommitRequest): ErrorCode {
   const { generation: epoch, memberId, instanceId } = request;
-  if (epoch < 0 && consumer.members.size === 0) return ErrorCode.NONE;
+  if (epoch < 0 && group.members.size === 0) return ErrorCode.NONE;
   if (request.producer !== undefined && epoch === -1 && memberId === "" && instanceId === null) return ErrorCode.NONE;
-  const member = consumer.members.get(memberId);
+  const member = group.members.get(memberId);
   if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
   if (request.predatesMemberEpochs === true && member.details.classic === null) return ErrorCode.UNSUPPORTED_VERSION;
   return epoch === member.epoch || (epoch < member.epoch && hasHeldSince(member, request))
@@ -32,9 +32,9 @@ function hasHeldSince({ assigned, revoking }: ConsumerMember, { partitions, gene
 }
 
 /** Administrators name no member. */
-export function checkConsumerFetch(consumer: ConsumerGroup, memberId: string | null, epoch: number): ErrorCode {
+export function checkConsumerFetch(group: ConsumerGroup, memberId: string | null, epoch: number): ErrorCode {
   if ((memberId ?? "") === "" && epoch < 0) return ErrorCode.NONE;
-  const member = consumer.members.get(memberId ?? "");
+  const member = group.members.get(memberId ?? "");
   if (member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
   return member.epoch === epoch ? ErrorCode.NONE : stale(member);
 }

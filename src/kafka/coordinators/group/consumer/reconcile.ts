@@ -12,27 +12,26 @@ import { endRebalanceTimeout, startRebalanceTimeout, type Scope } from "./scope.
 export type Owned = (topic: TopicKey) => readonly number[] | undefined;
 
 /** Raises the group's epoch if `isChanged` or if its topics have changed, and computes the targets if they are due. */
-export function updateTargets({ context, group, consumer, now }: Scope, isChanged: boolean): void {
+export function updateTargets({ context, group, now }: Scope, isChanged: boolean): void {
   const environment = context.consumers;
-  if (isChanged || consumer.epoch > consumer.assignmentEpoch)
-    consumer.subscriptions.assumeMatches(consumer.members.values());
-  const topics = consumer.subscriptions.refresh(environment.topics);
-  if (isChanged || topics === "changed") consumer.raiseEpoch();
-  const isOutdated = consumer.epoch > consumer.assignmentEpoch;
-  if (topics === "pending" || !(isOutdated || consumer.areTargetsAssumed)) return;
-  if (now.ms < consumer.assignedAtMs + environment.timingOf(group.id).assignmentIntervalMs) return;
-  const assignor = consumer.assignor(environment.assignors);
-  const isDifferent = consumer.assign(assignor);
-  consumer.areTargetsAssumed = false;
+  if (isChanged || group.epoch > group.assignmentEpoch) group.subscriptions.assumeMatches(group.members.values());
+  const topics = group.subscriptions.refresh(environment.topics);
+  if (isChanged || topics === "changed") group.raiseEpoch();
+  const isOutdated = group.epoch > group.assignmentEpoch;
+  if (topics === "pending" || !(isOutdated || group.areTargetsAssumed)) return;
+  if (now.ms < group.assignedAtMs + environment.timingOf(group.id).assignmentIntervalMs) return;
+  const assignor = group.assignor(environment.assignors);
+  const isDifferent = group.assign(assignor);
+  group.areTargetsAssumed = false;
   if (!isOutdated && !isDifferent) return;
-  if (!isOutdated) consumer.raiseEpoch();
-  consumer.assignmentEpoch = consumer.epoch;
-  consumer.assignedAtMs = now.ms;
-  consumer.unsaved.add("group");
+  if (!isOutdated) group.raiseEpoch();
+  group.assignmentEpoch = group.epoch;
+  group.assignedAtMs = now.ms;
+  group.unsaved.add("group");
   context.log("info", "Computed a target assignment", {
     group: group.id,
-    epoch: consumer.epoch,
-    members: consumer.members.size,
+    epoch: group.epoch,
+    members: group.members.size,
     assignor,
   });
 }
@@ -47,10 +46,9 @@ export interface Report {
 
 /** Returns true if the partitions that the member may consume have changed. */
 export function reconcile(scope: Scope, member: ConsumerMember, report: Report): boolean {
-  const { consumer } = scope;
-  if (member.isReconciledTo(consumer.assignmentEpoch) && !report.hasNewSubscription) return false;
-  const isSubscribed = (topic: TopicKey): boolean =>
-    consumer.subscriptions.includes(member.subscription, nameOf(topic));
+  const { group } = scope;
+  if (member.isReconciledTo(group.assignmentEpoch) && !report.hasNewSubscription) return false;
+  const isSubscribed = (topic: TopicKey): boolean => group.subscriptions.includes(member.subscription, nameOf(topic));
   const before = { epoch: member.epoch, isRevoking: member.revoking.size > 0 };
   let isChanged: boolean;
   if (ownsAny(report.owned, member.revoking)) {
@@ -68,7 +66,7 @@ export function reconcile(scope: Scope, member: ConsumerMember, report: Report):
   if (member.revoking.size > 0) awaitRevocation(scope, member);
   if (isChanged || before.isRevoking || member.epoch !== before.epoch) {
     member.previousEpoch = report.epoch;
-    consumer.unsaved.add("assignment", member.id);
+    group.unsaved.add("assignment", member.id);
   }
   return isChanged;
 }
@@ -80,7 +78,7 @@ export function awaitRevocation(scope: Scope, member: ConsumerMember): void {
 }
 
 export function finishRevoking(scope: Scope, member: ConsumerMember): void {
-  scope.consumer.release(member.revoking);
+  scope.group.release(member.revoking);
   endRebalanceTimeout(scope, member);
 }
 
@@ -107,15 +105,15 @@ function revoke({ assigned, revoking }: ConsumerMember, kept: Owned): boolean {
 }
 
 /** Gives the member the target's epoch and free partitions. Returns true if there were any. */
-function advance({ consumer }: Scope, member: ConsumerMember, isSubscribed: (topic: TopicKey) => boolean): boolean {
+function advance({ group }: Scope, member: ConsumerMember, isSubscribed: (topic: TopicKey) => boolean): boolean {
   let isAny = false;
-  member.epoch = consumer.assignmentEpoch;
+  member.epoch = group.assignmentEpoch;
   member.isWaiting = false;
   for (const [topic, partitions] of member.target) {
     if (!isSubscribed(topic)) continue;
     for (const partition of partitions) {
       if (member.assigned.get(topic)?.has(partition) === true) continue;
-      if (consumer.acquire(member.assigned, topic, partition, member.epoch)) isAny = true;
+      if (group.acquire(member.assigned, topic, partition, member.epoch)) isAny = true;
       else member.isWaiting = true;
     }
   }

@@ -6,21 +6,22 @@ import { expireAt, type Scope } from "./scope.ts";
 import { save } from "./storage.ts";
 
 /** Removes a member without a change of the group's epoch or type. */
-export function dropMember({ context, consumer, now }: Scope, member: ConsumerMember): void {
+export function dropMember({ context, group, now }: Scope, member: ConsumerMember): void {
   context.cancelConsumerDeadlines(member);
-  consumer.remove(member);
-  consumer.activeWallMs = now.wallMs;
+  group.remove(member);
+  group.activeWallMs = now.wallMs;
 }
 
 /** Frees the partitions of a member that left or failed. The group may be classic afterwards. */
 function removeMember(scope: Scope, member: ConsumerMember): void {
-  const { consumer } = scope;
+  const { group } = scope;
   dropMember(scope, member);
-  const { size } = consumer.members;
-  if (size > 0 && consumer.classicMembers === size && mayDowngrade(scope, size)) return downgrade(scope);
-  consumer.raiseEpoch();
+  const { size } = group.members;
+  const areAllClassic = size > 0 && group.classicMembers === size;
+  if (areAllClassic && mayDowngrade(scope, size)) return void downgrade(scope);
+  group.raiseEpoch();
   // There is nothing to assign.
-  if (size === 0) consumer.assignmentEpoch = consumer.epoch;
+  if (size === 0) group.assignmentEpoch = group.epoch;
   save(scope);
 }
 
@@ -42,9 +43,9 @@ export function onConsumerSessionDeadline(scope: Scope, member: ConsumerMember):
 
 /** `error` is the log's. After a failure, the group's next input appends the same changes again. */
 export function onChangesStored(scope: Scope, error: ErrorCode): void {
-  const { context, group, consumer } = scope;
-  const { unsaved } = consumer;
-  if (group.consumer !== consumer) return;
+  const { context, group } = scope;
+  const { unsaved } = group;
+  if (!group.isCurrent) return;
   if (error === ErrorCode.NONE) {
     for (const { effect } of unsaved.appendSucceeded()) context.effects.push(effect);
     return save(scope);
@@ -57,7 +58,7 @@ export function onChangesStored(scope: Scope, error: ErrorCode): void {
     return save(scope);
   }
   // A member whose record can never be stored would block all others.
-  const member = isTooLarge && changes[0] !== undefined ? consumer.members.get(changes[0].memberId) : undefined;
+  const member = isTooLarge && changes[0] !== undefined ? group.members.get(changes[0].memberId) : undefined;
   for (const effect of unsaved.fail(groupAppendError(error), member?.id)) context.effects.push(effect);
   if (member !== undefined)
     return fence(scope, member, "its subscription or assignment exceeds max.message.bytes of __consumer_offsets");

@@ -1,20 +1,13 @@
 import type { GroupContext } from "../context.ts";
-import type { Group } from "../group.ts";
 import type { Now } from "../types.ts";
 import type { ConsumerGroup } from "./consumer-group.ts";
 import type { ConsumerMember } from "./member.ts";
 
-/** One input to one consumer group. `group` has its id and offsets. */
+/** One input to one consumer group. */
 export interface Scope {
   readonly context: GroupContext;
-  readonly group: Group;
-  readonly consumer: ConsumerGroup;
+  readonly group: ConsumerGroup;
   readonly now: Now;
-}
-
-/** Undefined if the group is classic or does not exist. */
-export function scopeOf(context: GroupContext, group: Group | undefined, now: Now): Scope | undefined {
-  return group?.consumer === undefined ? undefined : { context, group, consumer: group.consumer, now };
 }
 
 /** Gives the member a full session timeout. */

@@ -1,5 +1,6 @@
+import { assert } from "../../../../lib/assert.ts";
 import type { GroupContext } from "../context.ts";
-import type { Group } from "../group.ts";
+import type { GroupIdentity } from "../group-base.ts";
 import type { LoadedGroup, Now, StoredGroup, StoredRecord } from "../types.ts";
 import { append, assignmentOf, type Holdings } from "./assignment.ts";
 import { ConsumerGroup } from "./consumer-group.ts";
@@ -21,29 +22,30 @@ const MEMBERS_PER_TOMBSTONE_BATCH = 100;
 
 /** Sends the response once all changes so far are replicated, so that no member acts on what a failover could undo. */
 export function respondWhenSaved(scope: Scope, response: HeldResponse): void {
-  const { context, group, consumer } = scope;
-  if (group.consumer !== consumer || consumer.unsaved.isEmpty) return void context.effects.push(response.effect);
-  consumer.unsaved.hold(response);
+  const { context, group } = scope;
+  if (!group.isCurrent || group.unsaved.isEmpty) return void context.effects.push(response.effect);
+  group.unsaved.hold(response);
   save(scope);
 }
 
 /** Appends the next batch of changes, unless one is in flight. */
-export function save({ context, group, consumer, now }: Scope): void {
-  const { unsaved } = consumer;
-  if (group.consumer !== consumer || unsaved.isEmpty || unsaved.appending !== undefined) return;
+export function save({ context, group, now }: Scope): void {
+  const { unsaved } = group;
+  const hasNextBatch = !unsaved.isEmpty && unsaved.appending === undefined;
+  if (!group.isCurrent || !hasNextBatch) return;
   const records: StoredRecord[] = [];
   let bytes = 0;
   unsaved.beginAppend(({ kind, memberId }) => {
     if (bytes >= (unsaved.isOneByOne ? 1 : BATCH_BYTES)) return false;
     if (kind === "group") return true;
-    const record = memberRecord(group.id, consumer, kind, memberId);
+    const record = memberRecord(group, kind, memberId);
     records.push(record);
     bytes += sizeOf(record);
     return true;
   });
-  if (consumer.members.size > 0) consumer.activeWallMs = now.wallMs;
-  records.push({ kind: "group", groupId: group.id, value: storedGroup(consumer) });
-  context.append(group.home.partition, records, context.newToken(), { kind: "consumer group", group, consumer });
+  if (group.members.size > 0) group.activeWallMs = now.wallMs;
+  records.push({ kind: "group", groupId: group.id, value: storedGroup(group) });
+  context.append(group.home.partition, records, context.newToken(), { kind: "consumer group", group });
 }
 
 /**
@@ -51,9 +53,9 @@ export function save({ context, group, consumer, now }: Scope): void {
  * the record of a group with members is rewritten before that time is old. This also retries a failed append.
  */
 export function keepRecordFresh(scope: Scope): void {
-  const { context, consumer, now } = scope;
-  if (consumer.members.size > 0 && now.wallMs - consumer.activeWallMs > context.rules.offsetsRetentionMs / 100)
-    consumer.unsaved.add("group");
+  const { context, group, now } = scope;
+  if (group.members.size > 0 && now.wallMs - group.activeWallMs > context.rules.offsetsRetentionMs / 100)
+    group.unsaved.add("group");
   save(scope);
 }
 
@@ -70,8 +72,7 @@ export function storedGroup({ epoch, assignmentEpoch, incarnation, activeWallMs 
 }
 
 export function memberRecord(
-  groupId: string,
-  { members, incarnation }: ConsumerGroup,
+  { id: groupId, members, incarnation }: ConsumerGroup,
   kind: MemberRecord["kind"],
   memberId: string,
 ): MemberRecord {
@@ -116,7 +117,7 @@ function sizeOf(record: MemberRecord): number {
  */
 export function deleteMemberRecords(
   context: GroupContext,
-  { id: groupId, home }: Pick<Group, "id" | "home">,
+  { id: groupId, home }: GroupIdentity,
   memberIds: readonly string[],
   value: StoredGroup | null,
 ): void {
@@ -130,26 +131,29 @@ export function deleteMemberRecords(
   }
 }
 
-/** Restores a consumer group, or deletes the member records that a classic or deleted group has left behind. */
-export function restoreMembers(context: GroupContext, group: Group, loaded: LoadedGroup, now: Now): void {
+/** Installs a consumer group in its partition, and starts its members' sessions. */
+export function restoreConsumerGroup(
+  context: GroupContext,
+  identity: GroupIdentity,
+  loaded: LoadedGroup,
+  now: Now,
+): ConsumerGroup {
   const { group: stored, members = new Map<string, LoadedMember>() } = loaded;
-  if (stored?.consumer === undefined) {
-    if (members.size > 0) deleteMemberRecords(context, group, [...members.keys()], stored ?? null);
-    return;
-  }
+  assert(stored?.consumer !== undefined, "the record of a consumer group has its suffix");
   const { incarnation, assignmentEpoch } = stored.consumer;
-  const consumer = new ConsumerGroup(incarnation, stored.generation, stored.stateWallMs ?? now.wallMs);
-  consumer.assignmentEpoch = assignmentEpoch;
-  consumer.areTargetsAssumed = true;
-  group.becomeConsumerGroup(consumer);
-  const scope = { context, group, consumer, now };
+  const group = new ConsumerGroup(identity, incarnation, stored.generation, stored.stateWallMs ?? now.wallMs);
+  group.assignmentEpoch = assignmentEpoch;
+  group.areTargetsAssumed = true;
+  group.home.groups.set(group.id, group);
+  const scope = { context, group, now };
   const outdated = [...members].filter(([memberId, member]) => !restoreMember(scope, memberId, member));
-  consumer.unsaved.beginAppend(() => true);
-  consumer.unsaved.appendSucceeded();
-  for (const [memberId] of outdated) consumer.markBothRecords(memberId);
+  group.unsaved.beginAppend(() => true);
+  group.unsaved.appendSucceeded();
+  for (const [memberId] of outdated) group.markBothRecords(memberId);
   // The end of the log may not be replicated yet. It is once this append is, which the first response waits for.
-  consumer.unsaved.add("group");
+  group.unsaved.add("group");
   if (outdated.length > 0) save(scope);
+  return group;
 }
 
 /**
@@ -157,11 +161,11 @@ export function restoreMembers(context: GroupContext, group: Group, loaded: Load
  * a partition or an instance id with two members. No response was sent for it, so either of them may keep it.
  */
 function restoreMember(scope: Scope, memberId: string, { subscription, assignment }: LoadedMember): boolean {
-  const { consumer } = scope;
-  if (subscription?.incarnation !== consumer.incarnation) return false;
+  const { group } = scope;
+  if (subscription?.incarnation !== group.incarnation) return false;
   const { incarnation, topicNames, pattern, ...details } = subscription;
-  if (consumer.staticMember(details.instanceId) !== undefined) return false;
-  const member = consumer.add(memberId, details, topicNames, pattern);
+  if (group.staticMember(details.instanceId) !== undefined) return false;
+  const member = group.add(memberId, details, topicNames, pattern);
   restartSession(scope, member);
   if (assignment?.incarnation !== incarnation) return false;
   member.epoch = assignment.epoch;
@@ -169,7 +173,7 @@ function restoreMember(scope: Scope, memberId: string, { subscription, assignmen
   let isWhole = true;
   for (const part of ["assigned", "revoking"] as const)
     for (const { topic, epoch, partitions } of assignment[part])
-      for (const partition of partitions) if (!consumer.acquire(member[part], topic, partition, epoch)) isWhole = false;
+      for (const partition of partitions) if (!group.acquire(member[part], topic, partition, epoch)) isWhole = false;
   member.target = assignmentOf(member.assigned);
   if (member.revoking.size > 0) awaitRevocation(scope, member);
   return isWhole;
