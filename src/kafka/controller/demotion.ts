@@ -12,14 +12,14 @@ export function* handOverFromDemoted(state: ControllerState): Step<void> {
   const { context } = state;
   const brokers = brokersWithFaults(context.faults);
   if (!state.active || brokers.length === 0) return;
-  const partitions = context.partitionsWhere(
-    (partition) =>
-      partition.state === "online" &&
-      partition.leadership !== undefined &&
-      brokers.includes(partition.leadership.leader) &&
-      !context.deletionQueued.has(partition.topic) &&
-      elections.demotion(context, partition, partition.leadership, false).leadership !== undefined,
-  );
+  const partitions = context.partitionsWhere((partition) => {
+    const { leadership } = partition;
+    if (partition.state !== "online" || leadership === undefined) return false;
+    if (!brokers.includes(leadership.leader)) return false;
+    if (context.deletionQueued.has(partition.topic)) return false;
+    const handOver = elections.demotion(context, partition, leadership, false);
+    return handOver.leadership !== undefined;
+  });
   if (partitions.length > 0)
     state.log("warn", "Moving leaders away from demoted brokers", {
       brokers,

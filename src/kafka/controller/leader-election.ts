@@ -1,3 +1,4 @@
+import { assert } from "../../lib/assert.ts";
 import { TRANSACTION_STATE_TOPIC } from "../protocol/internal-topics.ts";
 import { cannotReach, cutCount, faultOf, isFitToLead, successorOf } from "../znodes/demotion-policy.ts";
 import { hasPartition } from "../znodes/partition-set.ts";
@@ -59,9 +60,8 @@ function replacementOf(
 ): number | undefined {
   const { faults } = context;
   const named = { topic: partition.topic, partition: partition.index };
-  const followers = partition.assignment.replicas.filter(
-    (replica) => replica !== leader && isr.includes(replica) && context.isOnline(partition, replica),
-  );
+  const inSync = partition.assignment.replicas.filter((replica) => isr.includes(replica));
+  const followers = inSync.filter((replica) => replica !== leader && context.isOnline(partition, replica));
   if (faultOf(faults, leader, named) !== undefined) {
     const isKept = faults.reports.some(({ id, keeps }) => id === leader && hasPartition(keeps, named));
     return isKept ? undefined : successorOf(faults, named, leader, followers);
@@ -70,6 +70,17 @@ function replacementOf(
   if (partition.topic === TRANSACTION_STATE_TOPIC && faults.demoted.includes(leader))
     return followers.find((id) => cutCount(faults.links, id) === 0 && isFitToLead(faults, id, named));
   return undefined;
+}
+
+/** The suspicion may be wrong, so a hand-over must lose no committed record: it stays within the ISR, and keeps the ISR. */
+function electSuccessor(context: ControllerContext, partition: Partition, current: LeaderAndIsr): ElectionOutcome {
+  const recipients = partition.assignment.replicas;
+  const successor = replacementOf(context, partition, current);
+  if (successor === undefined) return { leadership: undefined, recipients };
+  assert(successor !== current.leader, "a demoted leader is its own successor");
+  assert(current.isr.includes(successor), "the successor of a demoted leader is not in sync");
+  assert(!context.faults.suspects.includes(successor), "the successor of a demoted leader is a suspect");
+  return { leadership: nextLeadership(current, successor, current.isr), recipients };
 }
 
 /** Source: PartitionStateMachine.scala (PartitionLeaderElectionAlgorithms), Election.scala. */
@@ -89,13 +100,7 @@ export const elections: Readonly<Record<ElectionStrategy, Election>> = {
       recipients: partition.assignment.replicas,
     };
   },
-  demotion: (context, partition, current) => {
-    const leader = replacementOf(context, partition, current);
-    return {
-      leadership: leader === undefined ? undefined : nextLeadership(current, leader, current.isr),
-      recipients: partition.assignment.replicas,
-    };
-  },
+  demotion: electSuccessor,
   controlledShutdown: (context, partition, current) => {
     const online = partition.assignment.replicas.filter((replica) => context.isOnline(partition, replica, true));
     const leader = online.find((replica) => current.isr.includes(replica) && !context.shuttingDown.has(replica));

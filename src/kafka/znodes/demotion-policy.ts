@@ -9,7 +9,13 @@ export interface CutLink {
   readonly to: number;
 }
 
-/** What the health reports show. Every broker, and the doctor, derives this from the same reports. */
+/**
+ * What the health reports show. Every broker, and the doctor, derives this from the same reports.
+ *
+ * Invariants:
+ * - A broker that is cut off or stalled is also demoted, and a suspect.
+ * - At most half of the brokers are stalled, and the best-connected of the others is not demoted. So one can be the controller.
+ */
 export interface Faults {
   readonly reports: readonly HealthReport[];
   readonly links: readonly CutLink[];
@@ -80,6 +86,19 @@ export function cannotReach({ links }: Faults, from: number, to: number): boolea
 
 export function isCutBetween(faults: Faults, one: number, other: number): boolean {
   return cannotReach(faults, one, other) || cannotReach(faults, other, one);
+}
+
+/** Whether the broker might not hear from the controller that its partitions have other leaders. */
+export function mayMissElections({ links, demoted, cutOff, stalled }: Faults, broker: number): boolean {
+  if (cutOff.includes(broker) || stalled.includes(broker)) return true;
+  // Any broker that is not demoted may be the controller.
+  return links.some(({ from, to }) => to === broker && !demoted.includes(from));
+}
+
+/** Whether the broker's ISR changes must go to ZooKeeper. A demoted controller is about to be replaced, so they wait. */
+export function mustBypassController(faults: Faults, broker: number, controller: number): boolean {
+  const controllerStays = !faults.demoted.includes(controller);
+  return controllerStays && cannotReach(faults, broker, controller);
 }
 
 /** Whether the replica's log directory takes no records. Internal topics go on in the reserve. */

@@ -28,11 +28,16 @@ export class FullBroker {
   /** `view` is undefined unless a disk is full. Returns true if it is time. */
   tick(elapsedMs: number, view: FullBrokerView | undefined): boolean {
     this.#pauseMs -= elapsedMs;
-    this.#stuckMs = view !== undefined && (awaitsHandOver(view) || holdsUpLeader(view)) ? this.#stuckMs + elapsedMs : 0;
+    this.#stuckMs = isStuck(view) ? this.#stuckMs + elapsedMs : 0;
     if (this.#stuckMs < this.#waitMs || this.#pauseMs > 0) return false;
     this.#pauseMs = PAUSE_MS;
     return true;
   }
+}
+
+function isStuck(view: FullBrokerView | undefined): boolean {
+  if (view === undefined) return false;
+  return awaitsHandOver(view) || holdsUpLeader(view);
 }
 
 /** A controller without a report is Apache's, or that of an early release, and ignores the others' reports. */
@@ -44,10 +49,10 @@ function awaitsHandOver(view: FullBrokerView): boolean {
 
 /** Apache's leader would evict this follower and admit it again and again. A new epoch starts beyond its end. */
 function holdsUpLeader({ brokerId, partitions, reports, metadata }: FullBrokerView): boolean {
-  return partitions.some(
-    ({ topic, partition, isOutOfRoom, leaderId }) =>
-      isOutOfRoom &&
-      !reports.some(({ id }) => id === leaderId) &&
-      metadata.partition(topic, partition)?.isr.some((id) => id === brokerId) === true,
-  );
+  return partitions.some(({ topic, partition, isOutOfRoom, leaderId }) => {
+    if (!isOutOfRoom) return false;
+    const leaderReadsReports = reports.some(({ id }) => id === leaderId);
+    const isInSync = metadata.partition(topic, partition)?.isr.some((id) => id === brokerId) === true;
+    return isInSync && !leaderReadsReports;
+  });
 }

@@ -2,31 +2,24 @@ import { Alarm } from "../../../host/alarm.ts";
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
+import { assertNever } from "../../../lib/assert.ts";
 import { formatAddress, type Address } from "../../../lib/network/address.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { PeerLink } from "../../client/peer-link.ts";
-import {
-  brokersWithFaults,
-  describeFaults,
-  findFaults,
-  hasFaults,
-  NO_FAULTS,
-  type Faults,
-} from "../../znodes/demotion-policy.ts";
+import { brokersWithFaults, describeFaults, type Faults } from "../../znodes/demotion-policy.ts";
 import {
   encodeObservations,
   readHealthReports,
   removeHealthReport,
   writeHealthReport,
-  type HealthReport,
   type Observations,
 } from "../../znodes/health.ts";
 import type { PartitionSet } from "../../znodes/partition-set.ts";
 import { brokerOfPath, incarnationOfPath, paths } from "../../znodes/paths.ts";
 import type { Incarnation, ProbedBroker } from "../../znodes/probes.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
-import { LastingFaults } from "./lasting-faults.ts";
+import { HealthCore, type HealthEffect, type HealthInput } from "./health-core.ts";
 import { Pinger } from "./pinger.ts";
 import type { HealthTiming } from "./timing.ts";
 
@@ -47,35 +40,33 @@ export interface HealthWatchOptions {
 }
 
 /**
- * Reports this broker's disk and the brokers that do not answer it, and derives the cluster's faults from all
- * brokers' reports. See docs/internals/failover.md.
+ * How this broker's copy of the reports stands. At most one read is in flight.
+ * current: a watch will signal the next change. overtaken: they changed during the read, so another follows.
+ * due: they must be read, at the next tick at the latest.
  */
+type ReadState = "current" | "reading" | "overtaken" | "due";
+
+/** The driver of `HealthCore`: pings the other brokers, and reads and writes the reports. See docs/internals/failover.md. */
 export class HealthWatch {
   readonly #options: HealthWatchOptions;
   /** By broker epoch and address. */
   readonly #peers = new Map<string, { readonly broker: Incarnation; readonly pinger: Pinger }>();
-  readonly #lasting: LastingFaults;
+  readonly #core: HealthCore;
   readonly #settled: Alarm;
   readonly #condition: Condition;
   readonly #unlisten: () => void;
   #self: (Incarnation & { readonly sessionId: bigint; written?: Buffer }) | undefined;
-  #reports: readonly HealthReport[] = [];
-  #faults = NO_FAULTS;
-  #hadFaults = false;
-  #observed: Pick<Observations, "disk" | "full" | "unreachable"> | undefined;
-  #mustRead = false;
-  #isReading = false;
+  #readState: ReadState = "current";
   #isWriting = false;
 
   constructor(options: HealthWatchOptions) {
     this.#options = options;
-    this.#lasting = new LastingFaults(options.timing.settleMs);
-    this.#settled = new Alarm(options.host, () => this.#decide());
+    this.#core = new HealthCore({ brokerId: options.brokerId, settleMs: options.timing.settleMs });
+    this.#settled = new Alarm(options.host, () => this.#step({ kind: "timer" }));
     this.#condition = new Condition(options.host, options.log, { lasting: true });
     this.#unlisten = options.zookeeper.listen({
       watch: ({ path }) => {
-        if (path === paths.brokers || (brokerOfPath(path) ?? incarnationOfPath("health", path)) !== undefined)
-          this.#read();
+        if (affectsReports(path)) this.#read();
       },
       // The broker registers again in a new session.
       sessionExpired: () => undefined,
@@ -97,9 +88,8 @@ export class HealthWatch {
       pinger.tick(elapsedMs);
       if (pinger.silentMs >= timing.silentMs) unreachable.push(broker);
     }
-    this.#observed = { ...disks, unreachable };
-    this.#report();
-    if (this.#mustRead) this.#read();
+    this.#step({ kind: "observed", observed: { ...disks, unreachable } });
+    if (this.#readState === "due") this.#read();
   }
 
   /** Call before the listeners close, so that the other brokers do not take a shutdown for a fault. */
@@ -118,20 +108,32 @@ export class HealthWatch {
     this.#self = undefined;
   }
 
-  #report(): void {
-    const { brokerId } = this.#options;
-    if (this.#observed === undefined) return;
-    const own = { ...this.#observed, isDemoted: this.#faults.demoted.includes(brokerId) };
-    // The report that shows a fault must already say what this broker keeps.
-    const faults = findFaults(this.#reports.map((report) => (report.id === brokerId ? { ...report, ...own } : report)));
-    this.#write(encodeObservations({ ...own, keeps: this.#options.kept(faults) }));
+  #step(input: HealthInput): void {
+    for (const effect of this.#core.step(input, this.#options.host.clock.monotonicMs())) this.#perform(effect);
+  }
+
+  #perform(effect: HealthEffect): void {
+    switch (effect.kind) {
+      case "report":
+        return this.#write(encodeObservations({ ...effect.own, keeps: this.#options.kept(effect.expected) }));
+      case "announce":
+        this.#log(effect.lasting);
+        return this.#options.onFaults(effect.lasting, effect.reported);
+      case "setTimer":
+        return this.#settled.set(effect.atMs);
+      default:
+        return assertNever(effect);
+    }
   }
 
   /** The next tick repeats a write or a read that has failed. */
   #write(data: Buffer): void {
     const { tasks, zookeeper } = this.#options;
     const self = this.#self;
-    if (self?.sessionId !== zookeeper.sessionId || this.#isWriting || self.written?.equals(data) === true) return;
+    const isRegistered = self?.sessionId === zookeeper.sessionId;
+    if (!isRegistered) return;
+    const isUnchanged = self.written?.equals(data) === true;
+    if (isUnchanged || this.#isWriting) return;
     // A write that waited for ZooKeeper would report a fault that may be over.
     if (zookeeper.client.state !== "connected") return;
     this.#isWriting = true;
@@ -143,21 +145,19 @@ export class HealthWatch {
 
   #read(): void {
     const { tasks, zookeeper } = this.#options;
-    this.#mustRead = this.#isReading;
-    if (this.#isReading) return;
-    this.#isReading = true;
+    if (this.#readState === "reading" || this.#readState === "overtaken") {
+      this.#readState = "overtaken";
+      return;
+    }
+    this.#readState = "reading";
     tasks.run(async () => {
       const reports = await zookeeper.run(readHealthReports()).catch(ignoreOperational);
-      this.#isReading = false;
-      if (this.#self === undefined) return;
-      if (reports === undefined) {
-        this.#mustRead = true;
-        return;
-      }
-      this.#reports = reports;
+      const isCurrent = reports !== undefined && this.#readState === "reading";
+      this.#readState = isCurrent ? "current" : "due";
+      if (this.#self === undefined || reports === undefined) return;
       if (this.#options.pings) this.#pingOnly(reports);
-      this.#decide();
-      if (this.#mustRead) this.#read();
+      this.#step({ kind: "reports", reports });
+      if (this.#readState === "due") this.#read();
     });
   }
 
@@ -176,20 +176,6 @@ export class HealthWatch {
     }
   }
 
-  #decide(): void {
-    const reported = findFaults(this.#reports);
-    const { faults, nextMs } = this.#lasting.update(reported, this.#options.host.clock.monotonicMs());
-    this.#faults = faults;
-    this.#settled.set(nextMs);
-    // A new fault leaves this broker only `settleMs` to say what it keeps.
-    if (nextMs !== undefined) this.#report();
-    const hasNews = hasFaults(reported) || reported.suspects.length > 0;
-    if (!hasNews && !this.#hadFaults) return;
-    this.#hadFaults = hasNews;
-    this.#log(faults);
-    this.#options.onFaults(faults, reported);
-  }
-
   #log(faults: Faults): void {
     const brokers = brokersWithFaults(faults);
     if (brokers.length === 0) return this.#condition.end("No broker is demoted any more");
@@ -203,4 +189,11 @@ export class HealthWatch {
       brokers.join(),
     );
   }
+}
+
+function affectsReports(path: string): boolean {
+  if (path === paths.brokers) return true;
+  const isRegistration = brokerOfPath(path) !== undefined;
+  const isReport = incarnationOfPath("health", path) !== undefined;
+  return isRegistration || isReport;
 }

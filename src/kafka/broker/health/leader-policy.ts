@@ -39,7 +39,8 @@ export function shouldHandOver(faults: Faults, status: LeaderStatus, rules: Lead
       // A disk may hang in its syncs alone, or in another log directory.
       const servesReads = inSync.some(({ lagMs }) => lagMs <= STARVED_LAGS * rules.lagMsMax);
       const works = status.progress === "steady" && servesReads;
-      return !works && losesNothing && successorCanCommit;
+      if (works) return false;
+      return losesNothing && successorCanCommit;
     }
     case "cutOff": {
       if (!successorCanCommit) return false;
@@ -50,7 +51,8 @@ export function shouldHandOver(faults: Faults, status: LeaderStatus, rules: Lead
       const replicates = canCommit && remaining > 1;
       if (replicates && !needsOtherBrokers) return false;
       if (losesNothing) return true;
-      const blocksWrites = !canCommit && (status.awaitsFollowers || status.hasTransactions);
+      const needsCommits = status.awaitsFollowers || status.hasTransactions;
+      const blocksWrites = needsCommits && !canCommit;
       return blocksWrites && losesLittle;
     }
     default:

@@ -71,7 +71,9 @@ export class PeerLeaders {
     const { brokers, clusterId } = await link.send(metadataApi, VERSION, { ...flags, topics: [] });
     if (clusterId !== this.#options.clusterId) return;
     this.silentMs = 0;
-    if (brokers.length === 0 || brokers.some(({ nodeId }) => nodeId === brokerId) || this.#pauseMs > 0) return;
+    // A broker that has just started lists nobody.
+    const isLeftOut = brokers.length > 0 && brokers.every(({ nodeId }) => nodeId !== brokerId);
+    if (!isLeftOut || this.#pauseMs > 0) return;
     this.#pauseMs = this.#pauses.next();
     const { topics, controllerId } = await link.send(metadataApi, VERSION, { ...flags, topics: null });
     this.isDropped = true;

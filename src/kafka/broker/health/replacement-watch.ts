@@ -1,6 +1,7 @@
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
+import { assertNever } from "../../../lib/assert.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { DiskState } from "../../znodes/health.ts";
 import { removeRegistration } from "../lifecycle/registration.ts";
@@ -20,6 +21,16 @@ export interface ReplacementWatchOptions extends Omit<PeerLeadersOptions & Store
   closeConnections(): void;
 }
 
+/** Whether this broker is part of the cluster. While it has no working ZooKeeper session, it asks its `peers`. */
+type Standing =
+  | { readonly kind: "member" }
+  /** It carries on, because ZooKeeper may be down for everyone. */
+  | { readonly kind: "unsure"; readonly peers: PeerLeaders }
+  /** Another broker no longer lists it, and has named the new leaders. */
+  | { readonly kind: "replaced"; readonly peers: PeerLeaders }
+  /** It reaches nobody. It may be the last survivor, so it refuses only the writes that need a follower. */
+  | { readonly kind: "isolated"; readonly peers: PeerLeaders };
+
 /**
  * Finds out who has replaced this broker as leader when the controller cannot tell it, and sends its clients there. See
  * docs/internals/failover.md.
@@ -29,10 +40,9 @@ export class ReplacementWatch {
   readonly #outside: Condition;
   #sessionId = 0n;
   #stored: StoredLeaders | undefined;
-  #peers: PeerLeaders | undefined;
+  #standing: Standing = { kind: "member" };
   /** The number of partitions that this broker no longer leads, and whose writes were stuck at the last tick. */
   #abandoned = 0;
-  #isIsolated = false;
 
   constructor(options: ReplacementWatchOptions) {
     this.#options = options;
@@ -41,7 +51,7 @@ export class ReplacementWatch {
 
   /** Whether the broker reaches neither ZooKeeper nor another broker, and no follower fetches from it. */
   get isIsolated(): boolean {
-    return this.#isIsolated;
+    return this.#standing.kind === "isolated";
   }
 
   /** Call after every registration. */
@@ -68,9 +78,11 @@ export class ReplacementWatch {
     const { brokerId, zookeeper, tasks } = this.#options;
     this.#stored?.refresh();
     this.#releaseStuckClients(disk);
-    if (zookeeper.client.state !== "connected" || zookeeper.sessionId !== this.#sessionId) return this.#ask(elapsedMs);
+    const hasSession = zookeeper.client.state === "connected" && zookeeper.sessionId === this.#sessionId;
+    if (!hasSession) return this.#ask(elapsedMs);
     // If the registration exists after all, the other broker was out of date. A new one undoes what was learned from it.
-    if (this.#peers?.isDropped === true)
+    const hasLearnedFromPeers = this.#standing.kind !== "member" && this.#standing.peers.isDropped;
+    if (hasLearnedFromPeers)
       tasks.run(() => zookeeper.run(removeRegistration(brokerId, this.#sessionId)).catch(ignoreOperational));
     this.#stopAsking();
   }
@@ -92,19 +104,42 @@ export class ReplacementWatch {
   }
 
   #ask(elapsedMs: number): void {
-    const wasIsolated = this.isIsolated;
-    this.#peers ??= new PeerLeaders({ ...this.#options, learn: (news, controller) => this.#learn(news, controller) });
-    this.#peers.tick(elapsedMs);
+    const before = this.#standing;
+    const peers = before.kind === "member" ? this.#openPeers() : before.peers;
+    peers.tick(elapsedMs);
+    const kind = this.#judge(peers);
+    this.#standing = { kind, peers };
+    switch (kind) {
+      case "unsure":
+        return this.#outside.end("Broker reaches other brokers again");
+      case "replaced":
+        return this.#reportOutside("it has lost its ZooKeeper session, and the other brokers have replaced it");
+      case "isolated":
+        if (before.kind !== "isolated") this.#failReplicatedWrites();
+        return this.#reportOutside("it reaches neither ZooKeeper nor any other broker");
+      default:
+        return assertNever(kind);
+    }
+  }
+
+  #openPeers(): PeerLeaders {
+    return new PeerLeaders({ ...this.#options, learn: (news, controller) => this.#learn(news, controller) });
+  }
+
+  #judge(peers: PeerLeaders): Exclude<Standing["kind"], "member"> {
     const silentMsMax = (2 * this.#options.timing.silentMs) / 3;
+    const reachesNobody = peers.silentMs >= silentMsMax;
     // Open connections may work although new ones fail, as when DNS is down or a certificate has expired.
-    this.#isIsolated = this.#peers.silentMs >= silentMsMax && !this.#wasFetchedWithin(silentMsMax);
-    if (this.isIsolated && !wasIsolated)
-      for (const partition of this.#options.replicas.partitions)
-        if (partition.inSyncCount > 1) partition.failWaitingWrites();
-    if (!this.isIsolated && !this.#peers.isDropped) return this.#outside.end("Broker reaches other brokers again");
-    const reason = this.isIsolated
-      ? "it reaches neither ZooKeeper nor any other broker"
-      : "it has lost its ZooKeeper session, and the other brokers have replaced it";
+    if (reachesNobody && !this.#wasFetchedWithin(silentMsMax)) return "isolated";
+    return peers.isDropped ? "replaced" : "unsure";
+  }
+
+  #failReplicatedWrites(): void {
+    for (const partition of this.#options.replicas.partitions)
+      if (partition.inSyncCount > 1) partition.failWaitingWrites();
+  }
+
+  #reportOutside(reason: string): void {
     const action = "Check this server's network, firewall and disk, and whether the other servers run";
     this.#outside.holds(
       () => ({ message: "Broker is cut off from the cluster; sending producers to other brokers", reason, action }),
@@ -120,9 +155,8 @@ export class ReplacementWatch {
   }
 
   #stopAsking(): void {
-    this.#isIsolated = false;
-    this.#peers?.close();
-    this.#peers = undefined;
+    if (this.#standing.kind !== "member") this.#standing.peers.close();
+    this.#standing = { kind: "member" };
     this.#outside.end("Broker is part of the cluster again");
   }
 

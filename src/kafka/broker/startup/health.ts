@@ -3,7 +3,13 @@ import type { DiskWatch } from "../../../host/disk-watch.ts";
 import type { Address } from "../../../lib/network/address.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
-import { cannotReach, hasFaults, mayHandOver, type Faults } from "../../znodes/demotion-policy.ts";
+import {
+  hasFaults,
+  mayHandOver,
+  mayMissElections,
+  mustBypassController,
+  type Faults,
+} from "../../znodes/demotion-policy.ts";
 import { isEmpty, NO_PARTITIONS, partitionSetOf, type PartitionSet } from "../../znodes/partition-set.ts";
 import { DirectIsrWriter } from "../health/direct-isr-writer.ts";
 import { FullBroker, type FullBrokerView } from "../health/full-broker.ts";
@@ -57,9 +63,7 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
     const { faults, controller } = membership;
     if (!hasFaults(faults)) return;
     for (const partition of replicas.partitions) partition.dropLostFollowers();
-    const controllerId = controller?.controllerId ?? -1;
-    const controllerStays = !faults.demoted.includes(controllerId);
-    if (controllerStays && cannotReach(faults, brokerId, controllerId)) directIsr.writePending();
+    if (mustBypassController(faults, brokerId, controller?.controllerId ?? -1)) directIsr.writePending();
   };
   const health = new HealthWatch({
     ...shared,
@@ -69,11 +73,7 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
       membership.faults = faults;
       membership.reportedFaults = reported;
       membership.controller?.setFaults(faults);
-      // Any broker that is not demoted may be the controller.
-      const isUnreachable = faults.links.some(({ from, to }) => to === brokerId && !faults.demoted.includes(from));
-      replacement.followZooKeeper(
-        isUnreachable || faults.cutOff.includes(brokerId) || faults.stalled.includes(brokerId),
-      );
+      replacement.followZooKeeper(mayMissElections(faults, brokerId));
       evict();
     },
   });
