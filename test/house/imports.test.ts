@@ -113,7 +113,6 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka/security",
     "kafka/znodes",
     "zookeeper/client",
-    "node/security",
   ],
   backup: [
     "lib",

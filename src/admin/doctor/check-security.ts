@@ -1,5 +1,5 @@
+import { RENEWAL_MS } from "../../host/tls/peer-certificate.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
-import { RENEWAL_MS } from "../../node/security/credentials.ts";
 import { problem, warning, type Finding } from "../finding.ts";
 import type { CertificateFacts, SecurityFacts } from "../health/facts.ts";
 import { servicesOf, type Facts } from "./facts.ts";

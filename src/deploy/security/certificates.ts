@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
-import { peerCertificate } from "../../host/tls/peer-certificate.ts";
-import { issueIdentity, RENEWAL_MS, type ClusterSecrets } from "../../node/security/credentials.ts";
+import { peerCertificate, RENEWAL_MS } from "../../host/tls/peer-certificate.ts";
+import { issueIdentity, type ClusterSecrets } from "../../node/security/credentials.ts";
 
 /** The first certificate in a PEM file, if it has a valid one. */
 export function certificateIn(pem: Buffer | string | undefined): X509Certificate | undefined {

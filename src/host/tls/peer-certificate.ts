@@ -5,6 +5,9 @@ import { fieldsOf } from "./certificate-fields.ts";
 import { nameText } from "./distinguished-name.ts";
 import { tlsError } from "./errors.ts";
 
+/** A certificate that expires sooner than this is reported, and replaced where the authority's key is at hand. */
+export const RENEWAL_MS = 30 * 24 * 60 * 60 * 1000;
+
 export function peerCertificate(certificate: X509Certificate): PeerCertificate {
   return {
     subject: subjectOf(certificate),

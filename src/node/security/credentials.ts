@@ -26,8 +26,6 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 const AUTHORITY_DAYS = 3650;
 /** The longest that macOS accepts for a server's certificate. */
 const CERTIFICATE_DAYS = 825;
-/** A certificate that expires sooner than this is reported, and replaced where the authority's key is at hand. */
-export const RENEWAL_MS = 30 * DAY_MS;
 
 /** An x509 ACL in ZooKeeper names a subject, so all brokers and the administrator must have the same one. */
 const SUBJECT = "CN=odradek";
