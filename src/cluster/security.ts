@@ -96,6 +96,7 @@ async function namesOf(hosts: readonly string[]): Promise<string[]> {
   const others = [...new Set(hosts)].filter(
     (host) => host !== "" && !isWildcardAddress(host) && !LOOPBACK.includes(host),
   );
+  // A name that only the clients can resolve is still certified, without addresses.
   const found = await Promise.all(
     others.map(async (host) => (await lookup(host, { all: true }).catch(ignoreOperational)) ?? []),
   );

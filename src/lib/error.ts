@@ -83,7 +83,10 @@ export function isSystemError(error: unknown): boolean {
   return isOperational(error) && errorCode(error)?.startsWith("ERR_") === false;
 }
 
-/** For a `catch` that only drops the error: a bug is thrown again. */
+/**
+ * For a `catch` that only drops the error: a bug is thrown again. Use it where the caller handles the undefined result, or
+ * say why the failure does not matter. Otherwise log the error, with host/condition.ts if it can repeat.
+ */
 export function ignoreOperational(error: unknown): undefined {
   if (!isOperational(error)) throw error;
   return undefined;

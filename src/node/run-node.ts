@@ -41,6 +41,7 @@ export function runNode<M extends Member, B extends Broker>(
     try {
       await stopBroker(handOver);
     } finally {
+      // The caller gets a failed start from `member`. It leaves nothing to close.
       await (await member.catch(ignoreOperational))?.close();
     }
   };

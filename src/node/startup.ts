@@ -20,6 +20,7 @@ export class Startup<Server> {
   /** Resolves with the server if it has started, and with undefined if the startup was undone or is taking too long. */
   abort(): Promise<Server | undefined> {
     this.#abort.abort();
+    // The caller gets a failed start from `server`.
     const server = this.server.catch(ignoreOperational);
     return this.#abortMsMax === Infinity ? server : within(realTimers(), this.#abortMsMax, server);
   }

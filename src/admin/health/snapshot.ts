@@ -34,6 +34,7 @@ export async function withMoves(client: KafkaClient, metadata: ClusterMetadata):
   const short = shortTopics(snapshot);
   if (short.length === 0) return snapshot;
   // A move that ended between the two responses is in neither, but has changed its partition's replicas.
+  // Without a second response, the first one stands.
   const later = await metadataFrom(client, "controller", short, CONTROLLER_PATIENCE_MS).catch(ignoreOperational);
   const now = new Map((later ? describedTopics(later, moves) : []).map(({ name, partitions }) => [name, partitions]));
   const topics = snapshot.topics.map((topic) => ({

@@ -90,6 +90,7 @@ export class BrokerProbes {
       const { topics } = await takeSnapshot(client);
       const resources = thorough ? topics.map(({ name }) => ({ type: "topic" as const, name })) : [];
       const admin = new ClusterAdmin(client);
+      // A user who may not describe configs still gets the partitions, with an unknown minimum ISR.
       const configs = await admin.describeConfigs(resources, { synonyms: false }).catch(ignoreOperational);
       const unserved = thorough ? await unservedPartitions(client, topics) : undefined;
       return topics.map(({ name, partitions }, index) => ({

@@ -18,6 +18,7 @@ export async function unservedPartitions(
       .filter((one) => isUnderReplicated(one) && !isOffline(one))
       .map(({ index }) => ({ topic: name, partition: index, at: "earliest" as const })),
   );
+  // Only a leader's own refusal counts here. The survey reports a silent broker separately.
   const results = await partitionOffsets(client, queries, { retryTimeoutMs: 500 }).catch(ignoreOperational);
   const unserved = new Map<string, number[]>(topics.map(({ name }) => [name, []]));
   for (const { topic, partition, code } of results ?? []) if (REFUSALS.has(code)) unserved.get(topic)?.push(partition);

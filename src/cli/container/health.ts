@@ -46,6 +46,7 @@ export function groupCheck(
   };
   const deadline = host.clock.monotonicMs() + BROKERS_WAIT_MS;
   return async () => {
+    // This check only delays the first healthy result, so it must not fail a broker that runs.
     const reason = isMet ? undefined : await check().catch(ignoreOperational);
     if (reason !== undefined && host.clock.monotonicMs() < deadline) return reason;
     if (reason !== undefined) host.log.child("container").warn(`Healthy, but groups cannot work yet: ${reason}`);

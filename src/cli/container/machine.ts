@@ -72,6 +72,7 @@ async function askDns(address: string): Promise<[name: string | undefined, isInD
   const ifOwn = async (name: string | undefined): Promise<string | undefined> =>
     name !== undefined && (await resolver.resolve4(name)).includes(address) ? name : undefined;
   const pointer = `${address.split(".").toReversed().join(".")}.in-addr.arpa`;
+  // A failed look-up means that the engine serves no such name.
   const [byHostName, byAddress, desktopName] = await Promise.all([
     // An id changes when the container is created again, which would strand its clients.
     ifOwn(CONTAINER_ID.test(hostname()) ? undefined : hostname()).catch(ignoreOperational),

@@ -156,6 +156,7 @@ function rootStep(action: "state" | "name" | "exists" | "read" | "claim", paths:
   return status === 0 ? stdout : undefined;
 }
 
+/** For a preparation that a container may not need. If it does, the server reports what it cannot open. */
 function attempt<T>(action: () => T): T | undefined {
   try {
     return action();

@@ -37,6 +37,21 @@ test("a running broker reports the loss of ZooKeeper, repeats it, and reports it
   expect(logged(brokers, 1, /ZooKeeper is available/)).toHaveLength(1);
 });
 
+test("a health report that ZooKeeper refuses is logged, but not at every attempt", async () => {
+  const brokers = await SimulatedBrokers.start(2);
+  const { world } = brokers;
+  const client = new ZooKeeperClient(brokers.clientNode.host, { connect: "zookeeper:2181", sessionTimeoutMs: 6000 });
+  client.start();
+  await world.run({ forMs: 1000 });
+  const listed = await world.settle(client.getChildren("/brokers"));
+  const report = listed.ok ? listed.value.children.find((name) => name.startsWith("health-1-")) : undefined;
+  const readOnly = [{ perms: 1, id: { scheme: "world", id: "anyone" } }];
+  expect(await world.settle(client.setACL(`/brokers/${report}`, readOnly))).toMatchObject({ ok: true });
+  world.net.partition([brokers.node(1)], [brokers.node(2)]);
+  await world.run({ forMs: 15_000 });
+  expect(logged(brokers, 1, /warn .*Failed to read or write a znode for failover.*health-1-/)).toHaveLength(2);
+});
+
 test("an advertised address that the broker cannot reach is reported until it can", async () => {
   const brokers = new SimulatedBrokers(1, { settings: ["advertised.listeners=PLAINTEXT://client:19092"] });
   await brokers.start(1);

@@ -374,6 +374,7 @@ export class KafkaClient {
     for (const abort of waiting) abort(closedError());
     const connections = [...this.#connections.values()];
     this.#connections.clear();
+    // A connection that failed to open needs no closing.
     for (const opening of connections) await opening.then((connection) => connection.close(), ignoreOperational);
   }
 

@@ -37,6 +37,7 @@ export function services(context: ConsoleContext): Services {
   const znodes =
     zookeeper &&
     new ZnodeBrowser(host, zookeeper.servers.map(formatAddress).join(",") + zookeeper.chroot, zookeeperSecurity);
+  // The console is closing, so nobody is left to act on a failure.
   context.closed.addEventListener("abort", () =>
     [monitor, jobs, znodes].forEach((service) => void service?.close().catch(ignoreOperational)),
   );

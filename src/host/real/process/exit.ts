@@ -16,6 +16,7 @@ export function skipLookupsAtExit(): void {
     try {
       if (isLookingUp()) exitAtOnce(code);
     } catch (error) {
+      // The ordinary exit below is only slower.
       ignoreOperational(error);
     }
     reallyExit(code);

@@ -4,7 +4,6 @@ import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { assertNever } from "../../../lib/assert.ts";
 import { formatAddress, type Address } from "../../../lib/network/address.ts";
-import { ignoreOperational } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { PeerLink } from "../../client/peer-link.ts";
 import { brokersWithFaults, describeFaults, type Faults } from "../../znodes/demotion-policy.ts";
@@ -21,6 +20,7 @@ import type { Incarnation, ProbedBroker } from "../../znodes/probes.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { HealthCore, type HealthEffect, type HealthInput } from "./health-core.ts";
 import { Pinger } from "./pinger.ts";
+import type { StepFailures } from "./step-failures.ts";
 import type { HealthTiming } from "./timing.ts";
 
 export interface HealthWatchOptions {
@@ -29,6 +29,7 @@ export interface HealthWatchOptions {
   readonly brokerId: number;
   readonly zookeeper: ZooKeeperSession;
   readonly tasks: TaskGroup;
+  readonly failures: StepFailures;
   readonly interBrokerListener: string;
   readonly timing: HealthTiming;
   readonly pings: boolean;
@@ -102,9 +103,9 @@ export class HealthWatch {
   }
 
   #leave(): void {
-    const { tasks, zookeeper } = this.#options;
+    const { tasks, zookeeper, failures } = this.#options;
     const self = this.#self;
-    if (self !== undefined) tasks.run(() => zookeeper.run(removeHealthReport(self)).catch(ignoreOperational));
+    if (self !== undefined) tasks.run(() => zookeeper.run(removeHealthReport(self)).catch(failures.report));
     this.#self = undefined;
   }
 
@@ -128,7 +129,7 @@ export class HealthWatch {
 
   /** The next tick repeats a write or a read that has failed. */
   #write(data: Buffer): void {
-    const { tasks, zookeeper } = this.#options;
+    const { tasks, zookeeper, failures } = this.#options;
     const self = this.#self;
     const isRegistered = self?.sessionId === zookeeper.sessionId;
     if (!isRegistered) return;
@@ -138,20 +139,20 @@ export class HealthWatch {
     if (zookeeper.client.state !== "connected") return;
     this.#isWriting = true;
     tasks.run(async () => {
-      await zookeeper.run(writeHealthReport(self, data)).then(() => (self.written = data), ignoreOperational);
+      await zookeeper.run(writeHealthReport(self, data)).then(() => (self.written = data), failures.report);
       this.#isWriting = false;
     });
   }
 
   #read(): void {
-    const { tasks, zookeeper } = this.#options;
+    const { tasks, zookeeper, failures } = this.#options;
     if (this.#readState === "reading" || this.#readState === "overtaken") {
       this.#readState = "overtaken";
       return;
     }
     this.#readState = "reading";
     tasks.run(async () => {
-      const reports = await zookeeper.run(readHealthReports()).catch(ignoreOperational);
+      const reports = await zookeeper.run(readHealthReports()).catch(failures.report);
       const isCurrent = reports !== undefined && this.#readState === "reading";
       this.#readState = isCurrent ? "current" : "due";
       if (this.#self === undefined || reports === undefined) return;

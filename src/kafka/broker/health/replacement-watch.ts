@@ -2,7 +2,6 @@ import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { assertNever } from "../../../lib/assert.ts";
-import { ignoreOperational } from "../../../lib/error.ts";
 import type { DiskState } from "../../znodes/health.ts";
 import { removeRegistration } from "../lifecycle/registration.ts";
 import type { LeaderNews } from "../metadata/metadata-cache.ts";
@@ -75,7 +74,7 @@ export class ReplacementWatch {
   }
 
   tick(elapsedMs: number, disk: DiskState): void {
-    const { brokerId, zookeeper, tasks } = this.#options;
+    const { brokerId, zookeeper, tasks, failures } = this.#options;
     this.#stored?.refresh();
     this.#releaseStuckClients(disk);
     const hasSession = zookeeper.client.state === "connected" && zookeeper.sessionId === this.#sessionId;
@@ -83,7 +82,7 @@ export class ReplacementWatch {
     // If the registration exists after all, the other broker was out of date. A new one undoes what was learned from it.
     const hasLearnedFromPeers = this.#standing.kind !== "member" && this.#standing.peers.isDropped;
     if (hasLearnedFromPeers)
-      tasks.run(() => zookeeper.run(removeRegistration(brokerId, this.#sessionId)).catch(ignoreOperational));
+      tasks.run(() => zookeeper.run(removeRegistration(brokerId, this.#sessionId)).catch(failures.report));
     this.#stopAsking();
   }
 

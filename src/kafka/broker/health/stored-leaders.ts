@@ -1,5 +1,4 @@
 import { must } from "../../../lib/assert.ts";
-import { ignoreOperational } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
@@ -8,6 +7,7 @@ import { getData, sendAfterSync } from "../../znodes/requests.ts";
 import { decodePartitionState, decodeTopic, isBeingReassigned, type LeaderAndIsr } from "../../znodes/topic.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { LeaderNews, MetadataCache } from "../metadata/metadata-cache.ts";
+import type { StepFailures } from "./step-failures.ts";
 
 const READS_AT_ONCE = 1000;
 
@@ -16,6 +16,7 @@ export interface StoredLeadersOptions {
   readonly zookeeper: ZooKeeperSession;
   readonly metadata: MetadataCache;
   readonly tasks: TaskGroup;
+  readonly failures: StepFailures;
   learn(news: readonly LeaderNews[]): void;
 }
 
@@ -43,7 +44,7 @@ export class StoredLeaders {
   }
 
   refresh(): void {
-    const { metadata, tasks } = this.#options;
+    const { metadata, tasks, failures } = this.#options;
     if (this.#topicsVersion !== metadata.topicsVersion) {
       this.#topicsVersion = metadata.topicsVersion;
       for (const each of metadata.topics.flatMap((topic) => metadata.partitions(topic))) {
@@ -55,7 +56,7 @@ export class StoredLeaders {
     if (this.#isReading || this.#unread.size === 0) return;
     this.#isReading = true;
     tasks.run(async () => {
-      while (this.#unread.size > 0 && !this.#isClosed) await this.#readSome().catch(ignoreOperational);
+      while (this.#unread.size > 0 && !this.#isClosed) await this.#readSome().catch(failures.report);
       this.#isReading = false;
     });
   }

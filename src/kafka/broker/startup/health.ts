@@ -1,7 +1,6 @@
 import { Alarm } from "../../../host/alarm.ts";
 import type { DiskWatch } from "../../../host/disk-watch.ts";
 import type { Address } from "../../../lib/network/address.ts";
-import { ignoreOperational } from "../../../lib/error.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import {
   hasFaults,
@@ -15,6 +14,7 @@ import { DirectIsrWriter } from "../health/direct-isr-writer.ts";
 import { FullBroker, type FullBrokerView } from "../health/full-broker.ts";
 import { HealthWatch } from "../health/health-watch.ts";
 import { ReplacementWatch } from "../health/replacement-watch.ts";
+import { StepFailures } from "../health/step-failures.ts";
 import { healthTiming } from "../health/timing.ts";
 import type { ListenerSet } from "../lifecycle/listener-set.ts";
 import { removeRegistration } from "../lifecycle/registration.ts";
@@ -42,8 +42,10 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
   const { membership, replication, listeners, diskWatch } = inputs;
   const { replicas, leaders, inSyncMin } = replication;
   const timing = healthTiming(config.zookeeperSessionTimeoutMs);
+  const failures = new StepFailures(host, log);
   const shared = {
     ...context,
+    failures,
     timing,
     tasks: zookeeperTasks,
     interBrokerListener: config.interBrokerListenerName,
@@ -87,7 +89,7 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
   });
   const registerAgain = (): void => {
     log.warn("The disk is full; registering again, so that the controller moves its roles");
-    zookeeperTasks.run(() => zookeeper.run(removeRegistration(brokerId, zookeeper.sessionId)).catch(ignoreOperational));
+    zookeeperTasks.run(() => zookeeper.run(removeRegistration(brokerId, zookeeper.sessionId)).catch(failures.report));
   };
   let tickedMs = host.clock.monotonicMs();
   let isClosed = false;
@@ -121,6 +123,7 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
       ticks.set(undefined);
       health.close();
       replacement.close();
+      failures.close();
     },
   };
 }
