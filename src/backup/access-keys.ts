@@ -11,3 +11,10 @@ export function quotaEntityText(entity: QuotaEntity): string {
   const parts = ENTITY_PARTS.filter((part) => entity[part] !== undefined);
   return parts.map((part) => `${part} ${entity[part] === null ? "default" : JSON.stringify(entity[part])}`).join(", ");
 }
+
+/** `odradek recover` closes resources with ACLs for this principal, until the operator has added the real ones. */
+export const PLACEHOLDER_PRINCIPAL = "User:odradek-recover";
+
+export function isPlaceholder({ principal }: Acl): boolean {
+  return principal === PLACEHOLDER_PRINCIPAL;
+}

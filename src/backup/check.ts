@@ -7,12 +7,12 @@ import {
   DamagedFile,
   MANIFEST,
   partitionDirectory,
-  readCredentials,
   recordFilePath,
   requireManifest,
   type Manifest,
   type TopicCopy,
 } from "./format/manifest.ts";
+import { readVersion, versionTimes } from "./format/metadata.ts";
 import { readRecordFile } from "./format/record-files.ts";
 import { heldGroupsLine, possibleLosses } from "./losses.ts";
 import { Meter, type TransferOptions } from "./transfer.ts";
@@ -49,7 +49,8 @@ export async function checkBackup(host: Host, options: CheckOptions): Promise<Ch
   const manifest = await requireManifest(host.disk, options.directory).catch(noteDamage(problems));
   if (manifest === undefined) return { problems, notices: [] };
   requireTopics(manifest, options);
-  await readCredentials(host.disk, options.directory, manifest).catch(noteDamage(problems));
+  for (const sinceMs of await versionTimes(host.disk, options.directory, manifest))
+    await readVersion(host.disk, options.directory, manifest, sinceMs).catch(noteDamage(problems));
   const copies = manifest.topics.filter(({ name }) => options.topics?.includes(name) ?? true);
   return {
     backup: {
@@ -69,7 +70,7 @@ function retiredLine({ name, seenMs, retiredMs }: TopicCopy): string[] {
 }
 
 /** Throws UNKNOWN_TOPIC_OR_PARTITION if the backup lacks a topic that the user named. */
-export function requireTopics(manifest: Manifest, { directory, topics = [] }: CheckOptions): void {
+export function requireTopics(manifest: Pick<Manifest, "topics">, { directory, topics = [] }: CheckOptions): void {
   const unknown = topics.filter((topic) => !manifest.topics.some(({ name }) => name === topic));
   if (unknown.length > 0)
     throw new OperationalError(

@@ -29,7 +29,15 @@ export interface BackupMetadata {
  * that old. Throws ERR_BACKUP if `root` is no backup, and a DamagedFile.
  */
 export async function readMetadata(disk: Disk, root: string, untilMs = Infinity): Promise<BackupMetadata | undefined> {
-  const manifest = await requireManifest(disk, root);
+  return metadataAt(disk, root, await requireManifest(disk, root), untilMs);
+}
+
+export async function metadataAt(
+  disk: Disk,
+  root: string,
+  manifest: Manifest,
+  untilMs = Infinity,
+): Promise<BackupMetadata | undefined> {
   const sinceMs = (await versionTimes(disk, root, manifest)).findLast((ms) => ms <= untilMs);
   if (sinceMs === undefined) return undefined;
   const { lastMs, readMs, topics, credentials, ...rest } = await readVersion(disk, root, manifest, sinceMs);

@@ -9,19 +9,30 @@ import type { Step } from "../../kafka/znodes/requests.ts";
 import { userEntity } from "../../kafka/znodes/users.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import { counted } from "../../lib/text/wording.ts";
-import { aclKey, quotaEntityText } from "../access-keys.ts";
+import { aclKey, isPlaceholder, PLACEHOLDER_PRINCIPAL, quotaEntityText } from "../access-keys.ts";
 import { inCluster } from "../cluster-reads.ts";
-import type { UserCredentials } from "../format/manifest.ts";
+import type { Manifest, UserCredentials } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
-import type { RestorePlan } from "./plan.ts";
+
+export interface StoredAccess {
+  readonly manifest: Pick<Manifest, "users" | "acls" | "quotas">;
+  readonly credentials: readonly UserCredentials[];
+}
+
+interface AccessTarget {
+  readonly clusterId: string | null;
+  readonly topics: readonly string[] | undefined;
+  /** Gets a line for whatever the backup or this cluster does not allow to be restored. */
+  readonly onLeftOut: (line: string) => void;
+}
 
 /** Adds the users, quotas and ACLs that the cluster lacks. With `--topic`, only the ACLs that name those topics. */
 export async function restoreAccess(
   transfer: Transfer,
-  plan: RestorePlan,
-  clusterId: string | null,
+  plan: StoredAccess,
+  target: AccessTarget,
 ): Promise<Record<"users" | "quotas" | "acls", number>> {
-  const { topics } = transfer.options;
+  const { topics } = target;
   const attempt = (what: string, work: Promise<number>): Promise<number> =>
     work.catch((error: unknown) => {
       if (!isOperational(error)) throw error;
@@ -33,27 +44,32 @@ export async function restoreAccess(
       topics === undefined || (resourceType === "Topic" && patternType === "Literal" && topics.includes(name)),
   );
   return {
-    users: topics === undefined ? await attempt("users", restoreUsers(transfer, plan, clusterId)) : 0,
-    quotas: topics === undefined ? await attempt("quotas", restoreQuotas(transfer, plan)) : 0,
+    users: topics === undefined ? await attempt("users", restoreUsers(transfer, plan, target)) : 0,
+    quotas: topics === undefined ? await attempt("quotas", restoreQuotas(transfer, plan, target)) : 0,
     // Last, because they may take rights from this client.
-    acls: await attempt("ACLs", restoreAcls(transfer, acls)),
+    acls: await attempt("ACLs", restoreAcls(transfer, acls, target)),
   };
 }
 
-async function restoreUsers(transfer: Transfer, plan: RestorePlan, clusterId: string | null): Promise<number> {
+async function restoreUsers(
+  transfer: Transfer,
+  plan: StoredAccess,
+  { clusterId, onLeftOut }: AccessTarget,
+): Promise<number> {
   const { admin, options } = transfer;
   const { users } = plan.manifest;
   if (users.length === 0) return 0;
   const existing = new Set((await describeScramUsers(admin.client)).map(({ user }) => user));
   const stored = new Map(plan.credentials.map((user) => [user.name, user]));
-  const tell = (names: readonly { readonly name: string }[], text: string): void => {
-    if (names.length > 0) transfer.notice(`${text}: ${names.map(({ name }) => name).join(", ")}.`);
+  const tell = (names: readonly { readonly name: string }[], text: string, say = onLeftOut): void => {
+    if (names.length > 0) say(`${text}: ${names.map(({ name }) => name).join(", ")}.`);
   };
   const missing = users.filter(({ name }) => !existing.has(name));
   const restorable = missing.flatMap(({ name, copied }) => (copied ? (stored.get(name) ?? []) : []));
   tell(
     users.filter(({ name }) => existing.has(name)),
     "These users exist already, and keep their passwords",
+    (line) => transfer.notice(line),
   );
   tell(
     missing.filter(({ name, copied }) => !copied || !stored.has(name)),
@@ -73,7 +89,11 @@ function* addUsers(users: readonly UserCredentials[]): Step<number> {
   return users.length;
 }
 
-async function restoreQuotas(transfer: Transfer, { manifest }: RestorePlan): Promise<number> {
+async function restoreQuotas(
+  transfer: Transfer,
+  { manifest }: StoredAccess,
+  { onLeftOut }: AccessTarget,
+): Promise<number> {
   if (manifest.quotas.length === 0) return 0;
   const { client } = transfer.admin;
   const existing = new Map((await listQuotas(client)).map(({ entity, values }) => [quotaEntityText(entity), values]));
@@ -93,28 +113,31 @@ async function restoreQuotas(transfer: Transfer, { manifest }: RestorePlan): Pro
       restored++;
     } catch (error) {
       if (errorCode(error) !== "INVALID_REQUEST") throw error;
-      transfer.notice(
-        `This cluster does not support the quota of ${quotaEntityText(entity)}: ${toError(error).message}.`,
-      );
+      onLeftOut(`This cluster does not support the quota of ${quotaEntityText(entity)}: ${toError(error).message}.`);
     }
   }
   return restored;
 }
 
-async function restoreAcls(transfer: Transfer, acls: readonly Acl[]): Promise<number> {
+async function restoreAcls(transfer: Transfer, acls: readonly Acl[], { onLeftOut }: AccessTarget): Promise<number> {
   if (acls.length === 0) return 0;
   const admin = aclsThroughBrokers(transfer.admin.client);
   try {
-    const existing = new Set((await listAcls(admin, [{}])).map(aclKey));
+    const listed = await listAcls(admin, [{}]);
+    const existing = new Set(listed.map(aclKey));
     const missing = acls.filter((acl) => !existing.has(aclKey(acl)));
     for (let at = 0; at < missing.length; at += ACLS_PER_REQUEST)
       await admin.add(missing.slice(at, at + ACLS_PER_REQUEST));
+    // Only the operator knows whether resources that are newer than the backup still need them.
+    if ([...listed, ...missing].some(isPlaceholder))
+      transfer.notice(
+        `The ACLs of ${PLACEHOLDER_PRINCIPAL} still close the resources that have no others. Check your ACLs with ` +
+          "odradek acls list, and then remove those of that user.",
+      );
     return missing.length;
   } catch (error) {
     if (errorCode(error) !== "SECURITY_DISABLED") throw error;
-    transfer.notice(
-      `This cluster has no authorizer, so it is open to everyone: ${counted(acls.length, "ACL")} left out.`,
-    );
+    onLeftOut(`This cluster has no authorizer, so it is open to everyone: ${counted(acls.length, "ACL")} left out.`);
     return 0;
   }
 }

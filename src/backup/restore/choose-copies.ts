@@ -4,15 +4,14 @@ import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { counted } from "../../lib/text/wording.ts";
 import { ignoreDamage, partitionDirectory, type Manifest, type TopicCopy } from "../format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX, readLastBatch, readRecordFile } from "../format/record-files.ts";
-import type { Transfer } from "../transfer.ts";
+import type { Transfer, TransferOptions } from "../transfer.ts";
 
 /** Of each topic, the copy that was current at the time to restore. Names the copies that the user may have meant. */
 export async function chooseCopies(
   transfer: Transfer,
   manifest: Manifest,
-  untilMs = Number.MAX_VALUE,
+  { topics, directory, untilMs = Number.MAX_VALUE }: TransferOptions & { readonly untilMs?: number | undefined },
 ): Promise<TopicCopy[]> {
-  const { topics, directory } = transfer.options;
   const byName = new Map<string, TopicCopy[]>();
   for (const copy of manifest.topics)
     if (topics?.includes(copy.name) ?? true) byName.set(copy.name, [...(byName.get(copy.name) ?? []), copy]);

@@ -30,14 +30,16 @@ export interface TargetPartition extends TopicPartition {
   readonly producerId: number;
   readonly directory: string;
   readonly files: readonly RecordFile[];
-  /** The end offset when all is restored. */
+  /** How many of the stored records the partition is to have. */
   readonly records: number;
   readonly mergedBytesMax: number;
+  /** A record's offset minus its position in the copy. It is 0 except in a refill. */
+  readonly shift: number | "any";
 }
 
 /** Brokers recognize a duplicate among a producer's last five batches. */
 const IN_FLIGHT_MAX = 5;
-const RETRY_MS = 100;
+export const RETRY_MS = 100;
 /** How long the leader waits for its followers. */
 const BROKER_TIMEOUT_MS = 30_000;
 /** The partition's end is not where the batch belongs. */
@@ -83,7 +85,7 @@ export async function fillPartition(
     position = offset;
   };
   while (position < target.records) {
-    const failure = await send(transfer, target, position, channel, reached);
+    const failure = await sendRecords(transfer, target, position, channel, reached);
     if (failure === undefined) return;
     await client.pause(RETRY_MS);
     const bounds = must((await readBounds(admin, [target], { readCommitted: false }))[0], "the partition's offsets");
@@ -100,7 +102,7 @@ export async function fillPartition(
 }
 
 /** Sends the records from `from` on. Returns the first failure that a retry may get past, and throws any other. */
-async function send(
+export async function sendRecords(
   transfer: Transfer,
   target: TargetPartition,
   from: number,
@@ -158,17 +160,18 @@ async function produceAt(
   client: KafkaClient,
   target: TargetPartition,
   batch: Buffer,
-  offset: number,
+  position: number,
   channel: string,
 ): Promise<Failure | undefined> {
-  const { topic, partition } = target;
-  const what = `failed to write offset ${offset} of ${topic}-${partition}`;
+  const { topic, partition, shift } = target;
+  const what = `failed to write record ${position} of ${topic}-${partition}`;
   const request = buildProduce(topic, [[partition, batch]], { acks: -1, timeoutMs: BROKER_TIMEOUT_MS });
   try {
     const leader = client.partition(target)?.leader ?? -1;
     const { response } = await client.send(leader, produce, () => request, { channel, versions: produceVersions() });
     const { code, offset: baseOffset, message } = readProduce(response)(partition);
-    if (code === ErrorCode.NONE && baseOffset === offset) return undefined;
+    const isInPlace = shift === "any" || baseOffset === position + shift;
+    if (code === ErrorCode.NONE && isInPlace) return undefined;
     if (code === ErrorCode.NONE)
       return { error: new OperationalError("ERR_RESTORE", `${what}: it got offset ${baseOffset}`), retriable: true };
     return { error: brokerError(what, code, message), retriable: isLeaderMoving(code) || MISPLACED.has(code) };

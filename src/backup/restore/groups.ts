@@ -33,19 +33,31 @@ export async function restoreGroups(transfer: Transfer, topics: readonly TopicPl
 }
 
 async function restoreGroup(transfer: Transfer, group: string, offsets: readonly OffsetToCommit[]): Promise<boolean> {
-  const { groups } = transfer.admin;
   const nameOf = ({ topic, partition }: OffsetToCommit): string => `${topic}-${partition}`;
-  const committed = await groups.offsets(group).catch((error: unknown) => {
-    if (errorCode(error) !== "GROUP_ID_NOT_FOUND") throw error;
-    return [];
-  });
-  const existing = new Map(committed.filter(({ offset }) => offset >= 0).map((one) => [nameOf(one), one.offset]));
+  const committed = await committedOffsets(transfer.admin, group);
+  const existing = new Map(committed.map((one) => [nameOf(one), one.offset]));
   const kept = offsets.filter((one) => (existing.get(nameOf(one)) ?? one.offset) !== one.offset);
   if (kept.length > 0)
     transfer.notice(`Group ${group} already has other offsets for ${someOf(kept.map(nameOf))}, and keeps them.`);
   const missing = offsets.filter((one) => !existing.has(nameOf(one)));
-  if (missing.length === 0) return false;
-  const code = await commit(transfer.admin, group, missing);
+  return missing.length > 0 && commitOffsets(transfer, group, missing);
+}
+
+export async function committedOffsets({ groups }: Admin, group: string): Promise<OffsetToCommit[]> {
+  const committed = await groups.offsets(group).catch((error: unknown) => {
+    if (errorCode(error) !== "GROUP_ID_NOT_FOUND") throw error;
+    return [];
+  });
+  return committed.filter(({ offset }) => offset >= 0);
+}
+
+/** Reports a problem and returns false if the coordinator refuses. */
+export async function commitOffsets(
+  transfer: Transfer,
+  group: string,
+  offsets: readonly OffsetToCommit[],
+): Promise<boolean> {
+  const code = await commit(transfer.admin, group, offsets);
   if (code === undefined) return true;
   const hasMembers = code === ErrorCode.UNKNOWN_MEMBER_ID || code === ErrorCode.REBALANCE_IN_PROGRESS;
   const reason = hasMembers ? "it has members. Stop its consumers" : `the broker returned ${errorName(code)}`;

@@ -1,51 +1,61 @@
-import { createHash } from "node:crypto";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { someOf } from "../../lib/text/wording.ts";
-import { noteDamage, problemLine, requireTopics, scanCopies, type FileProblem } from "../check.ts";
-import {
-  readCredentials,
-  requireManifest,
-  type GroupOffset,
-  type Manifest,
-  type TopicCopy,
-  type UserCredentials,
-} from "../format/manifest.ts";
+import { noteDamage, problemLine, scanCopies, type FileProblem } from "../check.ts";
+import { readCredentials, type GroupOffset, type Manifest, type TopicCopy } from "../format/manifest.ts";
+import { metadataAt, versionTimes, type BackupMetadata } from "../format/metadata.ts";
 import { possibleLosses } from "../losses.ts";
+import { restoreIdOf } from "../restore-ids.ts";
+import { wasDescribed } from "../topic-configs.ts";
 import type { Transfer, TransferOptions } from "../transfer.ts";
+import type { StoredAccess } from "./access.ts";
 import { chooseCopies } from "./choose-copies.ts";
 import { PartitionPlan } from "./partition-plan.ts";
 
 export interface RestoreOptions extends TransferOptions {
-  /** Each partition ends before its first record with a later timestamp. */
+  /** Each partition ends before its first record with a later timestamp, and the metadata is that of this time. */
   readonly untilMs?: number | undefined;
   readonly allowIncomplete?: boolean | undefined;
   /** Takes the offsets that an incomplete run read, instead of those that its records are known to cover. */
   readonly newestOffsets?: boolean | undefined;
   /** Leaves the restored topics without retention limits. */
   readonly keepRecords?: boolean | undefined;
+  readonly metadataOnly?: boolean | undefined;
+  /** The partitions that a refill looks at. Default: all. */
+  readonly partitions?: readonly number[] | undefined;
+  /** Lets a refill write old records behind newer ones. */
+  readonly append?: boolean | undefined;
 }
 
 export interface TopicPlan {
   readonly copy: TopicCopy;
-  /** The same in every restore of this copy. It is even, and far above the IDs that brokers give out. */
+  /** The same in every restore of this copy. */
   readonly producerId: number;
   readonly partitions: readonly PartitionPlan[];
+  /** The topic is in use, and only gets back what it has lost. */
+  readonly isRefill: boolean;
 }
 
 export interface RestorePlan {
-  readonly manifest: Manifest;
   readonly topics: readonly TopicPlan[];
-  readonly credentials: readonly UserCredentials[];
+  readonly access: StoredAccess;
 }
 
 /** Reads and verifies everything that will be restored. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE. */
-export async function planRestore(transfer: Transfer, options: RestoreOptions): Promise<RestorePlan> {
+export async function planRestore(
+  transfer: Transfer,
+  manifest: Manifest,
+  options: RestoreOptions,
+): Promise<RestorePlan> {
   const { host } = transfer.admin.client;
-  const manifest = await requireManifest(host.disk, options.directory);
-  requireTopics(manifest, options);
-  const copies = await chooseCopies(transfer, manifest, options.untilMs);
+  if (options.topics?.length === 0) return { topics: [], access: { manifest, credentials: [] } };
+  const earlier = await earlierMetadata(transfer, manifest, options);
+  const earlierTopics = new Map(earlier?.manifest.topics.filter(wasDescribed).map((topic) => [topic.number, topic]));
+  const copies = (await chooseCopies(transfer, manifest, options)).map((copy) => {
+    const { configs, inherited } = earlierTopics.get(copy.number) ?? copy;
+    return { ...copy, configs, inherited };
+  });
   const plans = new Map(copies.map((copy) => [copy, planOf(manifest, copy, options)]));
   const problems = await scanCopies(
     host,
@@ -55,7 +65,7 @@ export async function planRestore(transfer: Transfer, options: RestoreOptions): 
     (copy, index) => must(plans.get(copy)?.partitions[index], "the partition's plan").visit,
   );
   const credentials =
-    options.topics === undefined
+    options.topics === undefined && earlier === undefined
       ? await readCredentials(host.disk, options.directory, manifest).catch(noteDamage(problems))
       : [];
   judge(transfer, problems, options);
@@ -69,28 +79,42 @@ export async function planRestore(transfer: Transfer, options: RestoreOptions): 
       `The timestamps of ${someOf(late)} are out of order. A partition ends before its first record after --until, ` +
         "so some older records behind that one are left out.",
     );
-  return { manifest, topics, credentials: credentials ?? [] };
+  return { topics, access: earlier ?? { manifest, credentials: credentials ?? [] } };
 }
 
-const PRODUCER_ID_MIN = 2 ** 52;
-const HASH_BYTES = 6;
-
-/** Whether it is the producer ID of a restore of any backup, or that plus one. */
-export function isRestoreId(value: number): boolean {
-  return value >= PRODUCER_ID_MIN && value < PRODUCER_ID_MIN + 2 * 256 ** HASH_BYTES;
+/** Undefined if `--until` selects the newest version. Records can be older than the first run, whose version then counts. */
+async function earlierMetadata(
+  transfer: Transfer,
+  manifest: Manifest,
+  { directory, untilMs = Infinity }: RestoreOptions,
+): Promise<BackupMetadata | undefined> {
+  const { disk } = transfer.admin.client.host;
+  const times = await versionTimes(disk, directory, manifest);
+  const sinceMs = times.findLast((ms) => ms <= untilMs) ?? must(times[0], "the first version");
+  if (sinceMs === times.at(-1)) return undefined;
+  transfer.notice(
+    `Configs, users, ACLs and quotas are restored in their version of ${new Date(sinceMs).toISOString()}. ` +
+      "A restore with --metadata-only adds the later ones.",
+  );
+  return metadataAt(disk, directory, manifest, sinceMs);
 }
 
-function planOf({ id }: Manifest, copy: TopicCopy, { untilMs, newestOffsets }: RestoreOptions): TopicPlan {
+export function producerIdOf({ id }: Manifest, { number }: TopicCopy): number {
+  return restoreIdOf(`${id} ${number}`);
+}
+
+export function storedOffset(group: GroupOffset, { newestOffsets }: RestoreOptions): GroupOffset {
+  return newestOffsets === true && group.newer !== undefined ? { ...group, offset: group.newer, metadata: "" } : group;
+}
+
+function planOf(manifest: Manifest, copy: TopicCopy, options: RestoreOptions): TopicPlan {
   const groups = copy.partitions.map((): GroupOffset[] => []);
-  for (const group of copy.groups)
-    groups[group.partition]?.push(
-      newestOffsets === true && group.newer !== undefined ? { ...group, offset: group.newer, metadata: "" } : group,
-    );
-  const hash = createHash("sha256").update(`${id} ${copy.number}`).digest().readUIntBE(0, HASH_BYTES);
+  for (const group of copy.groups) groups[group.partition]?.push(storedOffset(group, options));
   return {
     copy,
-    producerId: PRODUCER_ID_MIN + 2 * hash,
-    partitions: groups.map((ofOne) => new PartitionPlan(ofOne, untilMs)),
+    producerId: producerIdOf(manifest, copy),
+    isRefill: false,
+    partitions: groups.map((ofOne) => new PartitionPlan(ofOne, options.untilMs)),
   };
 }
 

@@ -1,11 +1,13 @@
 import { outcomeText, type ConfigChange, type Outcome } from "../../kafka/client/cluster-admin.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { isRetentionSuspended, suspendedKeys, suspendRetention } from "../../kafka/protocol/suspended-retention.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { forEach } from "../../lib/async/for-each.ts";
-import { sizeText } from "../../lib/text/wording.ts";
+import { counted, sizeText, someOf } from "../../lib/text/wording.ts";
 import { readSettings, type TopicSettings } from "../cluster-reads.ts";
+import { restorableConfigs, type Configs } from "../topic-configs.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
 import type { RestoreOptions, TopicPlan } from "./plan.ts";
 import { MERGED_BYTES_MAX } from "./rebatcher.ts";
@@ -17,10 +19,6 @@ import { markOf, type TargetTopic } from "./target-topics.ts";
  * metadata of a group's offsets, so that a run which is killed loses nothing.
  */
 
-type Configs = Readonly<Record<string, string>>;
-
-/** They name the source's brokers, or would turn the restored batches into an old format. */
-const NEVER_RESTORED = /^((leader|follower)\.replication\.throttled\.replicas|message\.format\.version)$/;
 /** Kafka 3.6 added the last two, and 4.0 removed the first. */
 const TIME_LIMITS = ["difference", "before", "after"].map((name) => `message.timestamp.${name}.max.ms`);
 const LONG_MAX = "9223372036854775807";
@@ -34,15 +32,15 @@ export class TargetConfigs {
   readonly #options: RestoreOptions;
   /** Holds the configs of topics that were there before. */
   readonly #group: string;
-  readonly #brokers: number;
+  readonly #replicasMax: number;
   /** By the configs that were offered, the reason for each that the cluster refuses. */
   readonly #refused = new Map<string, Promise<Map<string, string>>>();
 
-  constructor(transfer: Transfer, options: RestoreOptions, backupId: string, brokers: number) {
+  constructor(transfer: Transfer, options: RestoreOptions, backupId: string, replicasMax: number) {
     this.#transfer = transfer;
     this.#options = options;
     this.#group = `odradek-restore-${backupId}`;
-    this.#brokers = brokers;
+    this.#replicasMax = replicasMax;
   }
 
   /** Creates the missing topics and partitions, and gives every topic that needs records the configs for a restore. */
@@ -77,7 +75,7 @@ export class TargetConfigs {
       const text = mark === "existing" ? saved.find(({ topic }) => topic === name)?.metadata : undefined;
       const replicas = existing?.replicationFactor ?? this.#replicasOf(plan);
       const own: Configs = {
-        ...(text === undefined ? ownConfigs(plan, replicas) : (JSON.parse(text) as Configs)),
+        ...(text === undefined ? fallbackConfigs(plan, replicas) : (JSON.parse(text) as Configs)),
         ...(this.#options.keepRecords === true && { "retention.ms": "-1", "retention.bytes": "-1" }),
       };
       const keys = Object.keys(temporaryConfigs(plan, replicas, TIME_LIMITS)).filter(
@@ -94,23 +92,26 @@ export class TargetConfigs {
     const final = await this.#settled(marked, false);
     if (hasSaved) await this.#forget(saved.filter(({ topic }) => final.has(topic)));
     const marks = new Map(marked.map(({ plan, mark }) => [plan, mark]));
+    const suspended: string[] = [];
     for (const { plan, existing } of topics) {
       const { name } = plan.copy;
-      const { effective } = must(final.get(name) ?? current.get(name), "the topic's configs");
+      const { effective, overrides } = must(final.get(name) ?? current.get(name), "the topic's configs");
       const replicas = existing?.replicationFactor ?? this.#replicasOf(plan);
-      this.#compare(plan, effective, replicas, marks.get(plan) === "created");
+      if (isRetentionSuspended(overrides)) suspended.push(name);
+      if (!plan.isRefill) this.#compare(plan, effective, replicas, marks.get(plan) === "created");
       if (marks.has(plan)) this.#warn(plan, effective, replicas);
     }
+    noticeSuspended(this.#transfer, suspended);
   }
 
   #replicasOf({ copy }: TopicPlan): number {
-    return Math.min(copy.replicationFactor, this.#brokers);
+    return Math.min(copy.replicationFactor, this.#replicasMax);
   }
 
   async #create(plan: TopicPlan): Promise<void> {
     const { name, replicationFactor: before } = plan.copy;
     const replicationFactor = this.#replicasOf(plan);
-    const own = ownConfigs(plan, replicationFactor);
+    const own = restorableConfigs(plan.copy, replicationFactor);
     const refused = await this.#refusedOf(name, own);
     for (const [key, reason] of refused)
       this.#transfer.notice(
@@ -119,7 +120,7 @@ export class TargetConfigs {
     if (replicationFactor < before)
       this.#transfer.notice(
         `Topic ${name} gets a replication factor of ${replicationFactor} instead of ${before}, because there are no ` +
-          `more brokers. Raise it later with odradek topics alter ${name} --replication-factor ${before}.`,
+          `more machines. Raise it later with odradek topics alter ${name} --replication-factor ${before}.`,
       );
     const unknown = await this.#refusedOf(name, Object.fromEntries(TIME_LIMITS.map((key) => [key, LONG_MAX])));
     const timeLimits = TIME_LIMITS.filter((key) => !unknown.has(key));
@@ -137,6 +138,12 @@ export class TargetConfigs {
     const { name } = plan.copy;
     const timeLimits = TIME_LIMITS.filter((key) => key in settings.effective);
     const configs = temporaryConfigs(plan, replicas, timeLimits);
+    // A live topic must go on accepting the batches of its own producers.
+    if (plan.isRefill) {
+      const acceptedBytes = Number(settings.effective["max.message.bytes"] ?? 0);
+      for (const key of ["max.message.bytes", "segment.bytes"])
+        configs[key] = String(Math.max(Number(configs[key]), acceptedBytes));
+    }
     const mark = markOf(plan, settings);
     if (mark === undefined) {
       const own = Object.entries(settings.overrides).filter(([key]) => key in configs);
@@ -221,8 +228,10 @@ export class TargetConfigs {
   /** Names the configs that differ from the source's. A topic that the restore created can differ only by defaults. */
   #compare(plan: TopicPlan, effective: Configs, replicas: number, isCreated: boolean): void {
     const { name, inherited } = plan.copy;
-    const differing = Object.entries({ ...inherited, ...(!isCreated && ownConfigs(plan, replicas)) })
+    const suspended = [...suspendedKeys(effective), ...suspendedKeys(plan.copy.configs)];
+    const differing = Object.entries({ ...inherited, ...(!isCreated && restorableConfigs(plan.copy, replicas)) })
       .filter(([key]) => this.#options.keepRecords !== true || !key.startsWith("retention."))
+      .filter(([key]) => !suspended.includes(key))
       .filter(([key, value]) => value !== (effective[key] ?? value));
     for (const [key, value] of differing)
       this.#transfer.notice(
@@ -233,7 +242,7 @@ export class TargetConfigs {
       );
   }
 
-  #warn({ copy, partitions }: TopicPlan, effective: Configs, replicas: number): void {
+  #warn({ copy, partitions, isRefill }: TopicPlan, effective: Configs, replicas: number): void {
     const notice = (text: string): void => this.#transfer.notice(`Topic ${copy.name}: ${text}`);
     const inSyncMin = Number(effective["min.insync.replicas"]);
     if (inSyncMin > replicas)
@@ -241,7 +250,9 @@ export class TargetConfigs {
     if (effective["cleanup.policy"]?.includes("delete") !== true) return;
     const [ms, bytes] = [Number(effective["retention.ms"]), Number(effective["retention.bytes"])];
     const nowMs = this.#transfer.admin.client.host.clock.wallMs();
-    const advice = "Raise it now to keep them, or delete the topic and restore with --keep-records.";
+    const advice = isRefill
+      ? "Raise it now to keep them."
+      : "Raise it now to keep them, or delete the topic and restore with --keep-records.";
     if (ms >= 0 && partitions.some(({ oldestMs }) => nowMs - oldestMs > ms))
       notice(`retention.ms=${ms} will delete restored records that are older than that. ${advice}`);
     else if (bytes >= 0 && partitions.some((partition) => partition.bytes > bytes))
@@ -249,11 +260,18 @@ export class TargetConfigs {
   }
 }
 
-function ownConfigs({ copy }: TopicPlan, replicas: number): Configs {
-  const own = Object.fromEntries(Object.entries(copy.configs).filter(([key]) => !NEVER_RESTORED.test(key)));
-  if (replicas < copy.replicationFactor && Number(own["min.insync.replicas"]) > replicas)
-    own["min.insync.replicas"] = String(replicas);
-  return own;
+export function noticeSuspended(transfer: Transfer, topics: readonly string[]): void {
+  if (topics.length === 0) return;
+  transfer.notice(
+    `Retention and compaction are suspended for ${counted(topics.length, "topic")} (${someOf(topics.toSorted())}). ` +
+      "To see what they would delete and turn them on, run odradek retention confirm",
+  );
+}
+
+/** For a topic whose own configs were not saved, or have expired. The backup's must not delete a live topic's records. */
+function fallbackConfigs({ copy, isRefill }: TopicPlan, replicas: number): Configs {
+  const stored = restorableConfigs(copy, replicas);
+  return isRefill ? suspendRetention(stored) : stored;
 }
 
 function temporaryConfigs(plan: TopicPlan, replicas: number, timeLimits: readonly string[]): Record<string, string> {
@@ -262,7 +280,6 @@ function temporaryConfigs(plan: TopicPlan, replicas: number, timeLimits: readonl
   const batchBytesMax = Math.min(INT_MAX, 2 * (largest + MERGED_BYTES_MAX));
   const segmentBytes = Number(plan.copy.configs["segment.bytes"] ?? SEGMENT_BYTES_DEFAULT);
   return {
-    "cleanup.policy": "delete",
     "retention.ms": "-1",
     "retention.bytes": String(plan.producerId),
     "message.timestamp.type": "CreateTime",
@@ -270,7 +287,8 @@ function temporaryConfigs(plan: TopicPlan, replicas: number, timeLimits: readonl
     "compression.type": "producer",
     "max.message.bytes": String(batchBytesMax),
     "segment.bytes": String(Math.max(segmentBytes, batchBytesMax)),
-    "min.insync.replicas": replicas > 2 ? "2" : "1",
+    // The applications of a live topic rely on these two.
+    ...(!plan.isRefill && { "cleanup.policy": "delete", "min.insync.replicas": replicas > 2 ? "2" : "1" }),
   };
 }
 

@@ -4,10 +4,11 @@ import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { readBounds, readSettings, type Bounds, type TopicSettings } from "../cluster-reads.ts";
-import { partitionDirectory } from "../format/manifest.ts";
+import { partitionDirectory, type TopicCopy } from "../format/manifest.ts";
+import { hasRestoreMark } from "../restore-ids.ts";
 import type { Transfer } from "../transfer.ts";
 import { writerOf, type TargetPartition } from "./fill-partition.ts";
-import { isRestoreId, type TopicPlan } from "./plan.ts";
+import type { TopicPlan } from "./plan.ts";
 import { MERGED_BYTES_MAX } from "./rebatcher.ts";
 
 /** Finds what the target cluster has of the topics to restore, and refuses if any of it is not from this backup. */
@@ -29,7 +30,10 @@ export interface Placed {
  * Whether a restore of this copy has begun and not finished. The mark is a `retention.bytes` of petabytes, which comes
  * and goes in one step with the other temporary configs. It also says whether the restore created the topic.
  */
-export function markOf({ producerId }: TopicPlan, { overrides }: TopicSettings): "created" | "existing" | undefined {
+export function markOf(
+  { producerId }: Pick<TopicPlan, "producerId">,
+  { overrides }: TopicSettings,
+): "created" | "existing" | undefined {
   return (["created", "existing"] as const)[Number(overrides["retention.bytes"]) - producerId];
 }
 
@@ -53,7 +57,7 @@ export async function surveyTarget(
     if (partitions > plan.partitions.length)
       conflicts.set(name, `${name} has ${partitions} partitions, and ${plan.partitions.length} in the backup`);
     // Its own configs are known only to that restore.
-    if (isRestoreId(Number(settings.overrides["retention.bytes"])) && markOf(plan, settings) === undefined)
+    if (hasRestoreMark(settings.overrides) && markOf(plan, settings) === undefined)
       conflicts.set(name, `${name} has the temporary configs of an unfinished restore of another backup or copy`);
     const existing = { partitions, replicationFactor: found.partitions[0]?.replicas.length ?? 1, settings };
     return { plan, existing, needsRecords: plan.partitions.slice(partitions).some(({ records }) => records > 0) };
@@ -78,22 +82,50 @@ export async function surveyTarget(
     topic.needsRecords ||= bounds.end < target.records;
   });
   if (conflicts.size === 0) return topics;
-  const summary =
-    "nothing was restored, because a restore never overwrites. Delete these topics, or choose others with --topic:";
+  const advice = isSource
+    ? "To refill a topic's lost partitions, name it with --topic and leave out --until. For configs, users and ACLs, use " +
+      "--metadata-only. These topics can be restored whole only into another cluster, or after they are deleted:"
+    : "Delete these topics, or choose others with --topic:";
+  const summary = `nothing was restored, because a restore never overwrites. ${advice}`;
   throw new OperationalError("ERR_RESTORE", joined([summary, ...[...conflicts.values()].toSorted()], "\n  "));
 }
 
-export function targetsOf({ options }: Transfer, { copy, partitions, producerId }: TopicPlan): TargetPartition[] {
+export function targetsOf(transfer: Transfer, { copy, partitions, producerId }: TopicPlan): TargetPartition[] {
+  return partitions.map(({ records }, partition) => targetOf(transfer, copy, { partition, producerId, records }));
+}
+
+export function targetOf(
+  { options }: Transfer,
+  copy: TopicCopy,
+  part: Pick<TargetPartition, "partition" | "producerId" | "records">,
+): TargetPartition {
   const batchBytesMax = Number(copy.configs["max.message.bytes"] ?? copy.inherited["max.message.bytes"] ?? Infinity);
-  return partitions.map(({ records }, partition) => ({
+  return {
+    ...part,
     topic: copy.name,
-    partition,
-    producerId,
-    directory: partitionDirectory(options.directory, copy, partition),
-    files: must(copy.partitions[partition], "the partition's copy").files,
-    records,
+    directory: partitionDirectory(options.directory, copy, part.partition),
+    files: must(copy.partitions[part.partition], "the partition's copy").files,
     mergedBytesMax: Math.min(MERGED_BYTES_MAX, batchBytesMax / 2),
-  }));
+    shift: 0,
+  };
+}
+
+/**
+ * The most replicas that a new topic can have. Brokers that share a machine have it as their rack, and refuse two replicas
+ * there. An ordinary rack may hold several replicas, so only the cluster can tell which kind it has.
+ */
+export async function findReplicasMax(
+  { admin }: Transfer,
+  brokers: readonly { readonly rack: string | null }[],
+  topics: readonly TargetTopic[],
+): Promise<number> {
+  const racks = new Set(brokers.map(({ rack }) => rack));
+  if (racks.has(null) || racks.size === brokers.length) return brokers.length;
+  const needy = topics.find(({ plan, existing }) => existing === undefined && plan.copy.replicationFactor > racks.size);
+  if (needy === undefined) return brokers.length;
+  const trial = { name: needy.plan.copy.name, partitions: 1, replicationFactor: racks.size + 1 };
+  const { code } = await admin.cluster.createTopic(trial, { validateOnly: true });
+  return code === ErrorCode.INVALID_REPLICATION_FACTOR ? racks.size : brokers.length;
 }
 
 /** Waits for each partition's leader, and reads its offsets. */

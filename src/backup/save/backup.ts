@@ -12,6 +12,7 @@ import {
   type TopicCopy,
 } from "../format/manifest.ts";
 import { newestVersion } from "../format/metadata.ts";
+import { whatIsGone } from "../history.ts";
 import { heldGroupsLine, tombstonesLine } from "../losses.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
 import { readAccess, updateAccess, type Access } from "./access.ts";
@@ -81,7 +82,13 @@ async function saveMetadata(transfer: Transfer, store: Store, stored: MetadataVe
   const { disk } = transfer.admin.client.host;
   const credentials = await updateAccess(transfer, store.manifest, access, stored.credentials);
   const found = newestVersion(store.manifest, credentials ?? stored.credentials);
-  await keepReplacedVersion(disk, store, stored, found);
+  const replacedMs = await keepReplacedVersion(disk, store, stored, found);
+  const gone = whatIsGone(stored, found);
+  if (replacedMs !== undefined && gone.length > 0)
+    transfer.notice(
+      `Gone from the cluster since the last run: ${gone.join(", ")}. The backup keeps them. To bring them back, run ` +
+        `odradek restore ${store.root} --metadata-only --until ${new Date(replacedMs).toISOString()}`,
+    );
   if (credentials !== undefined) await writeJson(disk, store.root, USERS, encodeJson(credentials));
 }
 

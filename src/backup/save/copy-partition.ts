@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { readFetched } from "../../kafka/client/fetched-batches.ts";
+import { readFetched, type ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
@@ -51,13 +51,15 @@ export async function compareLastRecord(
   const [theirs] = recordsOf(bytes, ours.offset).records;
   const isMarker = wholeBatchSize(bytes, 0, bytes.length) > 0 && batchIsControl(bytes, 0);
   let result: Continuity = isMarker && batchLastOffset(bytes, 0) === ours.offset ? "different" : "unknown";
-  if (theirs?.offset === ours.offset) {
-    const fields = ["timestamp", "key", "value", "headers"] as const;
-    result = fields.every((field) => isDeepStrictEqual(ours[field], theirs[field])) ? "same" : "different";
-  }
+  if (theirs?.offset === ours.offset) result = isSameRecord(ours, theirs) ? "same" : "different";
   buffers.release(stored);
   buffers.release(bytes);
   return result;
+}
+
+export function isSameRecord(a: ConsumedRecord, b: ConsumedRecord): boolean {
+  const fields = ["timestamp", "key", "value", "headers"] as const;
+  return fields.every((field) => isDeepStrictEqual(a[field], b[field]));
 }
 
 const RETRY_MS = 200;

@@ -3,6 +3,8 @@ import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
+import { hasRestoreMark } from "../restore-ids.ts";
+import { wasDescribed } from "../topic-configs.ts";
 import type { Transfer } from "../transfer.ts";
 import { readApart } from "./attempts.ts";
 import type { TopicConfigs } from "./configs.ts";
@@ -91,10 +93,13 @@ function beginCopy(transfer: Transfer, manifest: Manifest, topic: CutTopic, earl
   if (earlier === undefined) return copy;
   earlier.retiredMs ??= manifest.startedMs;
   // For a run that cannot read the configs.
-  if (earlier.topicId === topic.id) copy.configs = earlier.configs;
+  if (earlier.topicId === topic.id) {
+    copy.configs = earlier.configs;
+    copy.inherited = earlier.inherited;
+  }
   transfer.notice(
     `Topic ${topic.name} was recreated or truncated since the last run, so it is copied again. The earlier copy ` +
-      "is kept, and a restore names the --until that selects it.",
+      `is kept. If partitions were lost, refill them with odradek restore ${transfer.options.directory} --topic ${topic.name}`,
   );
   return copy;
 }
@@ -102,7 +107,11 @@ function beginCopy(transfer: Transfer, manifest: Manifest, topic: CutTopic, earl
 /** Returns how long the topic keeps a tombstone. */
 function updateConfigs(copy: TopicCopy, { name, partitions }: CutTopic, { settings, moving }: TopicConfigs): number {
   const stored = { ...copy.inherited, ...copy.configs };
-  const { overrides = copy.configs, effective = stored } = settings.get(name) ?? {};
+  const found = settings.get(name);
+  // The temporary configs of an unfinished refill must not replace the topic's own.
+  const keepsStored = hasRestoreMark(found?.overrides ?? {}) && wasDescribed(copy);
+  const { overrides, effective } =
+    found === undefined || keepsStored ? { overrides: copy.configs, effective: stored } : found;
   copy.replicationFactor = moving.get(name) ?? must(partitions[0], "the first partition").replicas.length;
   copy.configs = overrides;
   copy.inherited = Object.fromEntries(

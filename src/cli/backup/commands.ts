@@ -1,6 +1,7 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { checkBackup, problemLine, type Contents } from "../../backup/check.ts";
+import { listVersions } from "../../backup/history.ts";
 import { restore as restoreBackup } from "../../backup/restore/restore.ts";
 import { backUp } from "../../backup/save/backup.ts";
 import type { Progress, TransferOptions, ZooKeeperAccess } from "../../backup/transfer.ts";
@@ -23,6 +24,10 @@ export interface BackupOptions extends ClusterOptions, SubjectOptions {
   readonly topic?: readonly string[];
   readonly throttle?: number;
   readonly check?: boolean;
+  readonly versions?: boolean;
+  readonly metadataOnly?: boolean;
+  readonly partition?: readonly number[];
+  readonly append?: boolean;
   readonly until?: number;
   readonly keepRecords?: boolean;
   readonly allowIncomplete?: boolean;
@@ -50,12 +55,33 @@ export async function restore(
   options: BackupOptions,
   io: AdminIo,
 ): Promise<number> {
-  const { until: untilMs, keepRecords, allowIncomplete, newestOffsets } = options;
+  const {
+    until: untilMs,
+    keepRecords,
+    allowIncomplete,
+    newestOffsets,
+    metadataOnly,
+    partition: partitions,
+    append,
+  } = options;
+  const hasRefillOption = partitions !== undefined || append === true;
+  if (hasRefillOption && options.topic === undefined) throw new UsageError("--partition and --append need --topic");
   const result = await transfer(path, target, options, io, (admin, common) =>
-    restoreBackup(admin, { ...common, untilMs, keepRecords, allowIncomplete, newestOffsets }),
+    restoreBackup(admin, {
+      ...common,
+      untilMs,
+      keepRecords,
+      allowIncomplete,
+      newestOffsets,
+      metadataOnly,
+      partitions,
+      append,
+    }),
   );
   return conclude(result, options, io, [
-    `Restored ${contentsText(result.restored)}.`,
+    metadataOnly === true
+      ? `Restored the configs of ${metadataText(result.restored)}.`
+      : `Restored ${contentsText(result.restored)}.`,
     ...(result.problems.length > 0 ? ["The restore is incomplete. Run it again when the above is fixed."] : []),
   ]);
 }
@@ -74,6 +100,15 @@ export async function check(path: string, options: BackupOptions, io: AdminIo): 
     io.out(ok ? `The backup is ${state}, and its checksums match.` : `Found ${counted(problems.length, "problem")}.`);
   }
   return ok ? ExitCode.ok : ExitCode.failed;
+}
+
+export async function versions(path: string, options: BackupOptions, io: AdminIo): Promise<number> {
+  const result = await withProgress(path, options, io, ({ directory }) => listVersions(io.host.disk, directory));
+  const lines = result.versions.flatMap((version) => [
+    `${version.firstSeen} to ${version.lastSeen}: ${metadataText(version)}`,
+    ...(version.gone.length > 0 ? [`  Gone: ${version.gone.join(", ")}`] : []),
+  ]);
+  return conclude({ ...result, problems: result.problems.map(problemLine) }, options, io, lines);
 }
 
 function transfer<T>(
@@ -154,6 +189,10 @@ function conclude(
   for (const problem of result.problems) io.err(problem);
   for (const line of json === true ? [JSON.stringify({ ok, ...result })] : summary) io.out(line);
   return ok ? ExitCode.ok : ExitCode.failed;
+}
+
+function metadataText({ topics, users, acls, quotas }: Pick<Contents, "topics" | "users" | "acls" | "quotas">): string {
+  return `${counted(topics, "topic")}, ${counted(users, "user")}, ${counted(acls, "ACL")} and ${counted(quotas, "quota")}`;
 }
 
 function contentsText({ topics, records, bytes, groups, users, acls, quotas }: Contents): string {

@@ -4,7 +4,7 @@ import type { ClusterTarget } from "../../../admin/health/target.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { bootstrapOf } from "../../connection/bootstrap.ts";
 import { ensembleSecurityOf, securityOf } from "../../connection/client-security.ts";
-import { backup, check, restore, type BackupOptions } from "../../backup/commands.ts";
+import { backup, check, restore, versions, type BackupOptions } from "../../backup/commands.ts";
 import {
   installationDirectory,
   loadNode,
@@ -16,6 +16,8 @@ import { clusterCommand, collect, type RunAdmin } from "../cluster-command.ts";
 import { addFileOptions, withDeployer } from "../servers/deploy-commands.ts";
 import { rate } from "./moves.ts";
 import { subjectOf, subjectOptions } from "../subject.ts";
+
+const RECORD_OPTIONS = ["keepRecords", "allowIncomplete", "newestOffsets", "throttle", "partition", "append"];
 
 export function addBackup(program: Command, directory: string, run: RunAdmin): void {
   const add = (name: "backup" | "restore", description: string): Command =>
@@ -29,17 +31,47 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
           const { file } = options;
           if (file !== undefined) return withDeployer((deployer) => deployer[name](path, { ...options, file }, io));
           if (options.check === true) return check(path, options, io);
+          if (options.versions === true) return versions(path, options, io);
           return { backup, restore }[name](path, await clusterOf(options, io), options, io);
         }),
       );
-  add("backup", "copy a running cluster into a directory, or add what is new to it").addOption(
-    new Option("--check", "only verify the directory's files; needs no cluster").conflicts(["file", "throttle"]),
-  );
-  add("restore", "fill a cluster from a backup, or finish a restore that stopped")
-    .option("--until <time>", "leave out later records, e.g. 2026-11-22T14:05:00Z (default zone: UTC)", untilTime)
+  add("backup", "copy a running cluster into a directory, or add what is new to it")
+    .addOption(
+      new Option("--check", "only verify the directory's files; needs no cluster").conflicts(["file", "throttle"]),
+    )
+    .addOption(
+      new Option("--versions", "only list the versions of the configs, users, ACLs and quotas").conflicts([
+        "file",
+        "throttle",
+        "check",
+        "topic",
+      ]),
+    );
+  add("restore", "fill a cluster from a backup, refill lost partitions, or finish a restore that stopped")
+    .option(
+      "--until <time>",
+      "leave out later records and metadata, e.g. 2026-11-22T14:05:00Z (default zone: UTC)",
+      untilTime,
+    )
     .option("--keep-records", "give the restored topics no retention limits")
     .option("--allow-incomplete", "restore what there is of a backup that did not finish")
-    .option("--newest-offsets", "give groups their newest offsets, even if the backup lacks what they wrote");
+    .option("--newest-offsets", "give groups their newest offsets, even if the backup lacks what they wrote")
+    .addOption(
+      new Option("--metadata-only", "only the configs of existing topics, and users, ACLs and quotas").conflicts(
+        RECORD_OPTIONS,
+      ),
+    )
+    .addOption(
+      new Option("--partition <number>", "refill only this partition of --topic; may be repeated")
+        .argParser(partitions)
+        .conflicts("until"),
+    )
+    .addOption(new Option("--append", "refill a partition even behind newer records").conflicts("until"));
+}
+
+function partitions(text: string, earlier: readonly number[] = []): number[] {
+  if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError("expected a partition's number, such as 0.");
+  return [...earlier, Number(text)];
 }
 
 /** Takes the form of `groups reset --to-datetime`, in which the seconds and their fraction may be left out here. */

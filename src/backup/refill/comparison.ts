@@ -1,0 +1,185 @@
+import { fetchPartition, type Fetched } from "../../kafka/client/fetch-partition.ts";
+import { AbortFilter, readFetched, type ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import { brokerError } from "../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import {
+  addToSequence,
+  batchBaseSequence,
+  batchLastOffset,
+  batchLastOffsetDelta,
+  batchProducerId,
+  wholeBatchSize,
+} from "../../kafka/records/batch.ts";
+import { must } from "../../lib/assert.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { readBounds, type Bounds } from "../cluster-reads.ts";
+import { readRecordFile } from "../format/record-files.ts";
+import { isRestoreId } from "../restore-ids.ts";
+import type { TargetPartition } from "../restore/fill-partition.ts";
+import { isSameRecord } from "../save/copy-partition.ts";
+import type { Transfer } from "../transfer.ts";
+
+const FETCH_BYTES = 1024 * 1024;
+const SEQUENCES = 2 ** 31;
+
+/**
+ * Reads a live partition to find how much of its copy it has. First come the records that survived, at the offsets that
+ * they have in the copy. Behind them, in any order, are newer records and the batches of a refill. The sequence number of
+ * such a batch is the position of its first record in the copy.
+ */
+export class Comparison {
+  /** How many of the copy's records need not be written: the position at which a refill goes on. */
+  position = 0;
+  /** The offset behind the last record that survived. */
+  survivedEnd = 0;
+  /** The offset up to which the partition has been read. */
+  end = 0;
+  /** The committed records behind `survivedEnd` that are not from this refill. */
+  newerRecords = 0;
+  /** Whether any of those came from another restore or refill. */
+  hasOtherRestore = false;
+  hasSurvivors = false;
+  hasBegun = false;
+
+  readonly #transfer: Transfer;
+  readonly #target: TargetPartition;
+
+  constructor(transfer: Transfer, target: TargetPartition) {
+    this.#transfer = transfer;
+    this.#target = target;
+  }
+
+  async begin({ start, end }: Bounds, channel: string): Promise<void> {
+    const stored = new StoredRecords(this.#transfer, this.#target);
+    try {
+      // What lies before the start was deleted, not lost.
+      await stored.seek(start);
+      this.position = stored.position;
+      this.survivedEnd = this.end = start;
+      for await (const batch of this.#committedBatches(end, channel)) await this.#visit(batch, stored);
+    } finally {
+      await stored.close();
+    }
+  }
+
+  /** Reads what has been written since the last call. */
+  async catchUp(channel: string): Promise<void> {
+    const [bounds] = await readBounds(this.#transfer.admin, [this.#target], { readCommitted: false });
+    const { code, end } = must(bounds, "the partition's offsets");
+    if (code !== ErrorCode.NONE) throw brokerError(`failed to find the end of ${nameOf(this.#target)}`, code);
+    for await (const batch of this.#committedBatches(end, channel)) await this.#visit(batch, undefined);
+  }
+
+  async #visit(batch: Buffer, stored: StoredRecords | undefined): Promise<void> {
+    const producerId = batchProducerId(batch, 0);
+    if (producerId === this.#target.producerId) return this.#visitRefilled(batch);
+    for (const record of recordsOf(this.#target, batch, this.end)) {
+      const original = this.hasBegun ? undefined : await stored?.seek(record.offset);
+      if (original?.offset === record.offset && isSameRecord(original, record)) {
+        this.position = must(stored, "the copy's records").position + 1;
+        this.survivedEnd = record.offset + 1;
+        this.hasSurvivors = true;
+        // Records before a survivor are older ones that the copy lacks.
+        this.newerRecords = 0;
+        this.hasOtherRestore = false;
+      } else {
+        this.newerRecords++;
+        this.hasOtherRestore ||= isRestoreId(producerId);
+      }
+    }
+  }
+
+  #visitRefilled(batch: Buffer): void {
+    const nextSequence = addToSequence(batchBaseSequence(batch, 0), batchLastOffsetDelta(batch, 0) + 1);
+    // Sequence numbers wrap around, so take the nearest position that has this one.
+    const wraps = Math.max(0, Math.round((this.position - nextSequence) / SEQUENCES));
+    this.position = nextSequence + wraps * SEQUENCES;
+    this.hasBegun = true;
+  }
+
+  async *#committedBatches(end: number, channel: string): AsyncGenerator<Buffer> {
+    const { client } = this.#transfer.admin;
+    const { topic, partition } = this.#target;
+    const isHeldBack = ({ bytes }: Fetched): boolean => bytes?.length === 0;
+    while (this.end < end) {
+      const query = { topic, partition, offset: this.end, bytesMax: FETCH_BYTES, readCommitted: true, channel };
+      const { bytes, aborted } = await client.retry({ again: isHeldBack }, () => fetchPartition(client, query));
+      if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) {
+        const reason = bytes === undefined ? "it was deleted meanwhile" : "a transaction is still open there";
+        throw new OperationalError(
+          "ERR_RESTORE",
+          `failed to read offset ${this.end} of ${nameOf(query)}: ${reason}. Run the restore again`,
+        );
+      }
+      await this.#transfer.pace(bytes.length);
+      const aborts = new AbortFilter(aborted);
+      for (const batch of batchesIn(bytes)) {
+        if (!aborts.isAborted(batch, 0, batch.length)) yield batch;
+        this.end = batchLastOffset(batch, 0) + 1;
+      }
+      client.host.buffers.release(bytes);
+    }
+  }
+}
+
+/** A cursor over a copy's records, which holds one decoded batch at a time. */
+class StoredRecords {
+  /** How many records lie before the cursor. */
+  position = 0;
+  readonly #target: TargetPartition;
+  readonly #batches: AsyncGenerator<Buffer>;
+  /** The rest of the current batch, the next record last. */
+  #pending: ConsumedRecord[] = [];
+
+  constructor(transfer: Transfer, target: TargetPartition) {
+    this.#target = target;
+    this.#batches = storedBatches(transfer, target);
+  }
+
+  /** Moves forward to the first record at or behind `offset`, and returns it. */
+  async seek(offset: number): Promise<ConsumedRecord | undefined> {
+    for (;;) {
+      const record = this.#pending.at(-1);
+      if (record === undefined) {
+        const batch = await this.#batches.next();
+        if (batch.done === true) return undefined;
+        this.#pending = recordsOf(this.#target, batch.value, 0).toReversed();
+      } else if (record.offset < offset) {
+        this.#pending.pop();
+        this.position++;
+      } else return record;
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.#batches.return(undefined);
+  }
+}
+
+/** Verifies the files as it goes. A batch is valid until the next one is requested. */
+export async function* storedBatches(
+  { admin }: Transfer,
+  { directory, files }: TargetPartition,
+): AsyncGenerator<Buffer> {
+  for (const file of files)
+    for await (const chunk of readRecordFile(admin.client.host, directory, file)) yield* batchesIn(chunk);
+}
+
+export function nameOf({ topic, partition }: Pick<TargetPartition, "topic" | "partition">): string {
+  return `${topic}-${partition}`;
+}
+
+function* batchesIn(bytes: Buffer): Generator<Buffer> {
+  for (let at = 0; ;) {
+    const size = wholeBatchSize(bytes, at, bytes.length);
+    if (size <= 0) return;
+    yield bytes.subarray(at, at + size);
+    at += size;
+  }
+}
+
+function recordsOf({ topic, partition }: TargetPartition, bytes: Buffer, from: number): readonly ConsumedRecord[] {
+  const { records, problem } = readFetched({ topic, partition, bytes, from, aborted: undefined });
+  if (problem === undefined) return records;
+  throw new OperationalError("CORRUPT_MESSAGE", `failed to compare ${topic}-${partition} with its copy: ${problem}`);
+}

@@ -1,0 +1,122 @@
+import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
+import { forEach } from "../../lib/async/for-each.ts";
+import type { GroupOffset } from "../format/manifest.ts";
+import { commitOffsets, committedOffsets } from "../restore/groups.ts";
+import { storedOffset, type RestoreOptions } from "../restore/plan.ts";
+import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
+import { nameOf } from "./comparison.ts";
+import type { LivePartition, LiveTopic, Loss } from "./survey.ts";
+
+/**
+ * The groups' offsets in a refill. They are committed before the first record is written, because only then does an
+ * offset behind the partition's end show that it dates from before the loss.
+ */
+export class RefillOffsets {
+  readonly #transfer: Transfer;
+  readonly #options: RestoreOptions;
+  /** By partition and group. */
+  readonly #committed = new Map<string, Map<string, GroupOffset>>();
+  /** By group. */
+  readonly #staged = new Map<string, OffsetToCommit[]>();
+
+  constructor(transfer: Transfer, options: RestoreOptions) {
+    this.#transfer = transfer;
+    this.#options = options;
+  }
+
+  async read(topics: readonly LiveTopic[]): Promise<void> {
+    const { admin } = this.#transfer;
+    for (const live of topics.flatMap(({ partitions }) => partitions)) this.#committed.set(nameOf(live), new Map());
+    const ids = new Set((await admin.groups.list()).map(({ groupId }) => groupId));
+    for (const { groups } of topics.flatMap(({ copies }) => copies)) for (const { group } of groups) ids.add(group);
+    await forEach([...ids], REQUESTS_AT_ONCE, async (group) => {
+      for (const { topic, partition, offset, metadata } of await committedOffsets(admin, group))
+        this.#committed
+          .get(nameOf({ topic, partition }))
+          ?.set(group, { group, partition, offset: Number(offset), metadata: metadata ?? "" });
+    });
+  }
+
+  /** In a partition that has lost nothing, a group that has lost its offset gets the backup's, untranslated. */
+  stageIntact({ copies, partitions }: LiveTopic, live: LivePartition): void {
+    // A run after the disaster has dropped such a group, but the copy from before it has not.
+    const relevant = live.intact.filter(
+      (copy) => copy === copies[0] || partitions.some(({ loss }) => loss?.copy === copy),
+    );
+    for (const one of this.#missing(
+      live,
+      relevant.flatMap(({ groups }) => groups),
+    ))
+      this.#stage(live, { ...one, offset: Math.min(one.offset, live.bounds.end) });
+  }
+
+  /** The offsets that still count records as the copy does. Names the groups that will read the whole refill. */
+  findOutdated(live: LivePartition, loss: Loss): GroupOffset[] {
+    if (loss.comparison.hasBegun) return [];
+    const committed = [...(this.#committed.get(nameOf(live))?.values() ?? [])];
+    const outdated = this.#missing(live, loss.copy.groups);
+    for (const one of committed.filter(({ metadata }) => metadata !== translationMark(loss))) {
+      if (one.offset > loss.comparison.end) outdated.push(one);
+      else
+        this.#transfer.notice(
+          `Group ${one.group} stays at offset ${one.offset} of ${nameOf(live)}, and will read all refilled records.`,
+        );
+    }
+    return outdated;
+  }
+
+  /** `positions` says for each of the `outdated` offsets how many of the copy's records lie before it. */
+  stageTranslated(
+    live: LivePartition,
+    loss: Loss,
+    outdated: readonly GroupOffset[],
+    positions: readonly GroupOffset[],
+  ): void {
+    const positionOf = new Map(positions.map(({ group, offset }) => [group, offset]));
+    for (const one of outdated) {
+      const offset = translate(loss, one.offset, positionOf.get(one.group) ?? 0);
+      this.#stage(live, offset === one.offset ? one : { ...one, offset, metadata: translationMark(loss) });
+    }
+  }
+
+  /** Returns the number of groups that got offsets, and the names of the partitions in which one did not. */
+  async commit(): Promise<{ groups: number; failed: Set<string> }> {
+    const result = { groups: 0, failed: new Set<string>() };
+    await forEach([...this.#staged], REQUESTS_AT_ONCE, async ([group, offsets]) => {
+      if (await commitOffsets(this.#transfer, group, offsets)) result.groups++;
+      else for (const one of offsets) result.failed.add(nameOf(one));
+    });
+    return result;
+  }
+
+  /** Of each group that has no offset in the partition, the first of the `stored` ones. */
+  #missing(live: LivePartition, stored: readonly GroupOffset[]): GroupOffset[] {
+    const known = new Set(this.#committed.get(nameOf(live))?.keys());
+    const missing: GroupOffset[] = [];
+    for (const one of stored) {
+      if (one.partition !== live.partition || known.has(one.group)) continue;
+      known.add(one.group);
+      missing.push(storedOffset(one, this.#options));
+    }
+    return missing;
+  }
+
+  #stage(live: LivePartition, { group, partition, offset, metadata }: GroupOffset): void {
+    if (this.#committed.get(nameOf(live))?.get(group)?.offset === offset) return;
+    const offsets = this.#staged.get(group) ?? [];
+    offsets.push({ topic: live.topic, partition, offset, metadata });
+    this.#staged.set(group, offsets);
+  }
+}
+
+function translate({ comparison }: Loss, offset: number, position: number): number {
+  if (offset <= comparison.survivedEnd) return offset;
+  // The group has not read the newer records, which lie before the refilled ones.
+  if (comparison.newerRecords > 0) return comparison.survivedEnd;
+  return comparison.end + position - comparison.position;
+}
+
+/** The metadata of a translated offset, so that a repeated run does not translate it again. */
+function translationMark({ target }: Loss): string {
+  return `odradek-refill-${target.producerId}`;
+}

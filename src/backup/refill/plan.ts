@@ -1,0 +1,167 @@
+import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
+import { must } from "../../lib/assert.ts";
+import { counted } from "../../lib/text/wording.ts";
+import type { Manifest } from "../format/manifest.ts";
+import { possibleLosses } from "../losses.ts";
+import { PartitionPlan } from "../restore/partition-plan.ts";
+import type { RestoreOptions } from "../restore/plan.ts";
+import type { TargetTopic } from "../restore/target-topics.ts";
+import type { Transfer } from "../transfer.ts";
+import { nameOf, storedBatches } from "./comparison.ts";
+import { RefillOffsets } from "./offsets.ts";
+import type { LivePartition, LiveTopic, Loss } from "./survey.ts";
+
+/** Decides for each partition of a live topic whether it is refilled, and tells the operator why if it is not. */
+
+export interface Refill extends Loss {
+  /** Whether the old records may be written behind and between newer ones. */
+  readonly mayReorder: boolean;
+}
+
+export interface RefillPlan {
+  readonly topics: TargetTopic[];
+  readonly refills: Refill[];
+  readonly offsets: RefillOffsets;
+}
+
+/** Changes nothing, and verifies the files that will be used. Throws a DamagedFile. */
+export async function planRefill(
+  transfer: Transfer,
+  manifest: Manifest,
+  topics: readonly LiveTopic[],
+  options: RestoreOptions,
+): Promise<RefillPlan> {
+  const plan: RefillPlan = { topics: [], refills: [], offsets: new RefillOffsets(transfer, options) };
+  if (topics.length === 0) return plan;
+  await plan.offsets.read(topics);
+  for (const topic of topics) {
+    const sizes = new Map<number, PartitionPlan>();
+    for (const live of topic.partitions) {
+      const { loss } = live;
+      if (loss === undefined) {
+        transfer.notice(intactLine(live));
+        plan.offsets.stageIntact(topic, live);
+      } else if (wasRefilled(live, loss)) transfer.notice(`${nameOf(live)} has been refilled already.`);
+      else {
+        const obstacle = await obstacleOf(transfer, topic, live, loss, options);
+        if (obstacle !== undefined) {
+          const lacking = counted(loss.target.records - loss.comparison.position, "record");
+          transfer.problems.push(`${nameOf(live)} lacks ${lacking} of the backup, and was not refilled: ${obstacle}.`);
+          continue;
+        }
+        sizes.set(live.partition, await verifyAndTranslate(transfer, plan.offsets, live, loss));
+        plan.refills.push({ ...loss, mayReorder: options.append === true && !isCompacted(topic) });
+      }
+    }
+    reportUnusedRecords(transfer, manifest, topic);
+    plan.topics.push(targetTopicOf(topic, sizes));
+  }
+  for (const line of possibleLosses(manifest, [...new Set(plan.refills.map(({ copy }) => copy))]))
+    transfer.notice(line);
+  return plan;
+}
+
+function intactLine(live: LivePartition): string {
+  const { start } = live.bounds;
+  const line = `${nameOf(live)} has lost nothing that the backup holds, and is left as it is.`;
+  return start === 0 ? line : `${line} Retention or a client has deleted its records before offset ${start}.`;
+}
+
+function wasRefilled({ intact }: LivePartition, { target, comparison }: Loss): boolean {
+  if (comparison.position >= target.records) return true;
+  const isFromLaterCopy = intact.length > 0 && comparison.hasOtherRestore;
+  return isFromLaterCopy && !comparison.hasBegun;
+}
+
+/** The copies count too, because a recovery may have lost the topic's policy. */
+function isCompacted({ settings, copies }: LiveTopic): boolean {
+  const all = [settings.effective, ...copies.flatMap(({ configs, inherited }) => [configs, inherited])];
+  return all.some((configs) => configs["cleanup.policy"]?.includes("compact") === true);
+}
+
+async function obstacleOf(
+  transfer: Transfer,
+  topic: LiveTopic,
+  live: LivePartition,
+  { comparison }: Loss,
+  { append }: RestoreOptions,
+): Promise<string | undefined> {
+  if (comparison.newerRecords > 0) {
+    const newer = `it has ${counted(comparison.newerRecords, "newer record")}`;
+    if (isCompacted(topic))
+      return `${newer}, which compaction would replace with older values. Restore the topic into another cluster, and copy the missing keys`;
+    return append === true ? undefined : `${newer}. Add --append to write the old records behind the newer ones`;
+  }
+  if (comparison.hasBegun) return undefined;
+  const exists = live.partition < topic.description.partitions.length;
+  if (exists && (await hasRecordsBehind(transfer, live, comparison.end)))
+    return "its leader has records that cannot be read yet. Stop its producers, and wait for its replicas";
+  const mayHaveExpired = live.bounds.start > 0 && !comparison.hasSurvivors;
+  if (mayHaveExpired && append !== true)
+    return "its records have been deleted, perhaps after an earlier refill. Add --append to refill it anyway";
+  return undefined;
+}
+
+/** After a restart, the high watermark can be below records that the log still has. */
+async function hasRecordsBehind(
+  { admin }: Transfer,
+  { topic, partition }: LivePartition,
+  end: number,
+): Promise<boolean> {
+  const query = { topic, partition, offset: end + 1, bytesMax: 1, readCommitted: false, channel: "survey" };
+  return (await fetchPartition(admin.client, query)).bytes !== undefined;
+}
+
+async function verifyAndTranslate(
+  transfer: Transfer,
+  offsets: RefillOffsets,
+  live: LivePartition,
+  loss: Loss,
+): Promise<PartitionPlan> {
+  const outdated = offsets.findOutdated(live, loss);
+  const plan = new PartitionPlan(outdated);
+  for await (const batch of storedBatches(transfer, loss.target)) plan.visit(batch, 0, batch.length);
+  offsets.stageTranslated(live, loss, outdated, plan.groups);
+  // That is usual, since runs fail while a partition is offline, and no later run can complete the copy.
+  const { complete, next } = must(loss.copy.partitions[live.partition], "the partition's copy");
+  if (!complete)
+    transfer.notice(
+      `The last backup of ${nameOf(live)} did not finish, so it lacks any records from offset ${next} on.`,
+    );
+  return plan;
+}
+
+/** If nothing was lost, the operator has probably come for records that a refill does not bring back. */
+function reportUnusedRecords(
+  transfer: Transfer,
+  manifest: Manifest,
+  { description, copies, partitions }: LiveTopic,
+): void {
+  const { name } = description;
+  const hasLoss = partitions.some(({ loss }) => loss !== undefined);
+  const hasDeleted = partitions.some(({ bounds }) => bounds.start > 0);
+  const wasRecreated = manifest.topics.some((copy) => copy.name === name && !copies.includes(copy));
+  const hasOlderCopy = partitions.some(({ loss }) => loss !== undefined && loss.copy !== copies.at(-1));
+  const advice = "To read them, restore the topic into another cluster";
+  if (!hasLoss && hasDeleted)
+    transfer.problems.push(
+      `No records of topic ${name} were restored: a refill does not bring back deleted records. ${advice}.`,
+    );
+  if (wasRecreated || hasOlderCopy) {
+    const line = `The records of an earlier copy of topic ${name} are left out. ${advice} with --until.`;
+    if (hasLoss) transfer.notice(line);
+    else transfer.problems.push(line);
+  }
+}
+
+function targetTopicOf(topic: LiveTopic, sizes: ReadonlyMap<number, PartitionPlan>): TargetTopic {
+  const { description, settings, copies, markId } = topic;
+  const count = copies.reduce((most, { partitions }) => Math.max(most, partitions.length), 0);
+  const partitions = Array.from({ length: count }, (_, index) => sizes.get(index) ?? new PartitionPlan([]));
+  const replicationFactor = description.partitions[0]?.replicas.length ?? 1;
+  return {
+    plan: { copy: must(copies[0], "the newest copy"), producerId: markId, partitions, isRefill: true },
+    existing: { partitions: description.partitions.length, replicationFactor, settings },
+    needsRecords: sizes.size > 0,
+  };
+}

@@ -1,0 +1,174 @@
+import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
+import { brokerError } from "../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import { batchProducerId, wholeBatchSize } from "../../kafka/records/batch.ts";
+import { must } from "../../lib/assert.ts";
+import { readBounds, readSettings, type Bounds, type TopicSettings } from "../cluster-reads.ts";
+import { partitionDirectory, type Manifest, type TopicCopy } from "../format/manifest.ts";
+import { hasRestoreMark, restoreIdOf } from "../restore-ids.ts";
+import type { TargetPartition } from "../restore/fill-partition.ts";
+import { producerIdOf, type RestoreOptions } from "../restore/plan.ts";
+import { markOf, targetOf } from "../restore/target-topics.ts";
+import { compareLastRecord, type Continuity } from "../save/copy-partition.ts";
+import type { Transfer } from "../transfer.ts";
+import { Comparison, nameOf } from "./comparison.ts";
+
+/** Finds the topics that still live in the backup's own cluster, and what each of their partitions has lost. */
+
+export interface LiveTopic {
+  readonly description: TopicDescription;
+  readonly settings: TopicSettings;
+  /** Newest first. A backup run that finds a partition truncated begins another copy of the same topic. */
+  readonly copies: readonly TopicCopy[];
+  /** Marks the topic's configs as temporary. */
+  readonly markId: number;
+  readonly partitions: readonly LivePartition[];
+}
+
+export interface LivePartition extends TopicPartition {
+  readonly bounds: Bounds;
+  /** The copies whose offsets are valid in the partition, newest first. */
+  readonly intact: readonly TopicCopy[];
+  readonly loss: Loss | undefined;
+}
+
+/** The newest copy whose end the partition has lost. It may have been refilled since. */
+export interface Loss {
+  readonly copy: TopicCopy;
+  readonly target: TargetPartition;
+  readonly comparison: Comparison;
+}
+
+const EMPTY: Bounds = { code: ErrorCode.NONE, start: 0, end: 0 };
+
+/** Changes nothing. Of the topics that `--topic` names, leaves out those that are missing or have been recreated. */
+export async function surveyLiveTopics(
+  transfer: Transfer,
+  manifest: Manifest,
+  options: RestoreOptions,
+): Promise<LiveTopic[]> {
+  const listed = await transfer.admin.cluster.topics({ internal: false });
+  const named = listed.filter(({ name }) => options.topics?.includes(name) === true);
+  const allSettings = await readSettings(
+    transfer.admin,
+    named.map(({ name }) => name),
+  );
+  const topics: LiveTopic[] = [];
+  for (const description of named) {
+    const { name } = description;
+    const settings = must(allSettings.get(name), "the topic's configs");
+    if (settings.code !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${name}`, settings.code);
+    const markId = restoreIdOf(`${manifest.id} refill ${name}`);
+    const isMarked = markOf({ producerId: markId }, settings) !== undefined;
+    if (hasRestoreMark(settings.overrides) && !isMarked) continue;
+    const survey = new TopicSurvey(transfer, manifest, description);
+    const copies = await survey.findCopies();
+    const hasRecords = copies.some(({ partitions }) => partitions.some(({ last }) => last !== undefined));
+    if (!hasRecords) continue;
+    const partitions = await survey.examine(copies, options.partitions);
+    topics.push({ description, settings, copies, markId, partitions });
+  }
+  return topics;
+}
+
+class TopicSurvey {
+  readonly #transfer: Transfer;
+  readonly #manifest: Manifest;
+  readonly #topic: TopicDescription;
+
+  constructor(transfer: Transfer, manifest: Manifest, topic: TopicDescription) {
+    this.#transfer = transfer;
+    this.#manifest = manifest;
+    this.#topic = topic;
+  }
+
+  async findCopies(): Promise<TopicCopy[]> {
+    const copies: TopicCopy[] = [];
+    for (const copy of this.#manifest.topics.filter(({ name }) => name === this.#topic.name))
+      if (copy.topicId === this.#topic.id || (await this.#hasOriginalRecord(copy))) copies.push(copy);
+    return copies.toReversed();
+  }
+
+  /** Includes the partitions that only the copies have, because a recovery cannot know of a lost last partition. */
+  async examine(copies: readonly TopicCopy[], selected: readonly number[] | undefined): Promise<LivePartition[]> {
+    const existing = this.#topic.partitions.length;
+    const count = copies.reduce((most, { partitions }) => Math.max(most, partitions.length), existing);
+    const all = Array.from({ length: count }, (_, partition) => ({ topic: this.#topic.name, partition }));
+    const wanted = all.filter(({ partition }) => selected?.includes(partition) ?? true);
+    const present = wanted.filter(({ partition }) => partition < existing);
+    const allBounds = await readBounds(this.#transfer.admin, present, { readCommitted: false });
+    const found: LivePartition[] = [];
+    await this.#transfer.inLanes([...wanted.entries()], async ([index, at], channel) => {
+      const bounds = allBounds[index] ?? EMPTY;
+      if (bounds.code !== ErrorCode.NONE) throw brokerError(`failed to find the end of ${nameOf(at)}`, bounds.code);
+      const intact: TopicCopy[] = [];
+      let loss: Loss | undefined;
+      for (const copy of copies) {
+        loss = await this.#findLoss(copy, at.partition, bounds, channel);
+        if (loss !== undefined) break;
+        intact.push(copy);
+      }
+      found[index] = { ...at, bounds, intact, loss };
+    });
+    return found;
+  }
+
+  async #findLoss(copy: TopicCopy, partition: number, bounds: Bounds, channel: string): Promise<Loss | undefined> {
+    const stored = copy.partitions[partition];
+    if (stored?.last === undefined) return undefined;
+    const records = stored.files.reduce((sum, file) => sum + file.records, 0);
+    // A copy that has grown since an earlier refill needs new sequence numbers, and so a new producer.
+    const producerId = restoreIdOf(`${this.#manifest.id} ${copy.number} refill ${records}`);
+    const target = targetOf(this.#transfer, copy, { partition, producerId, records });
+    // Retention and compaction remove records, but never move the end back or put another record in their place.
+    const isShorter = bounds.end <= stored.last.offset;
+    const wasTruncated = isShorter || (await this.#compareLast(copy, partition, channel)) === "different";
+    if (!wasTruncated && (await this.#writerOfLast(copy, partition, channel)) !== producerId) return undefined;
+    const comparison = new Comparison(this.#transfer, target);
+    await comparison.begin(bounds, channel);
+    return { copy, target, comparison };
+  }
+
+  /** Kafka 2.7.1 has no topic IDs, and a swap of the brokers changes them. */
+  async #hasOriginalRecord(copy: TopicCopy): Promise<boolean> {
+    const channel = "survey";
+    for (const { index } of this.#topic.partitions) {
+      if ((await this.#compareLast(copy, index, channel)) !== "same") continue;
+      return (await this.#writerOfLast(copy, index, channel)) !== producerIdOf(this.#manifest, copy);
+    }
+    return false;
+  }
+
+  async #compareLast(topic: TopicCopy, partition: number, channel: string): Promise<Continuity> {
+    const { admin, options } = this.#transfer;
+    const copy = topic.partitions[partition];
+    if (copy === undefined) return "unknown";
+    const directory = partitionDirectory(options.directory, topic, partition);
+    const source = { topic: topic.name, partition, directory, copy, leaderEpoch: undefined };
+    return compareLastRecord(admin.client, source, { channel, retryTimeoutMs: options.timeoutMs });
+  }
+
+  /** The producer ID of the live batch at the copy's last offset. */
+  async #writerOfLast(
+    { name: topic, partitions }: TopicCopy,
+    partition: number,
+    channel: string,
+  ): Promise<number | undefined> {
+    const { client } = this.#transfer.admin;
+    const { offset } = must(partitions[partition]?.last, "the copy's last batch");
+    const { bytes } = await fetchPartition(client, {
+      topic,
+      partition,
+      offset,
+      bytesMax: 1,
+      readCommitted: false,
+      channel,
+    });
+    if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) return undefined;
+    const producerId = batchProducerId(bytes, 0);
+    client.host.buffers.release(bytes);
+    return producerId;
+  }
+}

@@ -1,0 +1,138 @@
+import { outcomeText, type ConfigChange } from "../../kafka/client/cluster-admin.ts";
+import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+import { isRetentionSuspended } from "../../kafka/protocol/suspended-retention.ts";
+import { must } from "../../lib/assert.ts";
+import { forEach } from "../../lib/async/for-each.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
+import { isPlaceholder } from "../access-keys.ts";
+import { requireTopics, type Contents } from "../check.ts";
+import { readSettings, type TopicSettings } from "../cluster-reads.ts";
+import type { Manifest, TopicCopy } from "../format/manifest.ts";
+import { metadataAt, versionTimes, type BackupMetadata } from "../format/metadata.ts";
+import { hasRestoreMark } from "../restore-ids.ts";
+import { chosenConfigs, hasOwnConfigs, mergeConfigs, restorableConfigs, type Configs } from "../topic-configs.ts";
+import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
+import { restoreAccess } from "./access.ts";
+import type { RestoreOptions } from "./plan.ts";
+import { noticeSuspended } from "./target-configs.ts";
+
+/** Brings back the configs of existing topics, and the users, ACLs and quotas. Counts only what it has changed. */
+export async function restoreMetadata(
+  transfer: Transfer,
+  manifest: Manifest,
+  options: RestoreOptions,
+): Promise<Contents> {
+  const { manifest: version, credentials } = await selectVersion(transfer, manifest, options);
+  requireTopics(version, options);
+  if (options.topics === undefined) reportUnread(transfer, version);
+  const { clusterId } = await transfer.admin.cluster.cluster();
+  const copies = version.topics.filter(({ name }) => options.topics?.includes(name) ?? true);
+  const topics = await restoreConfigs(transfer, copies);
+  // Placeholders that the operator has removed would lock the applications out again.
+  const acls = version.acls.filter((acl) => !isPlaceholder(acl));
+  const access = await restoreAccess(
+    transfer,
+    { manifest: { ...version, acls }, credentials },
+    { clusterId, topics: options.topics, onLeftOut: (line) => transfer.problems.push(line) },
+  );
+  return { topics, partitions: 0, records: 0, bytes: 0, groups: 0, ...access };
+}
+
+async function selectVersion(
+  transfer: Transfer,
+  manifest: Manifest,
+  { directory, untilMs }: RestoreOptions,
+): Promise<BackupMetadata> {
+  const { disk } = transfer.admin.client.host;
+  const list = `odradek backup ${directory} --versions`;
+  const metadata = await metadataAt(disk, directory, manifest, untilMs);
+  if (metadata === undefined)
+    throw new OperationalError(
+      "ERR_BACKUP",
+      `--until: the backup has no metadata that old. List its versions with ${list}`,
+    );
+  transfer.notice(
+    `Restoring the metadata that the backup found at ${new Date(metadata.manifest.startedMs).toISOString()}.`,
+  );
+  const earlier = (await versionTimes(disk, directory, manifest)).length - 1;
+  if (untilMs === undefined && earlier > 0)
+    transfer.notice(`The backup also has ${counted(earlier, "earlier version")}, which --until selects. See ${list}`);
+  return metadata;
+}
+
+function reportUnread(transfer: Transfer, version: BackupMetadata["manifest"]): void {
+  for (const kind of ["acls", "users", "quotas"] as const) {
+    const failure = version.problems.find((line) => line.toLowerCase().startsWith(`the ${kind} were not copied`));
+    if (failure === undefined) continue;
+    const wasReadEarlier = version.readMs[kind] !== undefined || version[kind].length > 0;
+    if (wasReadEarlier) transfer.notice(`${failure} Those of an earlier run are restored.`);
+    else transfer.problems.push(`${failure} Choose another version with --until.`);
+  }
+}
+
+/** Returns the number of topics that it has changed. */
+async function restoreConfigs(transfer: Transfer, copies: readonly TopicCopy[]): Promise<number> {
+  const { admin } = transfer;
+  const listed = new Map((await admin.cluster.topics({ internal: true })).map((topic) => [topic.name, topic]));
+  const absent = copies.map(({ name }) => name).filter((name) => !listed.has(name));
+  if (absent.length > 0) {
+    const line = `The cluster has no topic ${someOf(absent)}. Restore each with --topic and without --metadata-only.`;
+    if (transfer.options.topics === undefined) transfer.notice(line);
+    else transfer.problems.push(line);
+  }
+  const existing = copies.filter(({ name }) => listed.has(name));
+  const allSettings = await readSettings(
+    admin,
+    existing.map(({ name }) => name),
+  );
+  const suspended: string[] = [];
+  let changed = 0;
+  await forEach(existing, REQUESTS_AT_ONCE, async (copy) => {
+    const { name } = copy;
+    const fail = (reason: string): void =>
+      void transfer.problems.push(`The configs of topic ${name} were not restored: ${reason}.`);
+    const settings = must(allSettings.get(name), "the topic's configs");
+    const obstacle = obstacleOf(copy, settings);
+    if (obstacle !== undefined) return fail(obstacle);
+    const stored = restorableConfigs(copy, listed.get(name)?.partitions[0]?.replicas.length ?? 1);
+    const merged = mergeConfigs(settings, stored);
+    const changes = changesBetween(settings.overrides, merged);
+    if (changes.length > 0) {
+      // One request, so that a new cleanup.policy never applies without the suspension.
+      const outcome = await admin.cluster.alterConfigs({ type: "topic", name }, changes);
+      if (outcome.code !== ErrorCode.NONE) return fail(outcomeText(outcome));
+      changed++;
+    }
+    describeChanges(transfer, name, chosenConfigs(settings.overrides), chosenConfigs(stored));
+    if (isRetentionSuspended(merged)) suspended.push(name);
+  });
+  noticeSuspended(transfer, suspended);
+  return changed;
+}
+
+function obstacleOf(copy: TopicCopy, { code, overrides }: TopicSettings): string | undefined {
+  if (code !== ErrorCode.NONE) return `the broker returned ${errorName(code)}`;
+  if (hasRestoreMark(overrides)) return "a restore of its records is unfinished. Finish that first";
+  if (!hasOwnConfigs(copy)) return "this version of the metadata lacks them. Choose another with --until";
+  return undefined;
+}
+
+function changesBetween(present: Configs, wanted: Configs): ConfigChange[] {
+  const differing = Object.keys({ ...present, ...wanted }).filter((name) => present[name] !== wanted[name]);
+  return differing.map((name) => {
+    const value = wanted[name];
+    return value === undefined ? { kind: "delete", name } : { kind: "set", name, value };
+  });
+}
+
+function describeChanges(transfer: Transfer, topic: string, before: Configs, stored: Configs): void {
+  const set = Object.entries(stored)
+    .filter(([key, value]) => before[key] !== value)
+    .map(([key, value]) => (key in before ? `${key}=${value} (was ${before[key]})` : `${key}=${value}`));
+  const kept = Object.entries(before)
+    .filter(([key]) => !(key in stored))
+    .map(([key, value]) => `${key}=${value}`);
+  if (set.length > 0) transfer.notice(`Topic ${topic} gets ${set.join(", ")}.`);
+  if (kept.length > 0) transfer.notice(`Topic ${topic} keeps ${kept.join(", ")}, which the backup does not have.`);
+}
