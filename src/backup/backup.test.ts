@@ -306,3 +306,17 @@ test("restores a stored backup of format 1", async () => {
   expect(await target.offsets("readers")).toBe("orders-0@1");
   expect(await target.configs("orders")).toEqual({ "retention.ms": "-1" });
 });
+
+test.each([
+  ["share a machine", true, 1],
+  ["share only a rack", false, 2],
+])("counts the machines of two brokers that %s", async (_, isOneMachine, replicas) => {
+  const targetSettings = ["broker.rack=a", `odradek.one.replica.per.rack=${isOneMachine}`];
+  const { source, target, world } = await backupClusters({ source: 2, target: 2, targetSettings });
+  await source.succeed("topics create t --partitions 1 --replication-factor 2 --config min.insync.replicas=2");
+  await source.succeed("backup /b");
+  await target.succeed("restore /b");
+  const [topic] = await world.settle(target.admin.cluster.topics({ internal: false }));
+  expect(topic.partitions[0].replicas).toHaveLength(replicas);
+  expect(await target.configs("t")).toEqual({ "min.insync.replicas": String(replicas) });
+});

@@ -108,12 +108,14 @@ export function newestVersion(manifest: Manifest, credentials: readonly UserCred
 }
 
 /** Up to 0.6.0, a run recorded only its failures, and a cluster without an authorizer looked like one without ACLs. */
-function inferReadTimes({ startedMs, problems, reports = [], acls }: Manifest): ReadTimes {
+function inferReadTimes({ startedMs, problems, reports = [], acls, users }: Manifest): ReadTimes {
   const lines = [...problems, ...reports.flatMap(({ warnings }) => warnings)];
   const wasRead = (what: string): boolean => !lines.some((line) => line.startsWith(`The ${what} were not copied`));
   const times: ReadTimes = {};
   if (wasRead("ACLs") && acls.length > 0) times.acls = startedMs;
   if (wasRead("users")) times.users = startedMs;
+  const hasPasswords = users.every(({ copied }) => copied) && wasRead("passwords of these users");
+  if (wasRead("users") && hasPasswords) times.passwords = startedMs;
   if (wasRead("quotas")) times.quotas = startedMs;
   return times;
 }

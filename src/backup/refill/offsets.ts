@@ -1,4 +1,5 @@
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
+import { must } from "../../lib/assert.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import type { GroupOffset } from "../format/manifest.ts";
 import { commitOffsets, committedOffsets } from "../restore/groups.ts";
@@ -50,16 +51,21 @@ export class RefillOffsets {
       this.#stage(live, { ...one, offset: Math.min(one.offset, live.bounds.end) });
   }
 
-  /** The offsets that still count records as the copy does. Names the groups that will read the whole refill. */
+  /** The offsets that the refill must set. Names the groups that keep theirs. */
   findOutdated(live: LivePartition, loss: Loss): GroupOffset[] {
-    if (loss.comparison.hasBegun) return [];
+    const { hasBegun, end } = loss.comparison;
     const committed = [...(this.#committed.get(nameOf(live))?.values() ?? [])];
-    const outdated = this.#missing(live, loss.copy.groups);
-    for (const one of committed.filter(({ metadata }) => metadata !== translationMark(loss))) {
-      if (one.offset > loss.comparison.end) outdated.push(one);
+    const outdated = hasBegun ? [] : this.#missing(live, loss.copy.groups);
+    for (const one of committed) {
+      const isMarked = one.metadata === translationMark(loss);
+      const isTranslated = isMarked || (hasBegun && one.offset > end);
+      if (isTranslated) {
+        // The earlier run did not reckon with newer records.
+        if (this.#options.append === true) outdated.push(one);
+      } else if (one.offset > end) outdated.push(one);
       else
         this.#transfer.notice(
-          `Group ${one.group} stays at offset ${one.offset} of ${nameOf(live)}, and will read all refilled records.`,
+          `Group ${one.group} stays at offset ${one.offset} of ${nameOf(live)}, and will read the refilled records.`,
         );
     }
     return outdated;
@@ -74,7 +80,7 @@ export class RefillOffsets {
   ): void {
     const positionOf = new Map(positions.map(({ group, offset }) => [group, offset]));
     for (const one of outdated) {
-      const offset = translate(loss, one.offset, positionOf.get(one.group) ?? 0);
+      const offset = this.#translate(loss, one.offset, must(positionOf.get(one.group), "the group's position"));
       this.#stage(live, offset === one.offset ? one : { ...one, offset, metadata: translationMark(loss) });
     }
   }
@@ -87,6 +93,13 @@ export class RefillOffsets {
       else for (const one of offsets) result.failed.add(nameOf(one));
     });
     return result;
+  }
+
+  #translate({ comparison }: Loss, offset: number, position: number): number {
+    if (offset <= comparison.survivedEnd) return offset;
+    // Newer records, which the group has not read, may lie anywhere among the refilled ones.
+    if (this.#options.append === true) return comparison.survivedEnd;
+    return comparison.end + position - comparison.position;
   }
 
   /** Of each group that has no offset in the partition, the first of the `stored` ones. */
@@ -107,13 +120,6 @@ export class RefillOffsets {
     offsets.push({ topic: live.topic, partition, offset, metadata });
     this.#staged.set(group, offsets);
   }
-}
-
-function translate({ comparison }: Loss, offset: number, position: number): number {
-  if (offset <= comparison.survivedEnd) return offset;
-  // The group has not read the newer records, which lie before the refilled ones.
-  if (comparison.newerRecords > 0) return comparison.survivedEnd;
-  return comparison.end + position - comparison.position;
 }
 
 /** The metadata of a translated offset, so that a repeated run does not translate it again. */

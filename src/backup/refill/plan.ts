@@ -89,7 +89,10 @@ async function obstacleOf(
   if (comparison.newerRecords > 0) {
     const newer = `it has ${counted(comparison.newerRecords, "newer record")}`;
     if (isCompacted(topic))
-      return `${newer}, which compaction would replace with older values. Restore the topic into another cluster, and copy the missing keys`;
+      return (
+        `${newer}, which compaction would replace with older values. ` +
+        "Restore the topic into another cluster, and copy the missing keys"
+      );
     return append === true ? undefined : `${newer}. Add --append to write the old records behind the newer ones`;
   }
   if (comparison.hasBegun) return undefined;

@@ -36,7 +36,8 @@ export async function refill(
     const line = `${nameOf(one.target)} was refilled with ${counted(reached - from, "record")}`;
     if (isDisturbed(one))
       transfer.problems.push(
-        `${line}, but another producer wrote to it meanwhile. Some old records may lie behind newer ones.`,
+        `${line}, but another producer wrote to it meanwhile. Old and newer records are mixed from offset ` +
+          `${one.comparison.survivedEnd} on, so reset its groups to that offset.`,
       );
     else transfer.notice(`${line}.`);
   });

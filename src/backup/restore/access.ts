@@ -132,7 +132,7 @@ async function restoreAcls(transfer: Transfer, acls: readonly Acl[], { onLeftOut
     if ([...listed, ...missing].some(isPlaceholder))
       transfer.notice(
         `The ACLs of ${PLACEHOLDER_PRINCIPAL} still close the resources that have no others. Check your ACLs with ` +
-          "odradek acls list, and then remove those of that user.",
+          `odradek acls list, and then run odradek acls remove --principal ${PLACEHOLDER_PRINCIPAL} --yes`,
       );
     return missing.length;
   } catch (error) {

@@ -80,6 +80,7 @@ export async function updateAccess(
   const copied = new Set(inFile.map(({ name }) => name));
   manifest.users = names.map((name) => ({ name, copied: copied.has(name) }));
   const missed = names.filter((name) => !fresh.has(name));
+  if (missed.length === 0) manifest.readMs = { ...manifest.readMs, passwords: manifest.startedMs };
   if (missed.length > 0)
     transfer.warn(
       `The passwords of these users were not copied: ${missed.join(", ")}. Only ZooKeeper gives them out: ` +
