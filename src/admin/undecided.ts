@@ -22,7 +22,7 @@ const TEXT_BYTES_MAX = 60;
 const FETCH_BYTES = 1024 * 1024;
 
 /** A transaction whose marker may have been in damaged bytes, with the records that its outcome applies to. */
-export interface UndecidedTransaction extends TopicPartition {
+export interface UndecidedDescription extends TopicPartition {
   readonly producerId: number;
   readonly startOffset: number;
   /** The first offset that was lost. */
@@ -37,8 +37,8 @@ export interface UndecidedTransaction extends TopicPartition {
 }
 
 /** Oldest first. */
-export async function describeUndecided(admin: Admin, at: TopicPartition): Promise<UndecidedTransaction[]> {
-  const described: UndecidedTransaction[] = [];
+export async function describeUndecided(admin: Admin, at: TopicPartition): Promise<UndecidedDescription[]> {
+  const described: UndecidedDescription[] = [];
   for (const entry of await undecidedIn(admin, at)) described.push(await withRecords(admin, entry));
   return described;
 }
@@ -48,7 +48,7 @@ export async function decideTransaction(
   admin: Admin,
   at: TopicPartition & { readonly startOffset: number },
   outcome: Outcome,
-): Promise<UndecidedTransaction> {
+): Promise<UndecidedDescription> {
   const all = await undecidedIn(admin, at);
   const entry = all.find(({ currentTxnStartOffset }) => currentTxnStartOffset === at.startOffset);
   if (entry === undefined)
@@ -77,15 +77,15 @@ async function undecidedIn(admin: Admin, at: TopicPartition): Promise<ActiveProd
   return producers.filter(({ coordinatorEpoch }) => isUndecidedTag(coordinatorEpoch));
 }
 
-async function withRecords({ client }: Admin, entry: ActiveProducer): Promise<UndecidedTransaction> {
+async function withRecords({ client }: Admin, entry: ActiveProducer): Promise<UndecidedDescription> {
   const { topic, partition, producerId, currentTxnStartOffset: startOffset } = entry;
   const gapOffset = decodeGapOffset(startOffset, entry.lastSequence);
-  const records: UndecidedTransaction["records"][number][] = [];
+  const records: UndecidedDescription["records"][number][] = [];
   const textOf = (bytes: Buffer | null): string | null => bytes?.toString("utf8", 0, TEXT_BYTES_MAX) ?? null;
   const [earliest] = await partitionOffsets(client, [{ topic, partition, at: "earliest" }]);
   const [latest] = await partitionOffsets(client, [{ topic, partition, at: "latest" }]);
   let recordCount = 0;
-  let nextMarker: UndecidedTransaction["nextMarker"] = null;
+  let nextMarker: UndecidedDescription["nextMarker"] = null;
   for (
     let offset = Math.max(startOffset, earliest?.offset ?? 0), from = -1;
     from < offset && offset < Math.max(gapOffset, latest?.offset ?? 0) && nextMarker === null;

@@ -12,7 +12,7 @@ import { verifiedPids, type ClusterPids, type LockContent } from "./lock-holder.
 const NAME = "odradek.lock";
 
 /** Holds only process ids that are proven to be the cluster's, and valid in this process's pid namespace. */
-export type RunningCluster = ClusterPids | typeof UNIDENTIFIED;
+export type LockedCluster = ClusterPids | typeof UNIDENTIFIED;
 const UNIDENTIFIED = { pid: undefined, nodes: {} as ClusterPids["nodes"] } as const;
 
 /** Why a running cluster has no process ids. */
@@ -67,7 +67,7 @@ export class ClusterLock {
   }
 }
 
-export function alreadyRunning(directory: string, { pid }: RunningCluster): OperationalError {
+export function alreadyRunning(directory: string, { pid }: LockedCluster): OperationalError {
   const stop =
     pid === undefined
       ? `, and ${UNIDENTIFIED_REASON}: stop it where it was started`
@@ -83,7 +83,7 @@ const VERIFY_TRIES = 3;
 const READ_RETRY_MS = 10;
 
 /** Undefined if no supervisor runs in that directory. */
-export async function runningCluster(directory: string): Promise<RunningCluster | undefined> {
+export async function runningCluster(directory: string): Promise<LockedCluster | undefined> {
   const path = join(directory, NAME);
   let unverified = 0;
   for (let tries = 0; tries < READ_TRIES; tries++) {

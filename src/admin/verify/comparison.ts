@@ -5,15 +5,15 @@ import { Markers } from "./markers.ts";
 import type { ReplicaReader } from "./replica-reader.ts";
 import { isSameRecord, type Copy, type StoredBatch } from "./stored-batch.ts";
 
-export type Replica = Pick<ReplicaReader, "broker" | "head" | "drop" | "covers">;
+export type ComparedReplica = Pick<ReplicaReader, "broker" | "head" | "drop" | "covers">;
 
 interface Head {
-  readonly replica: Replica;
+  readonly replica: ComparedReplica;
   readonly batch: StoredBatch;
 }
 
 export interface ComparisonOptions {
-  readonly replicas: readonly Replica[];
+  readonly replicas: readonly ComparedReplica[];
   /** Records from this offset on are not compared. They only supersede earlier ones. */
   readonly endOffset: number;
   readonly differences: Differences;

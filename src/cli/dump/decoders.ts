@@ -12,7 +12,7 @@ export interface DecodedRecord {
 }
 
 /** Throws ERR_FORMAT if the record is not of the decoder's format. */
-export type RecordDecoder = (key: Buffer | null, value: Buffer | null) => DecodedRecord;
+export type DumpDecoder = (key: Buffer | null, value: Buffer | null) => DecodedRecord;
 
 export const DELETED = "<DELETE>";
 
@@ -26,7 +26,7 @@ export const FIELD_DECODERS: ReadonlyMap<string, FieldFormatter | undefined> = n
   ["kafka.serializer.LongDecoder", deserializerNamed(`${DESERIALIZERS}.LongDeserializer`)],
 ]);
 
-export function fieldsDecoder(showKey: FieldFormatter, showValue: FieldFormatter): RecordDecoder {
+export function fieldsDecoder(showKey: FieldFormatter, showValue: FieldFormatter): DumpDecoder {
   return (key, value) => ({
     key: key === null ? null : showKey(key),
     payload: value === null ? null : showValue(value),

@@ -22,7 +22,7 @@ import {
 } from "../../kafka/records/batch.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
-import type { RecordDecoder } from "./decoders.ts";
+import type { DumpDecoder } from "./decoders.ts";
 import { Findings, type DumpOutput } from "./dump-output.ts";
 import { baseOffsetOf, DECOMPRESSED_BYTES_MAX, SegmentFile } from "./segment-file.ts";
 
@@ -30,7 +30,7 @@ export interface SegmentDump {
   /** Whether to print a line for each record. */
   readonly deep: boolean;
   /** Undefined omits keys and values. */
-  readonly decoder: RecordDecoder | undefined;
+  readonly decoder: DumpDecoder | undefined;
 }
 
 const CODEC_NAMES = new Map<number, string>(Object.entries(Codec).map(([name, id]) => [id, name.toUpperCase()]));
@@ -108,7 +108,7 @@ function checksumText(bytes: Buffer, at: number, size: number): string {
 function printRecord(
   batch: Buffer,
   reader: RecordReader,
-  decoder: RecordDecoder | undefined,
+  decoder: DumpDecoder | undefined,
   output: DumpOutput,
 ): string | undefined {
   const { offset, timestamp } = reader;

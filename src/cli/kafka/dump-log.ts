@@ -6,7 +6,7 @@ import {
   decodeTransactionRecord,
   FIELD_DECODERS,
   fieldsDecoder,
-  type RecordDecoder,
+  type DumpDecoder,
 } from "../dump/decoders.ts";
 import { dumpOffsetIndex, dumpSnapshot, dumpTimeIndex, dumpTxnIndex, type IndexDump } from "../dump/dump-indexes.ts";
 import { DumpOutput, type Findings } from "../dump/dump-output.ts";
@@ -97,7 +97,7 @@ function fileDumper(options: GivenOptions, io: ToolIo, output: DumpOutput): (pat
   };
 }
 
-function decoderOf(options: GivenOptions): RecordDecoder | undefined {
+function decoderOf(options: GivenOptions): DumpDecoder | undefined {
   if (options.has("offsets-decoder")) return decodeOffsetsRecord;
   if (options.has("transaction-log-decoder")) return decodeTransactionRecord;
   if (!["print-data-log", "key-decoder-class", "value-decoder-class"].some((name) => options.has(name)))

@@ -1,6 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { OPEN_STATES, type AbortPlan, type OpenTransaction, type StableOffset } from "../../admin/transactions.ts";
-import type { UndecidedTransaction } from "../../admin/undecided.ts";
+import type { UndecidedDescription } from "../../admin/undecided.ts";
 import type { DescribedTransaction, ListedTransaction } from "../../kafka/client/transaction-admin.ts";
 import { fittedTable, type Cell } from "./table.ts";
 
@@ -63,7 +63,7 @@ export function stableOffsetLines(partitions: readonly StableOffset[]): string[]
   );
 }
 
-export function undecidedLines(undecided: readonly UndecidedTransaction[]): string[] {
+export function undecidedLines(undecided: readonly UndecidedDescription[]): string[] {
   return undecided.flatMap(
     ({ producerId, startOffset, gapOffset, wasIndexedAsAborted, nextMarker, recordCount, records }) => [
       `start offset ${startOffset}: the transaction of producer ${producerId} has ${recordCount} ` +

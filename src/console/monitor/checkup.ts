@@ -5,7 +5,7 @@ import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
-import { healthOf, type Sample } from "./sample.ts";
+import { healthOf, type ClusterSample } from "./sample.ts";
 
 export interface CheckupResult {
   readonly atMs: number;
@@ -30,7 +30,7 @@ export class Checkup {
     this.#target = target;
   }
 
-  async resultFor(sample: Sample): Promise<CheckupResult> {
+  async resultFor(sample: ClusterSample): Promise<CheckupResult> {
     const state = JSON.stringify([
       healthOf(sample),
       sample.partitions.length,
@@ -45,7 +45,7 @@ export class Checkup {
   }
 
   /** A thorough survey would also try the quorum and election ports, which members log as warnings. */
-  async #examine(state: string, { brokers }: Sample): Promise<CheckupResult> {
+  async #examine(state: string, { brokers }: ClusterSample): Promise<CheckupResult> {
     const live = brokers.flatMap((broker) => (broker.state === "up" && broker.address ? [broker.address] : []));
     const target = { ...this.#target, bootstrap: live.length > 0 ? live : this.#target.bootstrap };
     const cluster = await surveyCluster(this.#host, target, { timeoutMs: TIMEOUT_MS, thorough: false });

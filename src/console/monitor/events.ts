@@ -3,7 +3,7 @@ import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { epochOf } from "./members.ts";
-import { healthOf, responds, type BrokerState, type MemberRole, type Sample } from "./sample.ts";
+import { healthOf, responds, type BrokerState, type MemberRole, type ClusterSample } from "./sample.ts";
 
 const PARTITION_CHANGES = ["leaders-moved", "leaders-lost", "leaders-restored", "isr-left", "isr-joined"] as const;
 
@@ -36,7 +36,7 @@ const EVENTS_MAX = 200;
 const MERGE_MS = 3000;
 
 /** What happened between two samples, causes before effects. The number of changes does not grow with the partitions. */
-export function changesBetween(before: Sample, after: Sample): Change[] {
+export function changesBetween(before: ClusterSample, after: ClusterSample): Change[] {
   const changes: Change[] = [];
   for (const { id, address, role, stats } of after.members) {
     const old = before.members.find((member) => formatAddress(member.address) === formatAddress(address));
@@ -55,7 +55,7 @@ export function changesBetween(before: Sample, after: Sample): Change[] {
   return changes;
 }
 
-function partitionChanges(before: Sample, after: Sample): PartitionsChange[] {
+function partitionChanges(before: ClusterSample, after: ClusterSample): PartitionsChange[] {
   const old = new Map(before.partitions.map((one) => [partitionName(one), one]));
   const groups = new Map<string, PartitionsChange>();
   for (const { topic, partition, leader, isr } of after.partitions) {

@@ -2,7 +2,7 @@ import type { Timer } from "../../host/clock.ts";
 import { settled, toError } from "../../lib/error.ts";
 import type { StorageReading } from "./broker-reader.ts";
 import { changesBetween, withChanges, type Change, type TimelineEvent } from "./events.ts";
-import type { Sample } from "./sample.ts";
+import type { ClusterSample } from "./sample.ts";
 import { Sampler, type SamplerOptions } from "./sampler.ts";
 import { ThroughputMeter, type Rate } from "./throughput.ts";
 
@@ -12,7 +12,7 @@ export interface MonitorOptions extends SamplerOptions {
 }
 
 export interface Observation {
-  readonly sample: Sample;
+  readonly sample: ClusterSample;
   readonly storage: ReadonlyMap<number, StorageReading>;
   /** Oldest first. */
   readonly history: readonly { readonly atMs: number; readonly rates: readonly Rate[] }[];
@@ -32,11 +32,11 @@ export class ClusterMonitor {
   readonly #options: MonitorOptions;
   readonly #sampler: Sampler;
   readonly #meter = new ThroughputMeter();
-  #sample: Sample | undefined;
+  #sample: ClusterSample | undefined;
   #storage: Observation["storage"] = new Map();
   #history: Observation["history"] = [];
   #timeline: Observation["timeline"] = [];
-  #round: Promise<Sample> | undefined;
+  #round: Promise<ClusterSample> | undefined;
   #timer: Timer | undefined;
   #askedAtMs = -Infinity;
   #storageAtMs = -Infinity;
@@ -74,7 +74,7 @@ export class ClusterMonitor {
     return this.#options.host.clock.monotonicMs() - this.#askedAtMs < WATCHED_FOR_MS;
   }
 
-  #refresh(): Promise<Sample> {
+  #refresh(): Promise<ClusterSample> {
     this.#timer?.cancel();
     this.#round ??= this.#takeSample().finally(() => {
       this.#round = undefined;
@@ -94,7 +94,7 @@ export class ClusterMonitor {
     });
   }
 
-  async #takeSample(): Promise<Sample> {
+  async #takeSample(): Promise<ClusterSample> {
     const { clock } = this.#options.host;
     const sample = await this.#sampler.sample();
     if (clock.monotonicMs() - this.#storageAtMs >= STORAGE_INTERVAL_MS) {

@@ -1,6 +1,6 @@
 import { isLoopback } from "../../lib/network/address.ts";
 import type { Observation } from "./monitor.ts";
-import type { BrokerSample, MemberSample, PartitionSample, Sample } from "./sample.ts";
+import type { BrokerSample, MemberSample, PartitionSample, ClusterSample } from "./sample.ts";
 
 /** A broker and the member that shares its machine, or one of them alone. */
 export interface NodeSample {
@@ -9,7 +9,7 @@ export interface NodeSample {
 }
 
 /** Pairs by host where that is unambiguous, and otherwise by id. */
-export function nodesOf({ brokers, members }: Pick<Sample, "brokers" | "members">): NodeSample[] {
+export function nodesOf({ brokers, members }: Pick<ClusterSample, "brokers" | "members">): NodeSample[] {
   const machine = (host: string | undefined): string | undefined =>
     host !== undefined && isLoopback(host) ? "localhost" : host?.toLowerCase();
   const alone = new Set(members);

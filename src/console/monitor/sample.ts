@@ -10,7 +10,7 @@ import type { Address } from "../../lib/network/address.ts";
 import type { MemberMode } from "../../zookeeper/client/four-letter-word.ts";
 
 /** The state of a cluster at one moment. */
-export interface Sample {
+export interface ClusterSample {
   readonly atMs: number;
   readonly clusterId: string | null;
   readonly controller: number | null;
@@ -77,7 +77,7 @@ export function leads({ role }: MemberSample): boolean {
   return role === "leader" || role === "standalone";
 }
 
-export function healthOf({ brokers, members, partitions, controller, fullBrokers = [] }: Sample): Health {
+export function healthOf({ brokers, members, partitions, controller, fullBrokers = [] }: ClusterSample): Health {
   return {
     level: healthLevel({
       services: [...members.map(({ stats }) => stats !== null), ...brokers.map(({ state }) => state === "up")],

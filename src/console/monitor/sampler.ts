@@ -10,7 +10,7 @@ import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { BrokerReader, type Connect, type StorageReading } from "./broker-reader.ts";
 import { readMember, readMemberId, type MemberReading } from "./members.ts";
 import { Probe } from "./probe.ts";
-import type { BrokerSample, PartitionSample, Sample } from "./sample.ts";
+import type { BrokerSample, PartitionSample, ClusterSample } from "./sample.ts";
 
 export interface SamplerOptions {
   readonly host: Host;
@@ -71,7 +71,7 @@ export class Sampler {
     });
   }
 
-  async sample(): Promise<Sample> {
+  async sample(): Promise<ClusterSample> {
     const { host } = this.#options;
     const members = within(
       host.timers,

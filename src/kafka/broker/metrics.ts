@@ -1,7 +1,7 @@
 import type { Clock, Timers } from "../../host/clock.ts";
 import { forEachInTurns } from "../../host/wait.ts";
 import { family, labels, single, summary, type Family, type Histogram, type Sample } from "../../lib/metrics.ts";
-import type { ControllerContext, Partition as ControlledPartition } from "../controller/context.ts";
+import type { ControllerContext, ControllerPartition } from "../controller/context.ts";
 import type { Controller } from "../controller/controller.ts";
 import type { GroupCoordinator } from "../coordinators/group/group-coordinator.ts";
 import { cleanerFamilies } from "../log/cleaner/metrics.ts";
@@ -346,7 +346,7 @@ function controllerFamilies({ controller }: BrokerSources): Family[] {
 }
 
 /** Counts the matching partitions of topics that are not being deleted. */
-function countUndeleted(context: ControllerContext, test: (partition: ControlledPartition) => boolean): number {
+function countUndeleted(context: ControllerContext, test: (partition: ControllerPartition) => boolean): number {
   return context.partitionsWhere((partition) => !context.deletionQueued.has(partition.topic) && test(partition)).length;
 }
 

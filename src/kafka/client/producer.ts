@@ -87,7 +87,7 @@ interface Queue extends TopicPartition {
   ready: number;
   delivering: boolean;
   linger: Timer | undefined;
-  identity: Identity;
+  identity: ProducerIdentity;
   sequence: number;
 }
 
@@ -102,7 +102,7 @@ interface Topic {
 }
 
 /** The producer ID and epoch written into batches. */
-export interface Identity {
+export interface ProducerIdentity {
   readonly producerId: number;
   readonly producerEpoch: number;
 }
@@ -111,12 +111,12 @@ export interface Identity {
 export interface TransactionLink {
   readonly transactionalId: string;
   /** Adds the partition to the open transaction. Returns the same object for as long as the epoch lasts. */
-  enlist(partition: TopicPartition): Promise<Identity>;
+  enlist(partition: TopicPartition): Promise<ProducerIdentity>;
   /** Whether the open transaction can no longer commit, so that retries are pointless. */
   isDoomed(): boolean;
 }
 
-const NO_IDENTITY: Identity = { producerId: NO_PRODUCER_ID, producerEpoch: NO_PRODUCER_EPOCH };
+const NO_IDENTITY: ProducerIdentity = { producerId: NO_PRODUCER_ID, producerEpoch: NO_PRODUCER_EPOCH };
 /** An upper bound on a record's lengths, deltas and attributes. */
 const RECORD_OVERHEAD_BYTES = 21;
 const HEADER_OVERHEAD_BYTES = 10;
@@ -164,7 +164,7 @@ export class Producer {
   readonly #posted = new Set<number>();
   readonly #drained: (() => void)[] = [];
   readonly #flushed: (() => void)[] = [];
-  #identity: Promise<Identity> | undefined;
+  #identity: Promise<ProducerIdentity> | undefined;
   /** False once the cluster has refused idempotence. */
   #idempotent: boolean;
   #bufferedBytes = 0;
@@ -499,7 +499,7 @@ export class Producer {
     }
   }
 
-  async #newIdentity(): Promise<Identity> {
+  async #newIdentity(): Promise<ProducerIdentity> {
     const client = this.#client;
     const what = "failed to get a producer ID";
     // The batch is retried too, and only one of the two may spend its time.

@@ -12,7 +12,7 @@ import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { encodeOutcome, type Outcome } from "../protocol/extensions.ts";
 import { perTopic } from "./group-offsets.ts";
 import { brokerError, isCoordinatorMoving, isLeaderMoving, retryCause, type KafkaClient } from "./kafka-client.ts";
-import type { Identity } from "./producer.ts";
+import type { ProducerIdentity } from "./producer.ts";
 
 export interface ListedTransaction {
   readonly transactionalId: string;
@@ -184,7 +184,7 @@ export class TransactionAdmin {
   }
 
   /** Takes over the id with a new epoch. Resolves once the coordinator has ended the id's open transaction. */
-  async fence({ transactionalId, timeoutMs: transactionTimeoutMs }: DescribedTransaction): Promise<Identity> {
+  async fence({ transactionalId, timeoutMs: transactionTimeoutMs }: DescribedTransaction): Promise<ProducerIdentity> {
     const { response } = await this.#client.sendToCoordinator(
       { transactionalId },
       initProducerId,

@@ -12,7 +12,7 @@ import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { VersionBounds } from "./api-negotiation.ts";
 import { offsetsPerTopic, perTopic, type GroupMetadata, type OffsetToCommit } from "./group-offsets.ts";
 import { brokerError, isCoordinatorMoving, type CoordinatorKey, type KafkaClient } from "./kafka-client.ts";
-import { Producer, type Identity, type ProducerOptions, type RecordToSend, type Sent } from "./producer.ts";
+import { Producer, type ProducerIdentity, type ProducerOptions, type RecordToSend, type Sent } from "./producer.ts";
 
 export interface TransactionalProducerOptions extends Omit<ProducerOptions, "acks" | "idempotent"> {
   readonly transactionalId: string;
@@ -27,10 +27,10 @@ export interface TransactionalProducerOptions extends Omit<ProducerOptions, "ack
  * - `committing`, `aborting`: the outcome is not known yet. Only the same call may be repeated.
  * - `failed`: the producer was fenced or is not authorized. Every call rejects.
  */
-export type TransactionState = "new" | "ready" | "open" | "doomed" | "committing" | "aborting" | "failed";
+export type TransactionalProducerState = "new" | "ready" | "open" | "doomed" | "committing" | "aborting" | "failed";
 
 interface Transaction {
-  readonly identity: Identity;
+  readonly identity: ProducerIdentity;
   /** By partition name: resolves once the coordinator has added the partition. */
   readonly partitions: Map<string, Promise<void>>;
   /** The partitions for the next AddPartitionsToTxn request. */
@@ -80,8 +80,8 @@ export class TransactionalProducer {
   readonly #client: KafkaClient;
   readonly #options: TransactionalProducerOptions;
   readonly #producer: Producer;
-  #phase: Exclude<TransactionState, "doomed" | "failed"> = "new";
-  #identity: Identity | undefined;
+  #phase: Exclude<TransactionalProducerState, "doomed" | "failed"> = "new";
+  #identity: ProducerIdentity | undefined;
   #transaction: Transaction | undefined;
   #fatal: Error | undefined;
   /**
@@ -104,13 +104,13 @@ export class TransactionalProducer {
     );
   }
 
-  get state(): TransactionState {
+  get state(): TransactionalProducerState {
     if (this.#fatal !== undefined) return "failed";
     return this.#phase === "open" && this.#transaction?.failure !== undefined ? "doomed" : this.#phase;
   }
 
   /** Undefined before `init`. */
-  get identity(): Identity | undefined {
+  get identity(): ProducerIdentity | undefined {
     return this.#identity;
   }
 
@@ -162,7 +162,7 @@ export class TransactionalProducer {
   }
 
   /** Adds partitions to the transaction, for a caller that writes to them itself with the returned identity. */
-  async addPartitions(partitions: readonly TopicPartition[]): Promise<Identity> {
+  async addPartitions(partitions: readonly TopicPartition[]): Promise<ProducerIdentity> {
     const { identity } = this.#open("add partitions");
     await Promise.all(partitions.map((partition) => this.#enlist(partition)));
     return identity;
@@ -233,7 +233,7 @@ export class TransactionalProducer {
     return this.#producer.close();
   }
 
-  #expect(action: string, ...states: readonly TransactionState[]): void {
+  #expect(action: string, ...states: readonly TransactionalProducerState[]): void {
     if (this.#fatal !== undefined) throw this.#fatal;
     if (!states.includes(this.state))
       throw new OperationalError(
@@ -243,7 +243,7 @@ export class TransactionalProducer {
       );
   }
 
-  #current(action: string, ...states: readonly TransactionState[]): Transaction {
+  #current(action: string, ...states: readonly TransactionalProducerState[]): Transaction {
     this.#expect(action, ...states);
     return must(this.#transaction, "transaction");
   }
@@ -274,7 +274,7 @@ export class TransactionalProducer {
     this.#mustBump = false;
   }
 
-  async #enlist({ topic, partition }: TopicPartition): Promise<Identity> {
+  async #enlist({ topic, partition }: TopicPartition): Promise<ProducerIdentity> {
     const transaction = must(this.#transaction, "transaction");
     if (transaction.failure !== undefined) throw transaction.failure;
     const name = `${topic}-${partition}`;

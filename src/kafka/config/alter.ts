@@ -16,7 +16,7 @@ export interface NamedValue {
 }
 
 /** One entry of IncrementalAlterConfigs. */
-export interface ConfigChange extends NamedValue {
+export interface RequestedConfigChange extends NamedValue {
   readonly configOperation: number;
 }
 
@@ -41,7 +41,7 @@ export function alterTopicConfigs(entries: readonly NamedValue[]): AlterOutcome 
 /** IncrementalAlterConfigs changes some of the topic's configs and keeps the others. */
 export function changeTopicConfigs(
   current: ReadonlyMap<string, string>,
-  changes: readonly ConfigChange[],
+  changes: readonly RequestedConfigChange[],
 ): AlterOutcome {
   return withChanges(current, changes, topicKeys, (settings) =>
     checkTopic(settings, ErrorCode.INVALID_REQUEST, current),
@@ -60,7 +60,7 @@ export function alterBrokerConfigs(entries: readonly NamedValue[], target: Broke
 }
 
 /** IncrementalAlterConfigs for a broker or the cluster-wide default. */
-export function changeBrokerConfigs(changes: readonly ConfigChange[], target: BrokerTarget): AlterOutcome {
+export function changeBrokerConfigs(changes: readonly RequestedConfigChange[], target: BrokerTarget): AlterOutcome {
   const current = target.scope === "broker" ? target.layers.perBroker : target.layers.clusterDefault;
   return withChanges(current, changes, brokerKeys, (settings) => checkBroker(settings, target));
 }
@@ -71,7 +71,7 @@ export function alterGroupConfigs(entries: readonly NamedValue[], broker: Broker
 
 export function changeGroupConfigs(
   current: ReadonlyMap<string, string>,
-  changes: readonly ConfigChange[],
+  changes: readonly RequestedConfigChange[],
   broker: BrokerConfig,
 ): AlterOutcome {
   return withChanges(current, changes, groupKeysOf(broker), (settings) => checkGroup(settings, broker));
@@ -99,7 +99,7 @@ function withValues(entries: readonly NamedValue[], check: Check): AlterOutcome 
 
 function withChanges(
   current: ReadonlyMap<string, string>,
-  changes: readonly ConfigChange[],
+  changes: readonly RequestedConfigChange[],
   table: Readonly<Record<string, ConfigKey<unknown>>>,
   check: Check,
 ): AlterOutcome {

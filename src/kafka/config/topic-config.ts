@@ -244,7 +244,7 @@ export const topicKeys = {
   ...topicOnlyKeys,
 };
 
-export type TopicKey = keyof typeof topicKeys;
+export type TopicConfigKey = keyof typeof topicKeys;
 
 /**
  * A log's effective config: the broker's defaults with the topic's overrides applied, by camel-case name. Times are in
@@ -254,7 +254,7 @@ export type TopicConfig = Omit<ConfigValues<typeof topicKeys>, "messageFormatVer
   readonly messageFormatVersion: ApiVersion;
 };
 
-export function isTopicKey(name: string): name is TopicKey {
+export function isTopicKey(name: string): name is TopicConfigKey {
   return Object.hasOwn(topicKeys, name);
 }
 

@@ -5,7 +5,7 @@ import type { BrokerId } from "../protocol/ids.ts";
 import type { alterIsrRequest, alterIsrResponse } from "../protocol/messages/alter-isr.ts";
 import type { Step } from "../znodes/requests.ts";
 import type { LeaderAndIsr } from "../znodes/topic.ts";
-import { nameOf, type Partition } from "./context.ts";
+import { nameOf, type ControllerPartition } from "./context.ts";
 import type { ControllerEvent } from "./effects.ts";
 import type { ControllerState } from "./state.ts";
 import { readPartitionStates, writePartitionStates, type StateWrite } from "./zookeeper.ts";
@@ -38,8 +38,8 @@ export function* onAlterIsr(state: ControllerState, event: ControllerEvent & { k
     answer(ErrorCode.STALE_BROKER_EPOCH, []);
     return;
   }
-  const outcomes = new Map<Partition, Outcome>();
-  const writes = new Map<Partition, StateWrite>();
+  const outcomes = new Map<ControllerPartition, Outcome>();
+  const writes = new Map<ControllerPartition, StateWrite>();
   for (const topic of request.topics) {
     for (const requested of topic.partitions) {
       const partition = context.partition(topic.name, requested.partitionIndex);
@@ -64,7 +64,7 @@ export function* onAlterIsr(state: ControllerState, event: ControllerEvent & { k
 }
 
 /** Returns the write to make, or the outcome if none is needed. */
-function validate(partition: Partition, brokerId: number, requested: PartitionRequest): Outcome | StateWrite {
+function validate(partition: ControllerPartition, brokerId: number, requested: PartitionRequest): Outcome | StateWrite {
   const { leadership, assignment } = partition;
   if (leadership === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   if (requested.leaderEpoch < leadership.leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH;
@@ -81,7 +81,11 @@ function validate(partition: Partition, brokerId: number, requested: PartitionRe
   return { partition, leadership: { ...leadership, isr: requested.newIsr, zkVersion: requested.currentIsrVersion } };
 }
 
-function* write(state: ControllerState, writes: readonly StateWrite[], outcomes: Map<Partition, Outcome>): Step<void> {
+function* write(
+  state: ControllerState,
+  writes: readonly StateWrite[],
+  outcomes: Map<ControllerPartition, Outcome>,
+): Step<void> {
   const { written, failed, retry } = yield* writePartitionStates(state, writes);
   for (const { partition, leadership } of written) {
     partition.leadership = leadership;
@@ -129,13 +133,21 @@ function isOwn(state: ControllerState, found: LeaderAndIsr, wanted: LeaderAndIsr
 }
 
 /** The leader gives up if the topic is being deleted, and retries otherwise. */
-function fail(state: ControllerState, partition: Partition, error: Error, outcomes: Map<Partition, Outcome>): void {
+function fail(
+  state: ControllerState,
+  partition: ControllerPartition,
+  error: Error,
+  outcomes: Map<ControllerPartition, Outcome>,
+): void {
   const deleting = state.context.deletionQueued.has(partition.topic);
   state.log(deleting ? "info" : "error", "Failed to write ISR to ZooKeeper", { partition: nameOf(partition), error });
   outcomes.set(partition, deleting ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.UNKNOWN_SERVER_ERROR);
 }
 
-function outcomeOf(partition: Partition | undefined, outcomes: ReadonlyMap<Partition, Outcome>): Outcome {
+function outcomeOf(
+  partition: ControllerPartition | undefined,
+  outcomes: ReadonlyMap<ControllerPartition, Outcome>,
+): Outcome {
   return (partition === undefined ? undefined : outcomes.get(partition)) ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
 }
 

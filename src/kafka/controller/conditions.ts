@@ -1,7 +1,7 @@
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { targetReplicas } from "../znodes/topic.ts";
-import { nameOf, type ControllerContext, type Partition } from "./context.ts";
+import { nameOf, type ControllerContext, type ControllerPartition } from "./context.ts";
 
 /** Brokers that start together register within this time. */
 const LEADERLESS_GRACE_MS = 2000;
@@ -88,7 +88,7 @@ export class ControllerConditions {
 }
 
 /** A reassignment needs its target replicas, and a leader for them to copy from. */
-function neededBy({ assignment, leadership, state }: Partition): readonly number[] {
+function neededBy({ assignment, leadership, state }: ControllerPartition): readonly number[] {
   return [...targetReplicas(assignment), ...(state === "offline" ? (leadership?.isr ?? []) : [])];
 }
 
@@ -120,8 +120,8 @@ function deletionObstacle(context: ControllerContext, topics: readonly string[])
 /** Names the brokers among `replicasOf` whose replicas are not online. */
 function absentReplicas(
   context: ControllerContext,
-  partitions: readonly Partition[],
-  replicasOf: (partition: Partition) => readonly number[],
+  partitions: readonly ControllerPartition[],
+  replicasOf: (partition: ControllerPartition) => readonly number[],
 ): string | undefined {
   const absent = new Set(partitions.flatMap((each) => replicasOf(each).filter((id) => !context.isOnline(each, id))));
   if (absent.size === 0) return undefined;

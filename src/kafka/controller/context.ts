@@ -18,7 +18,7 @@ export interface LiveBroker extends BrokerRegistration {
   readonly epoch: number;
 }
 
-export interface Partition {
+export interface ControllerPartition {
   readonly topic: string;
   readonly index: number;
   assignment: ReplicaAssignment;
@@ -32,7 +32,7 @@ export interface Partition {
 }
 
 export interface Replica {
-  readonly partition: Partition;
+  readonly partition: ControllerPartition;
   readonly broker: number;
 }
 
@@ -51,9 +51,9 @@ export class ControllerContext {
   /** Live brokers, including those that are shutting down. */
   readonly brokers = new Map<number, LiveBroker>();
   readonly shuttingDown = new Set<number>();
-  readonly topics = new Map<string, Map<number, Partition>>();
+  readonly topics = new Map<string, Map<number, ControllerPartition>>();
   /** The partitions whose assignment is adding or removing replicas. */
-  readonly reassigning = new Set<Partition>();
+  readonly reassigning = new Set<ControllerPartition>();
   readonly deletionQueued = new Set<string>();
   readonly deletionStarted = new Set<string>();
   readonly deletionIneligible = new Set<string>();
@@ -81,19 +81,19 @@ export class ControllerContext {
   }
 
   /** Whether the replica's broker is live (or, optionally, shutting down) and its log directory is online. */
-  isOnline(partition: Partition, broker: number, includeShuttingDown = false): boolean {
+  isOnline(partition: ControllerPartition, broker: number, includeShuttingDown = false): boolean {
     return (includeShuttingDown ? this.brokers.has(broker) : this.isLive(broker)) && !partition.offlineDirs.has(broker);
   }
 
-  *partitions(): Generator<Partition, void> {
+  *partitions(): Generator<ControllerPartition, void> {
     for (const topic of this.topics.values()) yield* topic.values();
   }
 
-  partition(topic: string, index: number): Partition | undefined {
+  partition(topic: string, index: number): ControllerPartition | undefined {
     return this.topics.get(topic)?.get(index);
   }
 
-  partitionsOf(topic: string): Partition[] {
+  partitionsOf(topic: string): ControllerPartition[] {
     return [...(this.topics.get(topic)?.values() ?? [])];
   }
 
@@ -109,14 +109,14 @@ export class ControllerContext {
     return replicas;
   }
 
-  partitionsWhere(test: (partition: Partition) => boolean): Partition[] {
-    const found: Partition[] = [];
+  partitionsWhere(test: (partition: ControllerPartition) => boolean): ControllerPartition[] {
+    const found: ControllerPartition[] = [];
     for (const partition of this.partitions()) if (test(partition)) found.push(partition);
     return found;
   }
 
-  addPartition(topic: string, index: number, assignment: ReplicaAssignment): Partition {
-    const partition: Partition = {
+  addPartition(topic: string, index: number, assignment: ReplicaAssignment): ControllerPartition {
+    const partition: ControllerPartition = {
       topic,
       index,
       assignment,
@@ -125,14 +125,14 @@ export class ControllerContext {
       replicaStates: new Map(),
       offlineDirs: new Set(),
     };
-    const partitions = this.topics.get(topic) ?? new Map<number, Partition>();
+    const partitions = this.topics.get(topic) ?? new Map<number, ControllerPartition>();
     this.topics.set(topic, partitions);
     partitions.set(index, partition);
     this.setAssignment(partition, assignment);
     return partition;
   }
 
-  setAssignment(partition: Partition, assignment: ReplicaAssignment): void {
+  setAssignment(partition: ControllerPartition, assignment: ReplicaAssignment): void {
     partition.assignment = assignment;
     if (isBeingReassigned(assignment)) this.reassigning.add(partition);
     else this.reassigning.delete(partition);
@@ -147,7 +147,7 @@ export class ControllerContext {
   }
 }
 
-export function replicasOfPartitions(partitions: readonly Partition[]): Replica[] {
+export function replicasOfPartitions(partitions: readonly ControllerPartition[]): Replica[] {
   return partitions.flatMap((partition) => partition.assignment.replicas.map((broker) => ({ partition, broker })));
 }
 
@@ -155,6 +155,6 @@ export function replicaState(replica: Replica): ReplicaState {
   return replica.partition.replicaStates.get(replica.broker) ?? "nonExistent";
 }
 
-export function nameOf(partition: Partition): string {
+export function nameOf(partition: ControllerPartition): string {
   return `${partition.topic}-${partition.index}`;
 }

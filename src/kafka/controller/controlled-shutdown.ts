@@ -1,6 +1,6 @@
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Step } from "../znodes/requests.ts";
-import type { Partition } from "./context.ts";
+import type { ControllerPartition } from "./context.ts";
 import type { ControllerEvent } from "./effects.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import { changeReplicaStates } from "./replica-states.ts";
@@ -20,7 +20,7 @@ export function* onControlledShutdown(
 ): Step<void> {
   const { context, batch, effects } = state;
   const { brokerId, brokerEpoch, ticket } = event;
-  const answer = (errorCode: ErrorCode, remaining: readonly Partition[] = []): void => {
+  const answer = (errorCode: ErrorCode, remaining: readonly ControllerPartition[] = []): void => {
     const remainingPartitions = remaining.map(({ topic, index }) => ({ topicName: topic, partitionIndex: index }));
     effects.push({
       kind: "answer",
@@ -39,7 +39,7 @@ export function* onControlledShutdown(
       leadership !== undefined &&
       !context.deletionQueued.has(topic),
   );
-  const isLed = ({ leadership }: Partition): boolean => leadership?.leader === brokerId;
+  const isLed = ({ leadership }: ControllerPartition): boolean => leadership?.leader === brokerId;
   const [led, followed] = [replicated.filter(isLed), replicated.filter((partition) => !isLed(partition))];
   yield* changePartitionStates(state, led, "online", "controlledShutdown");
   for (const partition of followed) batch.addStopReplica(brokerId, partition, false);

@@ -23,7 +23,7 @@ import type {
   ControllerResponse,
   Elected,
   OngoingReassignment,
-  Refusal,
+  ControllerRefusal,
   RequestedReassignment,
 } from "./effects.ts";
 import type { BrokerLinks, ZooKeeperPort } from "./ports.ts";
@@ -212,7 +212,7 @@ export class Controller {
   /** Handles AlterPartitionReassignments. Resolves with undefined where `alterIsr` responds with NOT_CONTROLLER. */
   async alterReassignments(
     requested: readonly RequestedReassignment[],
-  ): Promise<readonly (Refusal | undefined)[] | undefined> {
+  ): Promise<readonly (ControllerRefusal | undefined)[] | undefined> {
     const answer = await this.#submit((ticket) => ({ kind: "alterReassignments", requested, ticket }));
     return answer?.api === "alterReassignments" ? answer.refusals : undefined;
   }

@@ -26,7 +26,7 @@ export interface RequestedReassignment extends TopicPartition {
 
 export interface OngoingReassignment extends TopicPartition, ReplicaAssignment {}
 
-export interface Refusal {
+export interface ControllerRefusal {
   readonly errorCode: ErrorCode;
   readonly message: string;
 }
@@ -61,7 +61,7 @@ export type ControllerResponse =
   | { readonly api: "controlledShutdown"; readonly response: Input<typeof controlledShutdownResponse> }
   | { readonly api: "electLeaders"; readonly elected: readonly Elected[] }
   /** In the order of the request; undefined for a partition that was accepted. */
-  | { readonly api: "alterReassignments"; readonly refusals: readonly (Refusal | undefined)[] }
+  | { readonly api: "alterReassignments"; readonly refusals: readonly (ControllerRefusal | undefined)[] }
   | { readonly api: "listReassignments"; readonly ongoing: readonly OngoingReassignment[] };
 
 /**

@@ -1,7 +1,7 @@
 import { must } from "../../lib/assert.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Step } from "../znodes/requests.ts";
-import { noLeader, type Partition } from "./context.ts";
+import { noLeader, type ControllerPartition } from "./context.ts";
 import type { ControllerEvent, Elected } from "./effects.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import type { ControllerState } from "./state.ts";
@@ -39,7 +39,7 @@ export function* onElectLeaders(state: ControllerState, event: ControllerEvent &
 
 function rejectionOf(
   state: ControllerState,
-  partition: Partition | undefined,
+  partition: ControllerPartition | undefined,
   strategy: "preferred" | "unclean",
 ): { errorCode: ErrorCode; message: string | null } | undefined {
   const { context } = state;

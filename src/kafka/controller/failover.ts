@@ -3,7 +3,7 @@ import { decodeFeatureZnode, encodeFeatureZnode, type FeatureZnode } from "../zn
 import { paths } from "../znodes/paths.ts";
 import { sendOne, create, expectCode, getData, listChildren, setData, ZkCode, type Step } from "../znodes/requests.ts";
 import { readBrokers } from "./brokers.ts";
-import { nameOf, type Partition } from "./context.ts";
+import { nameOf, type ControllerPartition } from "./context.ts";
 import { dropNotifications } from "./notifications.ts";
 import { startPartitionStates } from "./partition-states.ts";
 import { onPreferredElection } from "./preferred-election.ts";
@@ -83,7 +83,7 @@ function* loadContext(state: ControllerState): Step<Restarts> {
     effects.push({ kind: "connect", broker });
   }
   const late = new Set([...context.brokers.keys()].filter((id) => !atFirst.has(id)));
-  const read = new Map<Partition, StateWithZxid>();
+  const read = new Map<ControllerPartition, StateWithZxid>();
   for (const [index, stored] of states.entries()) {
     const partition = must(partitions[index], "partition");
     if (stored instanceof Error)

@@ -3,7 +3,7 @@ import { TRANSACTION_STATE_TOPIC } from "../protocol/internal-topics.ts";
 import { cannotReach, cutCount, faultOf, isFitToLead, successorOf } from "../znodes/demotion-policy.ts";
 import { hasPartition } from "../znodes/partition-set.ts";
 import type { LeaderAndIsr } from "../znodes/topic.ts";
-import type { ControllerContext, Partition } from "./context.ts";
+import type { ControllerContext, ControllerPartition } from "./context.ts";
 
 /**
  * - offline: the leader failed or there was none; picks an out-of-sync replica only if `uncleanAllowed`.
@@ -28,14 +28,14 @@ export function nextLeadership(current: LeaderAndIsr, leader: number, isr: reado
 
 type Election = (
   context: ControllerContext,
-  partition: Partition,
+  partition: ControllerPartition,
   current: LeaderAndIsr,
   uncleanAllowed: boolean,
 ) => ElectionOutcome;
 
 function electOffline(
   context: ControllerContext,
-  partition: Partition,
+  partition: ControllerPartition,
   current: LeaderAndIsr,
   uncleanAllowed: boolean,
 ): ElectionOutcome {
@@ -55,7 +55,7 @@ function electOffline(
 
 function replacementOf(
   context: ControllerContext,
-  partition: Partition,
+  partition: ControllerPartition,
   { leader, isr }: LeaderAndIsr,
 ): number | undefined {
   const { faults } = context;
@@ -73,7 +73,11 @@ function replacementOf(
 }
 
 /** The suspicion may be wrong, so a hand-over must lose no committed record: it stays within the ISR, and keeps the ISR. */
-function electSuccessor(context: ControllerContext, partition: Partition, current: LeaderAndIsr): ElectionOutcome {
+function electSuccessor(
+  context: ControllerContext,
+  partition: ControllerPartition,
+  current: LeaderAndIsr,
+): ElectionOutcome {
   const recipients = partition.assignment.replicas;
   const successor = replacementOf(context, partition, current);
   if (successor === undefined) return { leadership: undefined, recipients };

@@ -3,7 +3,7 @@ import { toError } from "../../lib/error.ts";
 import { decodeIsrChange, decodeLogDirEvent } from "../znodes/notifications.ts";
 import { paths } from "../znodes/paths.ts";
 import { sendAll, expectCode, getData, listChildren, ZkCode, type Step } from "../znodes/requests.ts";
-import { nameOf, type Partition } from "./context.ts";
+import { nameOf, type ControllerPartition } from "./context.ts";
 import { bringReplicasOnline } from "./replica-states.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedRemove, readPartitionStates } from "./zookeeper.ts";
@@ -18,7 +18,7 @@ import { fencedRemove, readPartitionStates } from "./zookeeper.ts";
 export function* onIsrChange(state: ControllerState): Step<void> {
   const { context, batch } = state;
   const znodes = yield* readNotifications(state, paths.isrChanges, decodeIsrChange);
-  const partitions = new Set<Partition>();
+  const partitions = new Set<ControllerPartition>();
   for (const named of znodes.values.flat()) {
     const partition = context.partition(named.topic, named.partition);
     if (partition !== undefined) partitions.add(partition);

@@ -4,7 +4,7 @@ import { decodeConfig } from "../znodes/config.ts";
 import { paths } from "../znodes/paths.ts";
 import { sendAll, create, expectCode, getData, unexpected, ZkCode, type Step } from "../znodes/requests.ts";
 import { encodePartitionState, type LeaderAndIsr } from "../znodes/topic.ts";
-import { nameOf, type Partition, type PartitionState } from "./context.ts";
+import { nameOf, type ControllerPartition, type PartitionState } from "./context.ts";
 import { elections, type ElectionStrategy } from "./leader-election.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedWrites, readPartitionStates, writePartitionStates, type StateWrite } from "./zookeeper.ts";
@@ -25,7 +25,7 @@ class NoEligibleLeader extends OperationalError {
 }
 
 /** Why a partition could not be brought online. */
-export type PartitionFailures = ReadonlyMap<Partition, Error>;
+export type PartitionFailures = ReadonlyMap<ControllerPartition, Error>;
 
 /**
  * Moves partitions to `target` and notifies the brokers. When going online, a new partition gets its first leader and
@@ -33,14 +33,14 @@ export type PartitionFailures = ReadonlyMap<Partition, Error>;
  */
 export function* changePartitionStates(
   state: ControllerState,
-  partitions: readonly Partition[],
+  partitions: readonly ControllerPartition[],
   target: PartitionState,
   strategy: ElectionStrategy = "offline",
 ): Step<PartitionFailures> {
-  const failures = new Map<Partition, Error>();
+  const failures = new Map<ControllerPartition, Error>();
   if (partitions.length === 0) return failures;
   assert(state.batch.empty, "the request batch holds unsent requests from an earlier step");
-  const valid: Partition[] = [];
+  const valid: ControllerPartition[] = [];
   for (const partition of partitions) {
     if (previousStates[target].includes(partition.state)) valid.push(partition);
     else failures.set(partition, new Error(`invalid partition state transition from ${partition.state} to ${target}`));
@@ -105,8 +105,8 @@ export function* startPartitionStates(state: ControllerState): Step<void> {
 /** Writes the initial state: the first online replica leads, all online replicas are in sync, the leader epoch is 0. */
 function* initialize(
   state: ControllerState,
-  partitions: readonly Partition[],
-  failures: Map<Partition, Error>,
+  partitions: readonly ControllerPartition[],
+  failures: Map<ControllerPartition, Error>,
 ): Step<void> {
   const { context } = state;
   const initial: StateWrite[] = [];
@@ -144,7 +144,11 @@ function* initialize(
 }
 
 /** Handles state znodes that already exist. One that matches is our own write whose reply was lost; any other fails. */
-function* adopt(state: ControllerState, writes: readonly StateWrite[], failures: Map<Partition, Error>): Step<void> {
+function* adopt(
+  state: ControllerState,
+  writes: readonly StateWrite[],
+  failures: Map<ControllerPartition, Error>,
+): Step<void> {
   const stored = yield* readPartitionStates(writes.map(({ partition }) => partition));
   for (const [index, { partition, leadership }] of writes.entries()) {
     const found = stored[index];
@@ -167,7 +171,7 @@ function* adopt(state: ControllerState, writes: readonly StateWrite[], failures:
   }
 }
 
-function begin(state: ControllerState, partition: Partition, leadership: LeaderAndIsr): void {
+function begin(state: ControllerState, partition: ControllerPartition, leadership: LeaderAndIsr): void {
   partition.leadership = leadership;
   state.batch.addLeaderAndIsr(leadership.isr, partition, true);
 }
@@ -175,16 +179,16 @@ function begin(state: ControllerState, partition: Partition, leadership: LeaderA
 /** Reads the states, elects leaders and writes them. Retries partitions whose state changed concurrently. */
 function* elect(
   state: ControllerState,
-  partitions: readonly Partition[],
+  partitions: readonly ControllerPartition[],
   strategy: ElectionStrategy,
-  failures: Map<Partition, Error>,
+  failures: Map<ControllerPartition, Error>,
 ): Step<void> {
   const { context } = state;
   for (let remaining = partitions; remaining.length > 0;) {
     const current = yield* readUsableStates(state, remaining, failures);
     const unclean = strategy === "offline" ? yield* readUncleanAllowed(state, current, failures) : new Set<string>();
     const writes: StateWrite[] = [];
-    const recipients = new Map<Partition, readonly number[]>();
+    const recipients = new Map<ControllerPartition, readonly number[]>();
     for (const [partition, leadership] of current) {
       if (failures.has(partition)) continue;
       const outcome = elections[strategy](context, partition, leadership, unclean.has(partition.topic));
@@ -213,10 +217,10 @@ function* elect(
 
 function* readUsableStates(
   state: ControllerState,
-  partitions: readonly Partition[],
-  failures: Map<Partition, Error>,
-): Step<Map<Partition, LeaderAndIsr>> {
-  const usable = new Map<Partition, LeaderAndIsr>();
+  partitions: readonly ControllerPartition[],
+  failures: Map<ControllerPartition, Error>,
+): Step<Map<ControllerPartition, LeaderAndIsr>> {
+  const usable = new Map<ControllerPartition, LeaderAndIsr>();
   const stored = yield* readPartitionStates(partitions);
   for (const [index, partition] of partitions.entries()) {
     const found = stored[index];
@@ -245,8 +249,8 @@ export function writtenByNewer(state: ControllerState, found: LeaderAndIsr): Err
 /** Of the topics with a partition that has no online in-sync replica, returns those that allow unclean election. */
 function* readUncleanAllowed(
   state: ControllerState,
-  current: ReadonlyMap<Partition, LeaderAndIsr>,
-  failures: Map<Partition, Error>,
+  current: ReadonlyMap<ControllerPartition, LeaderAndIsr>,
+  failures: Map<ControllerPartition, Error>,
 ): Step<Set<string>> {
   const { context, config } = state;
   const withoutIsr = [...current].flatMap(([partition, { isr }]) =>

@@ -6,7 +6,7 @@ import { decodePreferredElection } from "../znodes/notifications.ts";
 import { paths } from "../znodes/paths.ts";
 import { sendAll, exists, expectCode, getData, ZkCode, type Step } from "../znodes/requests.ts";
 import { isBeingReassigned } from "../znodes/topic.ts";
-import type { ControllerContext, Partition } from "./context.ts";
+import type { ControllerContext, ControllerPartition } from "./context.ts";
 import { elections } from "./leader-election.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import type { ControllerState } from "./state.ts";
@@ -57,8 +57,8 @@ export function* onRebalance(state: ControllerState): Step<void> {
  * and that are not being reassigned. Apache's controller skips the whole rebalance during a reassignment. This one does
  * not, because a throttled reassignment can take days.
  */
-export function rebalanceCandidates(context: ControllerContext, percentage: number): Partition[] {
-  const byPreferred = new Map<number, Partition[]>();
+export function rebalanceCandidates(context: ControllerContext, percentage: number): ControllerPartition[] {
+  const byPreferred = new Map<number, ControllerPartition[]>();
   for (const partition of context.partitions()) {
     if (isBeingReassigned(partition.assignment)) continue;
     // Such a leader may have acks=1 records that the preferred replica lacks.
@@ -69,7 +69,7 @@ export function rebalanceCandidates(context: ControllerContext, percentage: numb
     byPreferred.set(preferred, partitions);
     partitions.push(partition);
   }
-  const candidates: Partition[] = [];
+  const candidates: ControllerPartition[] = [];
   for (const [broker, partitions] of byPreferred) {
     // A fault that comes and goes would otherwise move the leaders each time.
     if (context.latelyDemoted.has(broker)) continue;

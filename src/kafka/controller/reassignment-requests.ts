@@ -13,9 +13,9 @@ import {
   targetReplicas,
   type ReplicaAssignment,
 } from "../znodes/topic.ts";
-import type { ControllerContext, Partition } from "./context.ts";
+import type { ControllerContext, ControllerPartition } from "./context.ts";
 import { topicBytesMax } from "./create-topics.ts";
-import type { ControllerEvent, Refusal, RequestedReassignment } from "./effects.ts";
+import type { ControllerEvent, ControllerRefusal, RequestedReassignment } from "./effects.ts";
 import { reassign, type Obstacle } from "./reassignment.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedWrites } from "./zookeeper.ts";
@@ -81,11 +81,11 @@ export function* onReassignmentZnode(state: ControllerState): Step<void> {
 }
 
 interface Change {
-  readonly partition: Partition;
+  readonly partition: ControllerPartition;
   readonly assignment: ReplicaAssignment;
 }
 
-function isRefusal(planned: Change | Refusal): planned is Refusal {
+function isRefusal(planned: Change | ControllerRefusal): planned is ControllerRefusal {
   return "errorCode" in planned;
 }
 
@@ -93,7 +93,7 @@ function plan(
   context: ControllerContext,
   { topic, partition: index, replicas, keepsFactor }: RequestedReassignment,
   mayAdd: (broker: number) => boolean,
-): Change | Refusal {
+): Change | ControllerRefusal {
   const partition = context.partition(topic, index);
   if (replicas === null) {
     return partition !== undefined && isBeingReassigned(partition.assignment)
@@ -122,8 +122,11 @@ function plan(
 }
 
 /** Returns the refusal of each plan, or undefined if it was accepted. */
-function* carryOut(state: ControllerState, plans: readonly (Change | Refusal)[]): Step<(Refusal | undefined)[]> {
-  const wanted = new Map<Partition, ReplicaAssignment>();
+function* carryOut(
+  state: ControllerState,
+  plans: readonly (Change | ControllerRefusal)[],
+): Step<(ControllerRefusal | undefined)[]> {
+  const wanted = new Map<ControllerPartition, ReplicaAssignment>();
   for (const planned of plans) {
     if (isRefusal(planned)) continue;
     const { partition, assignment } = planned;
@@ -143,7 +146,10 @@ function* carryOut(state: ControllerState, plans: readonly (Change | Refusal)[])
 }
 
 /** ZooKeeper closes the connection on a request that is too large, so such a write would be retried forever. */
-function oversizedTopics(context: ControllerContext, wanted: ReadonlyMap<Partition, ReplicaAssignment>): Set<string> {
+function oversizedTopics(
+  context: ControllerContext,
+  wanted: ReadonlyMap<ControllerPartition, ReplicaAssignment>,
+): Set<string> {
   const topics = new Set([...wanted.keys()].map(({ topic }) => topic));
   return new Set(
     [...topics].filter((topic) => {
@@ -155,7 +161,7 @@ function oversizedTopics(context: ControllerContext, wanted: ReadonlyMap<Partiti
   );
 }
 
-function explain({ leadership }: Partition, obstacle: Obstacle): Refusal {
+function explain({ leadership }: ControllerPartition, obstacle: Obstacle): ControllerRefusal {
   if (obstacle instanceof Error) return { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, message: obstacle.message };
   return invalid(
     `this would delete the only in-sync replicas that can lead (the ISR is ${named(leadership?.isr ?? [])}): ` +
@@ -163,7 +169,7 @@ function explain({ leadership }: Partition, obstacle: Obstacle): Refusal {
   );
 }
 
-function invalid(message: string): Refusal {
+function invalid(message: string): ControllerRefusal {
   return { errorCode: ErrorCode.INVALID_REPLICA_ASSIGNMENT, message };
 }
 

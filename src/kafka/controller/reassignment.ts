@@ -6,7 +6,7 @@ import {
   type LeaderAndIsr,
   type ReplicaAssignment,
 } from "../znodes/topic.ts";
-import { nameOf, noLeader, type ControllerContext, type Partition } from "./context.ts";
+import { nameOf, noLeader, type ControllerContext, type ControllerPartition } from "./context.ts";
 import { nextLeadership } from "./leader-election.ts";
 import { changePartitionStates, writtenByNewer } from "./partition-states.ts";
 import type { ControllerState } from "./state.ts";
@@ -24,13 +24,16 @@ import { readPartitionStates, writeAssignments, writePartitionStates, type State
  * leaves the topic's znode. Apache's controller does it the other way round when it cancels a reassignment.
  */
 
-type Assignments = ReadonlyMap<Partition, ReplicaAssignment>;
+type Assignments = ReadonlyMap<ControllerPartition, ReplicaAssignment>;
 
 /** Why a partition's state was left unchanged. An Error is a failure to read or write it. */
 export type Obstacle = "noInSyncReplica" | Error;
 
 /** Starts, replaces or cancels reassignments. Returns the partitions that keep their assignment. */
-export function* reassign(state: ControllerState, wanted: Assignments): Step<ReadonlyMap<Partition, Obstacle>> {
+export function* reassign(
+  state: ControllerState,
+  wanted: Assignments,
+): Step<ReadonlyMap<ControllerPartition, Obstacle>> {
   const dropping = [...wanted].filter(([{ assignment }, { replicas }]) => !includesAll(replicas, assignment.replicas));
   const refused = yield* startEpochs(state, new Map(dropping), includesAny);
   const accepted = new Map([...wanted].filter(([partition]) => !refused.has(partition)));
@@ -62,7 +65,7 @@ export function* resumeReassignments(state: ControllerState): Step<void> {
 /** Completes the reassignments whose target replicas are all in sync. Runs after every event. */
 export function* completeReassignments(state: ControllerState): Step<void> {
   const { context, batch } = state;
-  const ready = new Map<Partition, ReplicaAssignment>();
+  const ready = new Map<ControllerPartition, ReplicaAssignment>();
   for (const partition of context.reassigning) {
     if (isReady(context, partition)) ready.set(partition, assign(targetReplicas(partition.assignment)));
   }
@@ -91,11 +94,11 @@ export function* abandonReassignments(state: ControllerState): Step<void> {
 }
 
 /** A replica that is being added may go to any of its broker's log directories, until it is in sync. */
-export function isNewReplica({ assignment, leadership }: Partition, broker: number): boolean {
+export function isNewReplica({ assignment, leadership }: ControllerPartition, broker: number): boolean {
   return assignment.adding.includes(broker) && leadership?.isr.includes(broker) !== true;
 }
 
-function isReady(context: ControllerContext, partition: Partition): boolean {
+function isReady(context: ControllerContext, partition: ControllerPartition): boolean {
   const target = targetReplicas(partition.assignment);
   return (
     includesAll(partition.leadership?.isr ?? [], target) && target.some((broker) => context.isOnline(partition, broker))
@@ -103,7 +106,7 @@ function isReady(context: ControllerContext, partition: Partition): boolean {
 }
 
 /** Sends the current assignments to their replicas in a new leader epoch; brokers ignore them in the same one. */
-function* announce(state: ControllerState, partitions: readonly Partition[]): Step<void> {
+function* announce(state: ControllerState, partitions: readonly ControllerPartition[]): Step<void> {
   yield* startEpochs(state, new Map(partitions.map((each) => [each, each.assignment])), includesAny);
   for (const partition of partitions) {
     if (partition.leadership === undefined) continue;
@@ -140,10 +143,10 @@ function* startEpochs(
   state: ControllerState,
   assignments: Assignments,
   suffices: (isr: readonly number[], replicas: readonly number[]) => boolean,
-): Step<Map<Partition, Obstacle>> {
+): Step<Map<ControllerPartition, Obstacle>> {
   const { context } = state;
-  const obstacles = new Map<Partition, Obstacle>();
-  for (let remaining: readonly Partition[] = [...assignments.keys()]; remaining.length > 0;) {
+  const obstacles = new Map<ControllerPartition, Obstacle>();
+  for (let remaining: readonly ControllerPartition[] = [...assignments.keys()]; remaining.length > 0;) {
     const stored = yield* readPartitionStates(remaining);
     const writes: StateWrite[] = [];
     for (const [index, partition] of remaining.entries()) {
@@ -179,7 +182,7 @@ function* startEpochs(
 /** Undefined if the leader is not among `replicas` and none of them can replace it. */
 function confine(
   context: ControllerContext,
-  partition: Partition,
+  partition: ControllerPartition,
   current: LeaderAndIsr,
   replicas: readonly number[],
 ): LeaderAndIsr | undefined {

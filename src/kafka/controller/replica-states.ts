@@ -2,7 +2,14 @@ import { OperationalError } from "../../lib/error.ts";
 import { assert } from "../../lib/assert.ts";
 import type { Step } from "../znodes/requests.ts";
 import type { LeaderAndIsr } from "../znodes/topic.ts";
-import { nameOf, noLeader, replicaState, type Partition, type Replica, type ReplicaState } from "./context.ts";
+import {
+  nameOf,
+  noLeader,
+  replicaState,
+  type ControllerPartition,
+  type Replica,
+  type ReplicaState,
+} from "./context.ts";
 import { nextLeadership } from "./leader-election.ts";
 import { writtenByNewer } from "./partition-states.ts";
 import { isNewReplica } from "./reassignment.ts";
@@ -153,10 +160,10 @@ function* takeOffline(state: ControllerState, replicas: readonly Replica[], keep
 function* removeFromIsr(
   state: ControllerState,
   broker: number,
-  partitions: readonly Partition[],
+  partitions: readonly ControllerPartition[],
   keepsIsr: KeepsIsr,
-): Step<Partition[]> {
-  const removed: Partition[] = [];
+): Step<ControllerPartition[]> {
+  const removed: ControllerPartition[] = [];
   for (let remaining = partitions; remaining.length > 0;) {
     const stored = yield* readPartitionStates(remaining);
     const writes: StateWrite[] = [];

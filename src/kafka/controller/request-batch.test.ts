@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { assign } from "../znodes/topic.ts";
-import { ControllerContext, type Partition } from "./context.ts";
+import { ControllerContext, type ControllerPartition } from "./context.ts";
 import type { ControllerEffect } from "./effects.ts";
 import { RequestBatch } from "./request-batch.ts";
 import { rebalanceCandidates } from "./preferred-election.ts";
@@ -10,7 +10,7 @@ function given(...brokers: number[]): {
   context: ControllerContext;
   effects: ControllerEffect[];
   batch: RequestBatch;
-  partition: Partition;
+  partition: ControllerPartition;
 } {
   const context = new ControllerContext();
   context.epoch = 3;

@@ -5,7 +5,7 @@ import type { stopReplicaRequest } from "../protocol/messages/stop-replica.ts";
 import type { updateMetadataRequest } from "../protocol/messages/update-metadata.ts";
 import type { BrokerId } from "../protocol/ids.ts";
 import { securityProtocols } from "../znodes/broker.ts";
-import { noLeader, type ControllerContext, type Partition } from "./context.ts";
+import { noLeader, type ControllerContext, type ControllerPartition } from "./context.ts";
 import type { ControllerEffect } from "./effects.ts";
 
 export type LeaderAndIsrPartition = Input<typeof leaderAndIsrRequest>["topicStates"][number]["partitionStates"][number];
@@ -26,10 +26,10 @@ export class RequestBatch {
   readonly #context: ControllerContext;
   readonly #effects: ControllerEffect[];
   /** By broker and partition: whether the replica is new. */
-  readonly #leaderAndIsr = new Map<number, Map<Partition, boolean>>();
+  readonly #leaderAndIsr = new Map<number, Map<ControllerPartition, boolean>>();
   readonly #metadataBrokers = new Set<number>();
-  readonly #metadata = new Set<Partition>();
-  readonly #stopReplica = new Map<number, Map<Partition, StopPartition>>();
+  readonly #metadata = new Set<ControllerPartition>();
+  readonly #stopReplica = new Map<number, Map<ControllerPartition, StopPartition>>();
 
   constructor(
     config: { readonly brokerId: number; readonly interBrokerListener: string },
@@ -46,7 +46,7 @@ export class RequestBatch {
   }
 
   /** `isNew` lets a broker put the replica on any of its log directories. */
-  addLeaderAndIsr(brokers: readonly number[], partition: Partition, isNew: boolean): void {
+  addLeaderAndIsr(brokers: readonly number[], partition: ControllerPartition, isNew: boolean): void {
     for (const broker of brokers) {
       if (broker < 0) continue;
       const partitions = entryOf(this.#leaderAndIsr, broker);
@@ -56,12 +56,12 @@ export class RequestBatch {
   }
 
   /** With no partitions, sends only the list of live brokers. Partitions that never had a leader are omitted. */
-  addUpdateMetadata(brokers: Iterable<number>, partitions: readonly Partition[]): void {
+  addUpdateMetadata(brokers: Iterable<number>, partitions: readonly ControllerPartition[]): void {
     for (const broker of brokers) if (broker >= 0) this.#metadataBrokers.add(broker);
     for (const partition of partitions) this.#metadata.add(partition);
   }
 
-  addStopReplica(broker: number, partition: Partition, deletePartition: boolean): void {
+  addStopReplica(broker: number, partition: ControllerPartition, deletePartition: boolean): void {
     if (broker < 0) return;
     const states = entryOf(this.#stopReplica, broker);
     states.set(partition, {
@@ -108,8 +108,8 @@ export class RequestBatch {
   #sendLeaderAndIsr(): void {
     const { brokers } = this.#context;
     // A partition's state is the same for all its replicas except for `isNew`, so build each variant once.
-    const old = new Map<Partition, LeaderAndIsrPartition>();
-    const fresh = new Map<Partition, LeaderAndIsrPartition>();
+    const old = new Map<ControllerPartition, LeaderAndIsrPartition>();
+    const fresh = new Map<ControllerPartition, LeaderAndIsrPartition>();
     for (const [broker, partitions] of this.#leaderAndIsr) {
       if (!brokers.has(broker)) continue;
       const leaders = new Set<number>();
@@ -132,7 +132,7 @@ export class RequestBatch {
     }
   }
 
-  #metadataOf(partition: Partition): MetadataPartition | undefined {
+  #metadataOf(partition: ControllerPartition): MetadataPartition | undefined {
     const { leadership } = partition;
     if (leadership === undefined) return undefined;
     const deleting = this.#context.deletionQueued.has(partition.topic);
@@ -174,13 +174,13 @@ function ids(numbers: readonly number[]): readonly BrokerId[] {
   return numbers as readonly BrokerId[];
 }
 
-function entryOf<V>(map: Map<number, Map<Partition, V>>, broker: number): Map<Partition, V> {
-  const entry = map.get(broker) ?? new Map<Partition, V>();
+function entryOf<V>(map: Map<number, Map<ControllerPartition, V>>, broker: number): Map<ControllerPartition, V> {
+  const entry = map.get(broker) ?? new Map<ControllerPartition, V>();
   map.set(broker, entry);
   return entry;
 }
 
-function leaderAndIsrOf(partition: Partition, isNew: boolean): LeaderAndIsrPartition {
+function leaderAndIsrOf(partition: ControllerPartition, isNew: boolean): LeaderAndIsrPartition {
   const leadership = must(partition.leadership, "leader and ISR of a partition in LeaderAndIsr");
   return {
     partitionIndex: partition.index,
@@ -197,8 +197,8 @@ function leaderAndIsrOf(partition: Partition, isNew: boolean): LeaderAndIsrParti
 }
 
 function byTopic<V>(
-  partitions: Iterable<Partition>,
-  stateOf: (partition: Partition) => V | undefined,
+  partitions: Iterable<ControllerPartition>,
+  stateOf: (partition: ControllerPartition) => V | undefined,
 ): { topicName: string; partitionStates: V[] }[] {
   const topics = new Map<string, { topicName: string; partitionStates: V[] }>();
   for (const partition of partitions) {

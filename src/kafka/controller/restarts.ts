@@ -4,7 +4,7 @@ import { decodeHandledBrokers, encodeHandledBrokers, type HandledBrokers } from 
 import { paths } from "../znodes/paths.ts";
 import { expectCode, getData, sendOne, setData, type Step } from "../znodes/requests.ts";
 import type { LeaderAndIsr } from "../znodes/topic.ts";
-import { nameOf, type ControllerContext, type Partition } from "./context.ts";
+import { nameOf, type ControllerContext, type ControllerPartition } from "./context.ts";
 import { nextLeadership } from "./leader-election.ts";
 import { writtenByNewer } from "./partition-states.ts";
 import type { ControllerState } from "./state.ts";
@@ -44,7 +44,7 @@ export interface Registrations {
  */
 export function afterRestarts(
   context: ControllerContext,
-  partition: Partition,
+  partition: ControllerPartition,
   { leadership, mzxid }: StateWithZxid,
   self: number,
   { late, handled }: Registrations,
@@ -70,7 +70,7 @@ export function afterRestarts(
 
 export interface Restarts extends Registrations {
   /** The partitions that need a new state, with their states as last read. */
-  readonly read: ReadonlyMap<Partition, StateWithZxid>;
+  readonly read: ReadonlyMap<ControllerPartition, StateWithZxid>;
 }
 
 /** Must run before any LeaderAndIsr is sent. */
@@ -139,7 +139,7 @@ function* startNewEpochs(state: ControllerState, restarts: Restarts): Step<void>
 }
 
 /** Clears the leadership, so that no broker is told to lead the partition. */
-function failPartition(state: ControllerState, partition: Partition, error: Error): void {
+function failPartition(state: ControllerState, partition: ControllerPartition, error: Error): void {
   partition.leadership = undefined;
   state.log("error", "Failed to replace a restarted partition leader", {
     partition: nameOf(partition),

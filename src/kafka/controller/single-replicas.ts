@@ -1,4 +1,4 @@
-import type { Partition } from "./context.ts";
+import type { ControllerPartition } from "./context.ts";
 import type { ControllerState } from "./state.ts";
 
 const FACTOR_KEYS: ReadonlyMap<string, string> = new Map([
@@ -7,7 +7,7 @@ const FACTOR_KEYS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Warns of new partitions that have one replica although the cluster has brokers for more. */
-export function warnOfSingleReplicas(state: ControllerState, partitions: readonly Partition[]): void {
+export function warnOfSingleReplicas(state: ControllerState, partitions: readonly ControllerPartition[]): void {
   const brokers = state.context.brokers.size;
   if (brokers < 2) return;
   const factor = Math.min(3, brokers);

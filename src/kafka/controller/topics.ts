@@ -3,7 +3,7 @@ import { toError } from "../../lib/error.ts";
 import { paths } from "../znodes/paths.ts";
 import { sendAll, expectCode, getData, listChildren, setData, ZkCode, type Step } from "../znodes/requests.ts";
 import { decodeTopic, encodeTopic, type TopicZnode } from "../znodes/topic.ts";
-import { nameOf, replicasOfPartitions, type Partition } from "./context.ts";
+import { nameOf, replicasOfPartitions, type ControllerPartition } from "./context.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import { changeReplicaStates } from "./replica-states.ts";
 import { warnOfSingleReplicas } from "./single-replicas.ts";
@@ -41,9 +41,9 @@ export function* onPartitionChange(state: ControllerState, topic: string): Step<
 }
 
 /** Loads topics into the context and watches them. A topic whose znode cannot be decoded gets no partitions. */
-export function* loadTopics(state: ControllerState, topics: readonly string[]): Step<Partition[]> {
+export function* loadTopics(state: ControllerState, topics: readonly string[]): Step<ControllerPartition[]> {
   const { context } = state;
-  const partitions: Partition[] = [];
+  const partitions: ControllerPartition[] = [];
   for (const [topic, znode] of yield* readTopics(state, topics)) {
     context.topics.set(topic, new Map());
     for (const [index, assignment] of znode.partitions) partitions.push(context.addPartition(topic, index, assignment));
@@ -71,7 +71,7 @@ function* readTopics(state: ControllerState, topics: readonly string[]): Step<Ma
 }
 
 /** New partitions get their first leaders, with LeaderAndIsr (isNew) to their replicas. */
-function* createPartitions(state: ControllerState, partitions: readonly Partition[]): Step<void> {
+function* createPartitions(state: ControllerState, partitions: readonly ControllerPartition[]): Step<void> {
   if (partitions.length === 0) return;
   state.log("info", "Creating partitions", { partitions: partitions.map(nameOf) });
   warnOfSingleReplicas(state, partitions);

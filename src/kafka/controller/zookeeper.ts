@@ -23,7 +23,7 @@ import {
   type LeaderAndIsr,
   type ReplicaAssignment,
 } from "../znodes/topic.ts";
-import type { Partition } from "./context.ts";
+import type { ControllerPartition } from "./context.ts";
 import { ControllerMovedError, type ControllerState } from "./state.ts";
 
 /** With the longest topic names, such a multi takes about 40 KB of the 1 MB that ZooKeeper allows by default. */
@@ -103,7 +103,7 @@ export function* fencedRemoveTrees(state: ControllerState, roots: readonly strin
 /** Changes these partitions in their topics' znodes, and keeps the rest, such as partitions that were just added. */
 export function* writeAssignments(
   state: ControllerState,
-  assignments: ReadonlyMap<Partition, ReplicaAssignment>,
+  assignments: ReadonlyMap<ControllerPartition, ReplicaAssignment>,
 ): Step<void> {
   const changes = new Map<string, Map<number, ReplicaAssignment>>();
   for (const [{ topic, index }, assignment] of assignments)
@@ -126,9 +126,9 @@ export function* writeAssignments(
 }
 
 /** A partition's state in ZooKeeper: undefined if there is no znode, an Error if it cannot be read. */
-export type StoredState = LeaderAndIsr | Error | undefined;
+export type StoredLeaderAndIsr = LeaderAndIsr | Error | undefined;
 
-export function* readPartitionStates(partitions: readonly Partition[]): Step<StoredState[]> {
+export function* readPartitionStates(partitions: readonly ControllerPartition[]): Step<StoredLeaderAndIsr[]> {
   const stored = yield* readStatesWithZxid(partitions);
   return stored.map((found) => (found === undefined || found instanceof Error ? found : found.leadership));
 }
@@ -140,7 +140,9 @@ export interface StateWithZxid {
 }
 
 /** Like `readPartitionStates`, but also returns the zxid at which each state was written. */
-export function* readStatesWithZxid(partitions: readonly Partition[]): Step<(StateWithZxid | Error | undefined)[]> {
+export function* readStatesWithZxid(
+  partitions: readonly ControllerPartition[],
+): Step<(StateWithZxid | Error | undefined)[]> {
   const reads = partitions.map((partition) => getData(paths.partitionState(partition.topic, partition.index)));
   const replies = yield* sendAll(reads);
   return replies.map((reply, index) => {
@@ -164,7 +166,7 @@ export function* readStatesWithZxid(partitions: readonly Partition[]): Step<(Sta
 }
 
 export interface StateWrite {
-  readonly partition: Partition;
+  readonly partition: ControllerPartition;
   /** With the version that was read. */
   readonly leadership: LeaderAndIsr;
 }
@@ -172,9 +174,9 @@ export interface StateWrite {
 export interface StateWrites {
   /** With their new versions. */
   readonly written: readonly StateWrite[];
-  readonly failed: readonly { readonly partition: Partition; readonly error: Error }[];
+  readonly failed: readonly { readonly partition: ControllerPartition; readonly error: Error }[];
   /** The state was changed by the partition's leader, or by our own write whose reply was lost. Read it again. */
-  readonly retry: readonly Partition[];
+  readonly retry: readonly ControllerPartition[];
 }
 
 /** Writes each state if its znode version is unchanged, stamping it with this controller's epoch. */
@@ -187,8 +189,8 @@ export function* writePartitionStates(state: ControllerState, writes: readonly S
     ),
   );
   const written: StateWrite[] = [];
-  const failed: { partition: Partition; error: Error }[] = [];
-  const retry: Partition[] = [];
+  const failed: { partition: ControllerPartition; error: Error }[] = [];
+  const retry: ControllerPartition[] = [];
   const replies = yield* fencedGroupedWrites(state, requests);
   for (const [index, reply] of replies.entries()) {
     const { partition, leadership } = must(writes[index], "write");

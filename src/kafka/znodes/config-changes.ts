@@ -7,13 +7,13 @@ import { sendAll, expectCode, getData, listChildren, remove, ZkCode, type Step }
 /** Older notifications are removed by whichever broker sees them. */
 const expiryMs = 15 * 60_000;
 
-export interface ConfigChange {
+export interface EntityConfigChange {
   readonly entity: ConfigEntity;
   readonly config: EntityConfig;
 }
 
 export interface ConfigChangesRead {
-  readonly changes: readonly ConfigChange[];
+  readonly changes: readonly EntityConfigChange[];
   /** Errors for notifications or configs that could not be read and were skipped. */
   readonly errors: readonly Error[];
 }
@@ -56,9 +56,9 @@ export class ConfigChangeReader {
   }
 }
 
-function* readConfigs(entities: readonly ConfigEntity[], errors: Error[]): Step<ConfigChange[]> {
+function* readConfigs(entities: readonly ConfigEntity[], errors: Error[]): Step<EntityConfigChange[]> {
   const reads = entities.map((entity) => getData(paths.config(entity.type, entity.name)));
-  const changes: ConfigChange[] = [];
+  const changes: EntityConfigChange[] = [];
   for (const [index, reply] of (yield* sendAll(reads)).entries()) {
     const entity = must(entities[index], "entity");
     try {

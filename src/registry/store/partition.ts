@@ -38,7 +38,7 @@ export interface Fetched {
 }
 
 /** The registry's partition, as a log with a conditional append. docs/internals/registry.md says why that is safe. */
-export class Partition {
+export class RegistryPartition {
   readonly #client: KafkaClient;
   readonly #at: TopicPartition;
 

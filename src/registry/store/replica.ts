@@ -10,7 +10,7 @@ export interface ReplicaListener {
 }
 
 /** What an instance has read of the topic, from its beginning. */
-export class Replica {
+export class TopicReplay {
   readonly state: RegistryState;
   /** The offset to read next. */
   next = 0;

@@ -7,8 +7,8 @@ import { Slots } from "../../lib/async/slots.ts";
 import { ApiError } from "../core/errors.ts";
 import type { Decision } from "../core/model.ts";
 import type { RegistryState } from "../core/state.ts";
-import { Partition } from "./partition.ts";
-import { Replica } from "./replica.ts";
+import { RegistryPartition } from "./partition.ts";
+import { TopicReplay } from "./replica.ts";
 import { checkTopic, prepareTopic, type TopicOptions } from "./topic.ts";
 
 const POLL_MS = 1000;
@@ -26,13 +26,13 @@ export class Store {
   readonly #host: Host;
   readonly #client: KafkaClient;
   readonly #topic: string;
-  readonly #partition: Partition;
+  readonly #partition: RegistryPartition;
   readonly #outage: Condition;
   readonly #sleeper: Sleeper;
   readonly #writer = new Slots(1);
   /** The reasons for which records were ignored. Each is logged once. */
   readonly #reported = new Set<string>();
-  #replica = new Replica();
+  #replica = new TopicReplay();
   #topicId: string | undefined;
   #mustReload = false;
   /** Why a topic that replaced the known one is not read. */
@@ -50,7 +50,7 @@ export class Store {
     this.#host = client.host;
     this.#client = client;
     this.#topic = topic;
-    this.#partition = new Partition(client, topic);
+    this.#partition = new RegistryPartition(client, topic);
     this.#outage = new Condition(client.host, client.host.log);
     this.#sleeper = new Sleeper(client.host.timers);
     this.#readAtMs = client.host.clock.monotonicMs();
@@ -237,7 +237,7 @@ export class Store {
       this.#refusal = undefined;
       end = await this.#partition.end();
     }
-    const replica = reloads ? new Replica(this.state) : this.#replica;
+    const replica = reloads ? new TopicReplay(this.state) : this.#replica;
     while (replica.next < end) await this.#readInto(replica);
     if (reloads) {
       log.warn("The registry has read its topic again from the beginning", { topic: this.#topic, end });
@@ -248,7 +248,7 @@ export class Store {
     this.#isBehind = false;
   }
 
-  async #readInto(replica: Replica): Promise<void> {
+  async #readInto(replica: TopicReplay): Promise<void> {
     const { log } = this.#host;
     const topic = this.#topic;
     try {

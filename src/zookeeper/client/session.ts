@@ -19,7 +19,7 @@ import { RequestQueue } from "./request-queue.ts";
 import type { ZooKeeperSecurity } from "./security.ts";
 import { setWatchesBodies } from "./set-watches.ts";
 import { StallClock } from "./stall-clock.ts";
-import { WatchTable, type Watch } from "./watches.ts";
+import { ClientWatchTable, type Watch } from "./watches.ts";
 
 export interface SessionOptions {
   /** `host:port,host:port/chroot` */
@@ -69,7 +69,7 @@ const NO_SESSION_GRANTED = "accepts connections but grants no session, as when i
  */
 export class ClientSession {
   protected readonly address: ConnectString;
-  protected readonly watches = new WatchTable();
+  protected readonly watches = new ClientWatchTable();
   readonly #host: Host;
   readonly #log: Logger;
   readonly #options: SessionOptions;

@@ -1,12 +1,12 @@
 import type { Zxid } from "../protocol/ids.ts";
 import { setWatches } from "../protocol/records.ts";
-import type { WatchTable } from "./watches.ts";
+import type { ClientWatchTable } from "./watches.ts";
 
 /** The limit on path bytes in one setWatches packet, which keeps it below jute.maxbuffer. */
 const SET_WATCHES_BYTES_MAX = 128 * 1024;
 
 /** The bodies of the requests that restore the watches on a new connection. */
-export function setWatchesBodies(watches: WatchTable, relativeZxid: Zxid): Buffer[] {
+export function setWatchesBodies(watches: ClientWatchTable, relativeZxid: Zxid): Buffer[] {
   const packets: Buffer[] = [];
   let [lists, size] = [{ data: [] as string[], exist: [] as string[], child: [] as string[] }, 0];
   const flush = (): void => {

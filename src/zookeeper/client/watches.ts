@@ -22,7 +22,7 @@ export interface Watch {
  * A session's one-shot watches, keyed by server-side path so that they can be set again after reconnecting.
  * Source: ZooKeeper.ZKWatchManager.
  */
-export class WatchTable {
+export class ClientWatchTable {
   readonly #watchers: Readonly<Record<WatchKind, Map<string, Set<Watcher>>>> = {
     data: new Map(),
     exist: new Map(),

@@ -7,13 +7,13 @@ import type { TextRecord } from "../../../src/registry/core/records.ts";
 import { Registry } from "../../../src/registry/registry.ts";
 import { createApp, type AppOptions } from "../../../src/registry/server/app.ts";
 import { routesOf } from "../../../src/registry/server/routes.ts";
-import { Replica } from "../../../src/registry/store/replica.ts";
+import { TopicReplay } from "../../../src/registry/store/replica.ts";
 import { registryApi } from "./http.ts";
 import { inlineSchemaWork } from "./schemas.ts";
 
 /** The real server, on a topic that is an array. */
 export async function serve(initial: readonly TextRecord[] = [], options: Partial<AppOptions> = {}) {
-  const replica = new Replica();
+  const replica = new TopicReplay();
   const topic: TextRecord[] = [];
   const ignored: string[] = [];
   const append = (batch: readonly TextRecord[]): void => {

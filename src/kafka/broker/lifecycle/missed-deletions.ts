@@ -9,7 +9,7 @@ import type { TopicIds } from "../metadata/topic-ids.ts";
 /** By then the controller has resent most partitions, and those need no lookup in ZooKeeper. */
 const DELAY_MS = 2000;
 
-export interface MissedDeletionsOptions {
+export interface MissedTopicDeletionsOptions {
   readonly metadata: MetadataCache;
   readonly topicIds: TopicIds;
   readonly zookeeper: ZooKeeperSession;
@@ -24,11 +24,11 @@ export interface MissedDeletionsOptions {
  * the other brokers are lost when the controller or their registration changes, and are never resent, so this checks
  * ZooKeeper. Apache Kafka keeps such a topic until the broker restarts (MetadataCache.scala); see docs/reference/differences.md.
  */
-export class MissedDeletions {
-  readonly #options: MissedDeletionsOptions;
+export class MissedTopicDeletions {
+  readonly #options: MissedTopicDeletionsOptions;
   #timer: Timer | undefined;
 
-  constructor(options: MissedDeletionsOptions) {
+  constructor(options: MissedTopicDeletionsOptions) {
     this.#options = options;
   }
 

@@ -1,7 +1,7 @@
 import { LEVEL_NAMES, ROOT_LOGGER } from "../../../host/log-levels.ts";
 import type { LevelName, Logger } from "../../../host/log.ts";
 import { repeated } from "../../../lib/repeated.ts";
-import { ConfigOperation, type ConfigChange } from "../../config/alter.ts";
+import { ConfigOperation, type RequestedConfigChange } from "../../config/alter.ts";
 import { ConfigSource, type ConfigEntry } from "../../config/describe.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { badResource, type ResourceProblem } from "../handlers/config-resources.ts";
@@ -27,7 +27,11 @@ export function describeLoggers({ levels }: Logger, keys: readonly string[] | nu
 }
 
 /** Applies all changes or none. They last until the broker stops. */
-export function changeLoggers(log: Logger, changes: readonly ConfigChange[], validateOnly: boolean): ResourceProblem {
+export function changeLoggers(
+  log: Logger,
+  changes: readonly RequestedConfigChange[],
+  validateOnly: boolean,
+): ResourceProblem {
   const invalid = (errorMessage: string): ResourceProblem => ({ errorCode: ErrorCode.INVALID_CONFIG, errorMessage });
   const names = log.levels?.names() ?? [];
   const twice = repeated(changes.map(({ name }) => name));

@@ -8,7 +8,7 @@ import { readDirectoryOwner } from "../../log/files/log-directory.ts";
 import { createOrGetClusterId, findClusterId, generateBrokerId } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
-export interface Identity {
+export interface BrokerIdentity {
   readonly brokerId: number;
   readonly clusterId: string;
   /** The content of meta.properties, for each log directory that has one. */
@@ -22,7 +22,7 @@ export async function resolveIdentity(
   host: Host,
   config: BrokerConfig,
   zookeeper: ZooKeeperSession,
-): Promise<Identity> {
+): Promise<BrokerIdentity> {
   const { owners, failed } = await readOwners(host, config.logDirs);
   // A broker that already belongs to a cluster must not found a new one in a ZooKeeper that has lost its data.
   const isMember = [...owners.values()].some((owner) => owner.clusterId !== undefined);

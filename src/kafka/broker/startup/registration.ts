@@ -9,7 +9,7 @@ import { registerBroker } from "../../znodes/operations.ts";
 import { checkEndpointsUnused } from "../lifecycle/registration.ts";
 import { removeOwnNodes, SessionFile } from "../lifecycle/session-file.ts";
 import type { Membership, StartupContext } from "./context.ts";
-import type { Identity } from "./identity.ts";
+import type { BrokerIdentity } from "./identity.ts";
 
 const REGISTRATION_RETRY_MS = 500;
 
@@ -17,7 +17,7 @@ export interface RegistrationInputs {
   readonly membership: Membership;
   readonly logs: LogManager;
   readonly registration: BrokerRegistration;
-  readonly owners: Identity["owners"];
+  readonly owners: BrokerIdentity["owners"];
 }
 
 export interface Registered {

@@ -63,7 +63,7 @@ import { saslRoutes } from "../handlers/sasl.ts";
 import { syncGroupRoute } from "../handlers/sync-group.ts";
 import { txnOffsetCommitRoute } from "../handlers/txn-offset-commit.ts";
 import { writeTxnMarkersRoute } from "../handlers/write-txn-markers.ts";
-import { MissedDeletions } from "../lifecycle/missed-deletions.ts";
+import { MissedTopicDeletions } from "../lifecycle/missed-deletions.ts";
 import { gateUntilMetadata, isFromReplica } from "../lifecycle/start-gate.ts";
 import { StrayReplicas } from "../lifecycle/stray-replicas.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
@@ -96,7 +96,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     tasks.run(() => topicIds.prefetch(metadata.topics));
     return false;
   });
-  const missedDeletions = new MissedDeletions({
+  const missedDeletions = new MissedTopicDeletions({
     metadata,
     topicIds,
     zookeeper,
@@ -155,7 +155,7 @@ function controlRoutes(
   { metadata, topicConfigs, membership }: StartupContext,
   { replication: { replicas }, coordinators: { groups } }: RouteServices,
   topicIds: TopicIds,
-  missedDeletions: MissedDeletions,
+  missedDeletions: MissedTopicDeletions,
 ): Route[] {
   return [
     ...clusterControlRoutes({

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { groupSegments, type GroupLimits, type SizedSegment } from "./segment-groups.ts";
+import { groupSegments, type SegmentGroupLimits, type SizedSegment } from "./segment-groups.ts";
 
-const limits: GroupLimits = { logBytes: 100, indexBytes: 50, firstUncleanable: 1000 };
+const limits: SegmentGroupLimits = { logBytes: 100, indexBytes: 50, firstUncleanable: 1000 };
 
 function sized(
   ...segments: readonly (readonly [base: number, log: number, offsets?: number, times?: number])[]
@@ -13,7 +13,7 @@ function sized(
   }));
 }
 
-function grouped(segments: readonly SizedSegment[], over: Partial<GroupLimits> = {}): number[][] {
+function grouped(segments: readonly SizedSegment[], over: Partial<SegmentGroupLimits> = {}): number[][] {
   return groupSegments(segments, { ...limits, ...over }).map((group) => group.map((one) => one.segment.baseOffset));
 }
 

@@ -6,7 +6,7 @@ export interface SizedSegment {
   readonly timeIndexBytes: number;
 }
 
-export interface GroupLimits {
+export interface SegmentGroupLimits {
   readonly logBytes: number;
   /** Limit for each index. */
   readonly indexBytes: number;
@@ -20,7 +20,7 @@ const OFFSET_SPAN_MAX = 2 ** 31 - 1;
  * Groups adjacent segments that fit in one, so that compaction does not leave many tiny files. Each group is cleaned
  * into one segment. An oversized segment forms its own group. Source: Cleaner.groupSegmentsBySize.
  */
-export function groupSegments<S extends SizedSegment>(segments: readonly S[], limits: GroupLimits): S[][] {
+export function groupSegments<S extends SizedSegment>(segments: readonly S[], limits: SegmentGroupLimits): S[][] {
   const groups: S[][] = [];
   let sum = { log: 0, offsets: 0, times: 0 };
   for (const [index, one] of segments.entries()) {

@@ -1,23 +1,23 @@
-import type { Damage } from "./segment-scan.ts";
+import type { ScanDamage } from "./segment-scan.ts";
 
 /** The second repair is for damage that has come back, which looks like damage that has stayed. */
 const REPAIRS_OF_SAME_DAMAGE_MAX = 2;
 const REPAIRS_MAX = 8;
 
-export interface Finding {
+export interface ScrubFinding {
   readonly partition: string;
   readonly baseOffset: number;
   /** What was sent to repair since the segment was last intact. */
-  readonly repaired: Damage[];
+  readonly repaired: ScanDamage[];
   /** Set if no repair is under way. */
   problem: string | undefined;
 }
 
 /** The segments that were not intact when they were last read. It keeps repairs that do not help from repeating. */
-export class Findings {
-  readonly #bySegment = new Map<string, Finding>();
+export class ScrubFindings {
+  readonly #bySegment = new Map<string, ScrubFinding>();
 
-  get unrepaired(): Finding[] {
+  get unrepaired(): ScrubFinding[] {
     return [...this.#bySegment.values()].filter(({ problem }) => problem !== undefined);
   }
 
@@ -26,7 +26,7 @@ export class Findings {
   }
 
   /** Returns whether to start a repair. */
-  damaged(partition: string, baseOffset: number, damage: Damage): boolean {
+  damaged(partition: string, baseOffset: number, damage: ScanDamage): boolean {
     const finding = this.#of(partition, baseOffset);
     const same = finding.repaired.filter((one) => one.position === damage.position && one.checksum === damage.checksum);
     const isFutile = same.length >= REPAIRS_OF_SAME_DAMAGE_MAX || finding.repaired.length >= REPAIRS_MAX;
@@ -40,11 +40,11 @@ export class Findings {
   }
 
   /** Forgets the segments that are gone. */
-  prune(exists: (finding: Finding) => boolean): void {
+  prune(exists: (finding: ScrubFinding) => boolean): void {
     for (const [key, finding] of this.#bySegment) if (!exists(finding)) this.#bySegment.delete(key);
   }
 
-  #of(partition: string, baseOffset: number): Finding {
+  #of(partition: string, baseOffset: number): ScrubFinding {
     const key = `${partition}/${baseOffset}`;
     const finding = this.#bySegment.get(key) ?? { partition, baseOffset, repaired: [], problem: undefined };
     this.#bySegment.set(key, finding);

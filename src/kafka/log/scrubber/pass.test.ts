@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { formatCheckpoint, parseCheckpoint } from "./checkpoint.ts";
-import { Findings } from "./findings.ts";
+import { ScrubFindings } from "./findings.ts";
 import { FIRST_SEGMENT, Pass } from "./pass.ts";
 
 const MB = 1e6;
@@ -41,7 +41,7 @@ test("a checkpoint that is malformed or from the future is ignored", () => {
 });
 
 test("repairs of one segment are bounded until it is intact, even if the damage keeps changing", () => {
-  const findings = new Findings();
+  const findings = new ScrubFindings();
   const repairs = (position: (round: number) => number) =>
     Array.from({ length: 20 }).filter((_, round) =>
       findings.damaged("t-0", 0, { what: "batch", position: position(round), checksum: 1 }),

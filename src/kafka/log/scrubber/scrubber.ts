@@ -6,7 +6,7 @@ import { errorCode, isOperational } from "../../../lib/error.ts";
 import type { PartitionLog } from "../log.ts";
 import type { Segment } from "../segments/segment.ts";
 import { SCRUBBER_FILE, formatCheckpoint, parseCheckpoint, type ScrubberCheckpoint } from "./checkpoint.ts";
-import { Findings } from "./findings.ts";
+import { ScrubFindings } from "./findings.ts";
 import { FIRST_SEGMENT, Pass, readCost, type Cursor } from "./pass.ts";
 import { READ_BYTES } from "./segment-scan.ts";
 import { SegmentScrub, type ScrubContext, type ScrubOutcome } from "./segment-scrub.ts";
@@ -41,7 +41,7 @@ export interface ScrubberOptions {
  */
 export class Scrubber {
   readonly counts = { bytes: 0, passes: 0, damaged: 0 };
-  readonly findings = new Findings();
+  readonly findings = new ScrubFindings();
   /** The start of the last complete pass, on the wall clock. */
   verifiedSinceMs: number | undefined;
   pass: Pass | undefined;

@@ -7,7 +7,7 @@ import type { IndexChecker } from "./index-checker.ts";
 /** Checking this much holds the event loop for about a millisecond, even with the smallest batches. */
 export const READ_BYTES = 256 * 1024;
 
-export interface Damage {
+export interface ScanDamage {
   readonly what: "batch" | "index" | "end of segment" | "missing file";
   readonly position: number;
   /** Tells this damage from another at the same position. */
@@ -56,14 +56,14 @@ export class SegmentScan {
   }
 
   /** Checks the batches that `count` more bytes complete. Undefined if it needs more. */
-  filled(count: number): Damage | "intact" | undefined {
+  filled(count: number): ScanDamage | "intact" | undefined {
     const isShort = count < this.room().length;
     const buffer = this.#buffer;
     const start = this.readBytes - this.#filled;
     const end = this.#filled + count;
     this.readBytes += count;
     let at = 0;
-    const damage = (what: Damage["what"], bytes: number): Damage => ({
+    const damage = (what: ScanDamage["what"], bytes: number): ScanDamage => ({
       what,
       position: start + at,
       checksum: crc32c(buffer, at, Math.min(end, at + bytes)),

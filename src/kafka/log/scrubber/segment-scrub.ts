@@ -5,14 +5,14 @@ import { segmentFileName } from "../files/names.ts";
 import type { PartitionLog } from "../log.ts";
 import { SegmentGone, type Segment } from "../segments/segment.ts";
 import { IndexChecker } from "./index-checker.ts";
-import { READ_BYTES, SegmentScan, type Damage } from "./segment-scan.ts";
+import { READ_BYTES, SegmentScan, type ScanDamage } from "./segment-scan.ts";
 
 /** A segment without an append for this long is read from the disk itself. */
 const QUIET_MS = 1000;
 
 export type ScrubOutcome =
   | { readonly kind: "intact" }
-  | { readonly kind: "damaged"; readonly damage: Damage }
+  | { readonly kind: "damaged"; readonly damage: ScanDamage }
   | { readonly kind: "unreadable"; readonly reason: string }
   /** The log was truncated, replaced or closed, or the segment deleted. */
   | { readonly kind: "changed" };
@@ -97,7 +97,7 @@ export class SegmentScrub {
     });
   }
 
-  async #finish(scan: SegmentScan, onProgress: (offset: number) => Promise<void>): Promise<Damage | "intact"> {
+  async #finish(scan: SegmentScan, onProgress: (offset: number) => Promise<void>): Promise<ScanDamage | "intact"> {
     for (;;) {
       const into = scan.room();
       await this.#context.pace(into.length);

@@ -26,7 +26,7 @@ const NO_ROOM = "the disk is nearly full, or they exceed odradek.set.aside.max.b
 
 type StoreHost = Pick<Host, "clock" | "timers" | "disk" | "random" | "log">;
 
-export interface Truncation {
+export interface SetAsideTruncation {
   readonly sizeBytes: number;
   /** The end of the segment that stays in the log, which `copy` must copy. */
   readonly copyBytes: number;
@@ -97,7 +97,11 @@ export class SetAsideStore {
   }
 
   /** Runs a truncation, and keeps its records if there is room for them. */
-  async addTail(logDirectory: string, what: Omit<SetAsideNote, "setAsideMs">, truncation: Truncation): Promise<void> {
+  async addTail(
+    logDirectory: string,
+    what: Omit<SetAsideNote, "setAsideMs">,
+    truncation: SetAsideTruncation,
+  ): Promise<void> {
     const { disk, log } = this.#host;
     const { id, note } = this.#stamp(what);
     const path = entryPath(logDirectory, truncation.isDurable ? id : id + UNSYNCED);

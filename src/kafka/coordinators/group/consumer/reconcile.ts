@@ -36,7 +36,7 @@ export function updateTargets({ context, group, now }: Scope, isChanged: boolean
   });
 }
 
-export interface Report {
+export interface OwnershipReport {
   /** The epoch that the member believes it has. */
   readonly epoch: number;
   /** Undefined if it reported nothing, in which case it may own all that it holds. */
@@ -45,7 +45,7 @@ export interface Report {
 }
 
 /** Returns true if the partitions that the member may consume have changed. */
-export function reconcile(scope: Scope, member: ConsumerMember, report: Report): boolean {
+export function reconcile(scope: Scope, member: ConsumerMember, report: OwnershipReport): boolean {
   const { group } = scope;
   if (member.isReconciledTo(group.assignmentEpoch) && !report.hasNewSubscription) return false;
   const isSubscribed = (topic: TopicKey): boolean => group.subscriptions.includes(member.subscription, nameOf(topic));
