@@ -167,7 +167,7 @@ test("dynamic configs take effect on all brokers, including one that was down du
   });
 });
 
-test("an offline partition gets a leader by enabling unclean elections or by ElectLeaders, which also restores the preferred leader", async () => {
+test("unclean elections or ElectLeaders give an offline partition a leader; ElectLeaders restores the preferred one", async () => {
   await Scenario.play({ topics: ["t", "u"], unclean: ["t", "u"] }, async (s) => {
     for (const topic of ["t", "u"]) {
       await s.topic(topic, { assignments: [[2, 3]] });
@@ -207,7 +207,7 @@ test("an offline partition gets a leader by enabling unclean elections or by Ele
   });
 });
 
-test("a broker that missed deletions before the controller died drops those topics, and gets a recreated one's new id and partitions", async () => {
+test("a broker that missed deletions before the controller died drops those topics, and learns of a recreated one", async () => {
   await Scenario.play({ topics: ["kept", "remade"], recreated: ["gone", "remade"] }, async (s) => {
     const controller = await s.controller();
     const [holder, unreachable] = s.others(controller);

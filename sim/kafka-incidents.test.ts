@@ -115,7 +115,7 @@ test("a follower that fetches in a stale epoch is fenced, and appends nothing af
  * Partition.maybeExpandIsr: a leader commits a record without a lagging follower. The next leader has the record but an
  * older high watermark, which the lagging follower has reached. That must not admit it to the ISR.
  */
-test("a follower joins the ISR only with all that the previous leader committed, even if the new leader's high watermark lags", async () => {
+test("a follower joins the ISR only with all that the previous leader committed, even if the high watermark lags", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
     const { net } = s.world;
     const [next, leader, lagging] = [1, 2, 3];

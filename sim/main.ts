@@ -6,7 +6,8 @@ import type { Tally } from "./seed-runner.ts";
 import { sweep } from "./sweep.ts";
 import { WORLDS } from "./worlds.ts";
 
-const USAGE = `npm run sim -- [--world ${[...WORLDS.keys()].join("|")}] [--seed N[..M]] [--sweep K] [--jobs J] [--minutes M] [--without kind,kind] [--only n,n,…] [--windows] [--twice] [--shrink] [--stop] [--log] [--verbose]
+const USAGE = `npm run sim -- [--world ${[...WORLDS.keys()].join("|")}] [--seed N[..M]] [--sweep K] [--jobs J]
+    [--minutes M] [--without kind,kind] [--only n,n,…] [--windows] [--twice] [--shrink] [--stop] [--log] [--verbose]
 npm run sim -- --mutations [PART_OF_A_NAME…]   check that each deliberate fault is caught
 
   --world    nodes: members and brokers on the same machines, with clients of both kinds (default);
@@ -88,7 +89,10 @@ function rateOf({ simulatedMs, shortestMs, processorMs, operations }: Tally): st
   if (processorMs === 0) return "";
   const served =
     operations === 0 ? "" : ` at ${Math.round((operations / simulatedMs) * 1000)} client operations a simulated second`;
-  return `, ${Math.round((simulatedMs / processorMs) * 60)} simulated seconds a minute of one processor${served}; the shortest seed had ${Math.floor(shortestMs / 1000)} s`;
+  return (
+    `, ${Math.round((simulatedMs / processorMs) * 60)} simulated seconds a minute of one processor${served}; ` +
+    `the shortest seed had ${Math.floor(shortestMs / 1000)} s`
+  );
 }
 
 /** The mutants need a build of their own, which includes the simulation's tests. */

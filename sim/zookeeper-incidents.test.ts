@@ -47,7 +47,7 @@ for (const written of [true, false]) {
    * ZOOKEEPER-1154: an isolated leader logs a proposal, the others elect a new leader, and the old one rejoins. The
    * proposal must be truncated, even if the new epoch has no transactions yet.
    */
-  test(`a proposal that only the old leader logged is discarded when it rejoins a leader that has ${written ? "written since" : "written nothing yet"}`, async () => {
+  test(`a proposal that only the old leader logged is discarded if the new one has ${written ? "written" : "not written"}`, async () => {
     await EnsembleScenario.play(async (s) => {
       const [leader, one, other] = s.roles;
       await logOnLeaderOnly(s);

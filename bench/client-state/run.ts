@@ -122,7 +122,8 @@ console.log(
   `ODRADEK_MEMORY=${options.memory}, Node.js ${process.version}. The last four columns are the longest hold in ms (in CPU time).\n`,
 );
 console.log(
-  "| State | Accepted | Estimated bytes each | Heap bytes each | After a restart | Heap, MiB | RSS, MiB | Growing | Listing | Loading | Deleting |",
+  "| State | Accepted | Estimated bytes each | Heap bytes each | After a restart | " +
+    "Heap, MiB | RSS, MiB | Growing | Listing | Loading | Deleting |",
 );
 console.log(`|---|${"--:|".repeat(10)}`);
 let longestMs = 0;

@@ -60,7 +60,8 @@ static inline uint64_t duration_us(const char *key, double otherwise) {
   const char *found = text_or(key, NULL);
   char *end;
   double seconds = found == NULL ? otherwise : strtod(found, &end);
-  if (found != NULL && (*end != '\0' || end == found || !(seconds >= 0 && seconds <= 86400))) fail("%s=%s: expected 0 to 86400", key, found);
+  if (found != NULL && (*end != '\0' || end == found || !(seconds >= 0 && seconds <= 86400)))
+    fail("%s=%s: expected 0 to 86400", key, found);
   return (uint64_t)(seconds * 1e6);
 }
 

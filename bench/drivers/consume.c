@@ -30,7 +30,8 @@ static void *consume(void *which) {
     if (count < 0) fail("consume: %s", rd_kafka_err2str(rd_kafka_last_error()));
     heard = now_us();
     if (count > 0) heard_us = heard;
-    if (heard > heard_us + SILENCE_US && received < wanted) fail("%llu of %llu records came, then none for 30 s", (unsigned long long)received, wanted);
+    if (heard > heard_us + SILENCE_US && received < wanted)
+      fail("%llu of %llu records came, then none for 30 s", (unsigned long long)received, wanted);
     unsigned long long expected = 0, size = 0;
     if (count > 0) atomic_compare_exchange_strong(&first_us, &expected, heard);
     for (ssize_t i = 0; i < count; i++) {
@@ -53,7 +54,8 @@ int main(int count, char **values) {
   for (int i = 0; i < consumers; i++) pthread_create(&threads[i], NULL, consume, (void *)(intptr_t)i);
   for (int i = 0; i < consumers; i++) pthread_join(threads[i], NULL);
   double took = (double)(now_us() - first_us) / 1e6;
-  printf("{\"records\":%llu,\"bytes\":%llu,\"seconds\":%.6f,\"megabytesPerSecond\":%.3f}\n", (unsigned long long)received, (unsigned long long)bytes, took, (double)bytes / took / 1e6);
+  printf("{\"records\":%llu,\"bytes\":%llu,\"seconds\":%.6f,\"megabytesPerSecond\":%.3f}\n",
+         (unsigned long long)received, (unsigned long long)bytes, took, (double)bytes / took / 1e6);
   // Closing a client that has fetched a lot is slow, and is not part of the measurement.
   fflush(stdout);
   _exit(0);

@@ -68,8 +68,10 @@ export class PerfTools {
       }
     };
     this.#tools = [
-      `kafka.tools.ConsumerPerformance --bootstrap-server ${bootstrap} --topic ${topic} --messages ${ENDLESS} --timeout 60000 --show-detailed-stats --reporting-interval 100`,
-      `org.apache.kafka.tools.ProducerPerformance --topic ${topic} --num-records ${ENDLESS} --record-size ${size} --throughput -1 --producer-props bootstrap.servers=${bootstrap} ${PRODUCER_PROPS}`,
+      `kafka.tools.ConsumerPerformance --bootstrap-server ${bootstrap} --topic ${topic} ` +
+        `--messages ${ENDLESS} --timeout 60000 --show-detailed-stats --reporting-interval 100`,
+      `org.apache.kafka.tools.ProducerPerformance --topic ${topic} --num-records ${ENDLESS} ` +
+        `--record-size ${size} --throughput -1 --producer-props bootstrap.servers=${bootstrap} ${PRODUCER_PROPS}`,
     ].map((command) => {
       const tool = startChild("java", [...JVM, "-cp", classPath, ...command.split(" ")], { onLine });
       tool.ended().then(() => fail(new Error(`${command} has ended:\n${tool.output.slice(-1000)}`)), fail);

@@ -15,7 +15,8 @@ static void *consume(void *client) {
   while (received < wanted) {
     rd_kafka_message_t *message = rd_kafka_consumer_poll(client, 100);
     if (message == NULL) {
-      if (now_us() - heard > 20000000) fail("%llu of %llu records came, then none for 20 s", (unsigned long long)received, (unsigned long long)wanted);
+      if (now_us() - heard > 20000000)
+        fail("%llu of %llu records came, then none for 20 s", (unsigned long long)received, (unsigned long long)wanted);
       continue;
     }
     heard = now_us();
@@ -85,13 +86,19 @@ int main(int count, char **values) {
     // Stamp the scheduled send time, so that a driver that falls behind does not hide the delay.
     memcpy(text, &due, 8);
     memcpy(text + 8, &number, 8);
-    if (rd_kafka_produce(topic, (int32_t)(number % (unsigned)partitions), RD_KAFKA_MSG_F_COPY, text, size, NULL, 0, NULL) == -1) fail("produce: %s", rd_kafka_err2str(rd_kafka_last_error()));
+    if (rd_kafka_produce(topic, (int32_t)(number % (unsigned)partitions), RD_KAFKA_MSG_F_COPY, text, size, NULL, 0,
+                         NULL) == -1)
+      fail("produce: %s", rd_kafka_err2str(rd_kafka_last_error()));
   }
   double backlog = (double)(wanted - received) / (double)(wanted - skipped);
   if (rd_kafka_flush(producer, 120000)) fail("not all records were acknowledged");
   pthread_join(thread, NULL);
   sort_samples(&delays);
-  printf("{\"records\":%llu,\"count\":%zu,\"p50Ms\":%.3f,\"p99Ms\":%.3f,\"p999Ms\":%.3f,\"maxMs\":%.3f,\"backlogShare\":%.5f}\n", (unsigned long long)wanted, delays.count, percentile(&delays, 0.5), percentile(&delays, 0.99), percentile(&delays, 0.999), percentile(&delays, 1), backlog);
+  printf(
+      "{\"records\":%llu,\"count\":%zu,\"p50Ms\":%.3f,\"p99Ms\":%.3f,\"p999Ms\":%.3f,\"maxMs\":%.3f,\"backlogShare\":%."
+      "5f}\n",
+      (unsigned long long)wanted, delays.count, percentile(&delays, 0.5), percentile(&delays, 0.99),
+      percentile(&delays, 0.999), percentile(&delays, 1), backlog);
   fflush(stdout);
   _exit(0);
 }

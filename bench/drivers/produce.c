@@ -58,9 +58,15 @@ int main(int count, char **values) {
   }
   rd_kafka_resp_err_t error = rd_kafka_flush(client, 60000);
   double took = (double)(now_us() - began) / 1e6;
-  if (error || acknowledged != sent) fail("%llu of %llu records were acknowledged: %s", (unsigned long long)acknowledged, (unsigned long long)sent, rd_kafka_err2str(error));
+  if (error || acknowledged != sent)
+    fail("%llu of %llu records were acknowledged: %s", (unsigned long long)acknowledged, (unsigned long long)sent,
+         rd_kafka_err2str(error));
   sort_samples(&waits);
   double bytes = (double)sent * (double)size;
-  printf("{\"records\":%llu,\"bytes\":%.0f,\"seconds\":%.6f,\"megabytesPerSecond\":%.3f,\"ackP50Ms\":%.3f,\"ackP99Ms\":%.3f,\"partitions\":%d}\n", (unsigned long long)sent, bytes, took, bytes / took / 1e6, percentile(&waits, 0.5), percentile(&waits, 0.99), partitions);
+  printf(
+      "{\"records\":%llu,\"bytes\":%.0f,\"seconds\":%.6f,\"megabytesPerSecond\":%.3f,\"ackP50Ms\":%.3f,\"ackP99Ms\":%."
+      "3f,\"partitions\":%d}\n",
+      (unsigned long long)sent, bytes, took, bytes / took / 1e6, percentile(&waits, 0.5), percentile(&waits, 0.99),
+      partitions);
   return 0;
 }

@@ -32,7 +32,8 @@ static void put_compressed(struct output *out, enum codec codec, const struct ou
   LZ4F_preferences_t frame = {.frameInfo = {.blockSizeID = LZ4F_max64KB, .blockMode = LZ4F_blockIndependent}};
   size_t room = codec == LZ4 ? LZ4F_compressFrameBound(plain->length, &frame) : ZSTD_compressBound(plain->length);
   uint8_t *to = extend(out, room);
-  size_t used = codec == LZ4 ? LZ4F_compressFrame(to, room, plain->bytes, plain->length, &frame) : ZSTD_compress(to, room, plain->bytes, plain->length, ZSTD_CLEVEL_DEFAULT);
+  size_t used = codec == LZ4 ? LZ4F_compressFrame(to, room, plain->bytes, plain->length, &frame)
+                             : ZSTD_compress(to, room, plain->bytes, plain->length, ZSTD_CLEVEL_DEFAULT);
   if (codec == LZ4 ? LZ4F_isError(used) : ZSTD_isError(used)) fail("compression failed");
   out->length -= room - used;
 }

@@ -109,7 +109,9 @@ static void open_lanes(size_t read_ahead) {
   for (struct leader *leader = leaders; leader < leaders + leaders_count; leader++) {
     for (int i = 0; i < connections; i++) {
       int from = leader->count * i / connections, to = leader->count * (i + 1) / connections;
-      if (from < to) lanes[lanes_count++] = (struct lane){connect_to(leader->address, read_ahead), leader->partitions + from, to - from, {0}};
+      if (from < to)
+        lanes[lanes_count++] =
+            (struct lane){connect_to(leader->address, read_ahead), leader->partitions + from, to - from, {0}};
     }
   }
 }
@@ -122,7 +124,11 @@ static void run_lanes(void *(*task)(void *)) {
   for (int i = 0; i < lanes_count; i++) start_thread(task, &lanes[i]);
   join_threads();
   double took = seconds_since(began);
-  printf("{\"records\":%llu,\"bytes\":%llu,\"wireBytes\":%llu,\"requests\":%llu,\"seconds\":%.6f,\"megabytesPerSecond\":%.3f,\"partitions\":%d,\"clientCpuSeconds\":%.3f}\n", records_done, bytes_done, wire_bytes, requests_done, took, (double)bytes_done / took / 1e6, partitions_count, cpu_seconds() - cpu);
+  printf(
+      "{\"records\":%llu,\"bytes\":%llu,\"wireBytes\":%llu,\"requests\":%llu,\"seconds\":%.6f,\"megabytesPerSecond\":%."
+      "3f,\"partitions\":%d,\"clientCpuSeconds\":%.3f}\n",
+      records_done, bytes_done, wire_bytes, requests_done, took, (double)bytes_done / took / 1e6, partitions_count,
+      cpu_seconds() - cpu);
 }
 
 static size_t record_size;
@@ -242,7 +248,8 @@ static void discard_batches(struct connection *from, int64_t rest, int64_t parti
     for (int i = 0; i < 11; i++) get_byte(from); // leader epoch, magic, checksum, attributes
     int64_t records = get(from, 4) + 1;
     rest -= BATCH_PREFIX;
-    if (base != positions[partition] || length < BATCH_PREFIX) fail("%s-%lld: expected a batch at offset %lld", topic, (long long)partition, (long long)positions[partition]);
+    if (base != positions[partition] || length < BATCH_PREFIX)
+      fail("%s-%lld: expected a batch at offset %lld", topic, (long long)partition, (long long)positions[partition]);
     if (length - BATCH_PREFIX > rest) break;
     skip(from, length - BATCH_PREFIX);
     rest -= length - BATCH_PREFIX;
@@ -321,5 +328,6 @@ static void replay_session(void) {
   prepare_fetch(lane, full.session, NO_SESSION);
   fetch_once(lane, 0);
   sort_samples(&waits);
-  printf("{\"count\":%zu,\"partitions\":%d,\"seconds\":%.6f,\"p50Ms\":%.3f,\"p99Ms\":%.3f}\n", waits.count, lane->count, took, percentile(&waits, 0.5), percentile(&waits, 0.99));
+  printf("{\"count\":%zu,\"partitions\":%d,\"seconds\":%.6f,\"p50Ms\":%.3f,\"p99Ms\":%.3f}\n", waits.count, lane->count,
+         took, percentile(&waits, 0.5), percentile(&waits, 0.99));
 }

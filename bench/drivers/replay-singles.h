@@ -23,7 +23,8 @@ static void open_producers(struct producer *all, int count, int poller) {
     struct leader *leader = &leaders[turn % leaders_count];
     if (leader->count == 0) continue;
     struct producer *producer = &all[made++];
-    producer->lane = (struct lane){connect_to(leader->address, INPUT_BYTES), leader->partitions + turn / leaders_count % leader->count, 1, {0}};
+    producer->lane = (struct lane){
+        connect_to(leader->address, INPUT_BYTES), leader->partitions + turn / leaders_count % leader->count, 1, {0}};
     prepare_produce(&producer->lane, text);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = producer};
     if (epoll_ctl(poller, EPOLL_CTL_ADD, producer->lane.connection->socket, &event) != 0) fail("epoll: %s", strerror(errno));
@@ -63,5 +64,7 @@ static void replay_singles(void) {
   }
   double took = seconds_since(began);
   sort_samples(&waits);
-  printf("{\"records\":%zu,\"seconds\":%.6f,\"recordsPerSecond\":%.1f,\"p50Ms\":%.3f,\"p99Ms\":%.3f}\n", waits.count + (size_t)count, took, (double)waits.count / took, percentile(&waits, 0.5), percentile(&waits, 0.99));
+  printf("{\"records\":%zu,\"seconds\":%.6f,\"recordsPerSecond\":%.1f,\"p50Ms\":%.3f,\"p99Ms\":%.3f}\n",
+         waits.count + (size_t)count, took, (double)waits.count / took, percentile(&waits, 0.5),
+         percentile(&waits, 0.99));
 }

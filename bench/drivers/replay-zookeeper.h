@@ -132,7 +132,8 @@ static void prepare_tree(int children) {
   skip(to, created);
   // Well below the limit of 1 MB for a request.
   int step = 200000 / (data_bytes + 400);
-  for (int first = 0; created > 0 && first < children; first += step) create_children(to, first, children - first < step ? children - first : step);
+  for (int first = 0; created > 0 && first < children; first += step)
+    create_children(to, first, children - first < step ? children - first : step);
   close_session(to);
 }
 
@@ -221,7 +222,8 @@ static void run_pipelines(enum operation operation, int readers) {
     for (size_t at = 0; at < loads[i]->waits.count; at++) add_sample(&waits, loads[i]->waits.values[at]);
     close_session(loads[i]->session);
   }
-  printf("{\"count\":%llu,\"seconds\":%.6f,\"operationsPerSecond\":%.1f,\"clientCpuSeconds\":%.3f", answered, took, (double)answered / took, cpu_seconds() - cpu);
+  printf("{\"count\":%llu,\"seconds\":%.6f,\"operationsPerSecond\":%.1f,\"clientCpuSeconds\":%.3f", answered, took,
+         (double)answered / took, cpu_seconds() - cpu);
   if (readers) {
     sort_samples(&waits);
     printf(",\"reads\":%zu,\"p50Ms\":%.3f,\"p99Ms\":%.3f", waits.count, percentile(&waits, 0.5), percentile(&waits, 0.99));
@@ -269,5 +271,6 @@ static void replay_children(void) {
   double took = seconds_since(began);
   for (int i = 0; i < members_count; i++) close_session(sessions[i]);
   sort_samples(&waits);
-  printf("{\"count\":%lld,\"seconds\":%.6f,\"p50Ms\":%.3f,\"p99Ms\":%.3f}\n", count, took, percentile(&waits, 0.5), percentile(&waits, 0.99));
+  printf("{\"count\":%lld,\"seconds\":%.6f,\"p50Ms\":%.3f,\"p99Ms\":%.3f}\n", count, took, percentile(&waits, 0.5),
+         percentile(&waits, 0.99));
 }

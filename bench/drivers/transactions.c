@@ -71,7 +71,9 @@ int main(int count, char **values) {
   for (int i = 0; i < producers; i++) pthread_join(threads[i], NULL);
   double took = (double)(now_us() - began) / 1e6;
   sort_samples(&commits);
-  printf("{\"records\":%lld,\"seconds\":%.6f,\"transactionsPerSecond\":%.3f,\"p99Ms\":%.3f}\n", ((long long)commits.count + producers) * records, took, (double)commits.count / took, percentile(&commits, 0.99));
+  printf("{\"records\":%lld,\"seconds\":%.6f,\"transactionsPerSecond\":%.3f,\"p99Ms\":%.3f}\n",
+         ((long long)commits.count + producers) * records, took, (double)commits.count / took,
+         percentile(&commits, 0.99));
   fflush(stdout);
   _exit(0);
 }

@@ -164,7 +164,9 @@ async function watch(
   await row.inject?.(servers, roles);
   const faultMs = performance.now();
   for (const application of applications) application.sendToAll();
-  const heading = `${row.id} at ${new Date().toISOString()}: controller ${roles.controller}, plain server ${roles.plain}, brokers ${servers.bootstrap}`;
+  const heading =
+    `${row.id} at ${new Date().toISOString()}: ` +
+    `controller ${roles.controller}, plain server ${roles.plain}, brokers ${servers.bootstrap}`;
   console.log(`  ${heading}`);
   const probe = async (): Promise<Probe[]> => {
     let intervalMs: number = INTERVAL_MS.failing;

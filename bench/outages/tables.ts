@@ -64,7 +64,9 @@ export function tables(results: Results, engines: readonly Engine[]): string {
       : [[title, `${most("watchedSeconds")} s`, most("controller"), most("leaders"), most("isrs")]];
   });
   return [
-    `Commit ${distinct((cell) => cell.commit)}, on ${distinct((cell) => cell.machine)}.\nRounds for each figure: ${distinct((cell) => cell.rounds.length)}. Of ${total("acknowledged")} acknowledged records, ${total("missing")} were lost.\n`,
+    `Commit ${distinct((cell) => cell.commit)}, on ${distinct((cell) => cell.machine)}.\n` +
+      `Rounds for each figure: ${distinct((cell) => cell.rounds.length)}. ` +
+      `Of ${total("acknowledged")} acknowledged records, ${total("missing")} were lost.\n`,
     markdownTable(
       ["New connections, when one server", ...engines.map((engine) => HEADINGS[engine])],
       faults.map(({ id, title }) => [title, ...engines.map((engine) => outage(results[`${engine} ${id}`]).join(" "))]),

@@ -88,7 +88,8 @@ export function checkOffsets(
       if (lost !== undefined && !excused)
         throw new Violation(
           "committed offsets survive",
-          `${fetch.group} has ${found.name} at ${found.offset} by commit ${found.number}, where ${lost.number} was known at ${lost.since}: ${JSON.stringify({ ...fetch, found: undefined })}`,
+          `${fetch.group} has ${found.name} at ${found.offset} by commit ${found.number}, ` +
+            `where ${lost.number} was known at ${lost.since}: ${JSON.stringify({ ...fetch, found: undefined })}`,
         );
       // Invariant 3.
       if (found.offset >= 0)

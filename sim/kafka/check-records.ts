@@ -100,7 +100,8 @@ function checkLosses(log: FinalLog, producer: PlainProducer, offsets: ReadonlyMa
       continue;
     throw new Violation(
       "acks=1 loses only the tail of an epoch",
-      `${value} was acknowledged at ${acknowledgedAt} in leader epoch ${epoch}, which continues past that offset, and ${log.name} does not hold it`,
+      `${value} was acknowledged at ${acknowledgedAt} in leader epoch ${epoch}, ` +
+        `which continues past that offset, and ${log.name} does not hold it`,
     );
   }
 }

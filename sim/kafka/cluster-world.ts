@@ -259,7 +259,8 @@ export class ClusterWorld {
     if (!this.members.includes(node) && files.length + listeners + left.length > 0) {
       throw new Violation(
         "shutdown leaks nothing",
-        `${node.name} has the files [${files.join()}], ${listeners} listeners and connections to [${left.map(({ peerMachine, remotePort }) => `${peerMachine.name}:${remotePort}`).join()}]`,
+        `${node.name} has the files [${files.join()}], ${listeners} listeners and connections to ` +
+          `[${left.map(({ peerMachine, remotePort }) => `${peerMachine.name}:${remotePort}`).join()}]`,
       );
     }
     // Use a separate event, since a node cannot be killed during its own.

@@ -210,7 +210,8 @@ function checkInSync(
   if (writtenOffset < leader.highWatermark) {
     throw new Violation(
       "committed records are on every in-sync replica",
-      `broker ${leader.id} has the high watermark ${leader.highWatermark} of ${name} in epoch ${leaderEpoch} and the ISR ${leader.inSync.join()}, and broker ${id} has ${writtenOffset}`,
+      `broker ${leader.id} has the high watermark ${leader.highWatermark} of ${name} in epoch ` +
+        `${leaderEpoch} and the ISR ${leader.inSync.join()}, and broker ${id} has ${writtenOffset}`,
     );
   }
   if (leaderEpoch >= committedEpoch && endOffset < committed) {

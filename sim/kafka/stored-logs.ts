@@ -145,7 +145,8 @@ function readLog(files: StoredFiles, name: string): StoredLog {
     if (!follows || batch.leaderEpoch < (before?.leaderEpoch ?? -1)) {
       throw new Violation(
         "logs are intact",
-        `${files.name} has ${name} at ${batch.firstOffset} in epoch ${batch.leaderEpoch} after ${before?.lastOffset} in epoch ${before?.leaderEpoch}`,
+        `${files.name} has ${name} at ${batch.firstOffset} in epoch ` +
+          `${batch.leaderEpoch} after ${before?.lastOffset} in epoch ${before?.leaderEpoch}`,
       );
     }
     batches.push(batch);

@@ -43,7 +43,8 @@ function checkProgress(comparison: Comparison, acks: Acks): Violation | undefine
     if (missed > missedMax)
       return new Violation(
         "safeguards stop no writes",
-        `no ${nameOf(acks)} write from ${Math.round(fromMs)} to ${Math.round(toMs)} ms, while the stand-in took ${missed}; ${describe(comparison)}`,
+        `no ${nameOf(acks)} write from ${Math.round(fromMs)} to ${Math.round(toMs)} ms, ` +
+          `while the stand-in took ${missed}; ${describe(comparison)}`,
       );
   }
   return undefined;
@@ -58,7 +59,8 @@ function checkLosses(comparison: Comparison, acks: Acks): Violation | undefined 
   if (lost.length <= (mayLose ? lostByStandIn + excused : 0)) return undefined;
   return new Violation(
     "safeguards lose no records",
-    `${lost.length} ${nameOf(acks)} records lost from ${lost[0]?.atMs} ms on, and ${lostByStandIn} by the stand-in; ${describe(comparison)}`,
+    `${lost.length} ${nameOf(acks)} records lost from ${lost[0]?.atMs} ms on, ` +
+      `and ${lostByStandIn} by the stand-in; ${describe(comparison)}`,
   );
 }
 
@@ -107,5 +109,8 @@ const nameOf = (acks: Acks): string => (acks === 1 ? "acks=1" : "acks=all");
 function describe({ partition, ours, standIn }: Comparison): string {
   const { topic, replicas, inSyncMin, unclean, acks } = partition;
   const settings = [`min.insync.replicas=${inSyncMin}`, ...acks.map(nameOf), ...(unclean ? ["unclean"] : [])];
-  return `${topic} on ${replicas.join()} (${settings.join(", ")}) was led by ${ours.leaders.join()}, and in the stand-in by ${standIn.leaders.join()}`;
+  return (
+    `${topic} on ${replicas.join()} (${settings.join(", ")}) was led by ${ours.leaders.join()}, ` +
+    `and in the stand-in by ${standIn.leaders.join()}`
+  );
 }

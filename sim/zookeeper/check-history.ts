@@ -104,7 +104,10 @@ function checkNumbers(history: readonly Transaction[]): void {
 export function describe(call: Call): string {
   const { transcript, xid, type, atMs } = call;
   const name = Object.entries(OpCode).find(([, code]) => code === type)?.[0] ?? String(type);
-  return `${transcript.client}'s ${name} (session 0x${toHex(transcript.session)}, xid ${xid}, sent to ${transcript.server} at ${atMs.toFixed(3)} ms)`;
+  return (
+    `${transcript.client}'s ${name} (session 0x${toHex(transcript.session)}, ` +
+    `xid ${xid}, sent to ${transcript.server} at ${atMs.toFixed(3)} ms)`
+  );
 }
 
 class HistoryCheck {
@@ -318,7 +321,8 @@ class HistoryCheck {
     if (err !== expected.err || !body.equals(expected.reply))
       throw new Violation(
         "responses match the model",
-        `${describe(call)}, transaction 0x${toHex(done.zxid)}, was answered with ${err} ${show(call, body)}, expected ${expected.err} ${show(call, expected.reply)}`,
+        `${describe(call)}, transaction 0x${toHex(done.zxid)}, ` +
+          `was answered with ${err} ${show(call, body)}, expected ${expected.err} ${show(call, expected.reply)}`,
       );
     if (zxid < done.zxid)
       throw new Violation(
@@ -344,7 +348,8 @@ class HistoryCheck {
       if (newest !== undefined && zxid <= newest.zxid)
         throw new Violation(
           "real-time order",
-          `${describe(item)} became transaction 0x${toHex(zxid)}, after ${describe(newest.call)} had been answered at 0x${toHex(newest.zxid)}`,
+          `${describe(item)} became transaction 0x${toHex(zxid)}, ` +
+            `after ${describe(newest.call)} had been answered at 0x${toHex(newest.zxid)}`,
         );
     }
   }
@@ -359,7 +364,8 @@ class HistoryCheck {
     if (err === expected.err && got.equals(expected.reply)) return;
     throw new Violation(
       "reads match the model",
-      `${describe(call)} was answered at zxid 0x${toHex(reply.zxid)} with ${err} ${show(call, got)}, expected ${expected.err} ${show(call, expected.reply)}`,
+      `${describe(call)} was answered at zxid 0x${toHex(reply.zxid)} with ${err} ${show(call, got)}, ` +
+        `expected ${expected.err} ${show(call, expected.reply)}`,
     );
   }
 

@@ -115,7 +115,8 @@ function checkSync(sync: Reply, call: Call, seen: Seen, staleMsMax: number | und
     if (earlier !== newest && epochOf(earlier.zxid) > epochOf(sync.zxid)) continue;
     throw new Violation(
       "sync",
-      `${describe(call)} was answered at zxid 0x${toHex(sync.zxid)}, after ${describe(earlier.call)} had been answered at 0x${toHex(earlier.zxid)} at ${earlier.atMs.toFixed(3)} ms`,
+      `${describe(call)} was answered at zxid 0x${toHex(sync.zxid)}, after ${describe(earlier.call)} ` +
+        `had been answered at 0x${toHex(earlier.zxid)} at ${earlier.atMs.toFixed(3)} ms`,
     );
   }
 }

@@ -142,7 +142,8 @@ class ConnectionWatches {
         if (trigger === undefined || trigger.zxid > zxid) continue;
         throw new Violation(
           "watches",
-          `${describe(call)} was answered at zxid 0x${toHex(zxid)} before the event ${trigger.type} of 0x${toHex(trigger.zxid)} for the ${kind} watch on ${path}`,
+          `${describe(call)} was answered at zxid 0x${toHex(zxid)} before the event ` +
+            `${trigger.type} of 0x${toHex(trigger.zxid)} for the ${kind} watch on ${path}`,
         );
       }
     }
@@ -156,7 +157,8 @@ class ConnectionWatches {
       if (index < 0)
         throw new Violation(
           "watches",
-          `${describe(reply.call)} was answered at zxid 0x${toHex(reply.zxid)} without ${nameOf(event)}, which ${this.#transcript.client} had missed`,
+          `${describe(reply.call)} was answered at zxid 0x${toHex(reply.zxid)} without ${nameOf(event)}, ` +
+            `which ${this.#transcript.client} had missed`,
         );
       rest.splice(index, 1);
     }
@@ -180,7 +182,8 @@ export function checkRegistrations(registrations: readonly Registration[], model
     if (trigger === undefined || (kind === "exist" && !model.has(path))) continue;
     throw new Violation(
       "watches",
-      `${client} has not received event ${trigger.type} of 0x${toHex(trigger.zxid)} on ${path}, which it has watched since 0x${toHex(zxid)}`,
+      `${client} has not received event ${trigger.type} of 0x${toHex(trigger.zxid)} on ${path}, ` +
+        `which it has watched since 0x${toHex(zxid)}`,
     );
   }
 }

@@ -89,7 +89,8 @@ export class MemberInvariants {
     if (last !== undefined && (acceptedEpoch < last.acceptedEpoch || currentEpoch < last.currentEpoch)) {
       throw new Violation(
         "epochs never decrease",
-        `${name} had accepted ${last.acceptedEpoch} and was in ${last.currentEpoch}, and now has accepted ${acceptedEpoch} and is in ${currentEpoch}`,
+        `${name} had accepted ${last.acceptedEpoch} and was in ${last.currentEpoch}, ` +
+          `and now has accepted ${acceptedEpoch} and is in ${currentEpoch}`,
       );
     }
     if (isVoter) this.#noteDurable(name, durable);

@@ -80,7 +80,8 @@ export function parseConfigs(text: string, option: string): Map<string, string> 
       const [name = "", value, ...rest] = pair.split(new RegExp(`\\s*=\\s*${outside}`));
       if (value === undefined || rest.length > 0)
         throw new UsageError(
-          `${option}: "${hideSecrets(pair, pairs.slice(0, index))}": expected name=value, with brackets around a value that contains commas or equals signs`,
+          `${option}: "${hideSecrets(pair, pairs.slice(0, index))}": ` +
+            "expected name=value, with brackets around a value that contains commas or equals signs",
         );
       return [name.trim(), value.replaceAll(/[[\]]/g, "").trim()];
     }),

@@ -205,7 +205,8 @@ describe("an existing cluster", () => {
     ],
     [
       { metricsPort: 9404 },
-      "node-1/config/server.properties sets no odradek.metrics.port, which --metrics-port 9404 contradicts: leave the flag out, or add odradek.metrics.port=9404",
+      "node-1/config/server.properties sets no odradek.metrics.port, which --metrics-port 9404 contradicts: " +
+        "leave the flag out, or add odradek.metrics.port=9404",
     ],
     [
       { host: "127.0.0.1" },
@@ -273,7 +274,8 @@ describe("an existing cluster", () => {
     cpSync(path, copy, { recursive: true });
     const place = `${copy}/node-1/config/server.properties:9: log.dirs=${path}/node-1/logs`;
     expect(await refusal(copy, {}, "ERR_CLUSTER_DIRECTORY")).toBe(
-      `${place} points into the cluster directory that this one was copied or moved from: replace ${path}/node-1 with ${copy}/node-1 in the files in ${copy}/node-1/config`,
+      `${place} points into the cluster directory that this one was copied or moved from: ` +
+        `replace ${path}/node-1 with ${copy}/node-1 in the files in ${copy}/node-1/config`,
     );
     for (const file of ["server", "zookeeper"])
       writeFileSync(

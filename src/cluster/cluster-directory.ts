@@ -66,7 +66,9 @@ export async function openCluster(directory: string, flags: ClusterFlags): Promi
   const file = `${path}/${CLUSTER_FILE}`;
   if (flags.nodes !== undefined && flags.nodes !== nodes.count) {
     throw new UsageError(
-      `${file}${nodes.line === undefined ? "" : `:${nodes.line}`}: the cluster has ${nodes.count} ${nodes.count === 1 ? "node" : "nodes"}, which --nodes ${flags.nodes} contradicts: leave the flag out, or choose another --dir`,
+      `${file}${nodes.line === undefined ? "" : `:${nodes.line}`}: ` +
+        `the cluster has ${nodes.count} ${nodes.count === 1 ? "node" : "nodes"}, ` +
+        `which --nodes ${flags.nodes} contradicts: leave the flag out, or choose another --dir`,
     );
   }
   const { isSecure } = nodes;
@@ -74,7 +76,8 @@ export async function openCluster(directory: string, flags: ClusterFlags): Promi
     throw new UsageError(
       isSecure
         ? `the cluster in ${path} is secure, which cannot be turned off: leave the option out, or choose another directory`
-        : `the cluster in ${path} was created without --secure, and its data is open to anyone: choose another --dir for a secure cluster, or secure this one by hand (docs/operate/security.md)`,
+        : `the cluster in ${path} was created without --secure, and its data is open to anyone: ` +
+            "choose another --dir for a secure cluster, or secure this one by hand (docs/operate/security.md)",
     );
   const read = await Promise.all(Array.from({ length: nodes.count }, (_, index) => readNode(path, index + 1)));
   checkFlags(read, flags);
@@ -172,7 +175,9 @@ async function createCluster(plan: ClusterPlan): Promise<ClusterRecord> {
     throw new OperationalError(
       "ERR_CLUSTER_DIRECTORY",
       `${file.path} already exists and does not match these flags, and ${directory}/${CLUSTER_FILE} is missing. ` +
-        `To keep the existing nodes, write {"version": 1, "nodes": N${text.includes("secureClientPort") ? ', "secure": true' : ""}} to ${CLUSTER_FILE}; for a new cluster choose another --dir`,
+        `To keep the existing nodes, write {"version": 1, "nodes": ` +
+        `N${text.includes("secureClientPort") ? ', "secure": true' : ""}} to ${CLUSTER_FILE}; ` +
+        "for a new cluster choose another --dir",
     );
   }
   await Promise.all(
@@ -205,7 +210,9 @@ async function refuseForeignFiles(directory: string): Promise<void> {
   const some = foreign.toSorted().slice(0, 3).join(", ");
   throw new OperationalError(
     "ERR_CLUSTER_DIRECTORY",
-    `${directory} is not empty and holds no cluster (${some}${foreign.length > 3 ? ` and ${foreign.length - 3} more` : ""}, but no ${CLUSTER_FILE}): choose an empty or a new directory with --dir`,
+    `${directory} is not empty and holds no cluster (${some}` +
+      `${foreign.length > 3 ? ` and ${foreign.length - 3} more` : ""}, ` +
+      `but no ${CLUSTER_FILE}): choose an empty or a new directory with --dir`,
   );
 }
 
@@ -314,7 +321,8 @@ function checkFlags(nodes: readonly ReadNode[], flags: ClusterFlags): void {
     const { metricsAddress } = broker.config;
     if (flags.metricsPort !== undefined && metricsAddress === undefined) {
       throw new UsageError(
-        `${node.brokerFile} sets no odradek.metrics.port, which --metrics-port ${flags.metricsPort} contradicts: leave the flag out, or add odradek.metrics.port=${at("metricsPort")} to the file`,
+        `${node.brokerFile} sets no odradek.metrics.port, which --metrics-port ${flags.metricsPort} contradicts: ` +
+          `leave the flag out, or add odradek.metrics.port=${at("metricsPort")} to the file`,
       );
     }
     expect(
@@ -394,7 +402,8 @@ async function checkNotMoved(node: Omit<ReadNode, "broker">, broker?: LoadedBrok
     const old = path.slice(0, -`/${name}`.length);
     throw new OperationalError(
       "ERR_CLUSTER_DIRECTORY",
-      `${place} points into the cluster directory that this one was copied or moved from: replace ${old} with ${node.directory} in the files in ${node.directory}/config`,
+      `${place} points into the cluster directory that this one was copied or moved from: ` +
+        `replace ${old} with ${node.directory} in the files in ${node.directory}/config`,
     );
   };
   if (broker !== undefined)

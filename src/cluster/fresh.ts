@@ -98,7 +98,8 @@ async function insideOf(
     if (!node.some((directory) => (real ?? path).startsWith(`${directory}/`))) {
       throw new OperationalError(
         "ERR_FRESH",
-        `${settingOf(property, path)}: ${path} is outside ${node[0]} and may belong to another node. Correct the path, or empty that directory by hand; nothing was removed`,
+        `${settingOf(property, path)}: ${path} is outside ${node[0]} and may belong to another node. ` +
+          "Correct the path, or empty that directory by hand; nothing was removed",
       );
     }
     if (real !== undefined) found.push(real);

@@ -198,7 +198,8 @@ function checkPlan(plan: ClusterPlan): void {
       const apart = Math.abs((plan[kind] ?? 0) - (plan[other] ?? 0)) >= nodes;
       expect(
         apart,
-        `${portFlags[kind]} ${plan[kind]} and ${portFlags[other]} ${plan[other]}: nodes use consecutive ports, so the two ranges overlap with ${nodes} nodes`,
+        `${portFlags[kind]} ${plan[kind]} and ${portFlags[other]} ${plan[other]}: ` +
+          `nodes use consecutive ports, so the two ranges overlap with ${nodes} nodes`,
       );
     }
   }

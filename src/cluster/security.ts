@@ -132,7 +132,8 @@ async function readSecrets(path: string): Promise<ClusterSecrets> {
     // The parsers' messages would quote the file.
     throw new OperationalError(
       "ERR_CLUSTER_DIRECTORY",
-      `${path} is ${text === undefined ? "missing" : "damaged"}. It holds the cluster's certificate authority and passwords: restore it, or create a new cluster with another --dir`,
+      `${path} is ${text === undefined ? "missing" : "damaged"}. It holds the cluster's ` +
+        "certificate authority and passwords: restore it, or create a new cluster with another --dir",
     );
   }
 }

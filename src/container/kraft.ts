@@ -16,8 +16,10 @@ export interface Kraft extends Pick<Roles, "hasBroker" | "hasMember" | "memberId
 const SCRAM_USERS_FILE = "/etc/kafka/odradek-scram-users";
 const MEMBER_PORTS = new Set([2181, 2888, 3888]);
 const STANDARD_AUTHORIZER = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-const ONLY_KRAFT =
-  /^(CLUSTER_ID|KAFKA_(CFG_)?(ENABLE_KRAFT|(KRAFT_)?CLUSTER_ID|SKIP_KRAFT_STORAGE_INIT|INITIAL_CONTROLLERS|CONTROLLER_(USER|PASSWORD|QUORUM_\w+)))$/;
+const ONLY_KRAFT = new RegExp(
+  "^(CLUSTER_ID|KAFKA_(CFG_)?(ENABLE_KRAFT|(KRAFT_)?CLUSTER_ID|" +
+    String.raw`SKIP_KRAFT_STORAGE_INIT|INITIAL_CONTROLLERS|CONTROLLER_(USER|PASSWORD|QUORUM_\w+)))$`,
+);
 
 /**
  * Turns settings for KRaft mode into settings for ZooKeeper mode: a member runs in the place of each controller.

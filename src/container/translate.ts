@@ -77,8 +77,11 @@ const BROKER_VARIABLE =
   /^(KAFKA_|ODRADEK_(HOST|CONSOLE|REGISTRY|BROKERS|STOP_WAIT)|ALLOW_PLAINTEXT_LISTENER$|CLUSTER_ID$|\w+_COMMAND$)/;
 const ONLY_JAVA = /^(KAFKA|ZOO|ZOOKEEPER)_\w*(JMX|LOG4J|JVM|HEAP|GC_LOG)|^(JMX_PORT|ZOO_LOG_DIR)$/;
 /** The servers and commands read these themselves. */
-const PASSED_ON =
-  /^(KAFKA_OPTS|JVMFLAGS|ODRADEK_(LOG_(LEVEL|FORMAT)|CONSOLE_TOKEN|COMMAND_CONFIG|JAVA_OPTIONS|REDIRECTS|MEMORY|NOHUP|DETAILED_EXIT_CODES|DISPOSABLE_DIRECTORY|REGISTRY_(URL|LOGIN)|SUDO_PASSWORD))$/;
+const PASSED_ON = new RegExp(
+  "^(KAFKA_OPTS|JVMFLAGS|ODRADEK_(LOG_(LEVEL|FORMAT)|CONSOLE_TOKEN|COMMAND_CONFIG|JAVA_OPTIONS|" +
+    "REDIRECTS|MEMORY|NOHUP|DETAILED_EXIT_CODES|" +
+    "DISPOSABLE_DIRECTORY|REGISTRY_(URL|LOGIN)|SUDO_PASSWORD))$",
+);
 /** Kubernetes cannot shorten a grace period that has begun, so a long wait would hold drains and repairs. */
 const STOP_WAIT_SECONDS_MAX = 300;
 
@@ -292,7 +295,8 @@ function readRegistryPort({ variables, broker }: Context): number | undefined {
   if (!isSecured(broker) || protocolsOf(broker).get(interBrokerListenerOf(broker)) === "SASL_SSL") return port ?? 8081;
   return variables.refuse(
     "ODRADEK_REGISTRY",
-    "beside a secured broker, the registry takes its TLS and logins from the inter-broker listener: make that SASL_SSL, or run odradek registry in another container",
+    "beside a secured broker, the registry takes its TLS and logins from the inter-broker listener: " +
+      "make that SASL_SSL, or run odradek registry in another container",
   );
 }
 

@@ -8,8 +8,10 @@ export interface Variable {
   readonly value: string;
 }
 
-const READ =
-  /^(KAFKA_(?!HOME$)|ZOO_|ZOOKEEPER_|ODRADEK_|ALLOW_(PLAINTEXT_LISTENER|ANONYMOUS_LOGIN)$|(CLUSTER_ID|JMX_PORT|JVMFLAGS)$|(HOSTNAME|PORT|BROKER_ID|RACK)_COMMAND$)/;
+const READ = new RegExp(
+  "^(KAFKA_(?!HOME$)|ZOO_|ZOOKEEPER_|ODRADEK_|ALLOW_(PLAINTEXT_LISTENER|ANONYMOUS_LOGIN)$|" +
+    "(CLUSTER_ID|JMX_PORT|JVMFLAGS)$|(HOSTNAME|PORT|BROKER_ID|RACK)_COMMAND$)",
+);
 /** Kubernetes and `docker run --link` describe other services in such variables, as in KAFKA_PORT=tcp://10.0.0.1:9092. */
 const LINK = /_(SERVICE_(HOST|PORT(_\w+)?)|PORT_\d+_(TCP|UDP)(_\w+)?)$|^(KAFKA|ZOO|ZOOKEEPER)(_\d+)?_(NAME$|ENV_)/;
 /** These name a file that is used as it is. Any other `X_FILE` holds the value of X. */

@@ -110,7 +110,10 @@ describe("three members", () => {
     await ensemble.start(1);
     await ensemble.logged(
       1,
-      /No quorum \{.* since: '\d{4}-.*, reason: '2 of 3 voting members are needed: waiting for member 2 \(m2:3888\) and member 3 \(m3:3888\)/,
+      new RegExp(
+        String.raw`No quorum \{.* since: '\d{4}-.*, reason: '2 of 3 voting members are needed: ` +
+          String.raw`waiting for member 2 \(m2:3888\) and member 3 \(m3:3888\)`,
+      ),
     );
     await ensemble.world.run({ until: () => ensemble.lines(1).split("No quorum").length > 3, withinMs: 20_000 });
     await ensemble.start(3);

@@ -86,7 +86,8 @@ export class Registry {
       if (reasons.length > 0)
         throw new ApiError(
           "incompatible",
-          `Schema being registered is incompatible with an earlier schema for subject "${subject}" (${config.compatibilityLevel}): ${reasons.join("; ")}`,
+          "Schema being registered is incompatible with an earlier schema for " +
+            `subject "${subject}" (${config.compatibilityLevel}): ${reasons.join("; ")}`,
         );
       passed = basis;
       return decision;
@@ -121,7 +122,9 @@ export class Registry {
         ({ content: { type, text } }) => type === "PROTOBUF" && /\bmap(?:<|_entry)/.test(text),
       );
       const advice = hasMap
-        ? " If a map is declared before a nested message, this producer may number the messages differently. For Java with normalize.schemas=true, register the .proto file once, as with odradek schemas register. Let any other producer register its own schema once. See docs/develop/schemas.md#message-indexes."
+        ? " If a map is declared before a nested message, this producer may number the messages differently. " +
+          "For Java with normalize.schemas=true, register the .proto file once, as with odradek schemas register. " +
+          "Let any other producer register its own schema once. See docs/develop/schemas.md#message-indexes."
         : "";
       throw new ApiError("schemaNotFound", `Schema not found in subject '${wanted}'.${advice}`);
     });

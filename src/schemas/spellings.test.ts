@@ -180,7 +180,8 @@ test("a descriptor may have relative type names, as Java's has", () => {
 test.each(["optional", "repeated"])("an unknown Any in an %s extension hides only itself", (label) => {
   const schema = schemaOf(
     "PROTOBUF",
-    `import "google/protobuf/any.proto"; message A { optional int32 a = 1; extensions 5; } extend A { ${label} google.protobuf.Any x = 5; }`,
+    `import "google/protobuf/any.proto"; message A { optional int32 a = 1; ` +
+      `extensions 5; } extend A { ${label} google.protobuf.Any x = 5; }`,
   );
   const any = { "@type": "t/U", base64: "CAE=" };
   expect(JSON.parse(schema.decode(Buffer.from("0008072a090a03742f5512020801", "hex")))).toEqual({

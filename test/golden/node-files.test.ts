@@ -41,7 +41,9 @@ test("odradek deploy writes the same bytes", async () => {
   const apache = "engine: apache\ntarball: k.tgz\n";
   const secure = of("security: true");
   const added = of(
-    "security: true\nsettings: {super.users: 'User:x', sasl.enabled.mechanisms: 'PLAIN', config.providers: 'file, other', config.providers.other.class: org.apache.kafka.common.config.provider.FileConfigProvider, password.encoder.old.secret: s}",
+    "security: true\nsettings: {super.users: 'User:x', sasl.enabled.mechanisms: " +
+      "'PLAIN', config.providers: 'file, other', config.providers.other.class: " +
+      "org.apache.kafka.common.config.provider.FileConfigProvider, password.encoder.old.secret: s}",
   );
   const securing = (stage) => ({ stage, plaintextPort: 9092, securePort: 9093, plaintextListeners: new Map() });
   const kraft = of(`${apache}kraft: true`);
@@ -50,7 +52,9 @@ ports: {kafka: 19092, zookeeper: 12181, quorum: 12888, election: 13888, metrics:
 paths: {install: /srv/mq, logDirs: [/d1/k, /d2/k], chroot: /mq}
 settings: {default.replication.factor: 2, zookeeper.session.timeout.ms: 9000, ssl.key.password: " ü#$=:!\\\\"}
 zookeeperSettings: {syncLimit: 7, 4lw.commands.whitelist: "*"}`;
-  const racks = `{address: 'fd00::1', rack: r1, settings: {advertised.listeners: 'PLAINTEXT://x:1'}}, {address: b, rack: r2}, {address: c, rack: r3}`;
+  const racks =
+    "{address: 'fd00::1', rack: r1, settings: {advertised.listeners: " +
+    "'PLAINTEXT://x:1'}}, {address: b, rack: r2}, {address: c, rack: r3}";
   const specs = {
     plain: of(""),
     "one host": of("", "a"),

@@ -6,7 +6,7 @@ import { apiVersions } from "../../src/kafka/protocol/messages/api-versions.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
 import { SimulatedBrokers } from "../support/simulated/simulated-brokers.ts";
 
-test("a broker advertises all declared versions (only the newest of inter-broker APIs), as docs/reference/differences.md lists them", async () => {
+test("a broker advertises all declared versions (only the newest of inter-broker APIs), as differences.md lists them", async () => {
   const brokers = await SimulatedBrokers.start(1);
   const { response } = await brokers.world.settle(
     brokers.client().send(1, apiVersions, () => ({ clientSoftwareName: "test", clientSoftwareVersion: "1" })),

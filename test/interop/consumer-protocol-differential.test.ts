@@ -134,7 +134,8 @@ async function transcript(target: Target): Promise<string[]> {
     const group = must(groups[0], "group");
     const members = group.members.map(
       (each) =>
-        `${each.memberType === 0 ? "classic" : each.memberId} ${each.instanceId} ${each.memberEpoch} ${listed(each.assignment.topicPartitions)} ${listed(each.targetAssignment.topicPartitions)}`,
+        `${each.memberType === 0 ? "classic" : each.memberId} ${each.instanceId} ${each.memberEpoch} ` +
+        `${listed(each.assignment.topicPartitions)} ${listed(each.targetAssignment.topicPartitions)}`,
     );
     note(
       "describe",

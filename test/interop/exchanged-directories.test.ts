@@ -30,8 +30,11 @@ if (!able)
   );
 
 /** Log lines with which either implementation reports a problem in the other's directory. */
-const COMPLAINT =
-  /(?:WARN|ERROR|FATAL) kafka\.(?:log|server\.checkpoints)\.|corrupt|[Rr]ebuilding|[Rr]ecovering (?:unflushed|logs)|no clean shutdown|Log directory failed|Truncating log at a gap|Emptying log that ends below/;
+const COMPLAINT = new RegExp(
+  String.raw`(?:WARN|ERROR|FATAL) kafka\.(?:log|server\.checkpoints)\.|corrupt|` +
+    "[Rr]ebuilding|[Rr]ecovering (?:unflushed|logs)|no clean shutdown|" +
+    "Log directory failed|Truncating log at a gap|Emptying log that ends below",
+);
 
 /** Allows for JVM start-up. */
 const SLOW = { timeout: 120_000 };

@@ -102,7 +102,7 @@ describe.runIf(able)("killing each process of a mixed cluster", () => {
   });
 
   test(
-    "no acknowledged record is lost or reordered, idempotent writes have no duplicates, and the group consumes everything without rewinding",
+    "no acknowledged record is lost or reordered, idempotent writes have no duplicates, and the group reads all without rewinding",
     SLOW,
     async () => {
       await workload.expectNothingLost();

@@ -215,7 +215,8 @@ describe.runIf(classPath !== "")("administration scripts", () => {
       ["topics", "--alter --topic NAME --partitions 4 --replica-assignment 1:2,2:3,3:1,1:3"],
       [
         "configs",
-        "--alter --entity-type topics --entity-name NAME --add-config segment.bytes=100000,cleanup.policy=[delete] --delete-config retention.ms",
+        "--alter --entity-type topics --entity-name NAME " +
+          "--add-config segment.bytes=100000,cleanup.policy=[delete] --delete-config retention.ms",
       ],
       ["topics", "--describe --topic NAME"],
       ["configs", "--describe --topic NAME"],

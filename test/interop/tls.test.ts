@@ -191,7 +191,9 @@ describe.runIf(classPath !== "")("TLS, beside Apache's broker", { timeout: 120_0
     const all = ["java-alice", "js", "js-alice", "kcat", "kcat-alice", "large", "large", "script"];
     const consume = `consume t --from-beginning --max 8 --bootstrap ${mutual()} --command-config ${at("alice")}`;
     expect(words(await succeeded(script("odradek", consume)))).toEqual(all);
-    const reading = `--topic t --partition 0 --offset earliest --max-messages 2 --bootstrap-server localhost:${open} --consumer.config ${at("anonymous")}`;
+    const reading =
+      "--topic t --partition 0 --offset earliest --max-messages 2 " +
+      `--bootstrap-server localhost:${open} --consumer.config ${at("anonymous")}`;
     expect(words(await succeeded(java("kafka.tools.ConsoleConsumer", reading)))).toEqual(["kcat-alice", "large"]);
     expect(words(await succeeded(script("kafka-console-consumer.sh", reading)))).toEqual(["kcat-alice", "large"]);
   });
@@ -237,7 +239,9 @@ describe.runIf(classPath !== "")("TLS, beside Apache's broker", { timeout: 120_0
 
   test("each implementation decrypts the passwords that the other has stored", async () => {
     const prefix = "listener.name.open.ssl.key";
-    const values = `${prefix}store.type=PKCS12,${prefix}store.location=${at("changed.p12")},${prefix}store.password=changed-hunter2,${prefix}.password=changed-hunter2`;
+    const values =
+      `${prefix}store.type=PKCS12,${prefix}store.location=${at("changed.p12")},` +
+      `${prefix}store.password=changed-hunter2,${prefix}.password=changed-hunter2`;
     await tool(
       "openssl",
       "pkcs12 -export -certfile ca.pem -passout pass:changed-hunter2 -in broker.pem -inkey broker.key -out changed.p12",

@@ -72,7 +72,7 @@ describe.runIf(hasFaultClients)("killing each node", () => {
   });
 
   test(
-    "no acknowledged record is lost or reordered, idempotent writes have no duplicates, and the group consumes everything without rewinding",
+    "no acknowledged record is lost or reordered, idempotent writes have no duplicates, and the group reads all without rewinding",
     SLOW,
     async () => {
       await workload.expectNothingLost();

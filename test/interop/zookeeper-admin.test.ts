@@ -23,8 +23,11 @@ const REQUESTS = (
   "stmk?traceMask=306 connection_stat_reset crst stat_reset srst"
 ).split(" ");
 /** Values that do not depend on the machine or on timing. */
-const EXACT =
-  /^(command|error|read_only|tracemask|server_state|tick_time|\w+_cnxns|\w*session_timeout|server_id|(synced_)?followers|z?node_count|watch_count|ephemerals_count|num_(paths|total_watches|connections)|provider_null|os\.(name|arch|version)|user\.name)$/;
+const EXACT = new RegExp(
+  String.raw`^(command|error|read_only|tracemask|server_state|tick_time|\w+_cnxns|\w*session_timeout|` +
+    "server_id|(synced_)?followers|z?node_count|watch_count|ephemerals_count|" +
+    String.raw`num_(paths|total_watches|connections)|provider_null|os\.(name|arch|version)|user\.name)$`,
+);
 
 const directory = temporaryDirectory();
 const processes: ServerProcess[] = [];

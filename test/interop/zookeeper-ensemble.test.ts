@@ -339,7 +339,7 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
       );
     });
 
-    test("a session keeps its ephemeral znodes and watches when it fails over to the other implementation; the killed member rejoins by DIFF", async () => {
+    test("a session keeps its ephemerals and watches on the other implementation; the killed member rejoins by DIFF", async () => {
       const root = fresh();
       const moving = await connectTo(learner, third.kind === learner.kind ? leader : third);
       const events: string[] = [];

@@ -86,7 +86,9 @@ describe.runIf(unavailable === undefined)(`three servers under faults, NEMESIS_S
         await waitForRecovery();
       }
       console.log(
-        `seed ${SEED}: ${[...injector.counts].map(([kind, count]) => `${kind} ${count}`).join(", ")}; ${records.acknowledged} records acknowledged, ${records.read} read, ${znodes.answers} answers of the ensemble`,
+        `seed ${SEED}: ${[...injector.counts].map(([kind, count]) => `${kind} ${count}`).join(", ")}; ` +
+          `${records.acknowledged} records acknowledged, ` +
+          `${records.read} read, ${znodes.answers} answers of the ensemble`,
       );
     },
   );

@@ -56,7 +56,9 @@ const windows: System = {
   canRun: has("wine", "ld"),
   npmFlags: ["--os=win32", "--cpu=x64"],
   prepare(project) {
-    const variables = `export WINEPREFIX='${project}/wine' WINEDEBUG=-all LC_ALL=C.UTF-8 WINEDLLOVERRIDES=mscoree,mshtml,winemenubuilder.exe=`;
+    const variables =
+      `export WINEPREFIX='${project}/wine' WINEDEBUG=-all LC_ALL=C.UTF-8 ` +
+      "WINEDLLOVERRIDES=mscoree,mshtml,winemenubuilder.exe=";
     // Native modules in Rust import ProcessPrng, which Wine 8 lacks.
     writeFileSync(join(project, "random.def"), "EXPORTS\nProcessPrng=advapi32.SystemFunction036\n");
     shell(

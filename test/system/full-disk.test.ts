@@ -121,7 +121,9 @@ describe.skipIf(!canMountSmallDisk())("a full disk", () => {
     expect(await member.ended()).toBe(1);
     expect(member.output).toMatch(
       new RegExp(
-        `Fatal error, stopping the node: failed to write the transaction log in ${small.path}/version-2: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: free some space\\)\\. Fix the cause and restart this member`,
+        `Fatal error, stopping the node: failed to write the transaction log in ${small.path}/version-2: ` +
+          `ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: ` +
+          "free some space\\)\\. Fix the cause and restart this member",
       ),
     );
     // There is no space even for the startup snapshot.
@@ -167,7 +169,10 @@ describe.skipIf(!canMountSmallDisk())("an unwritable directory", () => {
     expect(await refusal(await broker(`${file}/logs`))).toEqual([
       1,
       expect.stringMatching(
-        /^all log directories have failed\. .*server\.properties.* \(a file is in the place of a directory: move it or choose another path\)\. Fix the cause/,
+        new RegExp(
+          String.raw`^all log directories have failed\. .*server\.properties.* \(a file is in ` +
+            String.raw`the place of a directory: move it or choose another path\)\. Fix the cause`,
+        ),
       ),
     ]);
     expect(await refusal(await zookeeper_(`${file}/data`))).toEqual([

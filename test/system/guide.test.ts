@@ -145,7 +145,10 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
       says(1, "zookeeper").output.includes("waiting for member 2"),
     );
     expect(says(1, "zookeeper").output).toMatch(
-      /"since":"[^"]+","reason":"2 of 3 voting members are needed: waiting for member 2 \(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)","action":"[^"]+","msg":"No quorum"/,
+      new RegExp(
+        String.raw`"since":"[^"]+","reason":"2 of 3 voting members are needed: waiting for member 2 ` +
+          String.raw`\(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)","action":"[^"]+","msg":"No quorum"`,
+      ),
     );
     const { output } = await eventually(
       "the broker waits for ZooKeeper",

@@ -41,7 +41,8 @@ beforeAll(async () => {
   const config = join(directory.path, "zookeeper.properties");
   writeFileSync(
     config,
-    `dataDir=${directory.path}/data\nclientPort=${memberPort}\nmaxClientCnxns=0\ntickTime=500\nadmin.enableServer=false\n4lw.commands.whitelist=*\n`,
+    `dataDir=${directory.path}/data\nclientPort=${memberPort}\nmaxClientCnxns=0\n` +
+      "tickTime=500\nadmin.enableServer=false\n4lw.commands.whitelist=*\n",
   );
   member = new ServerProcess(resolve(import.meta.dirname, "../../bin/zookeeper-server-start.sh"), [config]);
   await eventually("the member serves", () => member.output.includes("Serving clients"));

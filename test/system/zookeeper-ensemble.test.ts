@@ -40,8 +40,12 @@ describe("three members of ours", () => {
   test("a lone member regularly logs whom it waits for and since when, and serves once they start", async () => {
     const first = ensemble.member(1);
     await first.start();
-    const waits =
-      /"since":"(\d{4}-\d\d-\d\dT[\d:.]+Z)","reason":"2 of 3 voting members are needed: waiting for member 2 \(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)","action":"[^"]+","msg":"No quorum"/g;
+    const waits = new RegExp(
+      String.raw`"since":"(\d{4}-\d\d-\d\dT[\d:.]+Z)","reason":"2 of 3 voting members are needed: ` +
+        String.raw`waiting for member 2 \(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)",` +
+        String.raw`"action":"[^"]+","msg":"No quorum"`,
+      "g",
+    );
     const said = await ensemble.eventually("it has said it twice", () => {
       const lines = [...first.output.matchAll(waits)];
       return lines.length >= 2 && lines;

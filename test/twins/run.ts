@@ -8,8 +8,11 @@ import { Servers, type Engine } from "./servers.ts";
 import { Unavailable, type Report } from "./workload.ts";
 
 /** No history damages a log, so each of these is a false alarm. */
-const ALARMS =
-  /Found damage in a log|Segments of a log are missing|Repaired a damaged replica|Damaged replica is waiting|Records are lost|Aborted a transaction|Read a corrupt batch|Scrubber found a damaged/;
+const ALARMS = new RegExp(
+  "Found damage in a log|Segments of a log are missing|Repaired a damaged replica|" +
+    "Damaged replica is waiting|Records are lost|Aborted a transaction|" +
+    "Read a corrupt batch|Scrubber found a damaged",
+);
 
 /** Runs a history on a new cluster, until a step fails. `keep` is a directory for the logs and the data. */
 export async function runHistory(history: History, engine: Engine, keep?: string): Promise<Outcome> {

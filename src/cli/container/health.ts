@@ -42,7 +42,10 @@ export function groupCheck(
     const brokers = (await probes.ask(own)).metadata?.brokers.length ?? replicas;
     const topics = brokers < replicas ? await probes.topics(own, { thorough: false }) : undefined;
     if (topics === undefined || topics.some(({ name }) => name === GROUP_METADATA_TOPIC)) return undefined;
-    return `groups need ${replicas} brokers, and the cluster has ${brokers}: start the others, or set KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=${brokers}`;
+    return (
+      `groups need ${replicas} brokers, and the cluster has ${brokers}: ` +
+      `start the others, or set KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=${brokers}`
+    );
   };
   const deadline = host.clock.monotonicMs() + BROKERS_WAIT_MS;
   return async () => {

@@ -45,28 +45,48 @@ const EXPECTED = {
     "[组,t,1]::NULL",
   ],
   "kafka.coordinator.group.GroupMetadataManager$GroupMetadataMessageFormatter": [
-    "g::GroupMetadata(groupId=g, generation=2, protocolType=Some(consumer), currentState=Stable, members=HashMap(abe -> MemberMetadata(memberId=abe, groupInstanceId=Some(i), clientId=c, clientHost=/h, sessionTimeoutMs=1, rebalanceTimeoutMs=2, supportedProtocols=List(range), ), zed -> MemberMetadata(memberId=zed, groupInstanceId=Some(null), clientId=c, clientHost=/h, sessionTimeoutMs=1, rebalanceTimeoutMs=2, supportedProtocols=List(range), )))",
+    "g::GroupMetadata(groupId=g, generation=2, protocolType=Some(consumer), currentState=Stable, " +
+      "members=HashMap(abe -> MemberMetadata(memberId=abe, groupInstanceId=Some(i), clientId=c, " +
+      "clientHost=/h, sessionTimeoutMs=1, rebalanceTimeoutMs=2, supportedProtocols=List(range), " +
+      "), zed -> MemberMetadata(memberId=zed, groupInstanceId=Some(null), clientId=c, " +
+      "clientHost=/h, sessionTimeoutMs=1, rebalanceTimeoutMs=2, supportedProtocols=List(range), )))",
     "g::GroupMetadata(groupId=g, generation=2, protocolType=None, currentState=Empty, members=HashMap())",
     "g::NULL",
   ],
   "kafka.coordinator.transaction.TransactionLog$TransactionLogMessageFormatter": [
-    "tx::TransactionMetadata(transactionalId=tx, producerId=7, producerEpoch=1, txnTimeoutMs=60000, state=Empty, pendingState=None, topicPartitions=HashSet(), txnStartTimestamp=8, txnLastUpdateTimestamp=9)",
-    "tx::TransactionMetadata(transactionalId=tx, producerId=7, producerEpoch=1, txnTimeoutMs=60000, state=Ongoing, pendingState=None, topicPartitions=HashSet(orders-7, t-3, t-1, t-0, orders-0), txnStartTimestamp=8, txnLastUpdateTimestamp=9)",
+    "tx::TransactionMetadata(transactionalId=tx, producerId=7, producerEpoch=1, txnTimeoutMs=60000, " +
+      "state=Empty, pendingState=None, topicPartitions=HashSet(), txnStartTimestamp=8, txnLastUpdateTimestamp=9)",
+    "tx::TransactionMetadata(transactionalId=tx, producerId=7, producerEpoch=1, " +
+      "txnTimeoutMs=60000, state=Ongoing, pendingState=None, topicPartitions=HashSet(orders-7, " +
+      "t-3, t-1, t-0, orders-0), txnStartTimestamp=8, txnLastUpdateTimestamp=9)",
     "tx::NULL",
   ],
   "org.apache.kafka.tools.consumer.OffsetsMessageFormatter": [
-    '{"key":{"version":1,"data":{"group":"组","topic":"t","partition":1}},"value":{"version":3,"data":{"offset":1152921504606846976,"leaderEpoch":1,"metadata":"","commitTimestamp":9}}}',
-    '{"key":{"version":1,"data":{"group":"组","topic":"t","partition":1}},"value":{"version":1,"data":{"offset":42,"metadata":"","commitTimestamp":9,"expireTimestamp":77}}}',
+    '{"key":{"version":1,"data":{"group":"组","topic":"t","partition":1}},"value":{"version":3,' +
+      '"data":{"offset":1152921504606846976,"leaderEpoch":1,"metadata":"","commitTimestamp":9}}}',
+    '{"key":{"version":1,"data":{"group":"组","topic":"t","partition":1}},"value":{"version":1,' +
+      '"data":{"offset":42,"metadata":"","commitTimestamp":9,"expireTimestamp":77}}}',
     '{"key":{"version":1,"data":{"group":"组","topic":"t","partition":1}},"value":null}',
   ],
   "org.apache.kafka.tools.consumer.GroupMetadataMessageFormatter": [
-    '{"key":{"version":2,"data":{"group":"g"}},"value":{"version":3,"data":{"protocolType":"consumer","generation":2,"protocol":"range","leader":"zed","currentStateTimestamp":9,"members":[{"memberId":"zed","groupInstanceId":null,"clientId":"c","clientHost":"/h","rebalanceTimeout":2,"sessionTimeout":1,"subscription":"AAAAAAAAAAAAAA==","assignment":"b2s="},{"memberId":"abe","groupInstanceId":"i","clientId":"c","clientHost":"/h","rebalanceTimeout":2,"sessionTimeout":1,"subscription":"AAAAAAAAAAAAAA==","assignment":"b2s="}]}}}',
-    '{"key":{"version":2,"data":{"group":"g"}},"value":{"version":3,"data":{"protocolType":"","generation":2,"protocol":null,"leader":null,"currentStateTimestamp":9,"members":[]}}}',
+    '{"key":{"version":2,"data":{"group":"g"}},"value":{"version":3,"data":{"protocolType":"consumer",' +
+      '"generation":2,"protocol":"range","leader":"zed","currentStateTimestamp":9,"members":[{"memberId":"zed",' +
+      '"groupInstanceId":null,"clientId":"c","clientHost":"/h","rebalanceTimeout":2,"sessionTimeout":1,' +
+      '"subscription":"AAAAAAAAAAAAAA==","assignment":"b2s="},{"memberId":"abe",' +
+      '"groupInstanceId":"i","clientId":"c","clientHost":"/h","rebalanceTimeout":2,' +
+      '"sessionTimeout":1,"subscription":"AAAAAAAAAAAAAA==","assignment":"b2s="}]}}}',
+    '{"key":{"version":2,"data":{"group":"g"}},"value":{"version":3,"data":{"protocolType":"",' +
+      '"generation":2,"protocol":null,"leader":null,"currentStateTimestamp":9,"members":[]}}}',
     '{"key":{"version":2,"data":{"group":"g"}},"value":null}',
   ],
   "org.apache.kafka.tools.consumer.TransactionLogMessageFormatter": [
-    '{"key":{"version":0,"data":{"transactionalId":"tx"}},"value":{"version":0,"data":{"producerId":7,"producerEpoch":1,"transactionTimeoutMs":60000,"transactionStatus":0,"transactionPartitions":null,"transactionLastUpdateTimestampMs":9,"transactionStartTimestampMs":8}}}',
-    '{"key":{"version":0,"data":{"transactionalId":"tx"}},"value":{"version":0,"data":{"producerId":7,"producerEpoch":1,"transactionTimeoutMs":60000,"transactionStatus":1,"transactionPartitions":[{"topic":"t","partitionIds":[3,0,1]},{"topic":"orders","partitionIds":[0,7]}],"transactionLastUpdateTimestampMs":9,"transactionStartTimestampMs":8}}}',
+    '{"key":{"version":0,"data":{"transactionalId":"tx"}},"value":{"version":0,"data":{"producerId":7,' +
+      '"producerEpoch":1,"transactionTimeoutMs":60000,"transactionStatus":0,"transactionPartitions":null,' +
+      '"transactionLastUpdateTimestampMs":9,"transactionStartTimestampMs":8}}}',
+    '{"key":{"version":0,"data":{"transactionalId":"tx"}},"value":{"version":0,' +
+      '"data":{"producerId":7,"producerEpoch":1,"transactionTimeoutMs":60000,"transactionStatus":1,' +
+      '"transactionPartitions":[{"topic":"t","partitionIds":[3,0,1]},{"topic":"orders",' +
+      '"partitionIds":[0,7]}],"transactionLastUpdateTimestampMs":9,"transactionStartTimestampMs":8}}}',
     '{"key":{"version":0,"data":{"transactionalId":"tx"}},"value":null}',
   ],
 };

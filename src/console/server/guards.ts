@@ -4,7 +4,8 @@ import { HttpError } from "./errors.ts";
 
 const HEADERS = {
   "content-security-policy":
-    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; " +
+    "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
   "cross-origin-opener-policy": "same-origin",
   "cross-origin-resource-policy": "same-origin",
   "referrer-policy": "same-origin",
@@ -25,7 +26,8 @@ export function checkHost(names: readonly string[]): MiddlewareHandler {
     throw new HttpError(
       403,
       "ERR_HOST",
-      "the console does not know the host name in this address: use its IP address, or allow the name with --allow-host (--console-allow-host for odradek up)",
+      "the console does not know the host name in this address: " +
+        "use its IP address, or allow the name with --allow-host (--console-allow-host for odradek up)",
     );
   };
 }

@@ -406,7 +406,8 @@ export class SimConnection implements Endpoint, Stalled {
     this.#clearWire();
     this.#terminal = new OperationalError(
       code,
-      `${formatAddress({ host: this.localHost, port: this.localPort })} to ${formatAddress({ host: this.remoteHost, port: this.remotePort })}: ${message}`,
+      `${formatAddress({ host: this.localHost, port: this.localPort })} to ` +
+        `${formatAddress({ host: this.remoteHost, port: this.remotePort })}: ${message}`,
     );
     this.#deliverNow();
   }

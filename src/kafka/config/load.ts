@@ -53,8 +53,10 @@ export async function loadBrokerConfig(
   return { static: properties, environment, config, jaasFile, warnings: [...kept.warnings, ...warnings, ...slips] };
 }
 
-const FOR_CONNECTING =
-  /^(?:(?:advertised\.)?(?:listeners|host\.name|port)|(?:inter\.broker|control\.plane)\.listener\.name|log\.dirs?)$|^(?:listener|security|sasl|(?:odradek\.)?ssl)\.|^config\.providers/;
+const FOR_CONNECTING = new RegExp(
+  String.raw`^(?:(?:advertised\.)?(?:listeners|host\.name|port)|(?:inter\.broker|control\.plane)\.listener\.name|` +
+    String.raw`log\.dirs?)$|^(?:listener|security|sasl|(?:odradek\.)?ssl)\.|^config\.providers`,
+);
 
 /**
  * Loads only the settings that say how to connect to the broker. The file may then be one that Odradek's broker would

@@ -58,7 +58,10 @@ describe("the broker id", () => {
     expect(() =>
       resolveBrokerId(new Map([["/opt/kafka/logs", { brokerId: 1, clusterId: "c" }]]), "d", config(1)),
     ).toThrow(
-      /^\/opt\/kafka\/logs\/meta\.properties belongs to broker 1 of cluster c, but zookeeper\.connect points to cluster d\. .*lost its data.* run: find \/opt\/kafka\/logs\/ -mindepth 1 -delete$/,
+      new RegExp(
+        String.raw`^\/opt\/kafka\/logs\/meta\.properties belongs to broker 1 of cluster c, but zookeeper\.connect ` +
+          String.raw`points to cluster d\. .*lost its data.* run: find \/opt\/kafka\/logs\/ -mindepth 1 -delete$`,
+      ),
     );
   });
 });

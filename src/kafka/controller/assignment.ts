@@ -64,7 +64,9 @@ export function placeReplicas(
   const order = racks.size === 0 ? brokers.map((broker) => broker.id) : alternateRacks(brokers);
   const rackCount = new Set(racks.values()).size;
   if (onePerRack === true && racks.size > 0 && replicationFactor > rackCount) {
-    const message = `${replicationFactor} replicas need as many racks or hosts, since odradek.one.replica.per.rack is set; ${rackCount} are available`;
+    const message =
+      `${replicationFactor} replicas need as many racks or hosts, ` +
+      `since odradek.one.replica.per.rack is set; ${rackCount} are available`;
     return { failure: { reason: "replication", message } };
   }
   const start = "random" in placement ? placement.random.below(order.length) : placement.start;

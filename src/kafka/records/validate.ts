@@ -339,7 +339,10 @@ function timestampAllowed(timestamp: Long, rules: ProduceRules, wallMs: number):
 const APPEND_TIME_REFUSED = "A producer must not set the timestamp type to LogAppendTime.";
 
 function outOfRange(timestamp: Long, rules: ProduceRules, wallMs: number): string {
-  return `The timestamp ${timestamp} is outside the allowed range ${wallMs - rules.timestampBeforeMaxMs} to ${wallMs + rules.timestampAfterMaxMs}.`;
+  return (
+    `The timestamp ${timestamp} is outside the allowed range ` +
+    `${wallMs - rules.timestampBeforeMaxMs} to ${wallMs + rules.timestampAfterMaxMs}.`
+  );
 }
 
 function refuseRecords(errors: readonly RecordError[], badTime: boolean): Refusal {

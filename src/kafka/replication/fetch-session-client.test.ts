@@ -17,7 +17,10 @@ class Bench {
   /** Returns `id/epoch`, the partitions sent and the partitions forgotten. */
   build(): string {
     const { sessionId, epoch, send, forget } = this.session.build();
-    return `${sessionId}/${epoch} +${send.map(({ name, offset }) => `${name}@${offset}`).join(",")} -${forget.map(({ name }) => name).join(",")}`;
+    return (
+      `${sessionId}/${epoch} +${send.map(({ name, offset }) => `${name}@${offset}`).join(",")} ` +
+      `-${forget.map(({ name }) => name).join(",")}`
+    );
   }
 
   /** Session 7 with a@0 and b@0, after one response. */

@@ -111,7 +111,10 @@ class Bench {
       followers: {
         follow: (leader, replicas) =>
           bench.calls.push(
-            `follow ${leader}: ${replicas.map(({ replica, leaderEpoch }) => `${replica.topic}-${replica.partition}@${leaderEpoch}`).join(" ")}`,
+            `follow ${leader}: ` +
+              replicas
+                .map(({ replica, leaderEpoch }) => `${replica.topic}-${replica.partition}@${leaderEpoch}`)
+                .join(" "),
           ),
         unfollow: async (names) => {
           bench.calls.push(`unfollow ${[...names].join(" ")}`);

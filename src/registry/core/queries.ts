@@ -158,7 +158,8 @@ export function requireUnreferenced(state: RegistryState, targets: readonly Vers
     const names = someOf(referrers.map(({ subject, version }) => `'${subject}' version ${version}`));
     throw new ApiError(
       "referenced",
-      `Version ${target.version} of subject '${target.subject}' is referenced by ${names}: delete that first${permanent ? ", with ?permanent=true" : ""}.`,
+      `Version ${target.version} of subject '${target.subject}' is referenced by ${names}: ` +
+        `delete that first${permanent ? ", with ?permanent=true" : ""}.`,
     );
   }
 }

@@ -42,7 +42,8 @@ export function pinReferences(
       return { ...reference, version: target.version };
     throw new ApiError(
       "invalidSchema",
-      `The reference '${name}' names version ${version} of subject '${subject}', which ${target === undefined ? "does not exist" : "is deleted"}: register that first.`,
+      `The reference '${name}' names version ${version} of subject '${subject}', ` +
+        `which ${target === undefined ? "does not exist" : "is deleted"}: register that first.`,
     );
   });
 }
@@ -97,7 +98,9 @@ export function addVersion(state: RegistryState, candidate: Candidate): Decision
   if (id > NUMBER_MAX)
     throw new ApiError(
       "notPermitted",
-      `The highest id, ${NUMBER_MAX}, has been used, and a lower one may belong to a deleted schema: set the subject's mode to IMPORT and give an id that no record uses, or import the other schemas into a registry with a new topic.`,
+      `The highest id, ${NUMBER_MAX}, has been used, and a lower one may belong to a deleted schema: ` +
+        "set the subject's mode to IMPORT and give an id that no record uses, " +
+        "or import the other schemas into a registry with a new topic.",
     );
   if (version > NUMBER_MAX)
     throw new ApiError(
@@ -140,7 +143,8 @@ function imported(state: RegistryState, candidate: Candidate, version: number): 
   if (reserved !== undefined)
     throw new ApiError(
       "notPermitted",
-      `Version ${reserved.version} of subject '${reserved.subject}' has the id ${reserved.id}, in a record that this registry can't serve: choose another id and version.`,
+      `Version ${reserved.version} of subject '${reserved.subject}' has the id ${reserved.id}, ` +
+        "in a record that this registry can't serve: choose another id and version.",
     );
   const [holder] = state.withId(id, contextOf(subject));
   if (holder !== undefined && closeness(candidate, holder) === undefined)

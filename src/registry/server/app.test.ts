@@ -248,7 +248,8 @@ describe("the records of the topic", () => {
     await call("DELETE /subjects/a");
     await call("DELETE /subjects/a?permanent=true");
     expect(topic.filter(({ key }) => !key.includes("NOOP")).map(({ key, value }) => `${key} ${value}`)).toEqual([
-      String.raw`{"keytype":"SCHEMA","subject":"a","version":1,"magic":1} {"subject":"a","version":1,"id":1,"schema":"\"int\"","deleted":false}`,
+      '{"keytype":"SCHEMA","subject":"a","version":1,"magic":1} ' +
+        String.raw`{"subject":"a","version":1,"id":1,"schema":"\"int\"","deleted":false}`,
       '{"keytype":"CONFIG","magic":0} {"compatibilityLevel":"FULL"}',
       '{"keytype":"MODE","subject":"a","magic":0} {"subject":"a","mode":"READWRITE"}',
       '{"keytype":"DELETE_SUBJECT","subject":"a","magic":0} {"subject":"a","version":1}',

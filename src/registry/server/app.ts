@@ -37,7 +37,8 @@ export function createApp(options: AppOptions): Hono<{ Bindings: HttpBindings }>
     if (isKnownHost?.(host) === false)
       throw new ApiError(
         "forbidden",
-        "The registry does not know the host name in this address: use its IP address, or allow the name with --allow-host (--registry-allow-host for odradek up).",
+        "The registry does not know the host name in this address: " +
+          "use its IP address, or allow the name with --allow-host (--registry-allow-host for odradek up).",
       );
     if (anonymous === "write" || (anonymous === "read" && !writes)) return undefined;
     if (logins === undefined) throw new ApiError("forbidden", "This registry is read-only.");

@@ -79,7 +79,8 @@ function createServer(identity: RegistrySettings["identity"]): Server {
   } catch (error) {
     throw new OperationalError(
       "ERR_TLS_STORE",
-      `the registry's key and certificate can't be used (${toError(error).message}): give a matching pair in PEM format, with the key unencrypted`,
+      `the registry's key and certificate can't be used (${toError(error).message}): ` +
+        "give a matching pair in PEM format, with the key unencrypted",
     );
   }
 }

@@ -265,7 +265,8 @@ export class Store {
       const start = await this.#partition.start();
       if (start <= replica.next) throw error;
       log.warn(
-        "Records of the registry's topic were deleted: their schemas are missing, and their ids may be given again. Restore the topic if records use them",
+        "Records of the registry's topic were deleted: their schemas are missing, " +
+          "and their ids may be given again. Restore the topic if records use them",
         { topic, from: replica.next, start },
       );
       replica.skipTo(start);

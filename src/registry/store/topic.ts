@@ -79,7 +79,8 @@ async function create(client: KafkaClient, name: string, replicationFactor: numb
   const outcome = await new ClusterAdmin(client).createTopic({ name, partitions: 1, replicationFactor, configs });
   if (outcome.code === ErrorCode.NONE)
     client.host.log.warn(
-      "The registry has created its topic, so schema ids begin at 1. If records use ids of an earlier topic, restore that before registering anything",
+      "The registry has created its topic, so schema ids begin at 1. " +
+        "If records use ids of an earlier topic, restore that before registering anything",
       { topic: name },
     );
   else if (outcome.code !== ErrorCode.TOPIC_ALREADY_EXISTS)

@@ -194,7 +194,9 @@ export function jsonSchemaReasons(rootReader: Node, rootWriter: Node, policy?: C
           ? branches.findIndex((other, i) => i !== index && !excludes(written, other, at.path))
           : -1;
       if (overlap < 0) return [];
-      const detail = `a value could match both branch ${index} and branch ${overlap} of the reader's oneOf. Use anyOf, or a required property that tells them apart`;
+      const detail =
+        `a value could match both branch ${index} and branch ${overlap} of the reader's oneOf. ` +
+        "Use anyOf, or a required property that tells them apart";
       return [{ rule: "ONE_OF_OVERLAPS", path: at.path, detail }];
     }
     // If only one branch is a candidate, its reasons say more.

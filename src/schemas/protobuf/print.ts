@@ -160,7 +160,9 @@ export function printProto(file: FileDescriptorProto, isSorted: boolean): string
   function service(type: ServiceDescriptorProto): Lines {
     const methods = type.method.flatMap((method) => {
       const side = (isStream: boolean, name: string): string => `(${isStream ? "stream " : ""}${name})`;
-      const head = `rpc ${method.name} ${side(method.clientStreaming, method.inputType)} returns ${side(method.serverStreaming, method.outputType)}`;
+      const head =
+        `rpc ${method.name} ${side(method.clientStreaming, method.inputType)} ` +
+        `returns ${side(method.serverStreaming, method.outputType)}`;
       return writtenOptions(method).length === 0 ? [`${head};`] : block(head, optionLines(method));
     });
     return block(`service ${type.name}`, sections(optionLines(type), methods));

@@ -201,7 +201,8 @@ describe("records", () => {
 
   test("64-bit numbers, decimals and bytes stay exact", () => {
     const line =
-      '{"id":-9223372036854775807,"lines":{"a":{"count":18446744073709551615}},"total":12345678901234567890.10,"weights":[0.1],"token":"AP8="}';
+      '{"id":-9223372036854775807,"lines":{"a":{"count":18446744073709551615}},' +
+      '"total":12345678901234567890.10,"weights":[0.1],"token":"AP8="}';
     expect(JSON.parse(order.decode(order.encode(line)))).toEqual({
       id: "-9223372036854775807",
       lines: { a: { count: "18446744073709551615" } },

@@ -106,7 +106,9 @@ export const propertyKeys = {
   snapCount: orDefault(
     int(100_000, {
       min: 2,
-      doc: "Writes between snapshots and log rolls, counting each write of a multi; the actual number is random, from half of this value up",
+      doc:
+        "Writes between snapshots and log rolls, counting each write of a multi; " +
+        "the actual number is random, from half of this value up",
     }),
   ),
   forceSync: lenient(true, { doc: "Whether a transaction is synced to disk before it is acknowledged" }, "yes"),

@@ -635,7 +635,11 @@ describe("four-letter words", () => {
     await scene.until(() => wire.closed);
     expect(wire.text).toBe("imok");
     expect(await scene.word("srvr")).toMatch(
-      /^Zookeeper version: 3\.5\.9-[^,\n]+, built on .+\nLatency min\/avg\/max: \d+\/\d+\/\d+\nReceived: \d+\nSent: \d+\nConnections: 1\nOutstanding: 0\nZxid: 0x0\nMode: standalone\nNode count: 5\n$/,
+      new RegExp(
+        String.raw`^Zookeeper version: 3\.5\.9-[^,\n]+, built on .+\nLatency min\/avg\/max: \d+\/\d+\/\d+\n` +
+          String.raw`Received: \d+\nSent: \d+\nConnections: 1\nOutstanding: 0\n` +
+          String.raw`Zxid: 0x0\nMode: standalone\nNode count: 5\n$`,
+      ),
     );
   });
 

@@ -54,7 +54,8 @@ export async function requireTornWrite(host: Host, path: string, corruption: Cor
       throw new OperationalError(
         "ZK_LOG",
         `${path} is corrupt after byte ${corruption.validBytes}: ${corruption.what}. Restore it, ` +
-          "or empty this member's data directories so that it resyncs from the ensemble. If no other member has the data, run odradek recover",
+          "or empty this member's data directories so that it resyncs from the ensemble. " +
+          "If no other member has the data, run odradek recover",
       );
     }
   } finally {

@@ -42,7 +42,10 @@ export async function mavenClassPath(name: string, artifacts: readonly Artifact[
 function pom(name: string, artifacts: readonly Artifact[]): string {
   const dependencies = artifacts.map((artifact) => {
     const [groupId, artifactId, version] = artifact.split(":");
-    return `    <dependency><groupId>${groupId}</groupId><artifactId>${artifactId}</artifactId><version>${version}</version></dependency>\n`;
+    return (
+      `    <dependency><groupId>${groupId}</groupId>` +
+      `<artifactId>${artifactId}</artifactId><version>${version}</version></dependency>\n`
+    );
   });
   return `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>

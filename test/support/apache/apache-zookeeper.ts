@@ -94,8 +94,10 @@ export function fourLetterWord(port: number, word: string): Promise<string> {
 }
 
 /** Lines that must match exactly. The numbers in other lines depend on timing or on the machine. */
-const EXACT =
-  /^(zk_)?(znode_count|watch_count|Node count|tickTime|m\w*Session|m\w*Cnxns|initLimit|syncLimit|electionAlg|peerType|server\.|version=|followers|synced_followers|pending_syncs)/;
+const EXACT = new RegExp(
+  String.raw`^(zk_)?(znode_count|watch_count|Node count|tickTime|m\w*Session|m\w*Cnxns|initLimit|` +
+    String.raw`syncLimit|electionAlg|peerType|server\.|version=|followers|synced_followers|pending_syncs)`,
+);
 
 /**
  * Normalizes a four-letter word's response so that two servers can be compared. Connection lines come

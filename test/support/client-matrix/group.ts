@@ -143,7 +143,10 @@ export class GroupUnderTest {
     const members = this.#everyone.map((member) => {
       const state = this.members.includes(member) ? "runs" : "ended";
       const output = member.process.output.split("\n").filter((line) => !line.includes("record"));
-      return `--- ${state}, has ${[...member.assigned].join()}, saw ${member.records.length}, errors: ${member.errors.slice(-3).join("; ")}\n${output.slice(-15).join("\n").slice(-2000)}`;
+      return (
+        `--- ${state}, has ${[...member.assigned].join()}, saw ${member.records.length}, errors: ` +
+        `${member.errors.slice(-3).join("; ")}\n${output.slice(-15).join("\n").slice(-2000)}`
+      );
     });
     return `sent ${this.sent.length}, seen ${seen.length}, ${new Set(seen).size} of them different, missing ${lost
       .slice(0, 5)

@@ -92,7 +92,8 @@ export class FaultWorkload {
     const reached = (): boolean => goals.every((goal, partition) => (this.#committed.latest[partition] ?? 0) >= goal);
     await eventually("the group has committed what it was sent", reached, GROUP_MS_MAX).catch((error: unknown) => {
       throw new Error(
-        `${String(error)}: wanted ${goals.join()}, have ${this.#committed.latest.join()}; ${this.#committed.lastError}; ${this.#members.flatMap(({ errors }) => errors.slice(-3)).join("; ")}`,
+        `${String(error)}: wanted ${goals.join()}, have ${this.#committed.latest.join()}; ` +
+          `${this.#committed.lastError}; ${this.#members.flatMap(({ errors }) => errors.slice(-3)).join("; ")}`,
       );
     });
   }

@@ -84,7 +84,8 @@ public class Driver {
 
   static Consumer<String, String> consumer(String group) {
     Map<String, Object> config =
-        Map.of("bootstrap.servers", bootstrap, "group.id", group, "isolation.level", "read_committed", "enable.auto.commit", false, "fetch.max.wait.ms", 50);
+        Map.of("bootstrap.servers", bootstrap, "group.id", group, "isolation.level", "read_committed",
+            "enable.auto.commit", false, "fetch.max.wait.ms", 50);
     return new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer());
   }
 }

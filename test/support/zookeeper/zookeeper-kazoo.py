@@ -254,7 +254,8 @@ def commands():
     assert zk.command(b"ruok") == "imok"
 
 
-for check in [nodes, ephemeral, watches, transaction, acls, lock, lock_of_the_dead, election, barrier, double_barrier, counter, queue, party, reconnect, pipelined, commands]:
+for check in [nodes, ephemeral, watches, transaction, acls, lock, lock_of_the_dead, election, barrier, double_barrier,
+              counter, queue, party, reconnect, pipelined, commands]:
     check()
     print("ok " + check.__name__, flush=True)
 

@@ -241,7 +241,9 @@ export class Workload {
 
   step(): Transaction {
     const prng = this.#prng;
-    const path = `/${prng.pick(["a", "b", "c"])}${prng.chance(2, 3) ? `/${prng.pick(["x", "y", "z"])}` : ""}${prng.chance(1, 4) ? "/deep" : ""}`;
+    const path =
+      `/${prng.pick(["a", "b", "c"])}${prng.chance(2, 3) ? `/${prng.pick(["x", "y", "z"])}` : ""}` +
+      (prng.chance(1, 4) ? "/deep" : "");
     const data = prng.chance(1, 8) ? null : prng.bytes(prng.below(60));
     const acl = prng.chance(2, 3) ? OPEN_ACL : [{ perms: 31, id: { scheme: "ip", id: `10.0.0.${prng.below(4)}` } }];
     const session = prng.pick(SESSIONS);

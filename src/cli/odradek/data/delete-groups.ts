@@ -50,7 +50,8 @@ export async function deleteNamedGroups(
   }
   if (unlisted > 0)
     io.err(
-      `more groups may match, in ${counted(unlisted, "partition")} of __consumer_offsets without a leader: run this again when odradek status passes`,
+      `more groups may match, in ${counted(unlisted, "partition")} of __consumer_offsets without a leader: ` +
+        "run this again when odradek status passes",
     );
   if (results.length === 0) {
     io.err(`no group matches ${names.join(", ")}`);

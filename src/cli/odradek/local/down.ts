@@ -29,7 +29,8 @@ export async function down(options: { readonly dir: string }, io: CommandIo): Pr
     if (performance.now() > untilMs)
       throw new OperationalError(
         "ERR_STOP",
-        `process ${running.pid} did not stop within ${STOP_MS_MAX / 1000} s: see ${directory}/odradek.log, or end it with ${KILL_COMMAND} ${running.pid}`,
+        `process ${running.pid} did not stop within ${STOP_MS_MAX / 1000} s: ` +
+          `see ${directory}/odradek.log, or end it with ${KILL_COMMAND} ${running.pid}`,
       );
     await sleep(realTimers(), POLL_MS);
   }

@@ -302,7 +302,9 @@ function announceReady(ready: ReadyReport, options: UpOptions, io: CommandIo): v
 
 /** The brokers also reach each other at these addresses. */
 function warnUnreachable(brokers: readonly Address[], error: Error, io: CommandIo): void {
-  const line = `still waiting: no broker reachable at ${brokers.map(formatAddress).join(", ")} (${plainMessage(error)}). The address in advertised.listeners in each node's server.properties must be reachable from this machine too`;
+  const line =
+    `still waiting: no broker reachable at ${brokers.map(formatAddress).join(", ")} (${plainMessage(error)}). ` +
+    "The address in advertised.listeners in each node's server.properties must be reachable from this machine too";
   io.err(line);
   sendToParent(line);
 }

@@ -10,7 +10,11 @@ test("prints a plan, carries it out with a progress bar, and then has nothing to
   await create("t", "1,1", 10);
   const { stdout } = await odradek("rebalance");
   expect(stdout.replaceAll(/\d+ K?i?B/g, "N").replaceAll(/ +/g, " ")).toMatch(
-    /^PARTITION REPLICAS TO COPY\nt-\d 1 -> 2 N\n\nBROKER RACK REPLICAS LEADERS SIZE\n1 - 2 -> 1 2 -> 1 N -> N\n2 - 0 -> 1 0 -> 1 N -> N\n\n1 partition to change, 1 replica to copy \(N\).\nAdd --execute/,
+    new RegExp(
+      String.raw`^PARTITION REPLICAS TO COPY\nt-\d 1 -> 2 N\n\nBROKER RACK REPLICAS LEADERS SIZE\n` +
+        String.raw`1 - 2 -> 1 2 -> 1 N -> N\n2 - 0 -> 1 0 -> 1 N -> N\n\n` +
+        String.raw`1 partition to change, 1 replica to copy \(N\).\nAdd --execute`,
+    ),
   );
   expect(JSON.parse((await odradek("rebalance --json")).stdout)).toMatchObject({
     executed: false,

@@ -48,7 +48,9 @@ export function timestampBound(side: "before" | "after") {
     since: "3.6",
     update: "cluster-wide",
     min: 0,
-    doc: `How far a record's timestamp may be ${side === "before" ? "behind" : "ahead of"} the broker's clock; by default, message.timestamp.difference.max.ms applies`,
+    doc:
+      `How far a record's timestamp may be ${side === "before" ? "behind" : "ahead of"} the broker's clock; ` +
+      "by default, message.timestamp.difference.max.ms applies",
   });
 }
 
@@ -66,7 +68,9 @@ export const laterBrokerKeys = {
     since: "3.4",
     importance: "low",
     min: 1,
-    doc: "How long a partition remembers an idle producer id. If the file sets only transactional.id.expiration.ms, the longer of the two applies",
+    doc:
+      "How long a partition remembers an idle producer id. " +
+      "If the file sets only transactional.id.expiration.ms, the longer of the two applies",
   }),
   "producer.id.expiration.check.interval.ms": int(600_000, {
     since: "3.4",

@@ -221,7 +221,9 @@ export const replicationKeys = {
   }),
   "replica.lag.time.max.ms": long(30_000, {
     importance: "high",
-    doc: "How long a follower may lag behind the leader before it is removed from the ISR. Unless this is set, a demoted broker may lag for only a second",
+    doc:
+      "How long a follower may lag behind the leader before it is removed from the ISR. " +
+      "Unless this is set, a demoted broker may lag for only a second",
   }),
   "replica.socket.timeout.ms": int(30_000, {
     importance: "high",
@@ -294,7 +296,9 @@ export const replicationKeys = {
     doc: "Protocol version between brokers; 2.7 is always used, and a lower value only limits message.format.version",
     check: {
       ...apiVersionCheck,
-      allowed: `${apiVersionCheck.allowed}; Odradek replaces Kafka 2.8 to 3.9 in a full stop, without this line (docs/operate/migration.md)`,
+      allowed:
+        `${apiVersionCheck.allowed}; ` +
+        "Odradek replaces Kafka 2.8 to 3.9 in a full stop, without this line (docs/operate/migration.md)",
     },
   }),
   "inter.broker.listener.name": string(null, { doc: "Name of the listener that brokers use to reach each other" }),

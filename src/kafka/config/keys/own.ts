@@ -4,7 +4,10 @@ import { boolean, int, long, string } from "../../../lib/config/key.ts";
 /** Odradek's own configs. Apache's broker does not know them and starts anyway. */
 export const ownKeys = {
   "odradek.fast.failover.enable": boolean(true, {
-    doc: "Whether this broker and the others that enable it watch each other, and move leaders when a process dies, a link between brokers is cut or a disk hangs. If false, only a full disk or the end of a ZooKeeper session does, as in Kafka",
+    doc:
+      "Whether this broker and the others that enable it watch each other, " +
+      "and move leaders when a process dies, a link between brokers is cut or a disk hangs. " +
+      "If false, only a full disk or the end of a ZooKeeper session does, as in Kafka",
   }),
   "odradek.producer.id.min.idle.ms": int(900_000, {
     min: 1000,
@@ -28,15 +31,21 @@ export const ownKeys = {
   "odradek.offsets.topic.preferred.replicas": int(1, {
     min: 1,
     max: 32_767,
-    doc: "If above offsets.topic.replication.factor, the offsets topic is created with a replica for each live broker, up to this number; in its first 10 s, a broker waits for that many",
+    doc:
+      "If above offsets.topic.replication.factor, the offsets topic is created with a replica " +
+      "for each live broker, up to this number; in its first 10 s, a broker waits for that many",
   }),
   "odradek.transaction.state.log.preferred.replicas": int(1, {
     min: 1,
     max: 32_767,
-    doc: "Like odradek.offsets.topic.preferred.replicas, for the transaction topic; if this gives it three replicas or more, its minimum ISR size is at least 2",
+    doc:
+      "Like odradek.offsets.topic.preferred.replicas, for the transaction topic; " +
+      "if this gives it three replicas or more, its minimum ISR size is at least 2",
   }),
   "odradek.one.replica.per.rack": boolean(false, {
-    doc: "Whether topics and partitions are refused if they have more replicas than there are racks with a live broker; if false, racks then get several replicas, as in Kafka. Explicit assignments are not checked",
+    doc:
+      "Whether topics and partitions are refused if they have more replicas than there are racks with a live " +
+      "broker; if false, racks then get several replicas, as in Kafka. Explicit assignments are not checked",
   }),
   ...weakCertificateKeys,
   "odradek.ssl.threads": int(0, {
@@ -46,11 +55,16 @@ export const ownKeys = {
     noEffect: "a single event loop does this work",
   }),
   "odradek.sendfile.enable": boolean(true, {
-    doc: "Whether bytes that were written or verified within odradek.scrubber.period.ms may go to plaintext consumers without another check; needs the scrubber",
+    doc:
+      "Whether bytes that were written or verified within odradek.scrubber.period.ms " +
+      "may go to plaintext consumers without another check; needs the scrubber",
   }),
   "odradek.disk.reserve.bytes": long(null, {
     min: 0,
-    doc: "Free space on a log directory's disk below which produce requests are refused; if unset, a twentieth of the directory's logs and the free space together, from 64 MiB (less on a small disk) to 1 GiB; 0 lets the disk fill, as in Apache Kafka",
+    doc:
+      "Free space on a log directory's disk below which produce requests are refused; " +
+      "if unset, a twentieth of the directory's logs and the free space together, " +
+      "from 64 MiB (less on a small disk) to 1 GiB; 0 lets the disk fill, as in Apache Kafka",
   }),
   "odradek.set.aside.max.bytes": long(null, {
     min: 0,
@@ -58,11 +72,15 @@ export const ownKeys = {
   }),
   "odradek.recovery.wait.ms": long(5000, {
     min: -1,
-    doc: "After a power cut, how long a partition that lacks unflushed records waits for its other replicas once a majority of them is back; -1 waits for all",
+    doc:
+      "After a power cut, how long a partition that lacks unflushed records waits " +
+      "for its other replicas once a majority of them is back; -1 waits for all",
   }),
   "odradek.repair.io.max.bytes.per.second": long(100 * 1024 * 1024, {
     min: 1024,
-    doc: "Most that all repairs together read per second, from the disks and from other replicas, while their partitions have a working leader",
+    doc:
+      "Most that all repairs together read per second, " +
+      "from the disks and from other replicas, while their partitions have a working leader",
   }),
   "odradek.scrubber.enable": boolean(true, {
     doc: "Whether the broker verifies all its log segments in the background, and repairs the damage that it finds",

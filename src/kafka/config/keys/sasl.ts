@@ -8,7 +8,10 @@ import {
   providerUrl,
 } from "../../security/sasl/login-keys.ts";
 
-/** SASL and delegation tokens. Those that Kafka 2.7.1 lacks are 3.8's, unless they name a release. None is refused unless a listener uses SASL. */
+/**
+ * SASL and delegation tokens. Those that Kafka 2.7.1 lacks are 3.8's, unless they name a release.
+ * None is refused unless a listener uses SASL.
+ */
 export const saslKeys = {
   "connections.max.reauth.ms": long(0, {
     doc: "How long a SASL session lasts before the client must re-authenticate; 0 means until its token, if any, expires",

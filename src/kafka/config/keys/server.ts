@@ -26,7 +26,9 @@ export const serverKeys = {
   }),
   "zookeeper.session.timeout.ms": int(6000, {
     importance: "high",
-    doc: "How long a broker may be silent, cut from other brokers or held up by its disk before others take over its roles. Kafka's default is 18000",
+    doc:
+      "How long a broker may be silent, cut from other brokers or held up by " +
+      "its disk before others take over its roles. Kafka's default is 18000",
   }),
   "zookeeper.connection.timeout.ms": int(null, {
     importance: "high",

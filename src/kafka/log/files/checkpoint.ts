@@ -81,7 +81,8 @@ function wholeNumber(text: string | undefined, path: string): number {
 function broken(path: string, why: string): OperationalError {
   // Leader epochs are rebuilt only from the segments that are recovered.
   const action = path.endsWith(LEADER_EPOCH_FILE)
-    ? `Remove it, and also ${CLEAN_SHUTDOWN_FILE} and ${RECOVERY_POINT_FILE} in the log directory, so that the broker rebuilds it from the records`
+    ? `Remove it, and also ${CLEAN_SHUTDOWN_FILE} and ${RECOVERY_POINT_FILE} in the log directory, ` +
+      "so that the broker rebuilds it from the records"
     : "Remove it; the broker writes a new one";
   return new OperationalError("ERR_CHECKPOINT", `Malformed checkpoint file ${path}: ${why}. ${action}`);
 }

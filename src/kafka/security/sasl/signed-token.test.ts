@@ -91,7 +91,9 @@ test("a login gets its token with the client's secret, and reuses it until the r
     const properties = {
       "sasl.mechanism": "OAUTHBEARER",
       "sasl.oauthbearer.token.endpoint.url": `${provider.url}/token`,
-      "sasl.jaas.config": `org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required clientId=app clientSecret=${secret};`,
+      "sasl.jaas.config":
+        "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule " +
+        `required clientId=app clientSecret=${secret};`,
     };
     const { login } = await clientLoginOf(host, new Map(Object.entries(properties)));
     return async () => {
@@ -120,7 +122,9 @@ test.each([
     "sasl.mechanism": "OAUTHBEARER",
     "sasl.oauthbearer.token.endpoint.url": `${provider.url}/token`,
     "sasl.oauthbearer.header.urlencode": urlencode,
-    "sasl.jaas.config": `org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required clientId="a b+é*" clientSecret=secret;`,
+    "sasl.jaas.config":
+      "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule " +
+      `required clientId="a b+é*" clientSecret=secret;`,
   };
   const { login } = await clientLoginOf(host, new Map(Object.entries(properties)));
   let sent = "";

@@ -17,7 +17,10 @@ export function replacementProblem(
   const [[own], [previousOwn]] = [chain, previousChain];
   if (own === undefined || previousOwn === undefined) return undefined;
   if (!trusts(previous, chain) || !trusts(next, previousChain))
-    return "the old and the new stores do not trust each other: add the new authority to every broker's trust store first, and remove the old one last";
+    return (
+      "the old and the new stores do not trust each other: " +
+      "add the new authority to every broker's trust store first, and remove the old one last"
+    );
   if (!allows.sslAllowDnChanges && subjectOf(own) !== subjectOf(previousOwn))
     return `the subject would change from ${subjectOf(previousOwn)} to ${subjectOf(own)}, which needs a restart`;
   const lost = namesOf(previousOwn).filter((name) => !namesOf(own).includes(name));

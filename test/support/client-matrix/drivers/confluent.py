@@ -36,10 +36,12 @@ def create():
 
 def produce():
     failures = []
-    producer = Producer({**BOOTSTRAP, "acks": "all", "compression.type": OPTIONS["codec"], "linger.ms": 20, "request.timeout.ms": 5000, "reconnect.backoff.max.ms": 500})
+    producer = Producer({**BOOTSTRAP, "acks": "all", "compression.type": OPTIONS["codec"], "linger.ms": 20,
+                         "request.timeout.ms": 5000, "reconnect.backoff.max.ms": 500})
     for line in sys.stdin:
         message = json.loads(line)
-        producer.produce(OPTIONS["topic"], message["value"], message["key"], on_delivery=lambda error, _message: error and failures.append(error.str()))
+        producer.produce(OPTIONS["topic"], message["value"], message["key"],
+                         on_delivery=lambda error, _message: error and failures.append(error.str()))
     left = producer.flush(TIMEOUT_S)
     if left or failures:
         sys.exit("%d without an answer, failed: %s" % (left, failures[:3]))
@@ -71,12 +73,14 @@ def consume():
 
     instance = {"group.instance.id": OPTIONS["instanceId"]} if "instanceId" in OPTIONS else {}
     cooperative = OPTIONS.get("cooperative", False)
-    protocol = {"partition.assignment.strategy": "cooperative-sticky" if cooperative else "range,roundrobin", "session.timeout.ms": 120000 if instance else 6000, "heartbeat.interval.ms": 500}
+    protocol = {"partition.assignment.strategy": "cooperative-sticky" if cooperative else "range,roundrobin",
+                "session.timeout.ms": 120000 if instance else 6000, "heartbeat.interval.ms": 500}
     if OPTIONS.get("consumerProtocol"):
         cooperative, protocol = True, {"group.protocol": "consumer"}
     consumer = Consumer({
         **BOOTSTRAP, **instance, **protocol,
-        "group.id": OPTIONS["group"], "auto.offset.reset": "earliest", "enable.auto.commit": not one_by_one, "auto.commit.interval.ms": int(COMMIT_S * 1000),
+        "group.id": OPTIONS["group"], "auto.offset.reset": "earliest",
+        "enable.auto.commit": not one_by_one, "auto.commit.interval.ms": int(COMMIT_S * 1000),
         "on_commit": committed,
         # The log says when close() has left the group.
         "debug": "consumer",

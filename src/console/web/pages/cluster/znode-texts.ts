@@ -5,7 +5,8 @@ import { messages } from "../../ui/index.ts";
 const en = {
   root: [
     "Root",
-    "Kafka keeps all of the cluster's metadata under this znode. Records and committed offsets are not here: they are in the brokers' logs.",
+    "Kafka keeps all of the cluster's metadata under this znode. " +
+      "Records and committed offsets are not here: they are in the brokers' logs.",
   ],
   admin: [
     "Requests to the controller",
@@ -31,19 +32,23 @@ const en = {
   ],
   broker: [
     "Broker registration",
-    "The broker creates this znode when it starts, with the addresses that clients are given. It ends with the broker's session, or when another broker finds its process dead, which is how the cluster learns of a crash.",
+    "The broker creates this znode when it starts, with the addresses that clients are given. It ends with the " +
+      "broker's session, or when another broker finds its process dead, which is how the cluster learns of a crash.",
   ],
   "broker-health": [
     "Health report",
-    "The state of this broker's disk, and the brokers that do not answer it. From all reports, the brokers work out which of them must give up its roles.",
+    "The state of this broker's disk, and the brokers that do not answer it. " +
+      "From all reports, the brokers work out which of them must give up its roles.",
   ],
   "broker-probe": [
     "Liveness probe",
-    "Another broker writes here when this broker's port refuses connections. A live broker clears the znode; otherwise its registration is removed before its session expires.",
+    "Another broker writes here when this broker's port refuses connections. " +
+      "A live broker clears the znode; otherwise its registration is removed before its session expires.",
   ],
   "broker-generations": [
     "Broker generations",
-    "Each broker keeps one counter here and in its log directories. If they differ at a start, the side with the lower one was restored from an older copy.",
+    "Each broker keeps one counter here and in its log directories. " +
+      "If they differ at a start, the side with the lower one was restored from an older copy.",
   ],
   "broker-sequence": [
     "Broker id counter",
@@ -61,7 +66,8 @@ const en = {
   partition: ["Partition", "It has no data of its own. Its child, state, names the leader and the in-sync replicas."],
   "partition-state": [
     "Leader and ISR",
-    "Who leads the partition, and which replicas are in sync and may take over. Each write is conditional on the znode's version, so an outdated controller or leader cannot overwrite it.",
+    "Who leads the partition, and which replicas are in sync and may take over. " +
+      "Each write is conditional on the znode's version, so an outdated controller or leader cannot overwrite it.",
   ],
   cluster: ["Cluster identity", "Holds the cluster's id."],
   "cluster-id": [
@@ -99,7 +105,8 @@ const en = {
   consumer: ["Old consumer group", "Members or offsets of a consumer that stores them in ZooKeeper."],
   controller: [
     "Controller",
-    "The broker that creates this ephemeral znode first is the controller, and elects the partitions' leaders. When its session ends, the other brokers race to create it again.",
+    "The broker that creates this ephemeral znode first is the controller, and elects the partitions' leaders. " +
+      "When its session ends, the other brokers race to create it again.",
   ],
   "controller-epoch": [
     "Controller epoch",

@@ -201,7 +201,8 @@ export const useText = messages({
       noneHeld: "Nothing is held back",
       noneHeldHint: "Consumers with read_committed can read every partition to its end.",
       unsupported:
-        "Some brokers cannot list transactions: that needs Odradek, or Apache Kafka 3.0 or later. Held-back partitions are found from their offsets, and producers from the log, but transactional IDs are unknown.",
+        "Some brokers cannot list transactions: that needs Odradek, or Apache Kafka 3.0 or later. Held-back " +
+        "partitions are found from their offsets, and producers from the log, but transactional IDs are unknown.",
       missing: (message: string) => `Transactional IDs are missing: ${message}`,
       unchecked: (count: number) => `Partitions not checked, because they have no leader: ${count}.`,
       abort: "Abort",

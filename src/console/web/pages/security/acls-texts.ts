@@ -37,7 +37,8 @@ export const useText = messages({
       "Only super users may use a resource that has no ACL, unless the brokers set allow.everyone.if.no.acl.found.",
     noAuthorizer: "This cluster has no authorizer",
     noAuthorizerHint:
-      "Whoever can connect may do everything. To use ACLs, start a local cluster with odradek up --secure, or give every broker super.users and this setting:",
+      "Whoever can connect may do everything. To use ACLs, " +
+      "start a local cluster with odradek up --secure, or give every broker super.users and this setting:",
     add: "Add ACLs",
     access: "Kind of access",
     modes: { producer: "Producer", consumer: "Consumer", operations: "Choose operations" },

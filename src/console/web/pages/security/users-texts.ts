@@ -35,7 +35,8 @@ export const useText = messages({
     delete: "Delete user",
     deleteOf: (user: string) => `Delete ${user}`,
     deleteWarning:
-      "The user can no longer log in. Its open connections last until they must authenticate again. Its ACLs and quotas stay, and apply to a new user of the same name.",
+      "The user can no longer log in. Its open connections last until they must authenticate again. " +
+      "Its ACLs and quotas stay, and apply to a new user of the same name.",
   },
   zh: {
     title: "用户",

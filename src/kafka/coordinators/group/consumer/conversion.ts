@@ -49,7 +49,9 @@ function copyMembers(context: GroupContext, group: ClassicGroup, consumer: Consu
   const { migrationPolicy, maxSize, topics } = context.consumers;
   const refused = (reason: string): Refusal => ({
     error: ErrorCode.GROUP_ID_NOT_FOUND,
-    message: `Group ${group.id} has classic members and can't become a consumer group: ${reason}. Stop those members first, or set group.protocol=classic.`,
+    message:
+      `Group ${group.id} has classic members and can't become a consumer group: ` +
+      `${reason}. Stop those members first, or set group.protocol=classic.`,
   });
   if (migrationPolicy !== "bidirectional" && migrationPolicy !== "upgrade")
     return refused(`group.consumer.migration.policy is ${migrationPolicy}`);

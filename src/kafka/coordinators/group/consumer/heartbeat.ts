@@ -97,7 +97,9 @@ function admit(scope: Scope, request: ConsumerHeartbeat): ConsumerMember | Refus
   if (previous !== undefined && previous.epoch !== MemberEpoch.away && previous.details.classic === null)
     return {
       error: ErrorCode.UNRELEASED_INSTANCE_ID,
-      message: `Instance id ${instanceId} is still in use by member ${previous.id}. Stop that consumer, or wait until its session times out.`,
+      message:
+        `Instance id ${instanceId} is still in use by member ${previous.id}. ` +
+        "Stop that consumer, or wait until its session times out.",
     };
   const { maxSize } = context.consumers;
   if (known === undefined && previous === undefined && group.members.size >= maxSize) return full(maxSize);

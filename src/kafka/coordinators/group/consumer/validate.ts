@@ -29,7 +29,10 @@ function invalidField(request: ConsumerHeartbeat): string | undefined {
   }
   const names = request.topicNames?.length ?? 0;
   if (names > SUBSCRIBED_NAMES_MAX)
-    return `The subscription names ${names} topics, but at most ${SUBSCRIBED_NAMES_MAX} are allowed. Subscribe with an RE2 pattern (SubscriptionPattern in Java), or set group.protocol=classic.`;
+    return (
+      `The subscription names ${names} topics, but at most ${SUBSCRIBED_NAMES_MAX} are allowed. ` +
+      "Subscribe with an RE2 pattern (SubscriptionPattern in Java), or set group.protocol=classic."
+    );
   if (memberEpoch < MemberEpoch.away) return `MemberEpoch ${memberEpoch} is invalid.`;
   if (memberEpoch === MemberEpoch.away && instanceId === null)
     return "Only a member with an InstanceId can send epoch -2.";
