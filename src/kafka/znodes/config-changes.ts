@@ -27,20 +27,23 @@ export interface ConfigChangesRead {
  */
 export class ConfigChangeReader {
   #last = -1;
+  /** By name, for the notifications that have been read. Reading them again would slow down a long series of changes. */
+  readonly #createdMs = new Map<string, number>();
 
   *read(nowMs: number): Step<ConfigChangesRead> {
-    const names = (yield* listChildren(paths.configChanges, true)).filter((name) => /^config_change_\d+$/.test(name));
+    const listed = new Set(yield* listChildren(paths.configChanges, true));
+    for (const name of this.#createdMs.keys()) if (!listed.has(name)) this.#createdMs.delete(name);
+    const names = [...listed].filter((name) => !this.#createdMs.has(name) && /^config_change_\d+$/.test(name));
     const reads = names.map((name) => getData(`${paths.configChanges}/${name}`));
     const replies = yield* sendAll(reads);
     const entities: ConfigEntity[] = [];
     const errors: Error[] = [];
-    const expired: string[] = [];
     for (const [index, reply] of replies.entries()) {
       const request = must(reads[index], "request");
       if (expectCode(request, reply, ZkCode.NO_NODE).code === ZkCode.NO_NODE) continue;
       const name = must(names[index], "name");
       const path = `${paths.configChanges}/${name}`;
-      if (nowMs - must(reply.stat, `stat of ${path}`).ctime > expiryMs) expired.push(path);
+      this.#createdMs.set(name, must(reply.stat, `stat of ${path}`).ctime);
       const sequence = Number(name.slice("config_change_".length));
       if (sequence <= this.#last) continue;
       this.#last = sequence;
@@ -51,7 +54,8 @@ export class ConfigChangeReader {
       }
     }
     const changes = yield* readConfigs(entities, errors);
-    yield* sendAll(expired.map((path) => remove(path)));
+    const expired = [...this.#createdMs].filter(([, createdMs]) => nowMs - createdMs > expiryMs);
+    yield* sendAll(expired.map(([name]) => remove(`${paths.configChanges}/${name}`)));
     return { changes, errors };
   }
 }

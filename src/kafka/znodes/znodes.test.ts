@@ -1,5 +1,5 @@
 import * as fc from "fast-check";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { errorCode } from "../../lib/error.ts";
 import { ZooKeeperModel } from "../controller/testing/zookeeper-model.ts";
 import { decodeBrokerRegistration, encodeBrokerRegistration, type BrokerRegistration } from "./broker.ts";
@@ -565,5 +565,17 @@ describe("steps", () => {
       [`znode ${paths.configChanges}/config_change_0000000002: not JSON; correct the znode or remove it`],
     ]);
     expect(zk.children(paths.configChanges)).toEqual(["config_change_0000000002"]);
+  });
+
+  test("read each config change notification only once", () => {
+    const { zk, run } = world();
+    const reader = new ConfigChangeReader();
+    run(announceConfigChange({ type: "topics", name: "orders" }));
+    run(reader.read(zk.nowMs));
+    run(announceConfigChange({ type: "topics", name: "orders" }));
+    const step = reader.read(zk.nowMs);
+    const next = vi.spyOn(step, "next");
+    run(step);
+    expect(JSON.stringify(next.mock.results).match(/config_change_\d+/g)).toEqual(["config_change_0000000001"]);
   });
 });
