@@ -121,7 +121,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $value }} partitions on {{ $labels.instance }} refuse writes with acks=all"
+          summary: "{{ $value }} partitions led by {{ $labels.instance }} have too few in-sync replicas, and refuse writes with acks=all"
           runbook: docs/operate/alerts.md#odradekpartitionsunderminisr
       - alert: OdradekPartitionsUnderReplicated
         expr: kafka_server_replicamanager_underreplicatedpartitions{job=~"odradek.*"} > 0
@@ -129,7 +129,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value }} partitions on {{ $labels.instance }} have a replica out of sync"
+          summary: "{{ $value }} partitions led by {{ $labels.instance }} have a replica out of sync"
           runbook: docs/operate/alerts.md#odradekpartitionsunderreplicated
       - alert: OdradekTransactionHanging
         expr: kafka_server_replicamanager_partitionswithlatetransactionscount{job=~"odradek.*"} > 0
