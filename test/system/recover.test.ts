@@ -118,7 +118,7 @@ test(
       return result.stdout;
     };
     const whileUp = async (work: () => Promise<void>): Promise<void> => {
-      const { process: cluster } = await up(place, ["--secure", "--nodes", "1"]);
+      const { process: cluster } = await up({ ...place, flags: [...place.flags, "--secure"] });
       await work().finally(() => cluster.stop());
     };
     await whileUp(async () => {

@@ -88,7 +88,8 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
       }
       // Brokers go on taking records without ZooKeeper, so only now are the ends of their logs final.
       const final = await makePlan();
-      if (final.kind !== plan.kind || (!isDeepStrictEqual(final.losses, plan.losses) && options.yes !== true))
+      const areLossesAccepted = options.yes === true || isDeepStrictEqual(final.losses, plan.losses);
+      if (final.kind !== plan.kind || !areLossesAccepted)
         throw refusal("the servers are stopped, and what would be lost has changed meanwhile. Run the command again");
       for (const loss of final.losses.filter((line) => !plan.losses.includes(line))) say(`Also lost: ${loss}`);
       say("Writing ZooKeeper's data");

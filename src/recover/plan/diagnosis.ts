@@ -1,7 +1,7 @@
 import { counterOf, zxid } from "../../zookeeper/protocol/ids.ts";
 import type { LiveReport } from "../report.ts";
 import { recentRecovery, type Inventory } from "./inventory.ts";
-import { requireAccounted, requireTarget } from "./refusals.ts";
+import { refuseRegistered, requireAccounted, requireTarget } from "./refusals.ts";
 import { canStart, isNewerThan, isOutvoted, unlistedLogs, type Source } from "./source.ts";
 
 /** The state of the cluster, which decides the kind of plan. */
@@ -21,6 +21,8 @@ export function diagnose(inventory: Inventory): Diagnosis {
   const isInOrder = !needsNewHistory(inventory, live?.brokers ?? []);
   if (isRunning && isInOrder) return { kind: "running", live };
 
+  const unreported = inventory.lost.filter((id) => !inventory.brokers.some((broker) => broker.id === id));
+  refuseRegistered(unreported.filter((id) => live?.brokers.includes(id)));
   const target = requireTarget(base, ranked);
   const { voters } = target.member;
   requireAccounted(inventory, voters, metadata?.partitions.flatMap(({ replicas }) => replicas) ?? []);

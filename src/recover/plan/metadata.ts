@@ -63,8 +63,9 @@ export function planMetadata(inventory: Inventory, target: Source): Plan {
     summary: summaryOf(inventory, target),
     ...joinTexts([
       describeServers(inventory, target, emptied),
-      describeOutcomes(inventory, outcomes),
+      // Records must be restored before the groups' offsets are lowered.
       describeBackup(inventory, topics, outcomes),
+      describeOutcomes(inventory, outcomes),
       { losses: lostByRepairs(accepted) },
       settings,
     ]),

@@ -1,5 +1,5 @@
 import { minOf } from "../../lib/collections/lists.ts";
-import { counted } from "../../lib/text/wording.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
 import { ascending, grouped } from "../elections.ts";
 import type { Backup, Situation } from "../orders.ts";
 import { refusal, type BrokerReport, type BrokerSettings, type Report } from "../report.ts";
@@ -47,6 +47,14 @@ export function requireOwnBackup(backup: Backup | undefined, clusterId: string):
   const backupOf = backup?.manifest.clusterId ?? clusterId;
   if (backupOf !== clusterId)
     throw refusal(`the backup is of cluster ${backupOf}, and the disks are of ${clusterId}. Check --backup`);
+}
+
+/** For the brokers that the operator calls lost, although they run. */
+export function refuseRegistered(brokers: readonly number[]): void {
+  if (brokers.length === 0) return;
+  throw refusal(
+    `broker ${someOf(brokers)} is registered in ZooKeeper, so it is not lost. If it has only just failed, try again in a moment`,
+  );
 }
 
 /** The member that is to get the new history. */

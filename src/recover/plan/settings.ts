@@ -8,7 +8,7 @@ import { planAcls, without } from "./acls.ts";
 import { planEntities } from "./entities.ts";
 import { recentRecovery, type Inventory } from "./inventory.ts";
 import { isCompared, type Comparison } from "./newest.ts";
-import { joinTexts, timeText } from "./text.ts";
+import { joinTexts, lineIf, timeText } from "./text.ts";
 import { planTopicConfigs } from "./topic-configs.ts";
 import type { FoundTopic } from "./topics.ts";
 
@@ -30,10 +30,14 @@ export function planSettings(
   const entities = planEntities(comparison);
   const acls = planAcls(comparison, configs.unknown);
   const asOfMs = Math.max(comparison.storedMs, inventory.backup?.manifest.startedMs ?? 0);
+  const advice = lineIf(
+    asOfMs > 0,
+    `Check the topic configs, users, ACLs and quotas. Changes after ${timeText(asOfMs)} may be missing.`,
+  );
   return {
     changes: { configs: [...configs.changes, ...entities.changes], addedAcls: acls.added, removedAcls: acls.removed },
     asOfMs,
-    ...joinTexts([configs, entities, acls, { losses: unknownChanges(comparison, asOfMs) }]),
+    ...joinTexts([configs, entities, acls, { losses: unknownChanges(comparison, asOfMs), advice }]),
   };
 }
 
@@ -75,10 +79,7 @@ function unknownChanges(comparison: Comparison, asOfMs: number): string[] {
   const { backup, hasMetadata, cluster } = comparison;
   const lines = (backup?.manifest.problems ?? []).map((problem) => `The backup is incomplete: ${problem}`);
   if (cluster === "running") return lines;
-  if (asOfMs > 0)
-    lines.push(
-      `Any changes to topic configs, users, ACLs and quotas after ${timeText(asOfMs)} that no survivor has. Check them.`,
-    );
+  if (asOfMs > 0) lines.push("Any changes to topic configs, users, ACLs and quotas that only the lost data had.");
   else if (backup === undefined)
     lines.push(
       "Any SCRAM users, ACLs and quotas. --backup DIRECTORY takes them and the topics' configs from a backup.",

@@ -7,6 +7,7 @@ import { compareWithBackup } from "./backup-records.ts";
 import { describeCuts, type Cut } from "./cuts.ts";
 import { assertSafeElection } from "./invariants.ts";
 import { recentRecovery, type Inventory } from "./inventory.ts";
+import { refuseRegistered } from "./refusals.ts";
 import { joinTexts, lineIf, listing } from "./text.ts";
 
 /** Plans for a running cluster, whose partitions may wait for replicas that will not return. */
@@ -85,7 +86,7 @@ export function planWaiting(inventory: Inventory, live: LiveReport): Plan {
       due.length === 0
         ? "Nothing to recover: ZooKeeper has a quorum, and every partition has a leader."
         : `Broker ${lost.join(", ")} is lost, and keeps ${counted(due.length, "partition")} from being served.`,
-    ...joinTexts([describeCuts(cuts, accepted.length > 0), own, compareWithBackup(inventory, cuts)]),
+    ...joinTexts([compareWithBackup(inventory, cuts), describeCuts(cuts, accepted.length > 0), own]),
     orders: [...accepted, ...(needsNewController ? [{ server, kind: "elect", elections } as const] : [])],
   };
 }
@@ -93,11 +94,7 @@ export function planWaiting(inventory: Inventory, live: LiveReport): Plan {
 /** The command line of a recent recovery may be repeated, although the brokers that it gave up have been replaced. */
 function stillLost(inventory: Inventory, live: LiveReport): number[] {
   const registered = inventory.lost.filter((id) => live.brokers.includes(id));
-  const mistaken = registered.filter((id) => recentRecovery(inventory)?.givenUp[id] === undefined);
-  if (mistaken.length > 0)
-    throw refusal(
-      `broker ${someOf(mistaken)} is registered in ZooKeeper, so it is not lost. If it has only just failed, try again in a moment`,
-    );
+  refuseRegistered(registered.filter((id) => recentRecovery(inventory)?.givenUp[id] === undefined));
   return inventory.lost.filter((id) => !registered.includes(id));
 }
 
