@@ -119,7 +119,11 @@ test(
     };
     const whileUp = async (work: () => Promise<void>): Promise<void> => {
       const { process: cluster } = await up({ ...place, flags: [...place.flags, "--secure"] });
-      await work().finally(() => cluster.stop());
+      try {
+        await work();
+      } finally {
+        await cluster.stop();
+      }
     };
     await whileUp(async () => {
       await succeed("topics create t --config retention.ms=7654321");
