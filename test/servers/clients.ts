@@ -70,22 +70,24 @@ export async function waitForBrokers(network: TestNetwork, address: string, coun
 export interface Login {
   readonly user: string;
   readonly password: string;
-  readonly caFile: string;
+  /** Undefined for SASL without TLS. */
+  readonly caFile?: string;
 }
 
 function kafkajsLogin({ user: username, password, caFile }: Login): string {
   const sasl = { mechanism: "scram-sha-256", username, password };
-  return JSON.stringify({ ssl: { ca: [readFileSync(caFile, "utf8")] }, sasl });
+  return JSON.stringify({ ssl: caFile && { ca: [readFileSync(caFile, "utf8")] }, sasl });
 }
 
-function kcatLogin(login: Login | undefined): string[] {
+export function kcatLogin(login: Login | undefined): string[] {
   if (login === undefined) return [];
   return [
-    "security.protocol=SASL_SSL",
     "sasl.mechanism=SCRAM-SHA-256",
     `sasl.username=${login.user}`,
     `sasl.password=${login.password}`,
-    `ssl.ca.location=${login.caFile}`,
+    ...(login.caFile === undefined
+      ? ["security.protocol=SASL_PLAINTEXT"]
+      : ["security.protocol=SASL_SSL", `ssl.ca.location=${login.caFile}`]),
   ].flatMap((setting) => ["-X", setting]);
 }
 

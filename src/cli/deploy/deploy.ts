@@ -1,4 +1,7 @@
 import { randomBytes } from "node:crypto";
+import { withKeptSettings } from "../../deploy/adopt/keep.ts";
+import { withBrokerLogin } from "../../deploy/adopt/login.ts";
+import { readerOf, withNamedFiles } from "../../deploy/adopt/named-files.ts";
 import { checkUpgrade, pointOfNoReturn } from "../../deploy/kraft/preflight.ts";
 import { withKraft } from "../../deploy/kraft/stages.ts";
 import { readUnitTemplates } from "../../deploy/node-files/units.ts";
@@ -40,9 +43,19 @@ export async function prepareDeploy(
     surveyed ?? surveySite(given, { locks }),
     readUnitTemplates(host.disk, packageRoot),
   ]);
-  const spec = withMemoryShares(withSafeMinIsr(given.spec, survey), survey);
+  const kept = withKeptSettings(given.spec, survey);
+  const named = await withNamedFiles(kept.spec, survey, readerOf(given.fleet, given.spec));
+  const adoption = {
+    name: "kept",
+    title: "Settings kept from the servers",
+    skipped: undefined,
+    findings: [...kept.findings, ...named.findings],
+  };
+  const isAdopted = named.spec.nodes.some(({ adopted }) => adopted !== undefined);
+  const spec = withMemoryShares(withSafeMinIsr(named.spec, survey), survey);
   const source = await sourceOf(spec, packageRoot, survey, downloads);
-  const { site, findings, security } = await prepareSecurity({ ...given, spec }, survey, goal);
+  const loggedIn = await withBrokerLogin({ ...given, spec }, survey.servers);
+  const { site, findings, security } = await prepareSecurity(loggedIn, survey, goal);
   const plain = [{ title: undefined, spec, secretFiles: undefined, access: undefined }];
   // Kafka's tools would take an id that begins with a dash for an option.
   const newClusterId = Buffer.concat([Buffer.of(0), randomBytes(15)]).toString("base64url");
@@ -56,7 +69,7 @@ export async function prepareDeploy(
     security,
     survey,
     source,
-    checks: preflight(target, survey, source, findings, upgrade),
+    checks: [...preflight(target, survey, source, findings, upgrade), ...(isAdopted ? [adoption] : [])],
     irreversible: pointOfNoReturn(spec, survey),
     plan: () => {
       const steps = planDeploy({ ...target, release: must(source.offer, "release").release }, survey);

@@ -2,6 +2,7 @@ import { diagnose } from "../../admin/doctor/diagnose.ts";
 import type { Finding } from "../../admin/finding.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
+import { withBrokerLogin } from "../../deploy/adopt/login.ts";
 import { brokerAddresses, brokersOf } from "../../deploy/cluster-file/brokers.ts";
 import { membersOf } from "../../deploy/cluster-file/spec.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
@@ -58,7 +59,7 @@ export function withSiteCluster(
     );
     const found = spec.security
       ? await visitServers(given, { locks: false, probes: false })
-      : { site: given, visited: [] };
+      : { site: await withBrokerLogin(given), visited: [] };
     return work(targetOf(found.site), { ...io, host: probingHost(given) }, found);
   });
 }

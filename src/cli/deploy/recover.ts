@@ -2,7 +2,7 @@ import { Readable } from "node:stream";
 import { isDeepStrictEqual } from "node:util";
 import type { CheckResult } from "../../admin/finding.ts";
 import { brokersOf, FURTHER_BROKERS, hostOfBroker, numberOf } from "../../deploy/cluster-file/brokers.ts";
-import type { Service } from "../../deploy/cluster-file/spec.ts";
+import { myIdOf, type Service } from "../../deploy/cluster-file/spec.ts";
 import { ALL_SERVICES, SERVICES, settingsPath, STEP_SECONDS_MAX } from "../../deploy/layout.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import { all, changeServer, Executor } from "../../deploy/roll/execute.ts";
@@ -199,7 +199,7 @@ function nodeArguments({ spec }: Site, { place, facts }: Visit): string[] {
   return [
     ...(facts?.files.has(broker) === true ? ["--server-config", broker] : []),
     ...(facts?.files.has(member) === true && isMember
-      ? ["--zookeeper-config", member, "--myid", String(place.id)]
+      ? ["--zookeeper-config", member, "--myid", String(myIdOf(spec, place.id))]
       : []),
   ];
 }

@@ -3,6 +3,7 @@ import { brokerAddresses, brokersOf, hostOfBroker } from "../../deploy/cluster-f
 import type { ClusterSpec } from "../../deploy/cluster-file/spec.ts";
 import { clientPort } from "../../deploy/node-files/securing.ts";
 import { installedJson, installedLines, planJson, planLines } from "../../deploy/plan/describe.ts";
+import { riskLines, riskReminder, risksOf } from "../../deploy/plan/risks.ts";
 import type { ReplicaStep, Step } from "../../deploy/plan/steps.ts";
 import { checkAvailability } from "../../deploy/preflight/replicas.ts";
 import { checkSharedReplicas } from "../../deploy/preflight/shared-hosts.ts";
@@ -66,6 +67,7 @@ export function runPlan(
     const { spec, host } = site;
     const clients = spec.security ? clientPaths(vaultDirectory(spec)) : undefined;
     const steps = hasProblem(accepting(options, found)) ? [] : plan();
+    const risks = risksOf(steps, survey);
     const irreversible = steps.length === 0 ? undefined : warned;
     const findings = [
       ...checkDowntime(spec, survey, steps, irreversible !== undefined),
@@ -79,7 +81,15 @@ export function runPlan(
     const bootstrap = brokerAddresses(spec, clientPort(spec)).map(formatAddress).join(",");
     const registry = registryUrls(spec)?.join(",");
     const result = (ok: boolean, error: string | null = null): number => {
-      const outcome = { ok, changed: hasBegun, bootstrap, findings: findingsOf(checks), steps: planJson(steps), error };
+      const outcome = {
+        ok,
+        changed: hasBegun,
+        bootstrap,
+        findings: findingsOf(checks),
+        risks,
+        steps: planJson(steps),
+        error,
+      };
       if (options.json === true)
         io.out(
           JSON.stringify({
@@ -106,7 +116,8 @@ export function runPlan(
       for (const line of report?.lines ?? []) say(line);
       return result(true);
     }
-    for (const line of [...planLines(steps), ...(security?.notes ?? [])]) say(line);
+    for (const line of [...riskLines(risks), ...planLines(steps), ...(security?.notes ?? []), ...riskReminder(risks)])
+      say(line);
     if (irreversible !== undefined) for (const line of ["", `There is no way back. ${irreversible}`]) say(line);
     if (options.plan === true) return result(true);
     const beganAtMs = host.clock.monotonicMs();

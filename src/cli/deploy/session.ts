@@ -24,12 +24,21 @@ const INTERRUPTS = { SIGINT: 130, SIGTERM: 143 } as const;
 
 /** Runs `work` with the cluster file's servers at hand. An interrupt ends the process, after `onInterrupt`. */
 export async function withSite<T>(
-  { file, sshOption = [], sudoPasswordFile, skip = [] }: SiteOptions,
+  options: SiteOptions,
+  io: AdminIo,
+  work: (site: Site) => Promise<T>,
+  onInterrupt?: () => number | undefined,
+): Promise<T> {
+  return withServers(await loadClusterFile(io.host.disk, options.file), options, io, work, onInterrupt);
+}
+
+export async function withServers<T>(
+  spec: ClusterSpec,
+  { sshOption = [], sudoPasswordFile, skip = [] }: SiteOptions,
   io: AdminIo,
   work: (site: Site) => Promise<T>,
   onInterrupt: () => number | undefined = () => undefined,
 ): Promise<T> {
-  const spec = await loadClusterFile(io.host.disk, file);
   const skipped = skip.flatMap((name) => chosenNodes(spec, name));
   if (spec.nodes.every((node) => skipped.includes(node))) throw new UsageError("--skip leaves no node to work on");
   const vault = spec.security ? await readVault(io.host, spec) : undefined;

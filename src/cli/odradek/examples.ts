@@ -19,6 +19,7 @@ export const EXAMPLES: readonly string[] = [
   "transactions find-hanging",
   "schemas register orders-value order.avsc",
   "init --hosts 10.0.0.1,10.0.0.2,10.0.0.3 --ssh-user ubuntu",
+  "init --adopt --hosts kafka1,kafka2,kafka3",
   "deploy --plan",
   "deploy --file cluster.yaml --yes",
   "restart 2",

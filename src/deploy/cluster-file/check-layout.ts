@@ -2,8 +2,9 @@ import { maxOf } from "../../lib/collections/lists.ts";
 import { BRIDGE_TARBALL } from "../kraft/versions.ts";
 import { dataDirectories } from "../layout.ts";
 import { brokerServices, isFurther } from "./brokers.ts";
+import { ID_MAX } from "./schema.ts";
 import type { KeyPath, YamlSource } from "./source.ts";
-import type { ClusterSpec } from "./spec.ts";
+import { myIdOf, type ClusterSpec } from "./spec.ts";
 
 /** What the two engines' tarballs put in the installation. An upgrade or a change of engine replaces these. */
 const PROGRAM_FOLDERS =
@@ -38,6 +39,16 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
   for (const [index, node] of nodes.entries()) {
     if (nodes.length > 1 && /^(?:localhost|127\.[\d.]+|::1)$/i.test(node.address))
       source.addProblem(["hosts", index, "address"], "the other servers can't reach this one at a loopback address");
+    const myId = myIdOf(spec, node.id);
+    const isMyIdInRange = myId >= 0 && myId <= ID_MAX;
+    if (node.isMember && !isMyIdInRange)
+      source.addProblem(
+        ["hosts", index, "id"],
+        `with zookeeperIdOffset, its myid would be ${myId}: expected 0 to ${ID_MAX}`,
+      );
+    const twice = spec.unset?.filter((name) => node.settings.has(name) || node.zookeeperSettings.has(name)) ?? [];
+    if (twice.length > 0 && source.problems.length === 0)
+      source.addProblem(["unset"], `this file also sets ${twice.join(", ")}: keep one of the two`);
     if (node.brokers > 1 && spec.kraft !== undefined)
       source.addProblem(
         ["hosts", index, "brokers"],

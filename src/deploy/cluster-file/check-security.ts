@@ -1,4 +1,5 @@
 import { parseListenerKey } from "../../kafka/config/listener-keys.ts";
+import { usesSasl } from "../../kafka/protocol/security-protocol.ts";
 import type { Properties, Property } from "../../lib/java/properties.ts";
 import {
   SECURE_LISTENER,
@@ -26,7 +27,7 @@ const FIXED = new Set([
 ]);
 
 /** Why a setting can't stand beside `security: true`. */
-export function conflictWithSecurity({ key }: Property): string | undefined {
+export function conflictWithSecurity({ key }: Pick<Property, "key">): string | undefined {
   if (key === "clientPortAddress") return "with security: true, set secureClientPortAddress instead";
   if (ADDITIVE_SETTINGS.has(key)) return undefined;
   return FIXED.has(key) || FIXED.has(parseListenerKey(key)?.key ?? key)
@@ -35,7 +36,8 @@ export function conflictWithSecurity({ key }: Property): string | undefined {
 }
 
 /** Why the deployer could not check a broker with these settings, or they would undo its security. */
-export function listenerProblem({ ports, security }: ClusterSpec, all: Properties): string | undefined {
+export function listenerProblem(spec: ClusterSpec, all: Properties): string | undefined {
+  const { ports, security } = spec;
   const listeners = listenersOf(all);
   const checked = listeners.find(({ port }) => port === ports.kafka);
   if (listeners.length === 0) return undefined;
@@ -44,7 +46,7 @@ export function listenerProblem({ ports, security }: ClusterSpec, all: Propertie
     return listeners.every(({ listenerName }) => listenerName === SECURE_LISTENER)
       ? undefined
       : `with security: true, the only listener is ${SECURE_LISTENER}: rename it. A running cluster keeps its plaintext one until you close it`;
-  return checked.securityProtocol === "PLAINTEXT"
+  return checked.securityProtocol === "PLAINTEXT" || usesBrokerLogin(spec, all)
     ? undefined
     : `the broker is checked on ports.kafka (${ports.kafka}), and the deployer has no credentials for your ` +
         `${checked.securityProtocol} listener there: use security: true instead, or add a PLAINTEXT listener on ` +
@@ -69,4 +71,20 @@ export function acceptsUnsignedTokens(all: Properties, listener?: string): boole
 export function hidesTopics({ security }: ClusterSpec, all: Properties): boolean {
   const value = (key: string): string => all.get(key)?.value.trim() ?? "";
   return !security && value("authorizer.class.name") !== "" && !value("super.users").includes("User:ANONYMOUS");
+}
+
+/** Whether the deployer can log in on ports.kafka as the brokers do with each other. */
+function usesBrokerLogin({ ports, kraft }: ClusterSpec, all: Properties): boolean {
+  const withSasl = listenersOf(all).filter(({ securityProtocol }) => usesSasl(securityProtocol));
+  const interBroker = all.get("inter.broker.listener.name") ?? all.get("security.inter.broker.protocol");
+  const hasLogin = withSasl.some(({ listenerName }) => listenerName === interBroker?.value.trim().toUpperCase());
+  if (kraft !== undefined || !hasLogin) return false;
+  return withSasl.some(({ port }) => port === ports.kafka);
+}
+
+/** The deployer's user, if an authorizer may hide topics from it. */
+export function userWithoutSight(spec: ClusterSpec, all: Properties): string | undefined {
+  if (!hidesTopics(spec, all)) return undefined;
+  if (!usesBrokerLogin(spec, all)) return "User:ANONYMOUS";
+  return all.has("super.users") ? undefined : "the brokers' own user";
 }

@@ -19,8 +19,14 @@ import { lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
 import { furtherSettings } from "../node-files/further-brokers.ts";
 import { brokerSettings, enablesReconfig, listenersOf, memberSettings } from "../node-files/settings.ts";
 import { brokerServices } from "./brokers.ts";
-import { acceptsUnsignedTokens, conflictWithSecurity, hidesTopics, listenerProblem } from "./check-security.ts";
-import { membersOf, type ClusterSpec } from "./spec.ts";
+import {
+  acceptsUnsignedTokens,
+  conflictWithSecurity,
+  hidesTopics,
+  listenerProblem,
+  userWithoutSight,
+} from "./check-security.ts";
+import { membersOf, myIdOf, type ClusterSpec } from "./spec.ts";
 
 /** Settings that other keys of the file decide, and that the deployer relies on. */
 const DECIDED_BY: readonly (readonly [RegExp, string])[] = [
@@ -37,6 +43,10 @@ const DECIDED_BY: readonly (readonly [RegExp, string])[] = [
   [/^node\.id$|^controller\.quorum\.(?:voters|bootstrap\.servers|auto\.join\.enable)$/, "hosts and kraft"],
   [/^metadata\.log\.dir$/, "paths"],
 ];
+
+export function deciderOf(key: string): string | undefined {
+  return DECIDED_BY.find(([pattern]) => pattern.test(key))?.[1];
+}
 
 interface Section {
   readonly name: string;
@@ -87,7 +97,7 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
     for (const property of given.values()) {
       const { key, value } = property;
       const known = Object.hasOwn(section.table, key) ? section.table[key] : undefined;
-      const decider = DECIDED_BY.find(([pattern]) => pattern.test(key))?.[1];
+      const decider = deciderOf(key);
       const conflict =
         (spec.security ? conflictWithSecurity(property) : undefined) ??
         kraftConflict(spec, property, hidesTopics(spec, all));
@@ -106,7 +116,9 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
           ? `it belongs under ${other.name}`
           : near && `did you mean ${near}?`;
         // Apache's plug-ins bring settings of their own.
-        if (hint === undefined && spec.engine === "apache") warnings.add(about(property, NOT_CHECKED));
+        const mayBePlugIn = hint === undefined && spec.engine === "apache";
+        const isKeptFromServer = property.origin !== spec.file;
+        if (mayBePlugIn || isKeptFromServer) warnings.add(about(property, NOT_CHECKED));
         else problems.add(about(property, `unknown setting: ${hint ?? "see docs/reference/config.md"}`));
         kept.delete(key);
       } else if (/\$\{[^}]*:/.test(value) && known !== undefined && known.parse(value) === undefined) {
@@ -158,16 +170,20 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
       problems.add(
         about(mechanisms, "OAUTHBEARER would accept unsigned tokens: set sasl.oauthbearer.jwks.endpoint.url"),
       );
-    if (authorizer !== undefined && hidesTopics(spec, broker))
+    const blindUser = userWithoutSight(spec, broker);
+    if (authorizer !== undefined && blindUser !== undefined)
       warnings.add(
-        about(authorizer, "allow User:ANONYMOUS to describe all topics, or a roll will not wait for their replicas"),
+        about(authorizer, `allow ${blindUser} to describe all topics, or a roll will not wait for their replicas`),
       );
     for (const property of node.settings.values())
       if (property.key.endsWith(".replication.factor") && Number(property.value) > spec.nodes.length)
         problems.add(about(property, `expected at most ${spec.nodes.length}, the number of hosts`));
     if (!node.isMember) continue;
     const main = screen(node.zookeeperSettings, memberSettings(spec, node, members), MEMBER, BROKER);
-    collect(() => readMemberConfig({ main, origin: spec.file, myId: String(node.id), dynamic: undefined }).warnings);
+    collect(
+      () =>
+        readMemberConfig({ main, origin: spec.file, myId: String(myIdOf(spec, node.id)), dynamic: undefined }).warnings,
+    );
   }
   return { problems: [...problems].map((message) => ({ keys: [], message })), warnings: [...warnings] };
 }

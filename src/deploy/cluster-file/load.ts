@@ -9,6 +9,7 @@ import { checkEnvironment } from "./check-environment.ts";
 import { checkLayout } from "./check-layout.ts";
 import { checkSettings } from "./check-settings.ts";
 import { checkSharedHosts } from "./check-shared-hosts.ts";
+import { namesOwnHost, OWN_ADDRESS } from "./own-address.ts";
 import { clusterFileSchema, type ClusterFile } from "./schema.ts";
 import { isPassword, joinItems } from "./setting-lists.ts";
 import { YamlSource, type KeyPath } from "./source.ts";
@@ -53,6 +54,8 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
       zookeeperMetrics: ports?.zookeeperMetrics,
       registry: content.registry === true ? (ports?.registry ?? 8081) : undefined,
     },
+    zookeeperIdOffset: content.zookeeperIdOffset,
+    unset: content.unset,
     nodes: readNodes(content, source, file),
     ...(content.hosts.some(({ brokers = 1 }) => brokers > 1) && { sharesHosts: true }),
     environment: {
@@ -123,7 +126,7 @@ function readNodes(content: ClusterFile, source: YamlSource, file: string): Host
   let vacancies = (hosts.length >= 3 ? 3 : 1) - hosts.filter((host) => wishOf(host) === true).length;
   return hosts.map((host, index) => {
     const merged = (key: "settings" | "zookeeperSettings"): Properties =>
-      mergeProperties(common[key], properties(["hosts", index, key], host[key]));
+      withOwnAddress(mergeProperties(common[key], properties(["hosts", index, key], host[key])), host.address);
     const votes = wishOf(host) ?? vacancies-- > 0;
     return {
       id: host.id ?? index + 1,
@@ -138,4 +141,11 @@ function readNodes(content: ClusterFile, source: YamlSource, file: string): Host
       line: source.lineOf(["hosts", index]),
     };
   });
+}
+
+function withOwnAddress(settings: Properties, address: string): Properties {
+  const result = new Map(settings);
+  for (const [key, property] of settings)
+    if (namesOwnHost(key)) result.set(key, { ...property, value: property.value.replaceAll(OWN_ADDRESS, address) });
+  return result;
 }

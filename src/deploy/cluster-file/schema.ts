@@ -9,7 +9,7 @@ import { ENGINES } from "./spec.ts";
 
 export const HOSTS_MAX = 100;
 /** ZooKeeper keeps a member's id in the top byte of its session ids, and reserves 255. */
-const ID_MAX = 254;
+export const ID_MAX = 254;
 
 function text(expected: string, test: (value: string) => boolean): z.ZodString {
   const error = `expected ${expected}`;
@@ -20,10 +20,10 @@ function matching(expected: string, pattern: RegExp): z.ZodString {
   return text(expected, (value) => pattern.test(value));
 }
 
-function integer(name: string, max: number): z.ZodType<number, string> {
-  return text(`${name} from 1 to ${max}`, (value) => /^[1-9]\d*$/.test(value) && Number(value) <= max).transform(
-    Number,
-  );
+function integer(name: string, max: number, min = 1): z.ZodType<number, string> {
+  const isInRange = (value: number): boolean => value >= min && value <= max;
+  const test = (value: string): boolean => /^(?:0|-?[1-9]\d*)$/.test(value) && isInRange(Number(value));
+  return text(`${name} from ${min} to ${max}`, test).transform(Number);
 }
 
 /** The schemas of the values that have keys of their own. */
@@ -95,13 +95,19 @@ const oneLine = (expected: string): z.ZodString => matching(expected, /^\P{Cc}+$
 
 /** The units hide these directories or make them read-only, or the system empties them. */
 const UNFIT = /^\/(?:home|root|run|tmp|usr|etc|boot|proc|sys|dev|bin|sbin|lib|lib64)(?:\/|$)|^\/(?:opt|var|var\/lib)?$/;
+/** An application's own directory, which the units make writable where it holds data. */
+const UNDER_USR_LOCAL = /^\/usr\/local\/(?!(?:s?bin|etc|games|include|lib\w*|man|share|src)$)[^/]/;
+
+export function isFitPath(path: string): boolean {
+  return UNDER_USR_LOCAL.test(path) || !UNFIT.test(path);
+}
 
 const serverPath = matching(
   "an absolute path of letters, digits and . _ - + @, at most 200 characters long",
   /^(?=.{1,200}$)\/[\w./+@-]*$/,
 )
   .transform((path) => posix.resolve(path))
-  .refine((path) => !UNFIT.test(path), {
+  .refine(isFitPath, {
     error: "the services can't keep files there: choose a directory of their own, such as /opt/kafka or /data/kafka",
   });
 
@@ -122,7 +128,7 @@ const variables = names(z.string().regex(/^[a-zA-Z]\w*$/), "KAFKA_HEAP_OPTS: -Xm
 const hostEntry = z.preprocess(
   (value) => (typeof value === "string" ? { address: value } : value),
   section({
-    id: integer("a whole number", ID_MAX).optional(),
+    id: integer("a whole number", ID_MAX, 0).optional(),
     address: host,
     ssh: text("a host name, an IP address or a Host of your ssh configuration", isHost).optional(),
     rack: oneLine("a name").optional(),
@@ -176,6 +182,8 @@ export const clusterFileSchema = section({
   }).optional(),
   settings: settings.optional(),
   zookeeperSettings: zookeeperSettings.optional(),
+  zookeeperIdOffset: integer("a whole number", ID_MAX, -ID_MAX).optional(),
+  unset: listOf(matching("the name of a setting or a variable", /^\w[\w.-]*$/), /\s*,\s*/).optional(),
   environment: section({
     kafka: variables.optional(),
     zookeeper: variables.optional(),

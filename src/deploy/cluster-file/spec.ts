@@ -1,5 +1,6 @@
 import type { Properties } from "../../lib/java/properties.ts";
 import type { Logins } from "../../node/security/settings.ts";
+import type { Original } from "../adopt/original.ts";
 import type { MetadataVersion } from "../kraft/versions.ts";
 
 export const ENGINES = ["odradek", "apache"] as const;
@@ -27,6 +28,10 @@ export interface ClusterSpec {
   readonly ports: PortsSpec;
   /** In the file's order. At least one is a member, or with KRaft a controller. */
   readonly nodes: readonly HostSpec[];
+  /** A member's myid is its host's id plus this. */
+  readonly zookeeperIdOffset?: number | undefined;
+  /** The settings and variables that an adopted cluster is not to keep. */
+  readonly unset?: readonly string[] | undefined;
   /** Whether any host runs several brokers. All brokers then have a rack. */
   readonly sharesHosts?: boolean;
   /** Of the units, by service. All brokers have that of `kafka`. */
@@ -117,7 +122,7 @@ export interface PortsSpec {
 
 export interface HostSpec {
   /**
-   * broker.id and myid. A host without an `id` has its position in the list, so removing an earlier host changes it:
+   * broker.id. A host without an `id` has its position in the list, so removing an earlier host changes it:
    * the deployer must refuse a server whose data belongs to another id.
    */
   readonly id: number;
@@ -139,6 +144,19 @@ export interface HostSpec {
   readonly zookeeperSettings: Properties;
   /** Its line in the file. */
   readonly line: number;
+  /** From the servers, if the cluster was set up by hand. The kept settings are then among the two above. */
+  readonly adopted?: Readonly<Partial<Record<AdoptedService, Adopted>>>;
+}
+
+export const ADOPTED_SERVICES = ["zookeeper", "kafka"] as const;
+export type AdoptedService = (typeof ADOPTED_SERVICES)[number];
+
+export interface Adopted {
+  readonly original: Original;
+  /** The original's variables that the cluster file leaves in force. */
+  readonly variables: ReadonlyMap<string, string>;
+  /** `copy` is the content for a server that lacks the file. */
+  readonly jaas?: { readonly path: string; readonly copy: string | undefined };
 }
 
 /** A member of the ensemble, which need not be in the file: it may be about to leave. */
@@ -150,4 +168,8 @@ export function membersOf(spec: ClusterSpec): readonly MemberSpec[] {
 
 export function controllersOf(spec: ClusterSpec): readonly HostSpec[] {
   return spec.nodes.filter((node) => node.isController);
+}
+
+export function myIdOf({ zookeeperIdOffset = 0 }: ClusterSpec, hostId: number): number {
+  return hostId + zookeeperIdOffset;
 }

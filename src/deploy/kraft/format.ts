@@ -2,8 +2,7 @@ import { createHash } from "node:crypto";
 import { baseOf } from "../cluster-file/brokers.ts";
 import { CONTROLLER, controllersOf, type ClusterSpec, type MemberSpec, type Service } from "../cluster-file/spec.ts";
 import { dataDirectories, settingsPath } from "../layout.ts";
-import { serviceDirectories } from "../node-files/files.ts";
-import { apacheLogDirectory } from "../node-files/units.ts";
+import { apacheLogDirectory, serviceDirectories } from "../node-files/units.ts";
 import { bash, type Script } from "../remote/script.ts";
 import { controllerAddress, controllerId } from "./settings.ts";
 

@@ -34,7 +34,7 @@ export function controllerId(hostId: number): number {
 
 /** For the node.id of a broker or a controller. */
 export function hostIdOf(nodeId: number): number {
-  return nodeId > CONTROLLER_IDS_FROM ? nodeId - CONTROLLER_IDS_FROM : nodeId;
+  return nodeId >= CONTROLLER_IDS_FROM ? nodeId - CONTROLLER_IDS_FROM : nodeId;
 }
 
 /** The cluster with a ZooKeeper member beside each controller, as it is until the migration ends. */

@@ -109,6 +109,13 @@ function memberMeaning(properties: Properties): Meaning {
   return meaning;
 }
 
+/** The variables that a unit sets, each on an Environment= line of its own. */
+export function unitVariables(text: string): Record<string, string> {
+  const prefix = "Environment ";
+  const entries = [...unitMeaning(text)].filter(([key]) => key.startsWith(prefix));
+  return Object.fromEntries(entries.map(([key, value]) => [key.slice(prefix.length), value]));
+}
+
 function unitMeaning(text: string): Meaning {
   const meaning: Meaning = new Map();
   for (const line of textLines(text)) {

@@ -4,7 +4,8 @@ import { describe, expect, test } from "vitest";
 import { decodeProperties } from "../../lib/java/properties.ts";
 import { parseClusterFile } from "../cluster-file/load.ts";
 import { fileChanges } from "./changes.ts";
-import { nodeFiles, serviceDirectories } from "./files.ts";
+import { nodeFiles } from "./files.ts";
+import { serviceDirectories } from "./units.ts";
 import { readUnitTemplates } from "./units.ts";
 
 const units = await readUnitTemplates({ readFile: (path) => readFile(path) }, ".");

@@ -1,21 +1,23 @@
 import { OperationalError } from "../../lib/error.ts";
 import type { Properties } from "../../lib/java/properties.ts";
 import { settingsText } from "../../node/config/settings.ts";
-import { brokerServices } from "../cluster-file/brokers.ts";
+import { originalText } from "../adopt/original.ts";
+import { brokerServices, isFurther } from "../cluster-file/brokers.ts";
 import {
   CONTROLLER,
   membersOf,
+  myIdOf,
   type ClusterSpec,
   type HostSpec,
   type MemberSpec,
   type Service,
 } from "../cluster-file/spec.ts";
 import { controllerSettings, kraftBrokerSettings } from "../kraft/settings.ts";
-import { dataDirectories, FILE_BYTES_MAX, myIdPath, settingsPath } from "../layout.ts";
+import { FILE_BYTES_MAX, myIdPath, settingsPath } from "../layout.ts";
 import { brokerEnvironment, furtherSettings } from "./further-brokers.ts";
 import { hasReached, SECURED_LATER } from "./securing.ts";
 import { brokerSettings, memberSettings } from "./settings.ts";
-import { apacheLogDirectory, unitText, type UnitTemplates } from "./units.ts";
+import { adoptedOf, unitText, type UnitTemplates } from "./units.ts";
 
 export interface NodeFile {
   readonly role: "settings" | "myid" | "unit" | "secret";
@@ -38,7 +40,10 @@ export function nodeFiles(
     role: "settings",
     service,
     path: settingsPath(spec, service),
-    content: readable(settingsText("deployed", properties) + mark, `settings of ${service}`),
+    content: readable(
+      settingsText("deployed", properties) + mark + originalComments(node, service),
+      `settings of ${service}`,
+    ),
     // Settings can hold passwords.
     mode: 0o640,
   });
@@ -46,7 +51,7 @@ export function nodeFiles(
     role: "unit",
     service,
     path: `/etc/systemd/system/${service}.service`,
-    content: readable(unitText(spec, service, units, variables), `environment of ${service}`),
+    content: readable(unitText(spec, node, service, units, variables), `environment of ${service}`),
     mode: 0o644,
   });
   const mark = spec.securing !== undefined && hasReached(spec.securing, "listening") ? SECURED_LATER : "";
@@ -57,6 +62,7 @@ export function nodeFiles(
       settings(service, furtherSettings(spec, node, service, own), mark),
       unit(service, brokerEnvironment(spec, node, service)),
     ]),
+    ...jaasCopy(node, "kafka"),
   ];
   if (!members.some((member) => member.id === node.id && member.address === node.address)) return broker;
   return [
@@ -65,10 +71,11 @@ export function nodeFiles(
       role: "myid",
       service: "zookeeper",
       path: myIdPath(spec),
-      content: `${node.id}\n`,
+      content: `${myIdOf(spec, node.id)}\n`,
       mode: 0o644,
     },
     unit("zookeeper"),
+    ...jaasCopy(node, "zookeeper"),
     ...broker,
   ];
 }
@@ -82,7 +89,14 @@ function readable(content: string, what: string): string {
   );
 }
 
-/** The directories that must exist and belong to the services' user before the service starts. */
-export function serviceDirectories(spec: ClusterSpec, service: Service): string[] {
-  return [...dataDirectories(spec, service), ...(spec.engine === "apache" ? [apacheLogDirectory(spec, service)] : [])];
+function originalComments(node: HostSpec, service: Service): string {
+  const adopted = isFurther(service) ? undefined : adoptedOf(node, service);
+  return adopted === undefined ? "" : originalText(adopted.original);
+}
+
+function jaasCopy(node: HostSpec, service: Service): NodeFile[] {
+  const jaas = adoptedOf(node, service)?.jaas;
+  return jaas?.copy === undefined
+    ? []
+    : [{ role: "secret", service, path: jaas.path, content: jaas.copy, mode: 0o640 }];
 }

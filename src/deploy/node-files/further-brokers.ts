@@ -3,6 +3,7 @@ import { derivedSettings } from "../../node/config/settings.ts";
 import { brokerAt, isFurther, portOf } from "../cluster-file/brokers.ts";
 import type { BrokerService, ClusterSpec, HostSpec } from "../cluster-file/spec.ts";
 import { dataDirectories, securityDirectory } from "../layout.ts";
+import { variablesOf } from "./units.ts";
 
 /** What tells the brokers of one host apart. */
 
@@ -36,7 +37,7 @@ export function furtherSettings(
 }
 
 export function brokerEnvironment(spec: ClusterSpec, node: HostSpec, service: BrokerService): Map<string, string> {
-  const environment = new Map(spec.environment.kafka);
+  const environment = variablesOf(spec, node, service);
   const jmxPort = environment.get("JMX_PORT");
   if (jmxPort !== undefined && isFurther(service)) environment.set("JMX_PORT", withPortsOf(service, jmxPort));
   if (node.brokerMemory !== undefined) environment.set("ODRADEK_MEMORY", node.brokerMemory);

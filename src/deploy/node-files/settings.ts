@@ -8,7 +8,7 @@ import { secureBrokerSettings, securityIn } from "../../node/security/settings.t
 import { memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { rackOf } from "../cluster-file/brokers.ts";
 import { separatorOf } from "../cluster-file/setting-lists.ts";
-import type { ClusterSpec, HostSpec, MemberSpec, Service } from "../cluster-file/spec.ts";
+import { myIdOf, type ClusterSpec, type HostSpec, type MemberSpec, type Service } from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
 import { brokerAtStage, isDue, memberAtStage } from "./securing.ts";
 
@@ -79,7 +79,7 @@ export function memberSettings(spec: ClusterSpec, node: HostSpec, members: reado
     dataDir: paths.zookeeperData,
     dataLogDir: paths.zookeeperLog,
     client: { port: ports.zookeeper },
-    ensemble: members.map(({ id, address }) => ({ id, host: address, ...peerPorts })),
+    ensemble: members.map(({ id, address }) => ({ id: myIdOf(spec, id), host: address, ...peerPorts })),
     metricsPort: spec.engine === "odradek" ? ports.zookeeperMetrics : undefined,
     settings: new Map([...node.zookeeperSettings].filter(([, property]) => !enablesReconfig(property))),
   };

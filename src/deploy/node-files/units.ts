@@ -1,6 +1,6 @@
 import type { Disk } from "../../host/disk.ts";
 import { baseOf } from "../cluster-file/brokers.ts";
-import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
+import { CONTROLLER, type Adopted, type ClusterSpec, type HostSpec, type Service } from "../cluster-file/spec.ts";
 import { dataDirectories, settingsFile } from "../layout.ts";
 
 /** The units that the package ships, which are written for the guide's layout and Odradek's engine. */
@@ -17,22 +17,44 @@ export function apacheLogDirectory({ paths }: ClusterSpec, service: Service): st
   return `${paths.install}/log/apache-${service}`;
 }
 
+/** The directories that must exist and belong to the services' user before the service starts. */
+export function serviceDirectories(spec: ClusterSpec, service: Service): string[] {
+  return [...dataDirectories(spec, service), ...(spec.engine === "apache" ? [apacheLogDirectory(spec, service)] : [])];
+}
+
+export function adoptedOf({ adopted }: HostSpec, service: Service): Adopted | undefined {
+  const base = baseOf(service);
+  return base === CONTROLLER ? undefined : adopted?.[base];
+}
+
+/** The cluster file's variables, and those that an adopted service keeps. */
+export function variablesOf(spec: ClusterSpec, node: HostSpec, service: Service): Map<string, string> {
+  return new Map([...(adoptedOf(node, service)?.variables ?? []), ...spec.environment[baseOf(service)]]);
+}
+
 /** With the defaults, this is the shipped unit unchanged. */
 export function unitText(
   spec: ClusterSpec,
+  node: HostSpec,
   service: Service,
   templates: UnitTemplates,
-  variables: ReadonlyMap<string, string> = spec.environment[baseOf(service)],
+  variables: ReadonlyMap<string, string> = variablesOf(spec, node, service),
 ): string {
   const { paths, user } = spec;
   const data = dataDirectories(spec, service);
   const mounts = new Set([paths.install, ...data]);
-  const environment = [...variables].map(([name, value]) => environmentLine(name, value));
+  const environment = [
+    ...[...variables].map(([name, value]) => environmentLine(name, value)),
+    ...(adoptedOf(node, service)?.original.environmentFiles ?? []).map((path) => `EnvironmentFile=${path}`),
+  ];
+  // ProtectSystem makes all of /usr read-only.
+  const writable = serviceDirectories(spec, service).filter((path) => path.startsWith("/usr/"));
   const shipped = service === "zookeeper" ? templates.zookeeper : renamed(templates.kafka, service);
   const template = spec.engine === "apache" ? forApache(shipped, spec, service) : shipped;
   return template
     .replace(/(?<=[ =:])\/opt\/kafka(?=\/(?:bin|config|docs)\/)/g, paths.install)
     .replace(/^RequiresMountsFor=.*/m, `RequiresMountsFor=${[...mounts].join(" ")}`)
+    .replace(/^ProtectSystem=.*/m, (line) => [line, ...writable.map((path) => `ReadWritePaths=-${path}`)].join("\n"))
     .replace(/^(User|Group)=.*/gm, `$1=${user}`)
     .replace(/^SyslogIdentifier=.*/m, (line) => [line, ...environment].join("\n"));
 }

@@ -126,7 +126,10 @@ function updateLines(update: Update): string[] {
     ...files.flatMap(({ file, changes }) =>
       changes === undefined
         ? `create ${file.path}`
-        : [`change ${file.path}`, ...changes.map((change) => `  ${changeText(change)}`)],
+        : [
+            changes.length === 0 ? `rewrite ${file.path} with the same settings` : `change ${file.path}`,
+            ...changes.map((change) => `  ${changeText(change)}`),
+          ],
     ),
     actionText(update),
   ];

@@ -1,5 +1,6 @@
 import { must } from "../../lib/assert.ts";
 import { decodeProperties } from "../../lib/java/properties.ts";
+import { hasOriginal } from "../adopt/original.ts";
 import { isBroker } from "../cluster-file/brokers.ts";
 import type { BrokerService, Service } from "../cluster-file/spec.ts";
 import { ALL_SERVICES, servicesWith } from "../layout.ts";
@@ -58,15 +59,26 @@ export class PlannedServer {
     return bytes && decodeProperties(bytes, path).get(key)?.value;
   }
 
+  #toWrite(files: readonly NodeFile[], changesRelease: boolean): FileUpdate[] {
+    const compared = files.map((file) => {
+      const existing = this.#files.get(file.path);
+      return { file, changes: existing && fileChanges(file, existing) };
+    });
+    const changed = compared.filter(({ changes }) => changes?.length !== 0);
+    // The original must be stored before the unit or the programs that it describes are gone.
+    const storesOriginal = ({ path, content, service }: NodeFile): boolean => {
+      const isTouched = changesRelease || changed.some(({ file }) => file.service === service);
+      const isOutdated = hasOriginal(content) && this.#files.get(path)?.toString() !== content;
+      return isTouched && isOutdated;
+    };
+    return compared.filter((one) => changed.includes(one) || storesOriginal(one.file));
+  }
+
   /** Brings the services that `files` belong to up, with these files. Undefined if they already are. */
   update(files: readonly NodeFile[], wanted: Release | undefined): Omit<Update, "gate" | "joins"> | undefined {
     const services = ALL_SERVICES.filter((service) => files.some((file) => file.service === service));
     const release = wanted === undefined || isSameRelease(this.release, wanted) ? undefined : wanted;
-    const changed = files.flatMap((file): FileUpdate[] => {
-      const existing = this.#files.get(file.path);
-      const changes = existing && fileChanges(file, existing);
-      return changes?.length === 0 ? [] : [{ file, changes }];
-    });
+    const changed = this.#toWrite(files, release !== undefined);
     const isStale = (service: Service): boolean =>
       this.#toRestart.has(service) || changed.some(({ file }) => file.service === service);
     const stop = release === undefined ? services.filter(isStale) : servicesWith([...services, ...this.installed]);

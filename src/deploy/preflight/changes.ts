@@ -31,10 +31,14 @@ export function checkResponse({ ports, security }: ClusterSpec, { servers, clust
   );
   const hasQuorum = quorumIn(cluster) !== undefined || servers.some(({ place }) => isServing(cluster, place));
   if (cluster.brokers.size > 0 || mute.length === 0 || !hasQuorum) return [];
+  const responds = security
+    ? "accepts the administrator's login"
+    : "responds in plain text or to the brokers' own login";
   return [
     problem(
       "no-response",
-      `Broker ${someOf(mute.map(({ place }) => place.id))} runs, but none ${security ? "accepts the administrator's login" : "responds in plain text"} on port ${ports.kafka}, so the cluster's health is unknown.`,
+      `Broker ${someOf(mute.map(({ place }) => place.id))} runs, but none ${responds} on port ${ports.kafka}, ` +
+        `so the cluster's health is unknown.`,
       'Wait if the brokers are starting. If they hang, run "systemctl stop kafka" on their servers.',
     ),
   ];

@@ -52,7 +52,9 @@ function checkUnits(spec: ClusterSpec, facts: ServerFacts): Finding[] {
     const { isLoaded, command } = unitOf(facts, service);
     const words = command.split(" ");
     const path = settingsPath(spec, service);
-    if (!isLoaded || (words.some((word) => word.includes(path)) && !command.includes("--override"))) return [];
+    if (!isLoaded) return [];
+    const hasKnownFile = command.includes(path) || facts.relocated?.includes(service) === true;
+    if (hasKnownFile && !command.includes("--override")) return [];
     return problem(
       "foreign-unit",
       `${service}.service exists, and does not take its settings from ${path} alone. It runs ${words[0]}.`,
@@ -71,7 +73,8 @@ function checkKeptSettings({ spec, units }: Omit<Target, "release">, { node, fac
         problem(
           "data-would-be-lost",
           `${key} is ${from} in ${file.path}, and would become ${to}. The ${file.service} service would lose its data.`,
-          `Make ${spec.file} match the server. If the data is to be given up, stop the service and delete the data.`,
+          `Make ${spec.file} match the server${key === "myid" ? ", where myid is id plus zookeeperIdOffset" : ""}. ` +
+            "If the data is to be given up, stop the service and delete the data.",
         ),
       );
   });

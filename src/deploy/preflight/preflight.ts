@@ -1,4 +1,5 @@
 import { warning, type CheckResult, type Finding } from "../../admin/finding.ts";
+import { withKeptOptions } from "../adopt/named-files.ts";
 import { engineProblems } from "../engine/problems.ts";
 import type { Target } from "../plan/draft.ts";
 import { skippedIds, type Survey } from "../survey/facts.ts";
@@ -45,7 +46,7 @@ export function preflight(
   return [
     result("settings", "Cluster file", [
       ...spec.warnings.map((message) => warning("config-warning", message, "")),
-      ...engineFindings(engineProblems(spec, survey.stored, offer?.release.version)),
+      ...engineFindings(engineProblems(withKeptOptions(spec), survey.stored, offer?.release.version)),
     ]),
     result("access", "ssh and sudo", [...checkAccess(spec, survey.servers), ...checkDistinct(servers)]),
     result("release", "Tarball and architecture", [

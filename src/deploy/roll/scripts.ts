@@ -23,8 +23,8 @@ import {
 } from "../layout.ts";
 import { formatScript } from "../kraft/format.ts";
 import { hideSetAside } from "../kraft/set-aside.ts";
-import { serviceDirectories, type NodeFile } from "../node-files/files.ts";
-import { apacheLogDirectory } from "../node-files/units.ts";
+import type { NodeFile } from "../node-files/files.ts";
+import { apacheLogDirectory, serviceDirectories } from "../node-files/units.ts";
 import { isReversible, type Update } from "../plan/steps.ts";
 import type { Place } from "../remote/fleet.ts";
 import { bash, lines, type Script } from "../remote/script.ts";

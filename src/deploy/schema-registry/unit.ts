@@ -22,7 +22,7 @@ export function registryUnitText(
     `--host ${listener?.host || (node.address.includes(":") ? "::" : "0.0.0.0")} --port ${port}`,
     `--replication-factor ${Math.min(3, spec.nodes.length)}`,
   ];
-  return unitText({ ...spec, engine: "odradek" }, "kafka", templates)
+  return unitText({ ...spec, engine: "odradek" }, node, "kafka", templates)
     .replace(/^(?:#|Environment=ODRADEK_DETAILED|RestartPreventExitStatus=|TimeoutStopSec=).*\n/gm, "")
     .replace(/^Description=.*/m, "Description=Odradek schema registry")
     .replace(/^Documentation=.*/m, `Documentation=file:${programs}/docs/develop/registry.md`)

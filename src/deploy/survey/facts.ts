@@ -6,6 +6,7 @@ import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import { brokerAt, brokersAmong, isFurther, type Broker } from "../cluster-file/brokers.ts";
 import {
   CONTROLLER,
+  type AdoptedService,
   type BaseService,
   type Engine,
   type FurtherBroker,
@@ -16,6 +17,7 @@ import {
 import type { StoredSettings } from "../engine/problems.ts";
 import { ALL_SERVICES } from "../layout.ts";
 import type { Place } from "../remote/fleet.ts";
+import type { Launch } from "./launch.ts";
 
 /** What preflight and planning judge. It is all read from the servers and the cluster, and is plain data. */
 export interface Survey {
@@ -97,6 +99,9 @@ export interface ServerFacts {
   /** What root can't use without trusting the services' user: a sentence on each path, and one on what to do. */
   readonly unsafePaths?: readonly string[];
   readonly units: ByService<UnitState>;
+  readonly launches?: Readonly<Record<AdoptedService, Launch | undefined>>;
+  /** Apache's services whose settings are not where deploy writes them. `files` has their content under deploy's path. */
+  readonly relocated?: readonly Service[];
   /** The schema registry's unit file, if there is one, and whether it is enabled and runs. */
   readonly registry?: { readonly unit: string; readonly isUp: boolean } | undefined;
   /** The fingerprints of the releases in `registryHome`. */

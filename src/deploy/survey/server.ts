@@ -4,11 +4,19 @@ import type { PortFacts } from "../../admin/health/facts.ts";
 import type { Clock } from "../../host/clock.ts";
 import { isLoopback, type Address } from "../../lib/network/address.ts";
 import { BUILD_FILE, buildIn } from "../../lib/build.ts";
-import { FILE_STYLES } from "../../node/config/kinds.ts";
+import { isWrittenByDeploy } from "../adopt/original.ts";
 import { nodeVersionIn } from "../bare-server.ts";
 import { FURTHER_BROKERS, furtherBrokers, isFurther, serviceOfBroker } from "../cluster-file/brokers.ts";
 import { isHost } from "../cluster-file/schema.ts";
-import { CONTROLLER, ENGINES, type ClusterSpec, type FurtherBroker, type Service } from "../cluster-file/spec.ts";
+import {
+  ADOPTED_SERVICES,
+  CONTROLLER,
+  ENGINES,
+  type AdoptedService,
+  type ClusterSpec,
+  type FurtherBroker,
+  type Service,
+} from "../cluster-file/spec.ts";
 import { javaProgram } from "../engine/problems.ts";
 import { hostIdOf } from "../kraft/settings.ts";
 import {
@@ -26,11 +34,13 @@ import {
   STEP_SECONDS_MAX,
   workplace,
 } from "../layout.ts";
+import { ask, textOf, type Answers } from "../remote/ask.ts";
 import type { Place } from "../remote/fleet.ts";
 import { bash, lines, type Script } from "../remote/script.ts";
 import type { Ssh } from "../remote/ssh.ts";
 import { userPaths } from "../remote/user-paths.ts";
 import type { ByService, Release, ServerDirectory, ServerFacts, UnitState } from "./facts.ts";
+import { commandIn, installationIn, readLaunch, type Launch } from "./launch.ts";
 import { setupOf } from "./setup.ts";
 
 /** Reads a server with nothing but the base system, and changes nothing. */
@@ -39,24 +49,6 @@ const ENTRIES_MAX = 20;
 const CONNECT_SECONDS_MAX = 3;
 /** What deploying needs beyond the survey. */
 const TOOLS = ["systemctl", "journalctl", "tar", "gzip", "flock", "useradd", "groupadd", "getent", "find", "setpriv"];
-
-/** `say KEY COMMAND...` prints the command's output if it succeeds. A login's own output is told apart by the "@". */
-const SAY = bash`
-  say() {
-    local key=$1 text; shift
-    if text=$("$@" 2>/dev/null | base64 -w0); then echo "@$key $text"; fi
-  }`;
-
-type Answers = ReadonlyMap<string, Buffer>;
-
-async function ask(ssh: Ssh, script: Script, timeoutMs?: number): Promise<Answers> {
-  const output = await ssh.run(lines([SAY, script]), timeoutMs === undefined ? {} : { timeoutMs });
-  return new Map(
-    Array.from(output.matchAll(/^@(\S+) (\S*)$/gm), ([, key = "", text = ""]) => [key, Buffer.from(text, "base64")]),
-  );
-}
-
-const textOf = (answers: Answers, key: string): string | undefined => answers.get(key)?.toString().trim();
 
 /** What the server lacks. Throws ERR_REMOTE if no script runs as root. */
 export async function missingTools(ssh: Ssh): Promise<string[]> {
@@ -148,13 +140,34 @@ export async function surveyServer(
       return bytes === undefined ? [] : [[path, bytes] as const];
     }),
   );
+  const undone = text("undo")?.split("\n");
+  const release = releaseOf({
+    marker: text("release"),
+    manifest: text("package"),
+    build: text("build"),
+    libs: text("libs"),
+    licenses: text("licenses"),
+    undone,
+  });
+  const units = unitsOf(answers, services);
+  const launchOf = async (service: AdoptedService): Promise<Launch | undefined> =>
+    units[service].isLoaded ? readLaunch(ssh, spec, service) : undefined;
+  const [kafka, zookeeper] = await Promise.all([launchOf("kafka"), launchOf("zookeeper")]);
+  const launches = { kafka, zookeeper };
+  const relocated: Service[] = [];
+  const mayBeApache = release?.engine === "apache" || undone !== undefined;
+  for (const service of mayBeApache ? ADOPTED_SERVICES : []) {
+    const bytes = settingsElsewhere(spec, service, launches[service]);
+    if (bytes === undefined) continue;
+    files.set(settingsPath(spec, service), bytes);
+    relocated.push(service);
+  }
   const setup = setupOf(spec, files);
   const directories = new Set([
     install,
     ...services.flatMap((service) => [...dataDirectories(spec, service), ...(setup.directories[service] ?? [])]),
   ]);
   const registryUnit = answers.get("registry")?.toString();
-  const undone = text("undo")?.split("\n");
   const [java, found, reached, resolved] = await Promise.all([
     spec.engine === "apache" ? javaVersion(ssh, spec) : undefined,
     surveyDirectories(ssh, spec, [...directories]),
@@ -172,14 +185,7 @@ export async function surveyServer(
     firewalldPorts: text("firewalld")?.split(/\s+/),
     selinux: text("selinux") === "Enforcing" ? { installType: text("label")?.split(":")[2] } : undefined,
     listeningPorts: (text("listening")?.match(/(?<=:)[\dA-F]{4}$/gm) ?? []).map((hex) => Number.parseInt(hex, 16)),
-    release: releaseOf({
-      marker: text("release"),
-      manifest: text("package"),
-      build: text("build"),
-      libs: text("libs"),
-      licenses: text("licenses"),
-      undone,
-    }),
+    release,
     staged: text("staged")?.split(" ")[2],
     unfinished: undone && { toRestart: services.filter((service) => undone.includes(`restart-${service}`)) },
     isUnsynced: text("epoch") === "0" && text("transactions") === "",
@@ -187,7 +193,9 @@ export async function surveyServer(
     roster: rosterOf(text("roster") ?? ""),
     files,
     unsafePaths: text("unsafe")?.match(/.+/g) ?? [],
-    units: unitsOf(answers, services),
+    units,
+    launches,
+    relocated,
     registry: registryUnit === undefined ? undefined : { unit: registryUnit, isUp: answers.has("registryUp") },
     registryReleases: text("registryReleases")?.match(/.+/g) ?? [],
     setup,
@@ -195,6 +203,15 @@ export async function surveyServer(
     peers: reached,
     resolved,
   };
+}
+
+/** The settings of a service that belongs to this installation, if its unit does not name the file that deploy writes. */
+function settingsElsewhere(spec: ClusterSpec, service: AdoptedService, launch: Launch | undefined): Buffer | undefined {
+  if (launch === undefined || launch.isCommandInDropIn) return undefined;
+  const { command, settings } = launch;
+  if (command.includes(settingsPath(spec, service))) return undefined;
+  const isOwn = installationIn(command) === spec.paths.install || command.includes("/zkServer.sh ");
+  return isOwn ? settings?.bytes : undefined;
 }
 
 /** A second broker that was set up by hand may have the same file and unit. It has another id, and is left alone. */
@@ -206,10 +223,7 @@ async function deployedBrokers(ssh: Ssh, spec: ClusterSpec): Promise<FurtherBrok
   const answers = await ask(ssh, lines([userPaths(spec), ...reads]));
   return FURTHER_BROKERS.filter((service) => {
     const text = textOf(answers, service) ?? "";
-    return (
-      text.startsWith(`# ${FILE_STYLES.deployed.header}`) &&
-      serviceOfBroker(Number(/^broker\.id=(\d+)$/m.exec(text)?.[1])) === service
-    );
+    return isWrittenByDeploy(text) && serviceOfBroker(Number(/^broker\.id=(\d+)$/m.exec(text)?.[1])) === service;
   });
 }
 
@@ -248,7 +262,7 @@ function unitsOf(answers: Answers, services: readonly Service[]): ByService<Unit
       isEnabled: value("UnitFileState") === "enabled",
       state: value("ActiveState") || "inactive",
       restarts: Number(value("NRestarts")),
-      command: /argv\[\]=(.*?) ; ignore_errors=/.exec(value("ExecStart"))?.[1] ?? "",
+      command: commandIn(value("ExecStart")),
     };
   };
   const further = Object.fromEntries(services.filter(isFurther).map((service) => [service, unit(service)]));

@@ -5,6 +5,7 @@ import { FURTHER_BROKERS } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { securityDirectory, settingsPath } from "../layout.ts";
 import { SECURED_LATER } from "../node-files/securing.ts";
+import { listenersOf } from "../node-files/settings.ts";
 import type { Setup } from "./facts.ts";
 
 /** Reads a server's existing properties files, whoever wrote them. */
@@ -24,12 +25,7 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
   const [broker, member, controller] = [read("kafka"), read("zookeeper"), read(CONTROLLER)];
   const value = (properties: Properties | undefined, key: string): string | undefined =>
     properties?.get(key)?.value.trim();
-  const servers = [...(member?.values() ?? [])].flatMap(({ key, value: line }) => {
-    const [, id, address, quorum, election] = /^server\.(\d+)=\[?(.+?)\]?:(\d+):(\d+)(?::[a-z]+)?(?:;.*)?$/.exec(
-      `${key}=${line.trim()}`,
-    ) ?? [undefined];
-    return address === undefined ? [] : { id: Number(id), address, quorum, election };
-  });
+  const servers = serverLinesOf(member);
   const logDirsOf = (file: Properties | undefined): string[] =>
     file === undefined
       ? []
@@ -43,8 +39,11 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
   const secure = isSecured ? /SASL_SSL:\/\/[^,]*:(\d+)/i.exec(listeners)?.[1] : undefined;
   const isSecuredLater =
     plaintext !== undefined || files.get(settingsPath(spec, "kafka"))?.includes(SECURED_LATER.trim());
+  // A cluster with listeners of its own may be checked on any of them.
+  const ownListeners = spec.security || broker === undefined ? [] : listenersOf(broker);
+  const checked = ownListeners.find(({ port }) => port === spec.ports.kafka)?.port;
   const ports = Object.entries({
-    kafka: isSecuredLater === true ? plaintext : secure,
+    kafka: checked ?? (isSecuredLater === true ? plaintext : secure),
     secure: isSecuredLater === true ? secure : undefined,
     zookeeper: (isSecured ? value(member, "secureClientPort") : undefined) ?? value(member, "clientPort"),
     quorum: servers[0]?.quorum,
@@ -64,9 +63,25 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
       zookeeper: absolute([value(member, "dataDir"), value(member, "dataLogDir")]),
       [CONTROLLER]: absolute([value(controller, "log.dirs")]),
     },
-    members: member && servers.map(({ id, address }) => ({ id, address })),
+    members: member && servers.map(({ id, address }) => ({ id: id - (spec.zookeeperIdOffset ?? 0), address })),
     ports: Object.fromEntries(ports.flatMap(([name, port]) => (port === undefined ? [] : [[name, Number(port)]]))),
   };
+}
+
+interface ServerLine {
+  /** The member's myid. */
+  readonly id: number;
+  readonly address: string;
+  readonly quorum: string | undefined;
+  readonly election: string | undefined;
+}
+
+export function serverLinesOf(member: Properties | undefined): ServerLine[] {
+  const pattern = /^server\.(\d+)=\[?(.+?)\]?:(\d+):(\d+)(?::[a-z]+)?(?:;.*)?$/;
+  return [...(member?.values() ?? [])].flatMap(({ key, value }) => {
+    const [, id, address, quorum, election] = pattern.exec(`${key}=${value.trim()}`) ?? [];
+    return address === undefined ? [] : { id: Number(id), address, quorum, election };
+  });
 }
 
 /** Units run in the root directory. */

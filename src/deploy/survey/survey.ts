@@ -1,5 +1,6 @@
 import type { Address } from "../../lib/network/address.ts";
 import { errorCode, ignoreOperational, OperationalError } from "../../lib/error.ts";
+import { withBrokerLogin } from "../adopt/login.ts";
 import {
   brokerAt,
   brokerServices,
@@ -115,7 +116,9 @@ export async function visitServers(
   const found = await Promise.all(
     given.spec.nodes.map((node) => visit(given, node, { locks, peers: peersOf(given.spec, node) })),
   );
-  const site = asFound(given, found);
+  // Without the login no broker responds. A command that needs their response then reports why.
+  const loggedIn = await withBrokerLogin(given, found).catch(ignoreOperational);
+  const site = asFound(loggedIn ?? given, found);
   const probeAgain = async (one: Visit): Promise<Visit> => {
     const { place, facts } = one;
     if (facts === undefined || site.spec.securing === undefined) return one;

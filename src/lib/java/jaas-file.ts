@@ -1,6 +1,7 @@
+import { posix } from "node:path";
 import { OperationalError, plainMessage, toError } from "../error.ts";
 import { parseJaasFile, type JaasSections } from "./jaas.ts";
-import { systemProperties, type Environment } from "./java-options.ts";
+import { systemProperties, systemProperty, type Environment } from "./java-options.ts";
 import { decodeText } from "../text/text-file.ts";
 
 export const JAAS_FILE_PROPERTY = "java.security.auth.login.config";
@@ -32,8 +33,7 @@ export async function readJaasFile(
   readFile: (path: string) => Promise<Buffer>,
   values: ReadonlyMap<string, string> = new Map(),
 ): Promise<JaasFile> {
-  // Java takes a URL too, and a second "=" to mean that no other file counts.
-  const path = location.replace(/^=?(?:file:(?:\/\/(?=\/))?)?/, "");
+  const path = pathOf(location);
   const bytes = await readFile(path).catch((thrown: unknown) => {
     throw new OperationalError(
       "ERR_JAAS",
@@ -42,4 +42,15 @@ export async function readJaasFile(
     );
   });
   return { path, sections: parseJaasFile(decodeText(bytes), path, values) };
+}
+
+/** The path of the JAAS file that the JVM options name on a Linux server. */
+export function jaasPathIn(environment: Environment): string | undefined {
+  const option = systemProperty(environment, JAAS_FILE_PROPERTY);
+  return option && posix.normalize(pathOf(option.value));
+}
+
+/** Java takes a URL too, and a second "=" to mean that no other file counts. */
+function pathOf(location: string): string {
+  return location.replace(/^=?(?:file:(?:\/\/(?=\/))?)?/, "");
 }

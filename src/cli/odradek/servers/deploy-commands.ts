@@ -66,10 +66,13 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
       .option("--timeout <ms>", "how long to wait for a node, or for the cluster to be healthy", positive, WAIT_MS)
       .option("--json", "print one JSON object, and the progress on the standard error");
 
-  command("init", "write a cluster file for odradek deploy; asks unless --hosts is given")
+  addSudoOption(command("init", "write a cluster file for odradek deploy; asks unless --hosts is given"))
     .option("--hosts <address,...>", "the servers")
     .option("--ssh-user <user>", "the user that ssh logs in as")
     .option("--ssh-key <file>", "the private key that ssh logs in with")
+    .addOption(
+      new Option("--adopt", "describe the cluster that the servers already have; only reads them").conflicts("secure"),
+    )
     .option("--secure", "set security: true, for TLS, passwords and ACLs")
     .option("--force", "replace an existing file")
     .action((options: InitOptions) => {

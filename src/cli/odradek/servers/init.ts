@@ -9,7 +9,9 @@ import { lookalikeIn } from "../../../lib/config/mistakes.ts";
 import { errorCode, OperationalError, plainMessage, toError, UsageError } from "../../../lib/error.ts";
 import { printable } from "../../../lib/text/printable.ts";
 import { repeated } from "../../../lib/repeated.ts";
-import { ExitCode, type CommandIo } from "../../io/command-io.ts";
+import type { AdminIo } from "../../connection/admin-session.ts";
+import { readExistingCluster } from "../../deploy/existing-cluster.ts";
+import { ExitCode } from "../../io/command-io.ts";
 
 export interface InitOptions {
   readonly file: string;
@@ -18,6 +20,8 @@ export interface InitOptions {
   readonly sshKey?: string;
   readonly sshOption?: readonly string[];
   readonly secure?: boolean;
+  readonly adopt?: boolean;
+  readonly sudoPasswordFile?: string;
   readonly force?: boolean;
 }
 
@@ -75,7 +79,7 @@ const SECURE = {
 };
 
 /** Writes a commented cluster file. Without --hosts it asks on `terminal` for what the options do not say. */
-export async function init(options: InitOptions, io: CommandIo, terminal: Terminal | undefined): Promise<number> {
+export async function init(options: InitOptions, io: AdminIo, terminal: Terminal | undefined): Promise<number> {
   const { file } = options;
   const exists = new UsageError(`${file} exists: edit it, name another with --file, or replace it with --force`);
   if (options.force !== true && existsSync(file)) throw exists;
@@ -89,9 +93,13 @@ export async function init(options: InitOptions, io: CommandIo, terminal: Termin
   // The file's paths are relative to the file.
   const sshKey =
     key === undefined || isAbsolute(expandHome(key)) ? key : relative(dirname(resolve(file)), resolve(key));
-  const security = options.secure ?? (asking !== undefined && unlessCancelled(await confirm({ ...SECURE, ...asking })));
-  const content = clusterFileText({ hosts, sshUser, sshKey, sshOptions: options.sshOption ?? [], security });
-  parseClusterFile(content, file);
+  const adopts = options.adopt === true;
+  const asksSecurity = asking !== undefined && !adopts;
+  const security = options.secure ?? (asksSecurity && unlessCancelled(await confirm({ ...SECURE, ...asking })));
+  const answers = { hosts, sshUser, sshKey, sshOptions: options.sshOption ?? [], security };
+  const blank = { text: clusterFileText(answers), problems: [] };
+  const spec = parseClusterFile(blank.text, file);
+  const { text: content, problems } = adopts ? await readExistingCluster(spec, answers, options, io) : blank;
   try {
     writeFileSync(file, content, { flag: options.force === true ? "w" : "wx" });
   } catch (error) {
@@ -99,8 +107,13 @@ export async function init(options: InitOptions, io: CommandIo, terminal: Termin
     throw new OperationalError("ERR_CONFIG_FILE", `${file} can't be written: ${plainMessage(toError(error))}`);
   }
   io.out(`Wrote ${file} for ${hosts.length === 1 ? "one server" : `${hosts.length} servers`}.`);
+  if (problems.length > 0) {
+    io.err("Odradek refuses these settings of the servers. Change each in the file, or move its name to unset:");
+    for (const problem of problems) io.err(`  ${problem}`);
+    return ExitCode.failed;
+  }
   if (hosts.length < 3) io.out("A cluster needs three servers to go on without one of them.");
-  io.out(`Read it, then run: odradek deploy${file === "cluster.yaml" ? "" : ` -f ${file}`}`);
+  io.out(`Read it, then run: odradek deploy${file === "cluster.yaml" ? "" : ` -f ${file}`}${adopts ? " --plan" : ""}`);
   return ExitCode.ok;
 }
 

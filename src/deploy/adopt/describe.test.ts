@@ -1,0 +1,87 @@
+import { expect, test } from "vitest";
+import { foundServer, JAAS_OPTION, launchWith } from "../../../test/support/deploy/by-hand.ts";
+import { UNITS } from "../../../test/support/deploy/surveys.ts";
+import { parseClusterFile } from "../cluster-file/load.ts";
+import { unitText } from "../node-files/units.ts";
+import { describeCluster } from "./describe.ts";
+import { adoptedFileText } from "./file-text.ts";
+
+const IDS = [0, 1, 2];
+const all = (more?) => IDS.map((id) => foundServer(id, more));
+const textOf = (servers) =>
+  adoptedFileText(describeCluster(servers), { hosts: [], sshUser: "me", sshKey: undefined, sshOptions: [] });
+const specOf = (servers) => parseClusterFile(textOf(servers), "cluster.yaml");
+
+test("describes ids, paths, racks and each host's own settings", () => {
+  const broker = (id) =>
+    `broker.rack=r${id}\nlog.dirs=/usr/local/kafka/data/, /data/two\nzookeeper.connect=localhost/k\nnum.partitions=${id + 1}`;
+  const spec = specOf(
+    IDS.map((id) => foundServer(id, { broker: broker(id), member: `server.${id + 1}=0.0.0.0:2888:3888` })),
+  );
+  expect(spec).toMatchObject({
+    zookeeperIdOffset: 1,
+    paths: { install: "/usr/local/kafka", logDirs: ["/usr/local/kafka/data", "/data/two"], chroot: "/k" },
+    nodes: IDS.map((id) => ({ id, address: "abc"[id], sshHost: `10.0.0.${id + 1}`, rack: `r${id}`, isMember: true })),
+  });
+  expect(spec.nodes.map(({ settings }) => settings.get("num.partitions").value)).toEqual(["1", "2", "3"]);
+  expect(spec.nodes[0].zookeeperSettings.get("quorumListenOnAllIPs").value).toBe("true");
+  expect(unitText(spec, spec.nodes[0], "kafka", UNITS).match(/^ReadWritePaths.*/gm)).toEqual([
+    "ReadWritePaths=-/usr/local/kafka/data",
+  ]);
+});
+
+test("describes a single server with no listeners and a standalone ZooKeeper", () => {
+  const server = foundServer(0);
+  for (const { properties } of [server.broker, server.member])
+    for (const key of properties.keys()) if (/^server\.|listeners|security/.test(key)) properties.delete(key);
+  const { nodes } = specOf([{ ...server, myId: undefined }]);
+  expect(nodes).toMatchObject([{ id: 0, address: "10.0.0.1" }]);
+  expect(nodes[0].settings.get("listeners").value).toBe("PLAINTEXT://:9092");
+});
+
+test("writes listeners that follow a host to its new address", () => {
+  const { nodes } = parseClusterFile(textOf(all()).replace("address: c", "address: d"), "cluster.yaml");
+  expect(nodes[2].settings.get("listeners").value).toBe("SASL_PLAINTEXT://d:9092");
+});
+
+test("writes the options that a start script adds", () => {
+  const launch = launchWith({ KAFKA_OPTS: "-Xss1m" }, { scriptOptions: [JAAS_OPTION] });
+  expect(specOf(all({ launch })).environment.kafka.get("KAFKA_OPTS")).toBe(`-Xss1m ${JAAS_OPTION}`);
+});
+
+test("writes no password, wherever the servers have it", () => {
+  const broker = `listener.name.sasl_plaintext.plain.sasl.jaas.config=X required user_a="hunter2";
+user_hunter2="hunter2";
+vendor.token=hunter2
+listeners=SASL_SSL://:9092
+security.inter.broker.protocol=SASL_SSL
+ssl.keystore.location=/etc/kafka.jks
+ssl.keystore.password=hunter2`;
+  const launch = launchWith({
+    TOKEN: "hunter2",
+    KAFKA_OPTS: "-Dvendor.key=hunter2",
+    JVMFLAGS: "-Djavax.net.ssl.trustStorePassword=hunter2",
+  });
+  const servers = all({ broker, launch, member: "DigestAuthenticationProvider.superDigest=super:hunter2" });
+  expect(textOf(servers)).not.toContain("hunter2");
+  expect(textOf(servers)).toContain("#   ssl.keystore.password\n");
+  expect(specOf(servers).nodes[0].settings.has("ssl.keystore.location")).toBe(true);
+});
+
+test.each([
+  ["use KRaft", all({ broker: "process.roles=broker" })],
+  ["log.dirs is /tmp/kafka-logs", all({ broker: "log.dirs=/tmp/kafka-logs" })],
+  ["log.dirs differs: /d0 on 10.0.0.1", IDS.map((id) => foundServer(id, { broker: `log.dirs=/d${id}` }))],
+  ["server.3 (c), which is none of these servers", all().slice(0, 2)],
+  ["none of these servers has zookeeper.service", [{ ...foundServer(0), member: undefined }]],
+  ["is an observer", all({ member: "server.3=c:2888:3888:observer" })],
+  ["has dynamicConfigFile", all({ member: "dynamicConfigFile=/x" })],
+  ["broker 7 has myid 3", all().with(2, { ...foundServer(2), storedBrokerId: 7 })],
+  ["has the id 1001", all().with(2, { ...foundServer(2), storedBrokerId: 1001 })],
+  [
+    "no PLAINTEXT listener and no SASL login",
+    all({ broker: "listeners=SSL://:9092\nsecurity.inter.broker.protocol=SSL" }),
+  ],
+])("refuses with: %s", (message, servers) => {
+  expect(() => describeCluster(servers)).toThrow(message);
+});

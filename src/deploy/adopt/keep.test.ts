@@ -1,0 +1,174 @@
+import { describe, expect, test } from "vitest";
+import { APACHE, brokerText, JAAS_OPTION, launchWith, MEMBER_TEXT } from "../../../test/support/deploy/by-hand.ts";
+import { RELEASE, serverFacts, specOf, surveyOf, UNITS } from "../../../test/support/deploy/surveys.ts";
+import { decodeProperties } from "../../lib/java/properties.ts";
+import { nodeFiles } from "../node-files/files.ts";
+import { planDeploy } from "../plan/plan.ts";
+import { risksOf } from "../plan/risks.ts";
+import { updatesOf } from "../plan/steps.ts";
+import { withKeptSettings } from "./keep.ts";
+import { withNamedFiles } from "./named-files.ts";
+import { valuesOf } from "./original.ts";
+
+const BROKER = "/opt/kafka/config/server.properties";
+const MEMBER = "/opt/kafka/config/zookeeper.properties";
+const UNIT = "/etc/systemd/system/kafka.service";
+const fileWith = (more = "", hosts = "0=a 1=b 2=c") => specOf(hosts, `zookeeperIdOffset: 1\n${more}`);
+const BARE = fileWith();
+
+/** The servers' facts, by address. */
+function byHand(more = (_id: number) => "", launch = launchWith({ KAFKA_OPTS: JAAS_OPTION })) {
+  const factsOf = (id) => {
+    const texts = { [BROKER]: brokerText(id, more(id)), [MEMBER]: MEMBER_TEXT, [UNIT]: "[Service]" };
+    const files = new Map(Object.entries(texts).map(([path, text]) => [path, Buffer.from(text)]));
+    return { files, release: APACHE, launches: { kafka: launch } };
+  };
+  return { a: factsOf(0), b: factsOf(1), c: factsOf(2) };
+}
+
+/** Plans a deploy, and returns the servers as it leaves them. */
+function deploy(file, facts, dead = []) {
+  const survey = surveyOf(file, { running: BARE, facts, dead });
+  const { spec, findings } = withKeptSettings(file, survey);
+  const steps = findings.length > 0 ? [] : planDeploy({ spec, units: UNITS, release: RELEASE }, survey);
+  const servers = { ...facts };
+  for (const { place, files } of updatesOf(steps)) {
+    const written = files.map(({ file: { path, content } }) => [path, Buffer.from(content)]);
+    servers[place.address] = { files: new Map([...(servers[place.address]?.files ?? []), ...written]) };
+  }
+  return { spec, survey, findings, servers, updates: updatesOf(steps), risks: risksOf(steps, survey) };
+}
+
+const valuesOn = ({ files }, path = BROKER) => Object.fromEntries(valuesOf(decodeProperties(files.get(path), path)));
+const adopted = (...args) => deploy(BARE, byHand(...args)).servers;
+
+test("keeps each server's settings, the defaults that it relied on, and its unit's variables", () => {
+  const { servers, risks } = deploy(
+    BARE,
+    byHand((id) => `num.partitions=${id + 1}\nvendor.key=\\u00e9\\n\\\\`),
+  );
+  expect(valuesOn(servers.b)).toMatchObject({
+    listeners: "SASL_PLAINTEXT://b:9092",
+    "log.retention.ms": "-1",
+    "num.partitions": "2",
+    "vendor.key": "é\n\\",
+    "default.replication.factor": "1",
+    "min.insync.replicas": "1",
+    "zookeeper.session.timeout.ms": "18000",
+  });
+  expect(valuesOn(servers.b, MEMBER)).toMatchObject({
+    tickTime: "3000",
+    syncLimit: "5",
+    "autopurge.purgeInterval": "0",
+    "server.1": "a:2888:3888",
+  });
+  expect(String(servers.b.files.get(UNIT))).toContain(JAAS_OPTION);
+  expect(risks).toEqual([]);
+  expect(deploy(BARE, servers).updates).toEqual([]);
+});
+
+test("ends with the same files after a run that wrote only some", () => {
+  const [before, after] = [byHand(), adopted()];
+  const halfDone = { files: new Map([...after.b.files, [UNIT, before.b.files.get(UNIT)]]) };
+  expect(deploy(BARE, { a: after.a, b: halfDone, c: before.c }).servers).toEqual(after);
+});
+
+test("lets a synonym in the cluster file override a kept setting, for as long as it is there", () => {
+  const { servers, risks } = deploy(fileWith("settings: {log.retention.hours: 1}"), byHand());
+  expect(valuesOn(servers.a)["log.retention.ms"]).toBeUndefined();
+  expect(risks).toMatchObject([{ from: "log.retention.ms=-1", to: "log.retention.hours=1", nodes: [0, 1, 2] }]);
+  expect(deploy(BARE, servers).servers).toEqual(adopted());
+});
+
+test("forgets a password that the cluster file replaces", () => {
+  const { servers } = deploy(fileWith("settings: {password.encoder.secret: other}"), adopted());
+  expect(String(servers.a.files.get(BROKER))).not.toContain("hunter2");
+});
+
+test("refuses a setting that Odradek can't serve, until it is unset", () => {
+  const facts = byHand(() => "authorizer.class.name=com.example.Authorizer");
+  expect(deploy(BARE, facts).findings).toMatchObject([{ code: "kept-setting", fix: expect.stringContaining("unset") }]);
+  expect(deploy(fileWith("unset: authorizer.class.name"), facts)).toMatchObject({
+    findings: [],
+    risks: [{ kind: "access", from: "com.example.Authorizer", to: null }],
+  });
+});
+
+test("leaves the spec of a cluster that deploy has set up as it is", () => {
+  const running = fileWith("settings: {log.retention.hours: 999}");
+  expect(withKeptSettings(BARE, surveyOf(BARE, { running })).spec).toBe(BARE);
+});
+
+test("plans no change where an earlier release has left a hand-written file and a drop-in", () => {
+  const files = new Map(serverFacts(BARE, "a", BARE.nodes[0]).files);
+  for (const path of [BROKER, MEMBER]) files.set(path, Buffer.from(String(files.get(path)).replace(/.*/, "")));
+  expect(deploy(BARE, { a: { files, launches: { kafka: launchWith({ ODRADEK_MEMORY: "1g" }) } } }).updates).toEqual([]);
+});
+
+describe("a new server", () => {
+  const [ADDED, REPLACED] = [fileWith("", "0=a 1=b 2=c 3=d"), fileWith("", "0=a 1=b 2=d")];
+
+  test("gets what most servers have, with its own address", () => {
+    const { servers } = deploy(
+      ADDED,
+      adopted((id) => (id === 0 ? "num.partitions=9" : "")),
+    );
+    expect(valuesOn(servers.d)).toEqual({
+      ...valuesOn(servers.b),
+      "broker.id": "3",
+      listeners: "SASL_PLAINTEXT://d:9092",
+    });
+    expect(String(servers.d.files.get(UNIT))).toContain(JAAS_OPTION);
+  });
+
+  test("takes after the one that it replaces, and is refused if that is dead and the others differ", () => {
+    const facts = adopted((id) => `num.partitions=${id + 1}`);
+    const { servers } = deploy(REPLACED, facts);
+    expect(valuesOn(servers.d)["num.partitions"]).toBe("3");
+    expect(valuesOn(servers.d, MEMBER)).toMatchObject({ tickTime: "3000", "server.3": "d:2888:3888" });
+    expect(deploy(REPLACED, facts, ["c"]).findings).toMatchObject([
+      { message: expect.stringContaining("num.partitions") },
+    ]);
+  });
+
+  test("gets a copy of the JAAS file, but of no key store", async () => {
+    const { spec, survey } = deploy(
+      ADDED,
+      adopted(() => "ssl.keystore.location=/etc/own.jks"),
+    );
+    const named = await withNamedFiles(spec, survey, async ({ place }) =>
+      place.id === 3 ? "missing" : Buffer.from("users"),
+    );
+    const copies = named.spec.nodes.map((node) =>
+      nodeFiles(named.spec, node, UNITS).filter(({ role }) => role === "secret"),
+    );
+    expect(copies).toMatchObject([[], [], [], [{ path: "/etc/jaas.conf", content: "users", mode: 0o640 }]]);
+    expect(named.findings).toMatchObject([{ message: expect.stringContaining("/etc/own.jks, which does not exist") }]);
+  });
+});
+
+test.each([
+  [
+    "would start without it",
+    launchWith({}, { environment: { KAFKA_OPTS: JAAS_OPTION }, scriptOptions: [JAAS_OPTION] }),
+  ],
+  ["among the programs", launchWith({ KAFKA_OPTS: JAAS_OPTION.replace("/etc", "/opt/kafka/bin") })],
+  ["hide the home directories", launchWith({ KAFKA_OPTS: JAAS_OPTION.replace("/etc", "/home/me") })],
+  ["kafka can't read", launchWith({ KAFKA_OPTS: JAAS_OPTION })],
+])("refuses to lose the JAAS file: %s", async (message, launch) => {
+  const { spec, survey } = deploy(BARE, byHand(undefined, launch));
+  const { findings } = await withNamedFiles(spec, survey, async () => "denied");
+  expect(findings[0]).toMatchObject({ severity: "problem", message: expect.stringContaining(message) });
+});
+
+test("names an environment file in the unit, which all may read, and does not copy its variables", () => {
+  const fileVariables = { TOKEN: "hunter2", KAFKA_OPTS: JAAS_OPTION };
+  const launch = launchWith(
+    {},
+    { environmentFiles: ["-/etc/default/kafka"], fileVariables, environment: fileVariables },
+  );
+  const { servers, risks } = deploy(BARE, byHand(undefined, launch));
+  expect(String(servers.a.files.get(UNIT))).toContain("EnvironmentFile=-/etc/default/kafka\n");
+  expect(String(servers.a.files.get(UNIT))).not.toContain("hunter2");
+  expect(risks).toEqual([]);
+});
