@@ -105,6 +105,19 @@ test("plans no change where an earlier release has left a hand-written file and 
   expect(deploy(BARE, { a: { files, launches: { kafka: launchWith({ ODRADEK_MEMORY: "1g" }) } } }).updates).toEqual([]);
 });
 
+test.each(["security: true", "engine: apache\ntarball: k.tgz\nkraft: true"])(
+  "goes on keeping settings with %j",
+  (more) => {
+    const facts = adopted(() => "listeners=PLAINTEXT://:9092\nsecurity.inter.broker.protocol=PLAINTEXT");
+    const file = fileWith(more);
+    const { spec, findings } = withKeptSettings(file, surveyOf(file, { running: BARE, facts }));
+    expect(findings).toEqual([]);
+    expect(nodeFiles(spec, spec.nodes[0], UNITS).find(({ path }) => path === BROKER).content).toMatch(
+      /^log.retention.ms=-1$/m,
+    );
+  },
+);
+
 describe("a new server", () => {
   const [ADDED, REPLACED] = [fileWith("", "0=a 1=b 2=c 3=d"), fileWith("", "0=a 1=b 2=d")];
 

@@ -15,13 +15,16 @@ import { loadZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import type { HostSpec } from "../cluster-file/spec.ts";
 import { listenersOf } from "../node-files/settings.ts";
 import { variablesOf } from "../node-files/units.ts";
-import { placeText } from "../remote/fleet.ts";
+import { placeText, type Fleet } from "../remote/fleet.ts";
 import type { Visit } from "../survey/facts.ts";
 import { readAs, readLaunch, type Launch } from "../survey/launch.ts";
-import type { Access } from "../survey/reach.ts";
-import type { Site } from "../survey/survey.ts";
+import type { Access, Reach } from "../survey/reach.ts";
 
 /** Where a cluster has security of its own, the deployer logs in as a broker does. It holds the password only in memory. */
+
+interface Servers extends Reach {
+  readonly fleet: Fleet;
+}
 
 interface BrokerSetup {
   readonly node: HostSpec;
@@ -31,7 +34,7 @@ interface BrokerSetup {
 }
 
 /** Without `visits`, it reads the servers itself. Throws ERR_DEPLOY if a login is needed and no server provides one. */
-export async function withBrokerLogin(site: Site, visits?: readonly Visit[]): Promise<Site> {
+export async function withBrokerLogin<Site extends Servers>(site: Site, visits?: readonly Visit[]): Promise<Site> {
   const { spec } = site;
   if (spec.security || spec.kraft !== undefined) return site;
   const failures: string[] = [];
@@ -51,7 +54,10 @@ export async function withBrokerLogin(site: Site, visits?: readonly Visit[]): Pr
 }
 
 /** The brokers as they are installed, or as they will be if none is. */
-async function* brokerSetups({ spec, fleet }: Site, visits: readonly Visit[] | undefined): AsyncGenerator<BrokerSetup> {
+async function* brokerSetups(
+  { spec, fleet }: Servers,
+  visits: readonly Visit[] | undefined,
+): AsyncGenerator<BrokerSetup> {
   const launchOn = async (node: HostSpec, index: number): Promise<Launch | undefined> =>
     visits === undefined ? readLaunch(await fleet.login(node), spec, "kafka") : visits[index]?.facts?.launches?.kafka;
   const installedOn = async (node: HostSpec, index: number): Promise<BrokerSetup | undefined> => {
@@ -78,7 +84,7 @@ async function* brokerSetups({ spec, fleet }: Site, visits: readonly Visit[] | u
     };
 }
 
-async function accessOf({ spec, fleet, host: local }: Site, broker: BrokerSetup): Promise<Access | undefined> {
+async function accessOf({ spec, fleet, host: local }: Servers, broker: BrokerSetup): Promise<Access | undefined> {
   const { node, user, environment } = broker;
   const readFile = async (path: string): Promise<Buffer> => {
     const found = await readAs(await fleet.login(node), user, path);
