@@ -115,7 +115,7 @@ export const SUITES = [
     files: ["test/{system,console,monitoring}/**/*.test.ts"],
     minutes: 90,
     root: true,
-    packages: [...PEERS, "git", "curl", "e2fsprogs", "btrfs-progs", "iproute2", "python3-pip"],
+    packages: [...PEERS, "git", "curl", "jq", "e2fsprogs", "btrfs-progs", "iproute2", "python3-pip"],
     setup: ["find_chromium", "unpack_prometheus"],
     gate: ["suite system test/console/smoke.test.ts test/system/{guide,released-{format,secure,repairs}}.test.ts"],
   },

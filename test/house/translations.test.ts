@@ -1,31 +1,62 @@
-import { readFileSync } from "node:fs";
-import { resolve } from "node:path";
-import { expect, test } from "vitest";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { describe, expect, test } from "vitest";
+import { codeBlocks, readPage } from "../support/harness/docs-blocks.ts";
+import { linksOf } from "../support/harness/links.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
 
-const page = (path: string): string => readFileSync(resolve(import.meta.dirname, "../..", path), "utf8");
-const chinese = page("README.zh.md");
-const readme = page("README.md");
-const steps = page("docs/operate/servers.md")
-  .split(/^(?=## )/m)
-  .filter((section) => /^## \d+\. /.test(section));
+/** A translation has its original's path, below docs/zh. */
+const manual = readdirSync(join(packageRoot, "docs/zh"), { recursive: true, encoding: "utf8" })
+  .filter((path) => path.endsWith(".md"))
+  .map((path) => ({ english: `docs/${path}`, chinese: `docs/zh/${path}` }));
 
-/** Omits the comments after commands, which are translated. */
-function codeBlocks(text: string): string[] {
-  return (text.match(/^```\w*\n.*?^```$/gms) ?? []).map((block) => block.replaceAll(/ +# .*/g, ""));
+/** Omits what is translated: comments, and the text of diagrams. */
+function commands(markdown: string): string[] {
+  return codeBlocks(markdown).map(({ language, text }) =>
+    language === "mermaid" ? language : `${language}\n${text.replaceAll(/(^| +)# .*/gm, "")}`,
+  );
 }
 
 /** The table cells that hold a number with a unit. */
-function figures(text: string): string[] {
-  return text.match(/(?<=\| )\d[\d.,]* [\w/]+(?= \|)/g) ?? [];
+function figures(markdown: string): string[] {
+  return markdown.match(/(?<=\| )\d[\d.,]* [\w/]+(?= \|)/g) ?? [];
 }
 
-test("README.zh.md has the code blocks of README.md and of the eight steps in docs/operate/servers.md", () => {
-  expect(steps).toHaveLength(8);
-  expect(steps.map(codeBlocks)).not.toContainEqual([]);
-  expect(codeBlocks(chinese)).toEqual([readme, ...steps].flatMap(codeBlocks));
+const links = (page: string): string[] => linksOf(page, readPage(page));
+
+test.each([{ english: "README.md", chinese: "README.zh.md" }, ...manual])(
+  "$english and $chinese link to each other",
+  ({ english, chinese }) => {
+    expect(links(english)).toContain(chinese);
+    expect(links(chinese)).toContain(english);
+  },
+);
+
+describe.each(manual)("$chinese", ({ english, chinese }) => {
+  test("has the commands and the output of its original", () => {
+    expect(commands(readPage(chinese))).toEqual(commands(readPage(english)));
+  });
+
+  test("is linked from README.zh.md", () => {
+    expect(links("README.zh.md")).toContain(chinese);
+  });
 });
 
-test("README.zh.md has the figures of README.md", () => {
-  expect(figures(readme)).not.toEqual([]);
-  expect(figures(chinese)).toEqual(figures(readme));
+describe("README.zh.md", () => {
+  const chinese = readPage("README.zh.md");
+  const readme = readPage("README.md");
+
+  test("has the code blocks of README.md and of the eight steps in docs/operate/servers.md", () => {
+    const steps = readPage("docs/operate/servers.md")
+      .split(/^(?=## )/m)
+      .filter((section) => /^## \d+\. /.test(section));
+    expect(steps).toHaveLength(8);
+    expect(steps.map(commands)).not.toContainEqual([]);
+    expect(commands(chinese)).toEqual([readme, ...steps].flatMap(commands));
+  });
+
+  test("has the figures of README.md", () => {
+    expect(figures(readme)).not.toEqual([]);
+    expect(figures(chinese)).toEqual(figures(readme));
+  });
 });

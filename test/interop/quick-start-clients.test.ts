@@ -2,13 +2,11 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { JavaTools, JVM } from "../support/client-matrix/drivers/java.ts";
-import { hasKcat } from "../support/client-matrix/drivers/kcat.ts";
-import { hasConfluentKafka, PYTHON } from "../support/client-matrix/drivers/python.ts";
 import { StartedCluster } from "../support/clusters/local-cluster.ts";
 import { run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
 import { forBrokers, docsBlock } from "../support/harness/docs-blocks.ts";
 
-/** The quick start's code blocks for clients that are not on npm; test/system/newcomer.test.ts runs the others. */
+/** The quick start's code blocks with Apache's Java tools; test/system/newcomer.test.ts runs the rest of the page. */
 
 const releases = [await JavaTools.of("reference"), await JavaTools.of("newest")].filter((tools) => tools !== undefined);
 
@@ -29,20 +27,8 @@ describe("the quick start's clients", () => {
       docsBlock("docs/start/quick-start.md", language, word),
       cluster.brokers.map(({ bootstrap }) => bootstrap),
     );
-  const shell = (text: string, cwd?: string): Promise<Finished> =>
-    run("sh", ["-e", "-c", text], { timeoutMs: 90_000, ...(cwd === undefined ? {} : { cwd }) });
-
-  test.runIf(hasKcat)("kcat", async () => {
-    const { code, stdout } = await shell(block("sh", "kcat"));
-    expect([code, stdout]).toEqual([0, Array.from({ length: 1000 }, (_, at) => `${at + 1}\n`).join("")]);
-  });
-
-  test.runIf(hasConfluentKafka)("Python", async () => {
-    expect(await run(PYTHON, ["-c", block("python")], { timeoutMs: 60_000 })).toMatchObject({
-      code: 0,
-      stdout: "Python\n",
-    });
-  });
+  const shell = (text: string, cwd: string): Promise<Finished> =>
+    run("sh", ["-e", "-c", text], { timeoutMs: 90_000, cwd });
 
   test.each(releases)(
     "Apache's scripts of $release.version, also with the brokers given in a properties file",

@@ -1,189 +1,106 @@
-import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { copyCheckout } from "../support/harness/checkout.ts";
-import { freePlace, isFree } from "../support/clusters/local-cluster.ts";
-import {
-  childEnvironment,
-  eventually,
-  run,
-  ServerProcess,
-  temporaryDirectory,
-  type Finished,
-} from "../support/harness/processes.ts";
-import { forBrokers, docsBlock } from "../support/harness/docs-blocks.ts";
+import { installConfluentKafka, PYTHON } from "../support/client-matrix/drivers/python.ts";
+import { readPage } from "../support/harness/docs-blocks.ts";
+import { examplesOf, missingLine, pagesInReadingOrder, type Example } from "../support/harness/docs-examples.ts";
+import { eventually, run } from "../support/harness/processes.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
+import { ReaderMachine, type Terminal } from "./reader-machine.ts";
 
-/**
- * Runs the commands of README.md verbatim in a fresh clone: install, start, use, stop and restart. The
- * tests share the clone and run in order.
- */
+/** Runs the examples of the README, start/ and develop/ from the pages' text. The tests share one clone and run in order. */
 
-/** The default broker, client, quorum and election ports of `npm start`. */
-const DEFAULT_PORTS = [9092, 2181, 2888, 3888].flatMap((first) => [first, first + 1, first + 2]);
-/** Prefer npm's cache. */
-const NPM = {
-  npm_config_prefer_offline: "true",
-  npm_config_audit: "false",
-  npm_config_fund: "false",
-  npm_config_update_notifier: "false",
-};
+const hasTools = (await run("bash", ["-ec", "hash kcat curl jq; unshare -rn ip link set lo up"])).code === 0;
+if (!hasTools) reportSkipped("the manual's examples, which need kcat, curl, jq and a network namespace (unshare -rn)");
+const pythonPath = hasTools ? await installConfluentKafka() : undefined;
 
-/** A program in its own process group, as a shell starts it, so that Ctrl-C reaches all its children. */
-class Terminal {
-  output = "";
-  readonly child: ChildProcess;
-  readonly ended: Promise<number | null>;
-
-  constructor(
-    command: string,
-    { cwd, env = childEnvironment() }: { readonly cwd: string; readonly env?: NodeJS.ProcessEnv },
-  ) {
-    this.child = spawn("sh", ["-c", `exec ${command}`], {
-      cwd,
-      env: { ...env, ...NPM },
-      stdio: ["ignore", "pipe", "pipe"],
-      detached: true,
-    });
-    for (const stream of [this.child.stdout, this.child.stderr])
-      stream?.setEncoding("utf8").on("data", (text: string) => (this.output += text));
-    this.ended = new Promise((done) => this.child.on("close", done));
-  }
-
-  get running(): boolean {
-    return this.child.exitCode === null && this.child.signalCode === null;
-  }
-
-  signal(signal: NodeJS.Signals): void {
-    if (this.running && this.child.pid !== undefined) process.kill(-this.child.pid, signal);
-  }
-
-  /** The addresses in the `ready in …` line. */
-  async ready(): Promise<{ readonly kafka: readonly string[]; readonly seconds: number }> {
-    const [, seconds, kafka = ""] = await eventually("the line that says that it is ready", () => {
-      if (!this.running) throw new Error(`npm start has ended: ${this.output}`);
-      return (
-        /^ready in (\d+\.\d) s {2}kafka (\S+) {2}zookeeper localhost:\d+,localhost:\d+,localhost:\d+$/m.exec(
-          this.output,
-        ) ?? undefined
-      );
-    });
-    return { kafka: kafka.split(","), seconds: Number(seconds) };
-  }
-}
-
-describe("a newcomer", () => {
-  const place = temporaryDirectory();
-  const clone = join(place.path, "odradek");
-  /** Empty if the default ports are free, so that the commands match README.md exactly. */
-  let flags: readonly string[] = [];
-  let terminal: Terminal;
-  let kafka: readonly string[];
+describe.runIf(pythonPath !== undefined)("a newcomer", { timeout: 120_000 }, () => {
+  let machine: ReaderMachine;
 
   beforeAll(async () => {
-    await copyCheckout(clone);
-    if ((await Promise.all(DEFAULT_PORTS.map(isFree))).every(Boolean)) return;
-    console.warn("README.md's default ports are taken on this machine: its commands are tried on others");
-    const elsewhere = await freePlace();
-    elsewhere.remove();
-    flags = elsewhere.flags.slice(2);
-  });
+    machine = new ReaderMachine();
+    await machine.install();
+  }, 300_000);
+  afterAll(() => machine.close());
 
-  afterAll(async () => {
-    terminal?.signal("SIGKILL");
-    await terminal?.ended;
-    place.remove();
-  });
+  function start({ language, text }: Example): Terminal {
+    if (language === "js") return machine.shell('echo "$1" > example.mjs; node example.mjs', text);
+    if (language === "python") return machine.shell(`PYTHONPATH='${pythonPath}' ${PYTHON} -c "$1"`, text);
+    // The installation has run this line.
+    return machine.shell(text.replace(/^npm ci\n/, ""));
+  }
 
-  /** Runs a code block of README.md in a shell that stops at the first failing command. */
-  const shell = (text: string): Promise<Finished> =>
-    run("sh", ["-e", "-c", forBrokers(text, kafka)], { cwd: clone, timeoutMs: 60_000 });
-  const odradek = (...args: readonly string[]): Promise<Finished> =>
-    run(join(clone, "bin/odradek"), args, { cwd: clone });
-  const start = (more: readonly string[] = flags): Terminal =>
-    new Terminal(`npm start${more.length === 0 ? "" : ` -- ${more.join(" ")}`}`, { cwd: clone });
+  async function outputOf(terminal: Terminal, expectedCode = 0): Promise<string> {
+    const code = await terminal.ended;
+    if (code !== expectedCode) throw new Error(`It exited with ${code}:\n${terminal.output}`);
+    return terminal.output;
+  }
 
-  test("npm ci and npm start bring up three nodes", { timeout: 300_000 }, async () => {
-    const [install = "", begin = ""] = docsBlock("README.md", "sh").trimEnd().split("\n");
-    expect([install, begin]).toEqual(["npm ci", "npm start"]);
-    // Keep the full environment: npm may need variables that our own child processes do not.
-    const installing = new Terminal(install, { cwd: clone, env: process.env });
-    expect([await installing.ended, installing.output]).toMatchObject([0, expect.stringContaining("added ")]);
-    terminal = start();
-    await eventually(
-      "what it builds and starts",
-      () => !terminal.running || terminal.output.includes("ready in"),
-      120_000,
-    );
-    ({ kafka } = await terminal.ready());
-    expect(kafka).toHaveLength(3);
-  });
-
-  test("the first commands work as described", async () => {
-    const { code, stdout, stderr } = await shell(docsBlock("README.md", "sh", "topics create"));
-    expect({ code, stderr }).toEqual({ code: 0, stderr: "group readers has no members\n" });
-    expect(stdout).toMatch(
-      /^created topic greetings\nhello\n\nGROUP +TOPIC .*\nreaders +greetings +\d +1 +1 +0 .*\nNODE PROCESS ZOOKEEPER BROKER +BUILD\n/,
-    );
-    expect(stdout).toContain("partitions under-replicated: none");
-    expect(JSON.parse((await odradek("topics", "describe", "greetings", "--json")).stdout)).toMatchObject([
-      { partitions: [{ replicas: { length: 3 } }, { replicas: { length: 3 } }, { replicas: { length: 3 } }] },
-    ]);
-  });
-
-  test("the code blocks for Kafka's scripts, kafkajs and startCluster work", async () => {
-    const javascript = (page: string, word: string): readonly string[] => [
-      "--input-type=module",
-      "-e",
-      forBrokers(docsBlock(page, "js", word), kafka),
-    ];
-    const reading = new ServerProcess(process.execPath, javascript("docs/start/quick-start.md", "kafka.consumer"), {
-      cwd: clone,
+  async function untilPrinted(terminal: Terminal, shown: string): Promise<void> {
+    await eventually(`the output ${shown}`, () => {
+      if (!terminal.running) throw new Error(`It has exited:\n${terminal.output}`);
+      return missingLine(shown, terminal.output) === undefined;
     });
-    const [scripts, embedded] = await Promise.all([
-      shell(docsBlock("docs/start/quick-start.md", "sh", "kafka-topics.sh")),
-      run(process.execPath, javascript("docs/develop/api.md", "startCluster"), { cwd: clone, timeoutMs: 60_000 }),
-      eventually("what it has sent, and what was there before", () =>
-        ["Node", "hello"].every((value) => reading.output.split("\n").includes(value)),
-      ).finally(() => void reading.stop("SIGKILL")),
-    ]);
-    expect(scripts).toMatchObject({
-      code: 0,
-      stdout: expect.stringMatching(
-        /^Created topic letters\.\nhello\n\nGROUP +TOPIC .*\nscripts +letters +\d +1 +1 +0 /,
-      ) as string,
-    });
-    expect(embedded).toMatchObject({ code: 0 });
-  });
+  }
 
-  test("a second npm start reports the running cluster or the ports in use", async () => {
-    const [same, elsewhere] = [start(), start([...flags, "--dir", join(place.path, "elsewhere")])];
-    expect([await same.ended, await elsewhere.ended]).toEqual([1, 1]);
-    expect(same.output).toMatch(/odradek-data is already running \(process \d+\)/);
-    for (const at of kafka)
-      expect(elsewhere.output).toMatch(
-        new RegExp(`^port ${at.split(":")[1]} is taken by process \\d+ .*--kafka-port$`, "m"),
+  for (const page of pagesInReadingOrder()) {
+    const examples = examplesOf(readPage(page));
+    if (examples.length === 0) continue;
+
+    describe(`reads ${page}`, () => {
+      const foreground: Terminal[] = [];
+      afterAll(async () => {
+        for (const terminal of foreground) await terminal.stop("SIGINT");
+      });
+
+      test.each(examples)("the $language block in line $line", async (example) => {
+        const terminal = start(example);
+        if (example.runsUntilInterrupted) {
+          foreground.push(terminal);
+          return untilPrinted(terminal, example.shownOutput);
+        }
+        const printed = await outputOf(terminal);
+        expect(missingLine(example.shownOutput, printed), `It printed:\n${printed}`).toBeUndefined();
+      });
+    });
+  }
+
+  describe("comes back to the first cluster", () => {
+    let cluster: Terminal;
+
+    async function npmStart(): Promise<void> {
+      cluster = machine.shell("exec npm start");
+      await untilPrinted(cluster, "ready in …");
+    }
+
+    test("no example has erased its records or offsets", async () => {
+      await outputOf(machine.shell("odradek down"));
+      await npmStart();
+      const records = await outputOf(machine.shell("odradek consume greetings visits --from-beginning --max 3 | sort"));
+      expect(records).toBe("ada\ngrace\nhello\n");
+      expect(await outputOf(machine.shell("odradek groups describe counters"))).toMatch(
+        /\ncounters +visits +0 +2 +2 +0 /,
       );
-    expect(existsSync(join(place.path, "elsewhere"))).toBe(false);
-  });
-
-  test("Ctrl-C stops everything cleanly and exits with 0", async () => {
-    terminal.signal("SIGINT");
-    expect(await terminal.ended).toBe(0);
-    expect(terminal.output).toMatch(/\nstopping\n(node \d stopped\n){3}stopped\n$/);
-    expect(await odradek("status")).toMatchObject({ code: 1 });
-  });
-
-  test("the next npm start has all the data, and odradek down stops it", async () => {
-    terminal = start();
-    expect((await terminal.ready()).kafka).toEqual(kafka);
-    const { code, stdout } = await odradek("consume", "greetings", "letters", "--from-beginning", "--max", "3");
-    expect([code, stdout.split("\n").toSorted()]).toEqual([0, ["", "Node", "hello", "hello"]]);
-    expect((await odradek("groups", "describe", "scripts")).stdout).toMatch(/\nscripts +letters +\d +1 +1 +0 /);
-    expect(await odradek("down")).toMatchObject({
-      code: 0,
-      stdout: expect.stringContaining("stopped the cluster in ") as string,
     });
-    expect(await terminal.ended).toBe(0);
+
+    test("a second npm start reports the running cluster or the ports in use", async () => {
+      expect(await outputOf(machine.shell("npm start"), 1)).toMatch(/odradek-data is already running \(process \d+\)/);
+      const refusal = await outputOf(machine.shell("npm start -- --dir elsewhere"), 1);
+      for (const port of [9092, 9093, 9094])
+        expect(refusal).toMatch(new RegExp(`^port ${port} is taken by process \\d+ .*--kafka-port$`, "m"));
+      expect(existsSync(join(machine.clone, "elsewhere"))).toBe(false);
+    });
+
+    test("Ctrl-C stops everything cleanly and exits with 0", async () => {
+      expect(await cluster.stop("SIGINT")).toBe(0);
+      expect(cluster.output).toMatch(/\nstopping\n(node \d stopped\n){3}stopped\n$/);
+      await outputOf(machine.shell("odradek status"), 1);
+    });
+
+    test("odradek down also ends npm start with 0", async () => {
+      await npmStart();
+      await outputOf(machine.shell("odradek down"));
+      expect(await cluster.ended).toBe(0);
+    });
   });
 });
