@@ -1,3 +1,4 @@
+import { aclKey, isPlaceholder, PLACEHOLDER_PRINCIPAL } from "../../backup/access-keys.ts";
 import { CLUSTER_NAME, entryKey, patternKey, WILDCARD, type Acl } from "../../kafka/protocol/acls.ts";
 import { grouped } from "../elections.ts";
 import type { PlanText } from "../orders.ts";
@@ -6,9 +7,6 @@ import { combine, isCompared, precedenceOf, type Comparison, type Values } from 
 import { lineIf, listing } from "./text.ts";
 
 /** Gives every resource its newest ACLs, and restricts those whose ACLs may be missing. */
-
-/** Its ACLs allow nothing, but a resource that has one is no longer open under allow.everyone.if.no.acl.found. */
-const PLACEHOLDER = "User:odradek-recover";
 
 interface AclsPlan extends PlanText {
   readonly added: readonly Acl[];
@@ -33,10 +31,10 @@ export function planAcls(comparison: Comparison, unknownTopics: readonly string[
       ...listing("Add ACLs from the backup", "ACL", texts(added)),
       ...lineIf(
         added.some(isPlaceholder),
-        `Restrict resources that may have lost their ACLs, with ACLs for ${PLACEHOLDER}. Under ` +
+        `Restrict resources that may have lost their ACLs, with ACLs for ${PLACEHOLDER_PRINCIPAL}. Under ` +
           "allow.everyone.if.no.acl.found they would be open to everyone.",
       ),
-      ...lineIf(removed.some(isPlaceholder), `Remove the ACLs for ${PLACEHOLDER} that are no longer needed.`),
+      ...lineIf(removed.some(isPlaceholder), `Remove the ACLs for ${PLACEHOLDER_PRINCIPAL} that are no longer needed.`),
     ],
     losses: [
       ...listing("ACLs that the backup shows to have been removed", "ACL", texts(removed)),
@@ -48,7 +46,7 @@ export function planAcls(comparison: Comparison, unknownTopics: readonly string[
     ],
     advice: lineIf(
       placeholders.length > 0,
-      `Check and add your ACLs as a super user, and then remove those of ${PLACEHOLDER}.`,
+      `Check and add your ACLs as a super user, and then remove those of ${PLACEHOLDER_PRINCIPAL}.`,
     ),
   };
 }
@@ -101,9 +99,8 @@ function needsAcls({ settings }: BrokerReport): boolean {
 }
 
 export function without(acls: readonly Acl[], others: readonly Acl[]): Acl[] {
-  const keyOf = (acl: Acl): string => entryKey(acl) + patternKey(acl);
-  const excluded = new Set(others.map(keyOf));
-  return acls.filter((acl) => !excluded.has(keyOf(acl)));
+  const excluded = new Set(others.map(aclKey));
+  return acls.filter((acl) => !excluded.has(aclKey(acl)));
 }
 
 function aclText({ permission, principal, host, operation, resourceType, name, patternType }: Acl): string {
@@ -112,16 +109,12 @@ function aclText({ permission, principal, host, operation, resourceType, name, p
   return `${permission} ${principal}${from} ${operation} on ${resourceType} ${prefix}${name}`;
 }
 
-function isPlaceholder({ principal }: Acl): boolean {
-  return principal === PLACEHOLDER;
-}
-
 function placeholder(resourceType: Acl["resourceType"], name = WILDCARD): Acl {
   return {
     resourceType,
     name,
     patternType: "Literal",
-    principal: PLACEHOLDER,
+    principal: PLACEHOLDER_PRINCIPAL,
     host: WILDCARD,
     operation: "All",
     permission: "Deny",

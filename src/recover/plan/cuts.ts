@@ -1,6 +1,6 @@
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { nameOf } from "../elections.ts";
-import type { Plan } from "../orders.ts";
+import type { PlanText } from "../orders.ts";
 import { listing } from "./text.ts";
 
 /** What it means for records, groups and transactions that partitions go on from an earlier offset. */
@@ -13,9 +13,12 @@ export interface Cut extends TopicPartition {
   readonly transactions?: readonly number[] | undefined;
 }
 
-/** With `hasUnknown`, other partitions may be cut too. The warnings are among the losses, which precede the question. */
-export function describeCuts(cuts: readonly Cut[], hasUnknown = false): Pick<Plan, "losses" | "advice"> {
-  if (cuts.length === 0 && !hasUnknown) return { losses: [], advice: [] };
+/**
+ * With `hasUnknown`, other partitions may be cut too. `backup` says what a restore brings back. The warnings are among the
+ * losses, which precede the question.
+ */
+export function describeCuts(cuts: readonly Cut[], hasUnknown: boolean, backup: Partial<PlanText>): Partial<PlanText> {
+  if (cuts.length === 0 && !hasUnknown) return backup;
   const open = cuts.flatMap((cut) => cut.transactions?.map((start) => ({ ...cut, start })) ?? []);
   return {
     losses: [
@@ -34,6 +37,7 @@ export function describeCuts(cuts: readonly Cut[], hasUnknown = false): Pick<Pla
         "transaction",
         open.map((one) => `${nameOf(one)} at offset ${one.start}`),
       ),
+      ...(backup.losses ?? []),
       "STOP THE PRODUCERS AND CONSUMERS of partitions that lose records before you go on. A group that has read beyond the new " +
         "end would skip new records. A transaction whose end is lost blocks read_committed consumers, and its producer's " +
         "next commit would commit it, even if it was aborted.",
@@ -45,6 +49,8 @@ export function describeCuts(cuts: readonly Cut[], hasUnknown = false): Pick<Pla
           `Abort an open transaction: "odradek transactions abort --topic ${topic} --partition ${partition} ` +
           `--start-offset ${start} --yes".`,
       ),
+      // Groups whose offsets were lowered first would read the restored records again.
+      ...(backup.advice ?? []),
       "Before producers and consumers start, lower the offsets that are beyond the new ends. For each group in " +
         '"odradek groups list", run "odradek groups reset GROUP --all-topics --shift-by 0 --execute".',
     ],

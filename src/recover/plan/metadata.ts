@@ -63,9 +63,7 @@ export function planMetadata(inventory: Inventory, target: Source): Plan {
     summary: summaryOf(inventory, target),
     ...joinTexts([
       describeServers(inventory, target, emptied),
-      // Records must be restored before the groups' offsets are lowered.
-      describeBackup(inventory, topics, outcomes),
-      describeOutcomes(inventory, outcomes),
+      describeOutcomes(inventory, outcomes, describeBackup(inventory, topics, outcomes)),
       { losses: lostByRepairs(accepted) },
       settings,
     ]),

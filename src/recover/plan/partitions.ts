@@ -142,7 +142,11 @@ function hasRecordsBeyond(log: StoredLog, best: StoredLog): boolean {
   return sharedEpoch < log.epoch || log.offset > nextStart;
 }
 
-export function describeOutcomes(inventory: Inventory, outcomes: readonly PartitionOutcome[]): PlanText {
+export function describeOutcomes(
+  inventory: Inventory,
+  outcomes: readonly PartitionOutcome[],
+  backup: Partial<PlanText>,
+): PlanText {
   const topics = [...new Set(outcomes.map(({ topic }) => topic))];
   const rebuilt = topics.filter(({ isRebuilt }) => isRebuilt);
   const logText = (log: FoundReplica): string => `${nameOf(log)} on broker ${log.broker}`;
@@ -191,7 +195,7 @@ export function describeOutcomes(inventory: Inventory, outcomes: readonly Partit
       ]),
     ],
   };
-  return joinTexts([describeCuts(cuts, hasLostDisks(inventory)), own]);
+  return joinTexts([describeCuts(cuts, hasLostDisks(inventory), backup), own]);
 }
 
 function withGuessedFactor(inventory: Inventory, rebuilt: readonly FoundTopic[]): string[] {

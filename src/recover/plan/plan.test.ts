@@ -190,7 +190,7 @@ test("a newer backup replaces the survivor's settings, and the plan names each d
   const { steps, losses, advice } = planRecovery(situation);
   expect(steps.join()).toMatch(/retention.ms: -1 instead of 5.*Allow User:new Read on Topic t/);
   expect(losses.join()).toMatch(/t-0 at offsets 10 to 24, t-1 at offsets 0 to 2.*t \(2 of 3\).*users\/b.*User:old/);
-  expect(advice.join()).toMatch(/odradek restore '\/my backups' --topic t.*groups reset/);
+  expect(advice.join()).toMatch(/find-hanging.*odradek restore '\/my backups' --topic t.*groups reset/);
 });
 
 test.each([

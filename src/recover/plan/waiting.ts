@@ -86,7 +86,7 @@ export function planWaiting(inventory: Inventory, live: LiveReport): Plan {
       due.length === 0
         ? "Nothing to recover: ZooKeeper has a quorum, and every partition has a leader."
         : `Broker ${lost.join(", ")} is lost, and keeps ${counted(due.length, "partition")} from being served.`,
-    ...joinTexts([compareWithBackup(inventory, cuts), describeCuts(cuts, accepted.length > 0), own]),
+    ...joinTexts([describeCuts(cuts, accepted.length > 0, compareWithBackup(inventory, cuts)), own]),
     orders: [...accepted, ...(needsNewController ? [{ server, kind: "elect", elections } as const] : [])],
   };
 }
