@@ -56,6 +56,9 @@ describe.runIf(missing === undefined)("a secured cluster", () => {
     expect(await shell(`echo ${next} | ${KCAT} -P -t notes; ${KCAT} -G audit -e notes`)).toBe(`${next}\n`);
     expect(await deployment().status()).toMatchObject({ healthy: true });
     expect(await recover()).toMatchObject({ kind: "nothing", changed: false });
+    expect((await deployment().status()).retentionSuspended).toContain("orders");
+    await deployment().succeed("retention", "confirm", "-f", "cluster.yaml", "--yes");
+    expect(await deployment().status()).not.toHaveProperty("retentionSuspended");
   }
 
   test("is left alone while it is healthy", async () => {
@@ -118,5 +121,54 @@ describe.runIf(missing === undefined)("a secured cluster", () => {
     expect(await recover("--lost", "2,3")).toMatchObject({ kind: "survivor", changed: true });
     await expectEveryRecord("fourth");
     await site.expectNoChange();
+  });
+});
+
+describe.runIf(missing === undefined)("a broker whose unit names a JAAS file", () => {
+  const [ADDRESS] = ADDRESSES;
+  const deployment = Deployment.forSuite([ADDRESS]);
+  const MODULE = "org.apache.zookeeper.server.auth.DigestLoginModule required";
+  const OPTIONS = "-Dunused=1 -Djava.security.auth.login.config=/etc/jaas.conf";
+
+  test("is backed up with its login to ZooKeeper", async () => {
+    const site = deployment();
+    const server = site.server(1);
+    await server.write(
+      "/etc/jaas.conf",
+      `Server { ${MODULE} user_broker="example"; };
+      Client { ${MODULE} username="broker" password="example"; };`,
+    );
+    await server.write("/etc/kafka.env", `KAFKA_OPTS="${OPTIONS}"\n`);
+    await server.succeed("chmod 600 /etc/kafka.env; mkdir /etc/systemd/system/kafka.service.d");
+    await server.write("/etc/systemd/system/kafka.service.d/jaas.conf", "[Service]\nEnvironmentFile=/etc/kafka.env\n");
+    await site.init();
+    site.edit((file) => {
+      file.hosts.splice(1);
+      file.settings["zookeeper.set.acl"] = true;
+      file.environment = { zookeeper: { KAFKA_OPTS: OPTIONS } };
+    });
+    await site.deploy();
+    writeFileSync(join(site.path, "password"), "shop-password\n");
+    await site.succeed("users", "create", "shop", "--password-file", "password", "--bootstrap", ADDRESS);
+    await site.succeed("topics", "create", "notes", "--bootstrap", ADDRESS);
+    await server.succeed("echo first | odradek produce notes");
+    await site.succeed("backup", "backup", "-f", "cluster.yaml");
+  });
+
+  test("is recovered with that login, on the server and over ssh", async () => {
+    const site = deployment();
+    const server = site.server(1);
+    await server.succeed(`systemctl stop kafka zookeeper
+      for path in $(sed -nE 's/^data(Log)?Dir=//p' /opt/kafka/config/zookeeper.properties); do rm -rf "$path/version-2"; done`);
+    expect(JSON.parse(await server.succeed("odradek recover --plan --json"))).toMatchObject({ kind: "rebuild" });
+
+    const { code, stdout, stderr } = await site.odradek(...RECOVER, "--backup", "backup", "--yes", "--json");
+    expect({ code, stderr }).toMatchObject({ code: 0 });
+    expect(JSON.parse(stdout)).toMatchObject({ kind: "rebuild", changed: true });
+    expect(stderr).toContain(`node 1 (${ADDRESS}): read (1 of 1)`);
+    expect(await server.succeed("odradek consume notes --from-beginning --max 1")).toContain("first");
+    const acl = await server.succeed(`KAFKA_OPTS='${OPTIONS}' odradek zk getAcl /config/users/shop`);
+    expect(acl).toMatch(/sasl.*broker/);
+    expect(acl).not.toContain("world");
   });
 });
