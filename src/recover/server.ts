@@ -39,9 +39,14 @@ export async function surveyServer(host: Host, { broker, member }: Server): Prom
       histories: await readHistories(host, member),
     };
   }
-  const isOnlyMemberDown = report.member?.isRunning === false && report.member.voters.length === 1;
-  if (broker !== undefined && !isOnlyMemberDown) report.live = await readLive(host, broker);
+  if (broker !== undefined && mayHaveQuorum(report)) report.live = await readLive(host, broker);
   return report;
+}
+
+/** False saves the wait for a single member that is stopped. Apache's holds no lock, so it always looks stopped. */
+function mayHaveQuorum({ broker, member }: Report): boolean {
+  if (member === undefined || member.voters.length > 1) return true;
+  return member.isRunning || broker?.isRunning === true;
 }
 
 /** The directories in which an order writes. */
