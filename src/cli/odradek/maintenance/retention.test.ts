@@ -40,12 +40,12 @@ function toolsFor(brokers: SimulatedBrokers) {
   };
   return {
     odradek,
-    create(topic: string, configs: object, broker = 1) {
+    create: (topic: string, configs: object, broker = 1) => {
       const options = Object.entries(configs).map(([key, value]) => ` --config ${key}=${value}`);
       return odradek(`topics create ${topic} --replica-assignment ${broker}${options.join("")}`);
     },
     /** Each record fills a segment. */
-    async produce(name: string, timestamps: number[], value: Buffer | null = Buffer.alloc(1)) {
+    produce: async (name: string, timestamps: number[], value: Buffer | null = Buffer.alloc(1)) => {
       for (const timestamp of timestamps) {
         const records = [buildBatch([{ key: Buffer.alloc(600, value === null ? "gone" : "kept"), value, timestamp }])];
         const topicData = [{ name, partitionData: [{ index: 0, records }] }];
@@ -53,12 +53,12 @@ function toolsFor(brokers: SimulatedBrokers) {
         expect(outcomeOf(await brokers.send(1, apis.produce, 8, request))).toBe(name);
       }
     },
-    async recordsAfterCleaning() {
+    recordsAfterCleaning: async () => {
       await world.run({ forMs: 40_000 });
       const replicas = await world.settle(replicasOn(brokers.client(), 1));
       return Object.fromEntries(replicas.map(({ topic, bytes }) => [topic, Math.floor(bytes / 660)]));
     },
-    async inspect(command: typeof status) {
+    inspect: async (command: typeof status) => {
       const io = new PrintedIo(host);
       const options = { bootstrap: "kafka1:9092", dir: "/nowhere", timeout: 2000 };
       return { code: await world.settle(command(options, io)), stdout: io.stdout };
