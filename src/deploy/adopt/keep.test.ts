@@ -118,6 +118,14 @@ test.each(["security: true", "engine: apache\ntarball: k.tgz\nkraft: true"])(
   },
 );
 
+test("names an added JAAS file only if the broker runs, since its start script may have the option", () => {
+  const file = fileWith(`environment.kafka.KAFKA_OPTS: ${JAAS_OPTION}`);
+  const facts = byHand(undefined, launchWith({}));
+  const { units } = serverFacts(BARE, "b", BARE.nodes[1]);
+  const stopped = { ...facts.b, units: { ...units, kafka: { ...units.kafka, state: "failed" } } };
+  expect(deploy(file, { ...facts, b: stopped }).risks).toMatchObject([{ to: "/etc/jaas.conf", nodes: [0, 2] }]);
+});
+
 describe("a new server", () => {
   const [ADDED, REPLACED] = [fileWith("", "0=a 1=b 2=c 3=d"), fileWith("", "0=a 1=b 2=d")];
 

@@ -244,8 +244,10 @@ function optionRisks({ service, content }: NodeFile, existing: Buffer, facts: Se
     });
 }
 
-function accessOptions(environment: Environment): Map<string, string | undefined> {
-  const options = new Map([["JAAS file", jaasPathIn(environment)]]);
+function accessOptions(environment: Environment): Map<string, string> {
+  const options = new Map<string, string>();
+  const jaasPath = jaasPathIn(environment);
+  if (jaasPath !== undefined) options.set("JAAS file", jaasPath);
   for (const { name, value } of systemProperties(environment)) {
     const [, key] = /^(?:zookeeper|javax\.net)\.(.*)/.exec(name) ?? [];
     if (key !== undefined && accessEffect(key) !== undefined) options.set(`-D${name}`, value);
