@@ -60,6 +60,8 @@ export async function replaceHistory(host: Host, config: MemberConfig, metadata:
   if (base !== undefined && tree.lastZxid !== base.zxid)
     throw refusal(`${config.dataDir}/${base.name} has changed since the plan was made. Run the command again`);
   writeMetadata(tree, metadata, Math.floor(host.clock.wallMs()));
+  // A later run compares with this copy, to tell what the operator has changed since.
+  await writeHistory(host, `${config.dataDir}/${copyName("after", host.clock.wallMs())}`, tree, metadata.recoveredFrom);
   await install(host, config, tree, metadata.recoveredFrom);
 }
 
@@ -82,14 +84,23 @@ async function install(
   assert(counterOf(tree.lastZxid) === 0, "a recovered history begins an epoch, so that others get it as a snapshot");
   const { disk, clock } = host;
   const staged = `${config.dataDir}/${copyName("recovered", clock.wallMs())}`;
-  await makeDirectoryDurably(disk, staged);
-  const epochs = await EpochFiles.load(disk, staged, tree.lastZxid);
-  if (recoveredFrom !== undefined) await epochs.markRecovered(zxid(recoveredFrom));
-  await writeSnapshot(host, staged, tree, () => true);
+  await writeHistory(host, staged, tree, recoveredFrom);
   await setHistoryAside(host, config);
   await disk.rename(staged, `${config.dataDir}/${VERSION_DIRECTORY}`);
   await disk.syncDirectory(config.dataDir);
   await makeDirectoryDurably(disk, `${config.dataLogDir}/${VERSION_DIRECTORY}`);
+}
+
+async function writeHistory(
+  host: Host,
+  directory: string,
+  tree: DataTree,
+  recoveredFrom: number | undefined,
+): Promise<void> {
+  await makeDirectoryDurably(host.disk, directory);
+  const epochs = await EpochFiles.load(host.disk, directory, tree.lastZxid);
+  if (recoveredFrom !== undefined) await epochs.markRecovered(zxid(recoveredFrom));
+  await writeSnapshot(host, directory, tree, () => true);
 }
 
 /** The snapshots go first, because a member refuses to start on logs alone. */

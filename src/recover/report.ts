@@ -61,13 +61,10 @@ const broker = z.object({
 
 const partitionState = { ...at, replicas: ids, isr: ids, leaderEpoch: z.int() };
 
-/** When a broker or a tool last wrote a znode; 0 if a recovery did. */
-const changedMs = z.number();
-
 const access = z.object({
-  acls: z.array(z.object({ acl: aclSchema, changedMs })),
+  acls: z.array(aclSchema),
   /** Users, clients and addresses with their quotas. A digest stands in for each SCRAM credential. */
-  entities: z.array(z.object({ type: z.enum(configEntityTypes), name: z.string(), config: settings, changedMs })),
+  entities: z.array(z.object({ type: z.enum(configEntityTypes), name: z.string(), config: settings })),
 });
 
 const recovery = z.object({
@@ -82,7 +79,6 @@ const storedTopic = z.object({
   name: z.string(),
   created: z.optional(creation),
   configs: z.optional(settings),
-  changedMs: z.optional(changedMs),
 });
 
 /** Kafka's znodes under one chroot. */

@@ -246,7 +246,7 @@ export class TargetConfigs {
     const notice = (text: string): void => this.#transfer.notice(`Topic ${copy.name}: ${text}`);
     const inSyncMin = Number(effective["min.insync.replicas"]);
     if (inSyncMin > replicas)
-      notice(`min.insync.replicas=${inSyncMin} exceeds its ${replicas} replicas, so writes with acks=all will fail.`);
+      notice(`min.insync.replicas=${inSyncMin} exceeds its ${replicas} replicas, so Apache's brokers refuse acks=all.`);
     if (effective["cleanup.policy"]?.includes("delete") !== true) return;
     const [ms, bytes] = [Number(effective["retention.ms"]), Number(effective["retention.bytes"])];
     const nowMs = this.#transfer.admin.client.host.clock.wallMs();

@@ -1,9 +1,9 @@
 import { aclKey, isPlaceholder, PLACEHOLDER_PRINCIPAL } from "../../backup/access-keys.ts";
-import { CLUSTER_NAME, entryKey, patternKey, WILDCARD, type Acl } from "../../kafka/protocol/acls.ts";
-import { grouped } from "../elections.ts";
+import { CLUSTER_NAME, WILDCARD, type Acl } from "../../kafka/protocol/acls.ts";
 import type { PlanText } from "../orders.ts";
-import { refusal, type BrokerReport } from "../report.ts";
-import { combine, isCompared, precedenceOf, type Comparison, type Values } from "./newest.ts";
+import { refusal, type BrokerReport, type Metadata } from "../report.ts";
+import { isHeldByMajority } from "./diagnosis.ts";
+import { isBackupNewer, isCompared, mergeNewerBackup, type Comparison, type Values } from "./newest.ts";
 import { lineIf, listing } from "./text.ts";
 
 /** Gives every resource its newest ACLs, and restricts those whose ACLs may be missing. */
@@ -16,7 +16,7 @@ interface AclsPlan extends PlanText {
 /** `unknownTopics` are those that neither ZooKeeper's data nor the backup has. */
 export function planAcls(comparison: Comparison, unknownTopics: readonly string[]): AclsPlan {
   const { metadata, hasMetadata, backup, survivors } = comparison;
-  const stored = metadata?.access?.acls.map(({ acl }) => acl) ?? [];
+  const stored = metadata?.access?.acls ?? [];
   const copied = backup?.manifest.acls ?? [];
   const newest = newestAcls(comparison);
   if (!hasMetadata && newest.length === 0) requireSuperUsers(survivors);
@@ -51,30 +51,29 @@ export function planAcls(comparison: Comparison, unknownTopics: readonly string[
   };
 }
 
+/** Without the placeholders of an earlier run, which are planned again. */
 function newestAcls(comparison: Comparison): Acl[] {
-  const { metadata, backup } = comparison;
-  const stored = grouped(metadata?.access?.acls ?? [], ({ acl }) => patternKey(acl));
-  const copied = grouped(backup?.manifest.acls ?? [], patternKey);
-  const byEntry = (acls: readonly Acl[] = []): Values<Acl> =>
-    Object.fromEntries(acls.map((acl) => [entryKey(acl), acl]));
-  return [...new Set([...stored.keys(), ...copied.keys()])].flatMap((resource) => {
-    const own = stored.get(resource) ?? [];
-    const precedence = precedenceOf(comparison, backup?.manifest.readMs.acls, own[0]?.changedMs);
-    // The placeholders of an earlier run are planned again.
-    const real = own.map(({ acl }) => acl).filter((acl) => !isPlaceholder(acl));
-    return Object.values(combine(precedence, byEntry(real), byEntry(copied.get(resource))));
-  });
+  const { metadata, baseline, backup } = comparison;
+  const byKey = (acls: readonly Acl[]): Values<Acl> => Object.fromEntries(acls.map((acl) => [aclKey(acl), acl]));
+  const realAcls = (of: Metadata | undefined): Acl[] => of?.access?.acls.filter((acl) => !isPlaceholder(acl)) ?? [];
+  if (!isBackupNewer(comparison, backup?.manifest.readMs.acls)) return realAcls(metadata);
+  const copied = byKey(backup?.manifest.acls ?? []);
+  return Object.values(
+    mergeNewerBackup({ baseline: byKey(realAcls(baseline)), stored: byKey(realAcls(metadata)), copied }),
+  );
 }
 
 function placeholdersFor(comparison: Comparison, unknownTopics: readonly string[], newest: readonly Acl[]): Acl[] {
   const { survivors, backup, metadata, cluster } = comparison;
   const isOpenWithoutAcl = survivors.some(({ settings }) => settings.authorizer?.allowsWithoutAcl === true);
   if (!isOpenWithoutAcl) return [];
-  const hasOperatorRemovedThem =
-    cluster === "running" && metadata?.access?.acls.some(({ acl }) => isPlaceholder(acl)) !== true;
-  if (hasOperatorRemovedThem) return [];
-  const isBackupNewest = precedenceOf(comparison, backup?.manifest.readMs.acls) === "backup";
-  if (isBackupNewest && newest.length > 0)
+  // A majority of the members has every change that the ensemble has committed.
+  const hasAllAcls = cluster === "running" || isHeldByMajority(comparison);
+  const hasEarlierPlaceholders = metadata?.access?.acls.some(isPlaceholder) === true;
+  if (hasAllAcls && !hasEarlierPlaceholders) return [];
+  const copiedMs = backup?.manifest.readMs.acls;
+  const hasBackupReadAcls = copiedMs !== undefined || newest.length > 0;
+  if (hasBackupReadAcls && isBackupNewer(comparison, copiedMs))
     return without(
       unknownTopics.map((name) => placeholder("Topic", name)),
       newest,

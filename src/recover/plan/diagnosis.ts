@@ -26,10 +26,20 @@ export function diagnose(inventory: Inventory): Diagnosis {
   const target = requireTarget(base, ranked);
   const { voters } = target.member;
   requireAccounted(inventory, voters, metadata?.partitions.flatMap(({ replicas }) => replicas) ?? []);
-  const hasMajority = 2 * holdersOfMetadata(inventory, voters).length > voters.length;
-  const hasLostNothing = hasMajority && inventory.withoutData.length === 0;
+  const hasLostNothing = isHeldByMajority(inventory) && !hasLostBroker(inventory);
   if (hasLostNothing && isInOrder) return { kind: "stopped", target };
   return { kind: "broken", target };
+}
+
+export function isHeldByMajority(inventory: Inventory): boolean {
+  const voters = inventory.base?.member.voters ?? [];
+  return 2 * holdersOfMetadata(inventory, voters).length > voters.length;
+}
+
+/** An id that only the operator's --lost mentions has no replicas to recover. */
+function hasLostBroker({ withoutData, starting, metadata }: Inventory): boolean {
+  const assigned = new Set(metadata?.partitions.flatMap(({ replicas }) => replicas));
+  return withoutData.some((id) => starting.includes(id) || assigned.has(id));
 }
 
 /** The voters whose own history has the cluster, and is not contradicted by a broker's disk. */

@@ -5,7 +5,7 @@ import { configEntityOf, withQuotaChanges } from "../../kafka/znodes/quotas.ts";
 import { userEntity } from "../../kafka/znodes/users.ts";
 import type { ConfigChange, PlanText } from "../orders.ts";
 import { digestOf } from "../report.ts";
-import { combine, isCompared, precedenceOf, type Comparison, type Values } from "./newest.ts";
+import { isBackupNewer, isCompared, mergeNewerBackup, type Comparison, type Values } from "./newest.ts";
 import { listing } from "./text.ts";
 
 /** Gives every user, client and address its newest passwords and quotas, which share one znode. */
@@ -14,7 +14,7 @@ interface Entity {
   readonly entity: ConfigEntity;
   /** With digests in place of the credentials. */
   stored: Values;
-  changedMs: number;
+  baseline: Values;
   copiedQuotas: Values;
   /** Undefined if the backup lists the user, but could not read the password. */
   copiedCredentials: Values | undefined;
@@ -74,19 +74,20 @@ export function planEntities(comparison: Comparison): EntitiesPlan {
 
 /** With digests in place of the credentials. */
 function newestConfig(comparison: Comparison, one: Entity): Values {
-  const { stored, changedMs, copiedQuotas, ownCredentials } = one;
+  const { stored, copiedQuotas, ownCredentials } = one;
   const readMs = comparison.backup?.manifest.readMs;
-  const quotas = combine(
-    precedenceOf(comparison, readMs?.quotas, changedMs),
-    only(stored, (key) => !isScram(key)),
-    copiedQuotas,
+  const quotas = newestPart(
+    one,
+    (key) => !isScram(key),
+    isBackupNewer(comparison, readMs?.quotas) ? copiedQuotas : undefined,
   );
   // A broker that runs has proved its stored login.
   const own = comparison.cluster === "running" ? only(stored, (key) => key in ownCredentials) : digests(ownCredentials);
   return { ...quotas, ...newestCredentials(comparison, one), ...own };
 }
 
-function newestCredentials(comparison: Comparison, { stored, changedMs, copiedCredentials }: Entity): Values {
+function newestCredentials(comparison: Comparison, one: Entity): Values {
+  const { stored, copiedCredentials } = one;
   const readMs = comparison.backup?.manifest.readMs;
   const own = only(stored, isScram);
   if (copiedCredentials === undefined) return own;
@@ -94,21 +95,29 @@ function newestCredentials(comparison: Comparison, { stored, changedMs, copiedCr
   // Every run of a backup lists the users, but only one with access to ZooKeeper reads their passwords.
   const haveBothTheUser = Object.keys(own).length > 0 && Object.keys(copied).length > 0;
   const copiedMs = haveBothTheUser ? readMs?.passwords : readMs?.users;
-  return combine(precedenceOf(comparison, copiedMs, changedMs), own, copied);
+  return newestPart(one, isScram, isBackupNewer(comparison, copiedMs) ? copied : undefined);
 }
 
-function gatherEntities({ metadata, backup, survivors }: Comparison): Entity[] {
+/** `copied` is undefined if ZooKeeper's data is newer. */
+function newestPart(
+  { stored, baseline }: Entity,
+  isInPart: (key: string) => boolean,
+  copied: Values | undefined,
+): Values {
+  if (copied === undefined) return only(stored, isInPart);
+  return mergeNewerBackup({ baseline: only(baseline, isInPart), stored: only(stored, isInPart), copied });
+}
+
+function gatherEntities({ metadata, baseline, backup, survivors }: Comparison): Entity[] {
   const entities = new Map<string, Entity>();
   const entryOf = ({ type, name }: ConfigEntity): Entity => {
-    const empty = { stored: {}, changedMs: 0, copiedQuotas: {}, copiedCredentials: {}, ownCredentials: {} };
+    const empty = { stored: {}, baseline: {}, copiedQuotas: {}, copiedCredentials: {}, ownCredentials: {} };
     const entry = entities.get(paths.config(type, name)) ?? { entity: { type, name }, ...empty };
     entities.set(paths.config(type, name), entry);
     return entry;
   };
-  for (const stored of metadata?.access?.entities ?? []) {
-    entryOf(stored).stored = stored.config;
-    entryOf(stored).changedMs = stored.changedMs;
-  }
+  for (const one of metadata?.access?.entities ?? []) entryOf(one).stored = one.config;
+  for (const one of baseline?.access?.entities ?? []) entryOf(one).baseline = one.config;
   for (const { entity, values } of backup?.manifest.quotas ?? [])
     entryOf(configEntityOf(entity)).copiedQuotas = Object.fromEntries(
       withQuotaChanges(new Map(), new Map(Object.entries(values))),

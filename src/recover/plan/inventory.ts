@@ -1,5 +1,6 @@
 import { isGivenUp } from "../../kafka/znodes/recovery.ts";
 import { must } from "../../lib/assert.ts";
+import { counterOf, zxid } from "../../zookeeper/protocol/ids.ts";
 import { ascending } from "../elections.ts";
 import type { Situation } from "../orders.ts";
 import type { BrokerReport, BrokerSettings, Metadata, StoredLog } from "../report.ts";
@@ -85,6 +86,15 @@ export function recentRecovery({ metadata, wallMs }: Inventory): Metadata["recov
   const recovery = metadata?.recovery;
   if (recovery === undefined) return undefined;
   return wallMs - recovery.recoveredMs < RECENT_RECOVERY_MS ? recovery : undefined;
+}
+
+/** ZooKeeper's data as the last recovery wrote it. Only the member on which it was written has a copy. */
+export function asRecovered({ ranked, metadata }: Inventory): Metadata | undefined {
+  const { recoveredMs } = must(metadata?.recovery, "record of a recovery");
+  const withoutTransactions = ranked.filter(({ history }) => counterOf(zxid(history.zxid)) === 0);
+  const descendants = withoutTransactions.filter((one) => one.metadata?.recovery?.recoveredMs === recoveredMs);
+  const [first] = descendants.toSorted((a, b) => a.history.zxid - b.history.zxid);
+  return first?.metadata?.access === undefined ? undefined : first.metadata;
 }
 
 /** Logs without a meta.properties are taken for this cluster's. */

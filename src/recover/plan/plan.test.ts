@@ -14,6 +14,7 @@ const OFFSETS = {
   replicationFactor: 1,
   configs: { "cleanup.policy": "compact" },
 };
+const WITH_EMPTY_BROKER = { lost: [], roster: [1, 2, 3] };
 const DEFAULTS = { "cleanup.policy": "delete", "retention.ms": "1000", "retention.bytes": "-1" };
 
 function node(id: number, logs: Partial<StoredLog>[], settings: Partial<BrokerSettings> = {}): Report {
@@ -111,7 +112,7 @@ test.each<[string, number, Partial<StoredLog>, Partial<StoredLog>, Partial<Metad
   ["it is empty", 2, { epoch: -1, offset: 0 }, {}],
   ["its disk is an older copy", 2, {}, { epoch: 4, offset: 20 }, { generations: { 1: 8, 2: 7 } }],
 ])("if broker 1 is in sync and %s, broker %i leads", (_, leader, first, second, more) => {
-  expect(plan([keeper([first], more), node(2, [second])], { lost: [3] }).elections).toMatchObject([{ leader }]);
+  expect(plan([keeper([first], more), node(2, [second])], WITH_EMPTY_BROKER).elections).toMatchObject([{ leader }]);
 });
 
 test("the plan names committed records that an election overrules, and what the backup lacks", () => {
@@ -146,8 +147,12 @@ test.each([
   ["looks up to date", { topics: STALE.topics }],
 ])("the retention in a history that %s is suspended", (_, metadata) => {
   const reports = [keeper([{}], metadata), node(2, [{}])];
-  expect(plan(reports, { lost: [3] }).at("/config/topics/t").config).toEqual(suspendRetention(STALE.topics[0].configs));
-  expect(planRecovery({ reports, lost: [3], wallMs: 1 }).advice.join()).toContain("odradek retention confirm");
+  expect(plan(reports, WITH_EMPTY_BROKER).at("/config/topics/t").config).toEqual(
+    suspendRetention(STALE.topics[0].configs),
+  );
+  expect(planRecovery({ reports, ...WITH_EMPTY_BROKER, wallMs: 1 }).advice.join()).toContain(
+    "odradek retention confirm",
+  );
 });
 
 const readBy = (user: string, name = "t") =>
@@ -172,11 +177,10 @@ const storedUser = (name: string) => ({
   type: "users",
   name,
   config: { "SCRAM-SHA-256": digestOf("old") },
-  changedMs: 0,
 });
 const WITH_ACCESS = {
   topics: STALE.topics,
-  access: { acls: [{ acl: readBy("old"), changedMs: 0 }], entities: [storedUser("a"), storedUser("b")] },
+  access: { acls: [readBy("old")], entities: [storedUser("a"), storedUser("b")] },
 };
 
 test("a newer backup replaces the survivor's settings, and the plan names each disagreement", () => {
@@ -220,29 +224,66 @@ test("a new quota keeps a password that is newer than the backup's, which no rep
 const RECOVERED = { recoveredMs: 60, settingsMs: 0, givenUp: { 2: 7 }, notStarted: [] };
 const LIVE = { clusterId: "c", brokers: [1, 2], stuck: [] };
 
-test("a second run adds a backup to the running cluster, and keeps what the operator has set meanwhile", () => {
-  const metadata = {
-    activeMs: 80,
-    recovery: RECOVERED,
-    topics: [{ name: "t", created: "2@2", configs: { ...LOST_CONFIGS, "retention.ms": "7" }, changedMs: 80 }],
-    access: {
-      acls: [
-        { acl: readBy("later"), changedMs: 80 },
-        { acl: readBy("odradek-recover", "*"), changedMs: 0 },
-      ],
-      entities: [],
-    },
+/** A cluster that a recovery left as `written`, and that now runs as `now`. */
+function sinceRecovery(written: object, now: object): Report {
+  const report = { ...keeper([{}], { activeMs: 80, recovery: RECOVERED, ...now }), live: LIVE };
+  const [copy] = keeper([], { generations: {}, recovery: RECOVERED, ...written }).member!.histories;
+  report.member!.histories.push({ ...copy, name: "version-2.after-60", zxid: 2 ** 32 });
+  return report;
+}
+
+const LATE = { lost: [2], backup: backupAt(51), backupAtRecovery: backupAt(51), wallMs: 99 };
+const withConfigs = (configs: object) => [{ name: "t", created: "2@2", configs }];
+
+test("a second run adds a backup to the running cluster once, and keeps what the operator has set meanwhile", () => {
+  const placeholder = readBy("odradek-recover", "*");
+  const written = { topics: withConfigs(LOST_CONFIGS), access: { acls: [placeholder], entities: [] } };
+  const now = {
+    topics: withConfigs({ ...resumeRetention(LOST_CONFIGS), "retention.ms": "7" }),
+    access: { acls: [readBy("later"), placeholder], entities: [] },
   };
-  const backup = backupAt(51);
-  const situation = { lost: [2], backup, backupAtRecovery: backup, wallMs: 99 };
-  const reports = [{ ...keeper([{}], metadata), live: LIVE }];
-  const [{ changes, recovery }] = planRecovery({ ...situation, reports }).orders;
-  expect(changes).toMatchObject({ addedAcls: [readBy("new")], removedAcls: [readBy("odradek-recover", "*")] });
+  const reports = [sinceRecovery(written, now)];
+  const [{ changes, recovery }] = planRecovery({ ...LATE, reports }).orders;
+  expect(changes).toMatchObject({ addedAcls: [readBy("new")], removedAcls: [placeholder] });
   expect(changes.configs[0].values).toEqual(suspendRetention({ "retention.ms": "7" }));
 
-  const afterwards = [{ ...keeper([{}], { ...metadata, recovery: { ...RECOVERED, ...recovery } }), live: LIVE }];
-  expect(planRecovery({ ...situation, reports: afterwards }).kind).toBe("nothing");
-  expect(planRecovery({ ...situation, reports, lost: [], wallMs: 1e12 }).kind).toBe("nothing");
+  const afterwards = sinceRecovery(written, { ...now, recovery: { ...RECOVERED, ...recovery } });
+  expect(planRecovery({ ...LATE, reports: [afterwards] }).kind).toBe("nothing");
+  expect(planRecovery({ ...LATE, reports, lost: [], wallMs: 1e12 }).kind).toBe("nothing");
+  reports[0].member!.histories.pop();
+  expect(() => planRecovery({ ...LATE, reports })).toThrow("--metadata-only --until");
+});
+
+test("a late backup undoes no revocation, and replaces the stale values beside those that the operator has changed", () => {
+  const written = {
+    topics: withConfigs(suspendRetention({ "retention.ms": "5" })),
+    access: { acls: [readBy("old"), readBy("new")], entities: [storedUser("a")] },
+  };
+  const now = {
+    topics: withConfigs({ "retention.ms": "5", "segment.ms": "9" }),
+    access: { acls: [readBy("old")], entities: [] },
+  };
+  const [{ changes }] = planRecovery({ ...LATE, reports: [sinceRecovery(written, now)] }).orders;
+  expect(changes).toMatchObject({ addedAcls: [], removedAcls: [readBy("old")] });
+  expect(changes.configs.map(({ values }) => values)).toEqual([
+    suspendRetention({ "retention.ms": "-1", "segment.ms": "9" }),
+    { producer_byte_rate: "5" },
+  ]);
+});
+
+test("a mistyped --lost changes nothing in a healthy cluster", () => {
+  expect(planRecovery({ reports: [keeper([{}]), node(2, [{}])], lost: [7], wallMs: 1 }).orders).toEqual([]);
+});
+
+test("an open cluster stays open if a majority has its ACLs, or a newer backup found none", () => {
+  const open = node(2, [{}], { authorizer: { allowsWithoutAcl: true, isSuperUser: true } });
+  const closes = (metadata: object, more = {}) =>
+    plan([keeper([{}], metadata), open], { ...WITH_EMPTY_BROKER, ...more }).znodes.some(({ path }) =>
+      path.includes("acl"),
+    );
+  const backup = backupAt(51);
+  backup.manifest.acls = [];
+  expect([closes({}), closes(STALE, { backup }), closes(STALE)]).toEqual([false, false, true]);
 });
 
 test("with a cluster file, a recovery is unfinished until every broker has started", () => {

@@ -3,7 +3,7 @@ import { nameOf } from "../elections.ts";
 import type { Backup, Order, Plan, Situation } from "../orders.ts";
 import { refusal } from "../report.ts";
 import { diagnose } from "./diagnosis.ts";
-import { recentRecovery, takeInventory, type Inventory } from "./inventory.ts";
+import { asRecovered, recentRecovery, takeInventory, type Inventory } from "./inventory.ts";
 import { planMetadata } from "./metadata.ts";
 import { planSettings } from "./settings.ts";
 import { unlistedLogs, type Source } from "./source.ts";
@@ -30,7 +30,7 @@ export function recentRecoveryMs(situation: Situation): number | undefined {
 
 function planFor(inventory: Inventory): Plan {
   const diagnosis = diagnose(inventory);
-  const lateBackup = backupThatRecoveryLacked(inventory);
+  const lateBackup = diagnosis.kind === "broken" ? undefined : backupThatRecoveryLacked(inventory);
   const { backup } = inventory;
   switch (diagnosis.kind) {
     case "running": {
@@ -51,18 +51,20 @@ function backupThatRecoveryLacked(inventory: Inventory): Backup | undefined {
   const { backupAtRecovery: backup } = inventory;
   const recovery = recentRecovery(inventory);
   if (backup === undefined || recovery === undefined) return undefined;
-  return backup.manifest.startedMs > recovery.settingsMs ? backup : undefined;
+  if (backup.manifest.startedMs <= recovery.settingsMs) return undefined;
+  const canCompare = inventory.metadata?.access !== undefined && asRecovered(inventory) !== undefined;
+  if (canCompare) return backup;
+  throw refusal(
+    "the last recovery did not have this backup, but what you have changed since cannot be told here. Run the command on " +
+      "the server whose dataDir has version-2.after-TIME. Otherwise leave out --backup, and add the backup's settings with " +
+      restoreCommand(backup, `--metadata-only --until ${timeText(recovery.recoveredMs)}`),
+  );
 }
 
 /** Adds the backup's settings to a cluster that runs again. */
 function withLateBackup(plan: Plan, inventory: Inventory, backup: Backup): Plan {
-  const { reports, clusterId, metadata } = inventory;
+  const { reports, clusterId } = inventory;
   const { recoveredMs, givenUp } = must(recentRecovery(inventory), "recent recovery");
-  if (metadata?.access === undefined)
-    throw refusal(
-      "the cluster's ACLs and users are too many to compare with the backup's, or one is malformed. Run " +
-        restoreCommand(backup, `--metadata-only --until ${timeText(recoveredMs)}`),
-    );
   const withBackup = { ...inventory, backup };
   const existing = findTopics(withBackup).filter(({ isRebuilt }) => !isRebuilt);
   const settings = planSettings(withBackup, existing, "running");

@@ -6,7 +6,7 @@ import { grouped } from "../elections.ts";
 import type { NewZnode, PlanText, SettingChanges } from "../orders.ts";
 import { planAcls, without } from "./acls.ts";
 import { planEntities } from "./entities.ts";
-import { recentRecovery, type Inventory } from "./inventory.ts";
+import { asRecovered, recentRecovery, type Inventory } from "./inventory.ts";
 import { isCompared, type Comparison } from "./newest.ts";
 import { joinTexts, lineIf, timeText } from "./text.ts";
 import { planTopicConfigs } from "./topic-configs.ts";
@@ -25,7 +25,7 @@ export function planSettings(
   topics: readonly FoundTopic[],
   cluster: Comparison["cluster"],
 ): SettingsPlan {
-  const comparison = { ...inventory, cluster, storedMs: storedAsOf(inventory) };
+  const comparison = { ...inventory, cluster, ...baselineOf(inventory) };
   const configs = planTopicConfigs(comparison, topics);
   const entities = planEntities(comparison);
   const acls = planAcls(comparison, configs.unknown);
@@ -44,7 +44,7 @@ export function planSettings(
 /** The changes as whole znodes, which servers of every release can write. */
 export function settingZnodes(inventory: Inventory, { configs, addedAcls, removedAcls }: SettingChanges): NewZnode[] {
   const keepsExisting = !isCompared(inventory);
-  const stored = inventory.metadata?.access?.acls.map(({ acl }) => acl) ?? [];
+  const stored = inventory.metadata?.access?.acls ?? [];
   const remaining = grouped([...without(stored, removedAcls), ...addedAcls], patternKey);
   return [
     ...configs.map(({ entity, values, keptKeys }) => ({
@@ -61,18 +61,20 @@ export function settingZnodes(inventory: Inventory, { configs, addedAcls, remove
   ];
 }
 
-function storedAsOf(inventory: Inventory): number {
+function baselineOf(inventory: Inventory): Pick<Comparison, "storedMs" | "baseline"> {
   const { metadata, hasMetadata, backup } = inventory;
-  if (!hasMetadata) return 0;
-  const recovery = recentRecovery(inventory);
+  if (!hasMetadata) return { storedMs: 0, baseline: metadata };
   const activeMs = metadata?.activeMs ?? 0;
-  if (recovery === undefined) return activeMs;
-  // That brokers have run since a recovery does not bring back what the recovery lacked.
-  const backupMs = backup?.manifest.startedMs ?? Infinity;
-  const didRecoveryLackBackup = backupMs > recovery.settingsMs && backupMs <= recovery.recoveredMs;
-  if (backup === undefined || didRecoveryLackBackup) return recovery.settingsMs;
+  const present = { storedMs: activeMs, baseline: metadata };
+  const recovery = recentRecovery(inventory);
+  if (recovery === undefined) return present;
   const hasRun = activeMs > recovery.recoveredMs;
-  return hasRun ? activeMs : recovery.settingsMs;
+  if (!hasRun) return { storedMs: recovery.settingsMs, baseline: metadata };
+  // That brokers have run since a recovery does not bring back what the recovery lacked.
+  const backupMs = backup?.manifest.startedMs ?? 0;
+  const didRecoveryLackBackup = backupMs > recovery.settingsMs && backupMs <= recovery.recoveredMs;
+  const baseline = didRecoveryLackBackup ? asRecovered(inventory) : undefined;
+  return baseline === undefined ? present : { storedMs: recovery.settingsMs, baseline };
 }
 
 function unknownChanges(comparison: Comparison, asOfMs: number): string[] {

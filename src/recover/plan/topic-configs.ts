@@ -9,7 +9,7 @@ import {
 import { counted } from "../../lib/text/wording.ts";
 import type { ConfigChange, PlanText } from "../orders.ts";
 import type { BrokerSettings } from "../report.ts";
-import { combine, precedenceOf, type Comparison, type Values } from "./newest.ts";
+import { isBackupNewer, mergeNewerBackup, type Comparison, type Values } from "./newest.ts";
 import { lineIf, listing } from "./text.ts";
 import { isInternal, type FoundTopic } from "./topics.ts";
 
@@ -29,6 +29,7 @@ export function planTopicConfigs(comparison: Comparison, topics: readonly FoundT
   const unknown: FoundTopic[] = [];
   const fromBackup: string[] = [];
   const notFromBackup: string[] = [];
+  const baselines = new Map(comparison.baseline?.topics.map((one) => [one.name, one]));
   let suspended = 0;
   for (const topic of topics) {
     const { name } = topic;
@@ -39,13 +40,15 @@ export function planTopicConfigs(comparison: Comparison, topics: readonly FoundT
       if (topic.isRebuilt) write(internalConfigs(name, settings, copied));
       continue;
     }
-    const stored = storedConfigs(topic);
+    const stored = configsOf(topic.stored);
     if (copied === undefined && hasLostConfigs(stored)) {
       unknown.push(topic);
       if (cluster === "stopped") write(suspendUnknown(stored));
       continue;
     }
-    const newest = newestConfigs(comparison, topic, copied);
+    const baseline = topic.isRebuilt ? LOST_CONFIGS : configsOf(baselines.get(name));
+    const usesBackup = hasLostConfigs(baseline) || isBackupNewer(comparison, topic.copy?.seenMs);
+    const newest = newestConfigs(stored, baseline, usesBackup ? copied : undefined);
     const taken = differences(resumeRetention(stored), newest);
     const ignored = differences(newest, copied ?? newest);
     if (taken !== "") fromBackup.push(hasLostConfigs(stored) ? name : `${name} (${taken})`);
@@ -92,7 +95,7 @@ export function planTopicConfigs(comparison: Comparison, topics: readonly FoundT
   };
 }
 
-function storedConfigs({ stored }: FoundTopic): Values {
+function configsOf(stored: FoundTopic["stored"]): Values {
   if (stored === undefined) return LOST_CONFIGS;
   return stored.configs ?? {};
 }
@@ -103,16 +106,11 @@ function suspendUnknown(stored: Values): Values {
 }
 
 /** With the real values in place of suspended ones. */
-function newestConfigs(comparison: Comparison, topic: FoundTopic, copied: Values | undefined): Values {
-  const stored = storedConfigs(topic);
+function newestConfigs(stored: Values, baseline: Values, copied: Values | undefined): Values {
   if (copied === undefined) return resumeRetention(stored);
-  const precedence = precedenceOf(comparison, topic.copy?.seenMs, topic.stored?.changedMs);
-  // Confirming lost configs leaves KEEP_ALL, which is still not what the topic had.
-  const wasConfirmedAsLost = precedence === "both" && isDeepStrictEqual(stored, KEEP_ALL);
-  if (wasConfirmedAsLost) return copied;
-  if (!hasLostConfigs(stored)) return combine(precedence, resumeRetention(stored), copied);
-  const setByOperator = Object.entries(stored).filter(([key, value]) => value !== LOST_CONFIGS[key]);
-  return combine("both", resumeRetention(Object.fromEntries(setByOperator)), copied);
+  // Whatever else a topic with lost configs has, the operator has set.
+  const before = hasLostConfigs(baseline) ? KEEP_ALL : resumeRetention(baseline);
+  return mergeNewerBackup({ baseline: before, stored: resumeRetention(stored), copied });
 }
 
 /** A default that the topic had then and would not have now is set on the topic itself. */

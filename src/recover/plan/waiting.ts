@@ -48,12 +48,19 @@ export function planWaiting(inventory: Inventory, live: LiveReport): Plan {
   const server = reports.findIndex(
     (report) => report.live?.clusterId === live.clusterId && report.broker?.clusterId !== undefined,
   );
+  const leadersOf = (isWanted: (one: StuckPartition) => boolean): string[] =>
+    leaderless.flatMap((one, index) => (isWanted(one) ? `${nameOf(one)} on broker ${elections[index]?.leader}` : []));
   const own = {
     steps: [
       ...listing(
         "Elect the most complete replica that is left",
         "partition",
-        elections.map((one) => `${nameOf(one)} on broker ${one.leader}`),
+        leadersOf((one) => one.ends.length > 0),
+      ),
+      ...listing(
+        "Start partitions without any replica again, empty",
+        "partition",
+        leadersOf((one) => one.ends.length === 0),
       ),
       ...listing("Let repairs go on without the lost replicas", "partition", [
         ...new Set(accepted.flatMap(({ partitions }) => partitions)),

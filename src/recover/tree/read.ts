@@ -101,7 +101,6 @@ function readCluster(znodes: ClusterZnodes): Metadata {
       name,
       created: znodes.creation(paths.topic(name)),
       configs: Object.fromEntries(znodes.read(paths.config("topics", name), decodeConfig) ?? []),
-      changedMs: znodes.changedMs(paths.config("topics", name)),
     })),
     partitions: topics.flatMap((topic) => readPartitions(znodes, topic)),
     deleting: znodes.children(paths.deleteTopics),
@@ -156,8 +155,7 @@ function readAcls(znodes: ClusterZnodes): StoredAccess["acls"] {
   const patterns = kinds.flatMap((kind) => znodes.children(aclTypePath(kind)).map((name) => ({ ...kind, name })));
   return patterns.flatMap((pattern) => {
     const entries = znodes.read(aclPath(pattern), decodeAcls) ?? [];
-    const changedMs = znodes.changedMs(aclPath(pattern));
-    return entries.map((entry) => ({ acl: aclOf(pattern, entry), changedMs }));
+    return entries.map((entry) => aclOf(pattern, entry));
   });
 }
 
@@ -173,6 +171,6 @@ function readEntities(znodes: ClusterZnodes): StoredAccess["entities"] {
     const path = paths.config(entity.type, entity.name);
     const stored = znodes.read(path, decodeConfig) ?? [];
     const config = Array.from(stored, ([key, value]) => [key, isScram(key) ? digestOf(value) : value] as const);
-    return { ...entity, config: Object.fromEntries(config), changedMs: znodes.changedMs(path) };
+    return { ...entity, config: Object.fromEntries(config) };
   });
 }

@@ -15,7 +15,7 @@ export interface NumberedFile {
 export const VERSION_DIRECTORY = "version-2";
 
 /** Names a directory beside VERSION_DIRECTORY that holds another history. Members ignore it. */
-export function copyName(why: "before" | "discarded" | "recovered", wallMs: number): string {
+export function copyName(why: "before" | "after" | "discarded" | "recovered", wallMs: number): string {
   return `${VERSION_DIRECTORY}.${why}-${new Date(wallMs).toISOString().replaceAll(/\W/g, "")}`;
 }
 
