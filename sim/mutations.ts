@@ -272,7 +272,8 @@ export const MUTATIONS: readonly Mutation[] = [
     file: "kafka/replication/produce.ts",
     find: "const minimum = ",
     replace:
-      "if (options.acks === 1 && partition.isLeader && records.length % 16 === 0) return { ...failedProduce(ErrorCode.NONE), baseOffset: partition.log.endOffset }; const minimum = ",
+      "if (options.acks === 1 && partition.isLeader && records.length % 16 === 0) return { " +
+      "...failedProduce(ErrorCode.NONE), baseOffset: partition.log.endOffset }; const minimum = ",
     by: "nodes",
   },
   {
@@ -280,7 +281,8 @@ export const MUTATIONS: readonly Mutation[] = [
     file: "kafka/replication/repair/plan.ts",
     find: "const isInSync = isr.includes(self.broker);",
     replace:
-      'const isInSync = isr.includes(self.broker); if (isInSync && self.offset === 0 && damage.isSalvaged) return { kind: "fill", peers: [], silent: [], mayLose, leads: true };',
+      "const isInSync = isr.includes(self.broker); if (isInSync && self.offset === 0 && " +
+      'damage.isSalvaged) return { kind: "fill", peers: [], silent: [], mayLose, leads: true };',
     by: "nodes",
   },
   {
@@ -604,7 +606,8 @@ export const MUTATIONS: readonly Mutation[] = [
     file: LEARNER,
     find: 'this.#effects.push({ kind: "append", transaction });',
     replace:
-      'this.#effects.push({ kind: "append", transaction }); if (this.serving) { this.#unacknowledged = []; this.#send({ kind: "ack", zxid }); }',
+      'this.#effects.push({ kind: "append", transaction }); ' +
+      'if (this.serving) { this.#unacknowledged = []; this.#send({ kind: "ack", zxid }); }',
     by: "ensemble",
   },
   {

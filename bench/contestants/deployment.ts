@@ -49,7 +49,9 @@ export function leftBehind(): string | undefined {
   const directories = readdirSync(DATA_ROOT).filter((name) => /^bench-(odradek|apache|kraft|open|other)-/.test(name));
   return directories.length === 0
     ? undefined
-    : `an earlier benchmark was killed, or is still running: ${directories.join(", ")} in ${DATA_ROOT}. To be rid of it:\n\n    pkill -9 -f '/bench-(odradek|apache|kraft|open|other)-'; rm -r ${DATA_ROOT}/bench-{odradek,apache,kraft,open,other}-*`;
+    : `an earlier benchmark was killed, or is still running: ${directories.join(", ")} in ${DATA_ROOT}. ` +
+        "To be rid of it:\n\n    pkill -9 -f '/bench-(odradek|apache|kraft|open|other)-'; " +
+        `rm -r ${DATA_ROOT}/bench-{odradek,apache,kraft,open,other}-*`;
 }
 
 interface Command {

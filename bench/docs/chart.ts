@@ -35,7 +35,8 @@ export function chartOf({ results }: Run): string {
     ];
   });
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" width="860" height="${bottom + 30}" font-family="sans-serif" font-size="12" fill="${COLORS.text}">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" width="860" height="${bottom + 30}" ` +
+      `font-family="sans-serif" font-size="12" fill="${COLORS.text}">`,
     `<text x="8" y="22" font-size="15">How many times better (right) or worse (left) Odradek is than Apache's servers</text>`,
     ...grid,
     ...rows,

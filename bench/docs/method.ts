@@ -18,13 +18,15 @@ export const METHOD = `- **Same terms.** All sides get the same clients and conf
   a shared machine, rounds of the same code can differ by a quarter, so a ratio near 1 can reverse.
 - **Warm JVMs.** Each cluster is warmed up when it starts, and again with each case's own load. Before the latency
   rounds, a JVM has served ${SINGLES_SECONDS_MIN} s of single records. A JVM counts as compiling
-  while its side's JIT compiler threads use ${100 * COMPILER_SHARE_MAX} % of the machine or more. Start and memory use new processes on every side,
+  while its side's JIT compiler threads use ${100 * COMPILER_SHARE_MAX} % of the machine or more. Start and memory use \
+new processes on every side,
   and memory is read 10 s after the first record.
 - **The ratio** is Odradek ÷ the peer that did better in that row, Kafka ${versions.apache} or ${versions.kraft}: higher is better for MB/s
   and /s, lower for everything else. A row has no ratio if, in half of the rounds, that peer was compiling, or if it or
   Odradek was overloaded: ${100 * BACKLOG_SHARE_MAX} % of the records had not reached the consumer when the last one was sent, or a latency
   was measured with the machine ${100 * PACED_SHARE_MAX} % busy or more.
-- **The sustained run** is one round of ${SUSTAINED_MINUTES} minutes. \`kafka-producer-perf-test\` of ${versions.apache} sends 1 KB records at full speed
+- **The sustained run** is one round of ${SUSTAINED_MINUTES} minutes. \`kafka-producer-perf-test\` of \
+${versions.apache} sends 1 KB records at full speed
   (\`${PRODUCER_PROPS}\`), \`kafka-consumer-perf-test\` reads them, and retention keeps 200 MB
   of each partition. Every segment is written to the disk, which all three replicas share.
 - **Clients.** The replay driver sends prepared requests and discards the responses, so that the servers get nearly the

@@ -80,7 +80,8 @@ ${headlines(0, "Version")}`,
     },
     "README.zh.md": {
       start: `启动需要 ${start.ours}，空闲时占用 ${idle.ours} 内存，而 Apache 需要 ${start.theirs} 和 ${idle.theirs}`,
-      results: `下表是三节点集群与 Apache Kafka ${apache}、${kraft} 中较优者的对比（JVM 已预热），集群与客户端共用一台机器。每轮负载至少持续 ${ROUND_SECONDS} 秒。机器配置、测试方法、波动范围和其余场景见[基准测试](docs/reference/benchmarks.md)。
+      results: `下表是三节点集群与 Apache Kafka ${apache}、${kraft} 中较优者的对比（JVM 已预热），集群与客户端共用一台机器。每轮负载至少持续 ${ROUND_SECONDS} 秒。\
+机器配置、测试方法、波动范围和其余场景见[基准测试](docs/reference/benchmarks.md)。
 
 ${headlines(1, "版本")}`,
     },

@@ -1,4 +1,4 @@
-import { ClusterAdmin, outcomeText, type Outcome } from "../kafka/client/cluster-admin.ts";
+import { ClusterAdmin, outcomeText, type AdminOutcome } from "../kafka/client/cluster-admin.ts";
 import { GroupAdmin } from "../kafka/client/group-admin.ts";
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
 import { TransactionAdmin } from "../kafka/client/transaction-admin.ts";
@@ -24,6 +24,6 @@ export function adminOf(client: KafkaClient, changeTimeoutMs: number): Admin {
 }
 
 /** Throws if the outcome is an error, with the error code's name as `code` and the broker's text as the message. */
-export function throwIfFailed(outcome: Outcome): void {
+export function throwIfFailed(outcome: AdminOutcome): void {
   if (outcome.code !== ErrorCode.NONE) throw new OperationalError(errorName(outcome.code), outcomeText(outcome));
 }

@@ -1,4 +1,4 @@
-import type { Outcome } from "../kafka/client/cluster-admin.ts";
+import type { AdminOutcome } from "../kafka/client/cluster-admin.ts";
 import { perTopic } from "../kafka/client/group-offsets.ts";
 import {
   brokerError,
@@ -37,7 +37,7 @@ export async function electPartitionLeaders(
   type: ElectionType,
   wanted: readonly TopicPartition[] | null,
   timeoutMs: number,
-): Promise<(TopicPartition & Outcome)[]> {
+): Promise<(TopicPartition & AdminOutcome)[]> {
   const topicPartitions =
     wanted === null
       ? null

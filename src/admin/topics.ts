@@ -2,7 +2,7 @@ import type {
   ClusterAdmin,
   DescribedConfig,
   NewTopic,
-  Outcome,
+  AdminOutcome,
   TopicDescription,
 } from "../kafka/client/cluster-admin.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
@@ -12,7 +12,13 @@ import { javaHashMapOrder } from "../lib/java/java-hash.ts";
 import { javaPattern } from "../lib/java/java-pattern.ts";
 import { hideSecrets } from "../lib/text/secrets.ts";
 import { throwIfFailed } from "./admin.ts";
-import { isAtMinIsr, isOffline, isUnderMinIsr, isUnderReplicated, type PartitionState } from "./health/predicates.ts";
+import {
+  isAtMinIsr,
+  isOffline,
+  isUnderMinIsr,
+  isUnderReplicated,
+  type PartitionReplicas,
+} from "./health/predicates.ts";
 
 /** The logic of the topic commands. Source: core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
 
@@ -91,14 +97,18 @@ export async function describeTopics(
 export const PARTITION_FILTERS = ["under-replicated", "unavailable", "under-min-isr", "at-min-isr"] as const;
 export type PartitionFilter = (typeof PARTITION_FILTERS)[number];
 
-const FILTERS: Record<PartitionFilter, (partition: PartitionState, minIsr: number | undefined) => boolean> = {
+const FILTERS: Record<PartitionFilter, (partition: PartitionReplicas, minIsr: number | undefined) => boolean> = {
   "under-replicated": isUnderReplicated,
   unavailable: isOffline,
   "under-min-isr": isUnderMinIsr,
   "at-min-isr": isAtMinIsr,
 };
 
-export function matchesFilter(filter: PartitionFilter, partition: PartitionState, minIsr: number | undefined): boolean {
+export function matchesFilter(
+  filter: PartitionFilter,
+  partition: PartitionReplicas,
+  minIsr: number | undefined,
+): boolean {
   return FILTERS[filter](partition, minIsr);
 }
 
@@ -129,7 +139,7 @@ export async function addPartitions(
   admin: ClusterAdmin,
   topics: readonly TopicDescription[],
   { count, assignment }: { readonly count: number; readonly assignment?: readonly (readonly number[])[] | undefined },
-): Promise<ReadonlyMap<string, Outcome>> {
+): Promise<ReadonlyMap<string, AdminOutcome>> {
   const outcomes = await Promise.all(
     topics.map(
       async ({ name, partitions }) =>

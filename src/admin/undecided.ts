@@ -3,7 +3,12 @@ import { readFetched } from "../kafka/client/fetched-batches.ts";
 import { partitionOffsets } from "../kafka/client/partition-offsets.ts";
 import type { ActiveProducer } from "../kafka/client/transaction-admin.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
-import { decodeGapOffset, INDEXED_ABORT_EPOCH, isUndecidedTag, type Outcome } from "../kafka/protocol/extensions.ts";
+import {
+  decodeGapOffset,
+  INDEXED_ABORT_EPOCH,
+  isUndecidedTag,
+  type TransactionOutcome,
+} from "../kafka/protocol/extensions.ts";
 import {
   batchBaseOffset,
   batchIsControl,
@@ -47,7 +52,7 @@ export async function describeUndecided(admin: Admin, at: TopicPartition): Promi
 export async function decideTransaction(
   admin: Admin,
   at: TopicPartition & { readonly startOffset: number },
-  outcome: Outcome,
+  outcome: TransactionOutcome,
 ): Promise<UndecidedDescription> {
   const all = await undecidedIn(admin, at);
   const entry = all.find(({ currentTxnStartOffset }) => currentTxnStartOffset === at.startOffset);

@@ -7,8 +7,10 @@ import type { Brand } from "./brand.ts";
 // oxfmt-ignore
 export const ERROR_CODES = {
   "Installation and configuration": {
-    ERR_NATIVE_MODULE: "A native binary cannot be loaded. See [Installing and starting](../operate/troubleshooting.md#installing-and-starting).",
-    ERR_UNSUPPORTED_SYSTEM: "The command cannot run on this system. Nodes need Node.js. On Windows, run `odradek deploy` and the other commands for a cluster file in WSL.",
+    ERR_NATIVE_MODULE: ("A native binary cannot be loaded. " +
+"See [Installing and starting](../operate/troubleshooting.md#installing-and-starting)."),
+    ERR_UNSUPPORTED_SYSTEM: ("The command cannot run on this system. Nodes need Node.js. " +
+"On Windows, run `odradek deploy` and the other commands for a cluster file in WSL."),
     ERR_USAGE: "An option or argument is invalid, or contradicts an existing cluster's files.",
     ERR_CONFIG: "A config is invalid. Fix the lines that the message lists.",
     ERR_CONFIG_FILE: "A config file is missing, unreadable or invalid.",
@@ -19,15 +21,18 @@ export const ERROR_CODES = {
     ERR_METRICS_PORT: "The metrics port cannot be opened. Free it, or choose another.",
   },
   Brokers: {
-    ERR_BROKER_ID: "`meta.properties` belongs to another broker or cluster. Correct `broker.id`, `log.dirs` or `zookeeper.connect`. For a copied node, run `odradek fresh`, which deletes its data.",
+    ERR_BROKER_ID: ("`meta.properties` belongs to another broker or cluster. Correct `broker.id`, " +
+"`log.dirs` or `zookeeper.connect`. For a copied node, run `odradek fresh`, which deletes its data."),
     ERR_BROKER_ID_IN_USE: "Another process has registered this id. Give each broker its own `broker.id`.",
     ERR_ENDPOINT_IN_USE: "Another broker has registered this address. Correct `advertised.listeners`.",
     ERR_META_PROPERTIES: "`meta.properties` is damaged. Remove it as the message describes.",
     ERR_CHECKPOINT: "A checkpoint file is damaged. Remove it as the message describes.",
     ERR_LOG_DIRECTORY_LOCKED: "Another broker is using the log directory. Stop it, or use another directory.",
-    ERR_LOG_DIRECTORY_NAME: "`log.dirs` contains a directory that is not a partition. Move it elsewhere. For `lost+found`, set `log.dirs` to a subdirectory of the mount point.",
+    ERR_LOG_DIRECTORY_NAME: ("`log.dirs` contains a directory that is not a partition. Move it elsewhere. " +
+"For `lost+found`, set `log.dirs` to a subdirectory of the mount point."),
     ERR_DUPLICATE_LOG: "Two log directories hold the same partition. Remove the older copy.",
-    ERR_LOG_EXISTS: "A partition's directory is in use. If it appeared after the broker started, restart the broker. On a disk that ignores case, topic names must differ by more than case.",
+    ERR_LOG_EXISTS: ("A partition's directory is in use. If it appeared after the broker started, restart the broker. " +
+"On a disk that ignores case, topic names must differ by more than case."),
     ERR_LOG_STORAGE: "A log is closed, or its directory is offline. [Fix the disk](../operate/disk-space.md#a-failed-disk) and restart.",
     ERR_NO_LOG_DIRECTORY: "All log directories are offline. [Fix the disk](../operate/disk-space.md#a-failed-disk) and restart.",
     ERR_SET_ASIDE: "Records that were set aside could not be restored. They are unchanged.",
@@ -57,13 +62,19 @@ export const ERROR_CODES = {
   "ZooKeeper members": {
     ZK_DATA_DIRECTORY: "`dataDir` or `dataLogDir` is missing, or the two are swapped. Correct the paths.",
     ZK_LOCKED: "Another member is using the data directory. Stop it, or use another directory.",
-    ZK_LOG: "The transaction log is corrupt, incomplete or not writable. [Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member). If the message mentions `jute.maxbuffer`, raise that instead.",
+    ZK_LOG: ("The transaction log is corrupt, incomplete or not writable. " +
+"[Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member). " +
+"If the message mentions `jute.maxbuffer`, raise that instead."),
     ZK_SNAPSHOT: "No snapshot can be read or written. [Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member).",
-    ZK_EPOCH: "The epoch files are invalid or contradict the log. [Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member).",
-    ZK_TRUNCATE: "The log cannot be truncated to match the leader's. [Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member).",
+    ZK_EPOCH: ("The epoch files are invalid or contradict the log. " +
+"[Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member)."),
+    ZK_TRUNCATE: ("The log cannot be truncated to match the leader's. " +
+"[Resynchronize the member](../operate/failures.md#a-corrupt-zookeeper-member)."),
     ZK_PACKET: "Another member sent a malformed packet or snapshot, and was disconnected.",
-    ZK_RECONFIGURED: "The leader changed the ensemble with `reconfig`, which is disabled on this member. [Enable it](../operate/reconfig.md#enable-it) and restart the member.",
-    ZK_CONFIG_WRITE: "A member with `reconfigEnabled=true` cannot write [its config files](../operate/reconfig.md#files). Fix their directory and restart the member.",
+    ZK_RECONFIGURED: ("The leader changed the ensemble with `reconfig`, which is disabled on this member. " +
+"[Enable it](../operate/reconfig.md#enable-it) and restart the member."),
+    ZK_CONFIG_WRITE: ("A member with `reconfigEnabled=true` cannot write [its config files](../operate/reconfig.md#files). " +
+"Fix their directory and restart the member."),
     ZK_UNKNOWN_OWNER: "A znode is of an extended type that is not supported.",
     ERR_SYNC_THREAD: "The fsync thread exited, so the latest writes may not be on disk.",
   },
@@ -87,7 +98,8 @@ export const ERROR_CODES = {
     ERR_USER_EXISTS: "The SCRAM user already exists. Set its password instead.",
   },
   "Local clusters and the test kit": {
-    ERR_CLUSTER_DIRECTORY: "`--dir` holds no cluster, holds other files, or was copied or moved. Choose another directory, or correct the paths in `node-N/config`.",
+    ERR_CLUSTER_DIRECTORY: ("`--dir` holds no cluster, holds other files, or was copied or moved. " +
+"Choose another directory, or correct the paths in `node-N/config`."),
     ERR_CLUSTER_RUNNING: "The directory's cluster is already running. Run `odradek down`.",
     ERR_NODE: "A node failed to start, or too many nodes keep crashing. Read `node-N/node.log`.",
     ERR_STOP: "`odradek down` could not stop the cluster.",
@@ -115,7 +127,8 @@ export const ERROR_CODES = {
     ERR_NOT_DECIDED: "No undecided transaction matches, or its leader has not applied the decision yet.",
     ERR_NOTHING_TO_ABORT: "No open transaction matches.",
     ERR_BACKUP: "The directory is not a backup of this cluster, is in use, has a newer format, or has reached a limit.",
-    ERR_BACKUP_DAMAGED: "A file of the backup is missing or changed. [Check the backup](../operate/backup.md#checking-a-backup) and replace the file.",
+    ERR_BACKUP_DAMAGED: ("A file of the backup is missing or changed. " +
+"[Check the backup](../operate/backup.md#checking-a-backup) and replace the file."),
     ERR_BACKUP_INCOMPLETE: "The last backup did not finish. Run it again, or restore with `--allow-incomplete`.",
     ERR_RESTORE: "A topic to restore holds other records, or another client changed it. See [Restoring](../operate/backup.md#restoring).",
     ERR_RECOVER: "`odradek recover` can't go on. Do what the message says, and [run it again](../operate/recover.md).",

@@ -61,8 +61,10 @@ defaults are theirs too, with these exceptions:
 | \`queued.max.request.bytes\` | 256 MiB | No limit |
 | \`sasl.server.max.receive.size\` | 64 KiB | 512 KiB, in the releases that have the key |
 | \`log.message.timestamp.after.max.ms\` | No limit, as in Kafka 3.9 | One hour in Kafka 4 |
-| \`producer.id.expiration.ms\` | One day, as in Kafka 4, unless the file sets a longer \`transactional.id.expiration.ms\` | \`transactional.id.expiration.ms\` in Kafka 2.7.1 |
-| The replication factors and minimum ISR sizes | With \`odradek.replication.auto=true\`, as in the shipped \`config/server.properties\`, they follow the cluster's size | As in the table below |
+| \`producer.id.expiration.ms\` | One day, as in Kafka 4, unless the file sets a longer \
+\`transactional.id.expiration.ms\` | \`transactional.id.expiration.ms\` in Kafka 2.7.1 |
+| The replication factors and minimum ISR sizes | With \`odradek.replication.auto=true\`, as in the shipped \
+\`config/server.properties\`, they follow the cluster's size | As in the table below |
 
 The shorter session timeout lets the cluster replace a failed broker sooner. If your machines can pause for more than 4 s,
 [raise it](../operate/failures.md#server-timeouts).
@@ -85,7 +87,8 @@ keys before it changes the engine.
 
 ## Brokers: server.properties
 
-${brokers.length} keys, ${counted("honoured")} of them honoured, ${counted("no effect")} without effect, ${counted("refused")} refused. "Change" says whether the key can be changed at run time,
+${brokers.length} keys, ${counted("honoured")} of them honoured, ${counted("no effect")} without effect, \
+${counted("refused")} refused. "Change" says whether the key can be changed at run time,
 for one broker or for the whole cluster. \`listener.name.<name>.<key>\` sets a key for one listener; that works for
 \`ssl.*\`, \`sasl.*\`, \`connections.max.reauth.ms\`, \`max.connections\` and \`max.connection.creation.rate\`.
 

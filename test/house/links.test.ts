@@ -1,21 +1,11 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { brokenLinks, linksOf, mentionsOf, isBroken } from "../support/harness/links.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
+import { projectFiles } from "../support/harness/project-files.ts";
 
-const NOT_SOURCE = /^(node_modules|dist|release|odradek-data|\.cache|\.git|.*\.log|.*\.tgz)$/;
-
-function filesIn(folder: string): string[] {
-  return readdirSync(join(packageRoot, folder), { withFileTypes: true })
-    .filter(({ name }) => !NOT_SOURCE.test(name))
-    .flatMap((entry) =>
-      entry.isDirectory() ? filesIn(`${folder}${entry.name}/`) : entry.isFile() ? folder + entry.name : [],
-    );
-}
-
-// Fixtures are what earlier releases wrote, with the paths of their manuals.
-const files = filesIn("").filter((path) => !path.startsWith("test/fixtures/"));
+const files = projectFiles();
 const read = (path: string): string => readFileSync(join(packageRoot, path), "utf8");
 
 test("every link between pages leads to a file and a heading", () => {

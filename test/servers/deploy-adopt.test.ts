@@ -125,7 +125,9 @@ describe.runIf(missing === undefined).each(["2.8.2", "3.9.2"] as const)(
       const site = deployment();
       [tarball] = await Promise.all([writeApacheTarball(site.path, version), installJava(site.network.servers)]);
       const small = Object.entries(SMALL_JVM).map(([name, value]) => `'${name}=${value}'`);
-      const install = `tar -xz -C /opt; mv /opt/kafka_* /opt/kafka; mkdir /opt/kafka/zookeeper; systemctl set-environment ${small.join(" ")}`;
+      const install =
+        "tar -xz -C /opt; mv /opt/kafka_* /opt/kafka; " +
+        `mkdir /opt/kafka/zookeeper; systemctl set-environment ${small.join(" ")}`;
       await site.setUpByHand(
         (server) => server.succeed(install, readFileSync(tarball)),
         (address) => ({ ...SETTINGS, ...listenersOf(address) }),

@@ -26,8 +26,10 @@ test("a broker that logs in with SCRAM gets its records back, and stays closed",
     security.inter.broker.protocol=SASL_PLAINTEXT
     sasl.enabled.mechanisms=SCRAM-SHA-256,PLAIN
     sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256
-    listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="broker" password="secret";
-    listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_guest="secret";
+    listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config=\
+org.apache.kafka.common.security.scram.ScramLoginModule required username="broker" password="secret";
+    listener.name.sasl_plaintext.plain.sasl.jaas.config=\
+org.apache.kafka.common.security.plain.PlainLoginModule required user_guest="secret";
     authorizer.class.name=kafka.security.authorizer.AclAuthorizer
     allow.everyone.if.no.acl.found=true
     super.users=User:broker\n`,

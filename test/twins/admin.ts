@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { ClusterAdmin, outcomeText, type Outcome } from "../../src/kafka/client/cluster-admin.ts";
+import { ClusterAdmin, outcomeText, type AdminOutcome } from "../../src/kafka/client/cluster-admin.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { alterReassignments } from "../../src/kafka/client/reassignments.ts";
 import { alterReplicaLogDirs } from "../../src/kafka/protocol/messages/alter-replica-log-dirs.ts";
@@ -133,6 +133,6 @@ export class Admin {
   }
 }
 
-function succeed(outcome: Outcome): void {
+function succeed(outcome: AdminOutcome): void {
   if (outcome.code !== 0) throw new Error(outcomeText(outcome));
 }

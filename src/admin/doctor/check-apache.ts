@@ -15,7 +15,8 @@ export function checkProtocol({ brokers, kraft }: ClusterFacts): Finding[] {
       "newer-protocol",
       `Broker ${newer.id} has inter.broker.protocol.version=${newer.protocol}, which Odradek does not speak: its ` +
         `newest is 2.7. Broker ${someOf(behind)} can't take part in the cluster.`,
-      `Run the release of Apache Kafka that broker ${newer.id} has on every broker. Or stop all brokers, and start Odradek on each: docs/operate/migration.md has the steps.`,
+      `Run the release of Apache Kafka that broker ${newer.id} has on every broker. ` +
+        "Or stop all brokers, and start Odradek on each: docs/operate/migration.md has the steps.",
     ),
   ];
 }

@@ -148,7 +148,8 @@ function checkOneCluster({ bootstrap, clusterId }: ClusterFacts): Finding[] {
   return [
     problem(
       "separate-clusters",
-      `The broker at ${someOf(others.map(({ address }) => formatAddress(address)))} belongs to another cluster than ${clusterId}, which this report describes.`,
+      `The broker at ${someOf(others.map(({ address }) => formatAddress(address)))} ` +
+        `belongs to another cluster than ${clusterId}, which this report describes.`,
       "Check the addresses. If lost servers were replaced with empty ones, those have founded a new cluster: keep that " +
         'broker\'s disks, stop the clients, and run "odradek recover".',
     ),

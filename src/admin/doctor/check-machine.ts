@@ -145,7 +145,8 @@ export function checkUnits(facts: Facts): Finding[] {
       return warning(
         "no-unit",
         `No unit starts a ${ROLE_NAMES[role]} with ${file}, so none runs after a crash or a reboot.`,
-        `Install ${role === "member" ? "zookeeper" : "kafka"}.service in /etc/systemd/system and enable it, as docs/operate/servers.md shows.`,
+        `Install ${role === "member" ? "zookeeper" : "kafka"}.service in ` +
+          "/etc/systemd/system and enable it, as docs/operate/servers.md shows.",
       );
     // One unit is enough; others may be left from an earlier setup.
     const inUse = units.filter(({ fileState, activeState }) => fileState === "enabled" || activeState === "active");

@@ -28,7 +28,8 @@ function plaintextFindings(ports: readonly string[], isLocal: boolean): Finding[
   if (ports.length === 0) return [];
   const remedy = isLocal
     ? 'Listen on localhost, or create a cluster with "odradek up --secure".'
-    : 'Allow only trusted machines in the firewall, or use TLS and logins: "security: true" in cluster.yaml, or see docs/operate/security.md.';
+    : "Allow only trusted machines in the firewall, or use TLS and logins: " +
+      '"security: true" in cluster.yaml, or see docs/operate/security.md.';
   return [
     warning(
       "plaintext-listener",

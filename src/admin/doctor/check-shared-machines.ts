@@ -24,8 +24,10 @@ export function checkSaturation({ cluster }: Facts): Finding[] {
       ? []
       : warning(
           "event-loop-saturated",
-          `The event loop of broker ${id} has been ${saturation.loopPercent} % busy for a minute, beside ${counted(saturation.idleCores, "idle core")}.`,
-          `${spread}To use those cores, run more brokers on its server: raise "brokers" for that host in cluster.yaml, deploy, and rebalance (docs/operate/sizing.md).`,
+          `The event loop of broker ${id} has been ${saturation.loopPercent} % busy for a minute, ` +
+            `beside ${counted(saturation.idleCores, "idle core")}.`,
+          `${spread}To use those cores, run more brokers on its server: ` +
+            `raise "brokers" for that host in cluster.yaml, deploy, and rebalance (docs/operate/sizing.md).`,
         ),
   );
 }
@@ -52,7 +54,8 @@ export function checkSharedMachines(facts: Facts): Finding[] {
       ? warning(
           "replicas-share-machine",
           message,
-          `The cluster has ${counted(machines, "machine")}. Add one and rebalance, or lower the replication factor of each topic that has more replicas:`,
+          `The cluster has ${counted(machines, "machine")}. Add one and rebalance, ` +
+            "or lower the replication factor of each topic that has more replicas:",
           `odradek topics alter TOPIC --replication-factor ${machines}`,
         )
       : warning(

@@ -32,7 +32,8 @@ export function checkMounted({ path, missingMount: point }: Pick<DirectoryFacts,
     problem(
       "disk-not-mounted",
       `${path} belongs on the disk at ${point}, which is not mounted. A server there starts without its data, and fills another disk.`,
-      "If that disk is gone for good, remove its line in /etc/fstab or its mount unit. Otherwise stop this node's services, mount it, and start them:",
+      "If that disk is gone for good, remove its line in /etc/fstab or its mount unit. " +
+        "Otherwise stop this node's services, mount it, and start them:",
       `systemctl start ${shellWord(point)}`,
     ),
   ];

@@ -3,36 +3,36 @@ import type { PartitionDescription } from "../../kafka/client/cluster-admin.ts";
 /* What the commands, the console, the deployer and the test kit mean by each word. Partitions are judged as by
  * core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
 
-export type PartitionState = Pick<PartitionDescription, "leader" | "replicas" | "isr" | "adding">;
+export type PartitionReplicas = Pick<PartitionDescription, "leader" | "replicas" | "isr" | "adding">;
 
 /** Excludes the replicas that a reassignment is adding. */
-export function replicationFactor({ replicas, adding }: PartitionState): number {
+export function replicationFactor({ replicas, adding }: PartitionReplicas): number {
   return replicas.filter((id) => !adding.includes(id)).length;
 }
 
-export function isUnderReplicated(partition: PartitionState): boolean {
+export function isUnderReplicated(partition: PartitionReplicas): boolean {
   return partition.isr.length < replicationFactor(partition);
 }
 
-export function isOffline({ leader }: PartitionState): boolean {
+export function isOffline({ leader }: PartitionReplicas): boolean {
   return leader < 0;
 }
 
-export function isUnderMinIsr(partition: PartitionState, minIsr: number | undefined): boolean {
+export function isUnderMinIsr(partition: PartitionReplicas, minIsr: number | undefined): boolean {
   return isOffline(partition) || partition.isr.length < (minIsr ?? 0);
 }
 
-export function isAtMinIsr({ isr }: PartitionState, minIsr: number | undefined): boolean {
+export function isAtMinIsr({ isr }: PartitionReplicas, minIsr: number | undefined): boolean {
   return isr.length === minIsr;
 }
 
 /** The replicas outside the ISR, including those that a reassignment is adding. */
-export function outOfSync({ replicas, isr }: PartitionState): number[] {
+export function outOfSync({ replicas, isr }: PartitionReplicas): number[] {
   return replicas.filter((id) => !isr.includes(id));
 }
 
 /** The brokers that the partition waits for. Without a leader, those are its last in-sync replicas. */
-export function neededBrokers(partition: PartitionState): readonly number[] {
+export function neededBrokers(partition: PartitionReplicas): readonly number[] {
   if (isOffline(partition) && partition.isr.length > 0) return partition.isr;
   return outOfSync(partition).filter((id) => !partition.adding.includes(id));
 }
@@ -57,7 +57,7 @@ export interface Observed {
   /** Brokers that do not respond. The cluster names them as leaders until their sessions expire. */
   readonly unresponsive?: readonly number[];
   /** Undefined if no broker responds. */
-  readonly partitions: readonly PartitionState[] | undefined;
+  readonly partitions: readonly PartitionReplicas[] | undefined;
 }
 
 export function healthLevel({

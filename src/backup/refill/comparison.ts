@@ -1,4 +1,4 @@
-import { fetchPartition, type Fetched } from "../../kafka/client/fetch-partition.ts";
+import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch-partition.ts";
 import { AbortFilter, readFetched, type ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
@@ -100,7 +100,7 @@ export class Comparison {
   async *#committedBatches(end: number, channel: string): AsyncGenerator<Buffer> {
     const { client } = this.#transfer.admin;
     const { topic, partition } = this.#target;
-    const isHeldBack = ({ bytes }: Fetched): boolean => bytes?.length === 0;
+    const isHeldBack = ({ bytes }: PartitionFetchResult): boolean => bytes?.length === 0;
     while (this.end < end) {
       const query = { topic, partition, offset: this.end, bytesMax: FETCH_BYTES, readCommitted: true, channel };
       const { bytes, aborted } = await client.retry({ again: isHeldBack }, () => fetchPartition(client, query));

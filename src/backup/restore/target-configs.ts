@@ -1,4 +1,4 @@
-import { outcomeText, type ConfigChange, type Outcome } from "../../kafka/client/cluster-admin.ts";
+import { outcomeText, type ConfigChange, type AdminOutcome } from "../../kafka/client/cluster-admin.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { isRetentionSuspended, suspendedKeys, suspendRetention } from "../../kafka/protocol/suspended-retention.ts";
@@ -156,7 +156,7 @@ export class TargetConfigs {
     requireDone(`prepare topic ${name}`, await this.#alter(name, changes));
   }
 
-  #alter(name: string, changes: readonly ConfigChange[]): Promise<Outcome> {
+  #alter(name: string, changes: readonly ConfigChange[]): Promise<AdminOutcome> {
     return this.#transfer.admin.cluster.alterConfigs({ type: "topic", name }, changes);
   }
 
@@ -296,6 +296,6 @@ function nameOf({ plan }: TargetTopic): string {
   return plan.copy.name;
 }
 
-function requireDone(what: string, { code, message }: Outcome): void {
+function requireDone(what: string, { code, message }: AdminOutcome): void {
   if (code !== ErrorCode.NONE) throw brokerError(`failed to ${what}`, code, message);
 }

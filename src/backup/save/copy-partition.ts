@@ -5,7 +5,7 @@ import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { batchIsControl, batchLastOffset, wholeBatchSize } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
-import { fetchPartition, type Fetched } from "../../kafka/client/fetch-partition.ts";
+import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch-partition.ts";
 import { settled } from "../../lib/error.ts";
 import { readBounds } from "../cluster-reads.ts";
 import type { PartitionCopy } from "../format/manifest.ts";
@@ -98,13 +98,13 @@ export class Copier {
     const { admin, requestBytes: bytesMax } = this.#transfer;
     const { client } = admin;
     const { clock, buffers } = client.host;
-    const read = (offset: number): Promise<Fetched | string> => {
+    const read = (offset: number): Promise<PartitionFetchResult | string> => {
       const query = { topic, partition, offset, bytesMax, readCommitted: true, channel };
       return this.#orProblem(fetchPartition(client, { ...query, retryTimeoutMs: this.#timeoutMs }));
     };
     let { leaderEpoch } = source;
     let progressMs = clock.monotonicMs();
-    let reading: Promise<Fetched | string> | undefined;
+    let reading: Promise<PartitionFetchResult | string> | undefined;
     while (copy.next < end) {
       const from = copy.next;
       const fetched = await (reading ?? read(from));

@@ -41,7 +41,8 @@ export function moveReplicas(
         if (host.clock.monotonicMs() > deadlineMs)
           throw new OperationalError(
             "ERR_DEPLOY",
-            `${someOf(left.map(partitionName))} got no new leader. Check that broker ${someOf(step.brokers)} is down, and run the command again.`,
+            `${someOf(left.map(partitionName))} got no new leader. ` +
+              `Check that broker ${someOf(step.brokers)} is down, and run the command again.`,
           );
         await admin.client.pause(POLL_MS);
       }

@@ -180,7 +180,8 @@ function reportersOn(site: Site, visit: Visit): Reporter[] {
   const surplus = found.findLast((service) => numberOf(service) > brokers && unitOf(facts, service).isLoaded);
   if (surplus !== undefined)
     throw refusal(
-      `${placeText(place)} has more brokers than ${spec.file} says. Give it "brokers: ${numberOf(surplus)}" until the cluster has recovered`,
+      `${placeText(place)} has more brokers than ${spec.file} says. ` +
+        `Give it "brokers: ${numberOf(surplus)}" until the cluster has recovered`,
     );
   const further = found
     .filter((service) => numberOf(service) <= brokers)

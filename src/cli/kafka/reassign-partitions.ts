@@ -4,7 +4,7 @@ import { sameReplicas } from "../../admin/rebalance/layout.ts";
 import type { Move } from "../../admin/rebalance/plan.ts";
 import { moveOf, readLayout } from "../../admin/rebalance/survey.ts";
 import { brokerResource, rateKey, replicasKey, SIDES, throttledReplicas } from "../../admin/rebalance/throttle.ts";
-import type { ConfigResource, Outcome } from "../../kafka/client/cluster-admin.ts";
+import type { ConfigResource, AdminOutcome } from "../../kafka/client/cluster-admin.ts";
 import { alterReassignments, listReassignments, type ReassignmentFailure } from "../../kafka/client/reassignments.ts";
 import { placeReplicas } from "../../kafka/controller/assignment.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
@@ -307,7 +307,7 @@ async function clearThrottles(
   targets: readonly Assignment[],
 ): Promise<void> {
   if (options.has("preserve-throttles")) return;
-  const clear = (resource: ConfigResource, names: readonly string[]): Promise<Outcome> =>
+  const clear = (resource: ConfigResource, names: readonly string[]): Promise<AdminOutcome> =>
     cluster.alterConfigs(
       resource,
       names.map((name) => ({ kind: "delete", name })),

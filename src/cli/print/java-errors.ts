@@ -1,4 +1,4 @@
-import type { Outcome } from "../../kafka/client/cluster-admin.ts";
+import type { AdminOutcome } from "../../kafka/client/cluster-admin.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 
 /** The default messages that Apache's tools print for the errors of elections and deletions. Source: Errors.java. */
@@ -25,10 +25,10 @@ export function exceptionClass(code: number): string {
   return `org.apache.kafka.common.errors.${name.join("")}Exception`;
 }
 
-export function exceptionMessage({ code, message }: Outcome): string {
+export function exceptionMessage({ code, message }: AdminOutcome): string {
   return message ?? MESSAGES.get(code) ?? errorName(code);
 }
 
-export function exceptionText(outcome: Outcome): string {
+export function exceptionText(outcome: AdminOutcome): string {
   return `${exceptionClass(outcome.code)}: ${exceptionMessage(outcome)}`;
 }

@@ -3,7 +3,7 @@ import {
   isOffline,
   isUnderReplicated,
   type HealthLevel,
-  type PartitionState,
+  type PartitionReplicas,
 } from "../../admin/health/predicates.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import type { Address } from "../../lib/network/address.ts";
@@ -61,7 +61,7 @@ export interface MemberStats {
   readonly latencyMs: number;
 }
 
-export type PartitionSample = TopicPartition & PartitionState;
+export type PartitionSample = TopicPartition & PartitionReplicas;
 
 export interface Health {
   readonly level: HealthLevel;

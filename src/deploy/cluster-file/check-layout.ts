@@ -52,7 +52,8 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
     if (node.brokers > 1 && spec.kraft !== undefined)
       source.addProblem(
         ["hosts", index, "brokers"],
-        "with KRaft, a host runs one broker: remove this line and deploy without kraft: true, which drains the further brokers, and then go on to KRaft",
+        "with KRaft, a host runs one broker: remove this line and deploy without kraft: " +
+          "true, which drains the further brokers, and then go on to KRaft",
       );
     if (node.rack === undefined && nodes.some((other) => other.rack !== undefined))
       source.addProblem(
@@ -96,7 +97,8 @@ function checkDirectories(spec: ClusterSpec, source: YamlSource): void {
     else if (logDir !== undefined && isDerived(outerAt))
       source.addProblem(
         key,
-        `${path} is in ${logDir}, where broker ${Math.floor(outerAt / paths.logDirs.length) + 1} of a host keeps its logs: choose another directory`,
+        `${path} is in ${logDir}, where broker ${Math.floor(outerAt / paths.logDirs.length) + 1} ` +
+          "of a host keeps its logs: choose another directory",
       );
     else if (logDir !== undefined && !(isDerived(index) && logDir === path))
       source.addProblem(key, `${path} is in the log directory ${logDir}, which can hold nothing else`);

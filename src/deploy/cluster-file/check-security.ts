@@ -45,7 +45,8 @@ export function listenerProblem(spec: ClusterSpec, all: Properties): string | un
   if (security)
     return listeners.every(({ listenerName }) => listenerName === SECURE_LISTENER)
       ? undefined
-      : `with security: true, the only listener is ${SECURE_LISTENER}: rename it. A running cluster keeps its plaintext one until you close it`;
+      : `with security: true, the only listener is ${SECURE_LISTENER}: ` +
+          "rename it. A running cluster keeps its plaintext one until you close it";
   return checked.securityProtocol === "PLAINTEXT" || usesBrokerLogin(spec, all)
     ? undefined
     : `the broker is checked on ports.kafka (${ports.kafka}), and the deployer has no credentials for your ` +

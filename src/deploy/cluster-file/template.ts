@@ -17,6 +17,10 @@ export function clusterFileText({ hosts, sshUser, sshKey, sshOptions, security }
   const line = (key: string, value: string | undefined, example: string): string =>
     value === undefined ? `#${key}: ${example}` : `${key}: ${value}`;
   const replicas = Math.min(hosts.length, 3);
+  const durability =
+    replicas < 3
+      ? "With fewer than three hosts, the cluster can't take writes after the loss of just any one."
+      : "Three copies of each record, and two before a write with acks=all succeeds: one server may be down.";
   return `# The cluster as it should be. After any change, run: odradek deploy
 # It shows its plan and asks before it changes anything. docs/reference/cluster-file.md describes every key.
 
@@ -49,7 +53,7 @@ ${security === true ? "" : "#"}security: true
 
 # Lines for server.properties. docs/reference/config.md lists them all.
 settings:
-  # ${replicas < 3 ? "With fewer than three hosts, the cluster can't take writes after the loss of just any one." : "Three copies of each record, and two before a write with acks=all succeeds: one server may be down."}
+  # ${durability}
   # Unless you set these two, they follow the number of hosts.
   #default.replication.factor: ${replicas}
   #min.insync.replicas: ${replicas < 3 ? 1 : 2}

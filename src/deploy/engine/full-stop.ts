@@ -122,8 +122,10 @@ function checkElections(spec: ClusterSpec, { servers, stored }: Survey): Finding
   return [
     problem(
       "unclean-election",
-      `${UNCLEAN} is true for ${someOf(names)}. A replica that is behind could lead after the full stop, and acknowledged records would be lost.`,
-      `Until the swap is done, set it to false with kafka-configs.sh: for the topics that have it, and for --entity-type brokers --entity-default. To take the risk, add --accept-data-loss.`,
+      `${UNCLEAN} is true for ${someOf(names)}. ` +
+        "A replica that is behind could lead after the full stop, and acknowledged records would be lost.",
+      "Until the swap is done, set it to false with kafka-configs.sh: for the topics that have it, " +
+        "and for --entity-type brokers --entity-default. To take the risk, add --accept-data-loss.",
     ),
   ];
 }
@@ -138,7 +140,9 @@ export function checkHalfSwapped(spec: ClusterSpec, survey: Survey): Finding[] {
   return [
     problem(
       "half-swapped",
-      `Apache Kafka with ${PROTOCOL} ${later[0]?.protocol} is on ${someOf(later.map(({ place }) => placeText(place)))}, and Odradek on the others. They can't share a cluster.`,
+      `Apache Kafka with ${PROTOCOL} ${later[0]?.protocol} is on ` +
+        `${someOf(later.map(({ place }) => placeText(place)))}, ` +
+        "and Odradek on the others. They can't share a cluster.",
       "Run odradek deploy --allow-downtime, which gives all servers the engine in the cluster file.",
     ),
   ];

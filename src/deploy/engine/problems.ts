@@ -84,7 +84,8 @@ export function logDirectoryProblems(paths: readonly string[]): EngineProblem[] 
     path.endsWith("-future")
       ? error(`${path} is being moved between log directories: wait until that is done (kafka-log-dirs.sh)`)
       : error(
-          `${path} marks a replica under repair, which Apache would serve with gaps: wait until it is repaired, and decide any transaction that odradek transactions find-hanging shows`,
+          `${path} marks a replica under repair, which Apache would serve with gaps: ` +
+            "wait until it is repaired, and decide any transaction that odradek transactions find-hanging shows",
         ),
   );
 }

@@ -71,10 +71,15 @@ export function pointOfNoReturn(spec: ClusterSpec, survey: Survey): string | und
   if (progress.brokers.length === 0 || needsFullStop(spec, survey)) return undefined;
   if (spec.kraft === undefined)
     return isOlder(progress.protocol, protocolIn(spec))
-      ? `This raises ${PROTOCOL} to ${protocolIn(spec)}. Apache Kafka can never again lower it, or go back to a release before ${protocolIn(spec)}. The way back to Odradek then takes a full stop.`
+      ? `This raises ${PROTOCOL} to ${protocolIn(spec)}. Apache Kafka can never again lower it, ` +
+          `or go back to a release before ${protocolIn(spec)}. The way back to Odradek then takes a full stop.`
       : undefined;
   if (progress.migration !== undefined)
-    return "This moves the cluster's metadata to KRaft and removes ZooKeeper. Once the brokers have begun to restart, deploy only goes forward. The cluster can never again use ZooKeeper, whose data stays on the servers but is out of date.";
+    return (
+      "This moves the cluster's metadata to KRaft and removes ZooKeeper. " +
+      "Once the brokers have begun to restart, deploy only goes forward. " +
+      "The cluster can never again use ZooKeeper, whose data stays on the servers but is out of date."
+    );
   const version = raisedVersion(spec, progress);
   return (
     version &&
@@ -130,7 +135,8 @@ function checkZooKeeperMode(subject: Subject, hasOtherStages: boolean): Finding[
   )
     return noWayBack(
       `The brokers use ${PROTOCOL} ${progress.protocol}, which can't be lowered under Apache Kafka.`,
-      `Keep "engine: apache", a tarball of ${progress.protocol} or later, and '${PROTOCOL}: "${progress.protocol}"' under settings in ${spec.file}.`,
+      `Keep "engine: apache", a tarball of ${progress.protocol} or later, and '${PROTOCOL}: ` +
+        `"${progress.protocol}"' under settings in ${spec.file}.`,
     );
   if (isOlder(version, wanted))
     return [
@@ -246,7 +252,8 @@ function checkMigration(subject: Subject, hasOtherStages: boolean): Finding[] {
   return [
     problem(
       "stale-migration",
-      "ZooKeeper's /migration znode says that an earlier migration has copied the metadata. New controllers would take their empty log for that copy.",
+      "ZooKeeper's /migration znode says that an earlier migration has copied the metadata. " +
+        "New controllers would take their empty log for that copy.",
       'If that migration was reverted, run "deleteall /migration" in zookeeper-shell.sh.',
     ),
   ];
@@ -273,7 +280,8 @@ function checkControllers({ spec, survey, progress }: Subject): Finding[] {
       problem(
         "quorum-lost",
         `Only ${voters.current.length} of ${counted(count, "controller")} can be started with their data in ${spec.paths.controllerData}.`,
-        "Bring another one back, and keep its host in the file until the cluster runs. A KRaft cluster that was set up by hand can't be adopted.",
+        "Bring another one back, and keep its host in the file until the cluster runs. " +
+          "A KRaft cluster that was set up by hand can't be adopted.",
       ),
     ];
   if (!wanted.some((one) => voters.has(one)))
@@ -291,7 +299,8 @@ function checkControllers({ spec, survey, progress }: Subject): Finding[] {
   return [
     warning(
       "controller-registration",
-      `Controller ${someOf(gone.map(controllerId))} stays registered with its present release, which can keep metadata.version from being raised beyond it.`,
+      `Controller ${someOf(gone.map(controllerId))} stays registered with its present release, ` +
+        "which can keep metadata.version from being raised beyond it.",
       'Reach metadataVersion "4.4" first, or give the new controller\'s host the same id.',
     ),
   ];

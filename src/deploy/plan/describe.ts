@@ -74,7 +74,10 @@ export function stepTitle(step: Step): string | undefined {
     case "replicate":
       return `Change ${step.topics.map(replicaText).join(", ")}`;
     case "abandon":
-      return `Give up what broker ${someOf(step.brokers)} had of ${step.partitions === undefined ? "any partition" : counted(step.partitions.length, "partition")}`;
+      return (
+        `Give up what broker ${someOf(step.brokers)} had of ` +
+        (step.partitions === undefined ? "any partition" : counted(step.partitions.length, "partition"))
+      );
     case "retire":
       return `Stop and remove ${listed(step.services)} on ${placeText(step.place)}, and keep the data`;
     case "check":

@@ -13,7 +13,7 @@ import { nodeFiles, type NodeFile } from "../node-files/files.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
 import type { SecretFiles } from "../security/secret-files.ts";
 import { isSameNode, knownBrokerIds, type Release, type Survey } from "../survey/facts.ts";
-import { ensembleOf, leavers, type Ensemble } from "./ensemble.ts";
+import { ensembleOf, leavers, type DeployedEnsemble } from "./ensemble.ts";
 import { inRollOrder } from "./gate.ts";
 import { Invariants } from "./invariants.ts";
 import { isAmong } from "./member-change.ts";
@@ -41,7 +41,7 @@ export class Draft {
   readonly leaving: readonly PlannedServer[];
   readonly servers: readonly PlannedServer[];
   /** As it was surveyed. */
-  readonly ensemble: Ensemble;
+  readonly ensemble: DeployedEnsemble;
   readonly voters: Voters;
   readonly steps: Step[] = [];
   #members: readonly MemberSpec[];

@@ -4,7 +4,7 @@ import { isAmong } from "./member-change.ts";
 
 /** Works out the running ensemble from the members' files, which differ while it is changing. */
 
-export interface Ensemble {
+export interface DeployedEnsemble {
   /** The list that is furthest from the cluster file's. */
   readonly members: readonly MemberSpec[];
   /** The ids whose entries differ between the members' lists: a change that an earlier run has begun. */
@@ -35,7 +35,7 @@ export function isEstablished({ servers, departed, isRecovered }: Survey): boole
   return [...servers, ...departed].some(({ facts }) => facts !== undefined && hasData(facts, "kafka"));
 }
 
-export function ensembleOf(spec: ClusterSpec, survey: Survey): Ensemble {
+export function ensembleOf(spec: ClusterSpec, survey: Survey): DeployedEnsemble {
   const wanted = membersOf(spec);
   if (wanted.length === 0 || !isEstablished(survey)) return { members: wanted, changing: [], holdersOf: () => [] };
   const currentName = (member: MemberSpec): MemberSpec => {

@@ -98,7 +98,8 @@ export function withSafeMinIsr(spec: ClusterSpec, survey: Survey): ClusterSpec {
   const reason =
     narrow.length === 0
       ? "no broker responds, so the topics are unknown. Deploy again to raise it."
-      : `some topics have fewer than ${wanted + 1} replicas: ${someOf(narrow)}. After this deploy, run "${alterCommand(spec)}" for each, and deploy again.`;
+      : `some topics have fewer than ${wanted + 1} replicas: ${someOf(narrow)}. ` +
+        `After this deploy, run "${alterCommand(spec)}" for each, and deploy again.`;
   const property = { key: MIN_ISR, value: String(present), origin: spec.file, line: undefined };
   return {
     ...spec,

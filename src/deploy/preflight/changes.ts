@@ -108,7 +108,8 @@ function checkLeaver(spec: ClusterSpec, { cluster }: Survey, visit: Visit): Find
     warning(
       "former-node-lost",
       `it is taken for lost: ${failure.kind === "reused" ? "that address now has another broker's data" : failure.detail}`,
-      `If the server ever comes back, disable kafka.service${spec.sharesHosts === true ? ", any kafka-N.service" : ""} and zookeeper.service on it.`,
+      "If the server ever comes back, disable " +
+        `kafka.service${spec.sharesHosts === true ? ", any kafka-N.service" : ""} and zookeeper.service on it.`,
     ),
   ];
 }

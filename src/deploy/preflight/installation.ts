@@ -58,7 +58,8 @@ function checkUnits(spec: ClusterSpec, facts: ServerFacts): Finding[] {
     return problem(
       "foreign-unit",
       `${service}.service exists, and does not take its settings from ${path} alone. It runs ${words[0]}.`,
-      `Set paths.install in ${spec.file} to that installation. Or move its settings to ${path}, and make the unit start with only that file.`,
+      `Set paths.install in ${spec.file} to that installation. ` +
+        `Or move its settings to ${path}, and make the unit start with only that file.`,
     );
   });
 }
@@ -150,7 +151,8 @@ export function checkClusterIds(servers: readonly { node: Place; facts: ServerFa
     problem(
       "cluster-id-mismatch",
       `The servers hold the data of different clusters: ${someOf([...holders].map(([id, node]) => `${id} on ${node}`))}.`,
-      "Remove the other cluster's hosts from the file, or delete their data. If it was founded by empty servers after a loss, run odradek recover.",
+      "Remove the other cluster's hosts from the file, or delete their data. " +
+        "If it was founded by empty servers after a loss, run odradek recover.",
     ),
   ];
 }

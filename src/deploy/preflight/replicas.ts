@@ -27,8 +27,10 @@ export function checkOnlyCopies(spec: ClusterSpec, survey: Survey, restarted?: r
       .map((id) =>
         problem(
           "only-replica",
-          `${nameOf(id)}: its data is missing or leaves the cluster. No broker responds, so it is unknown whether that includes the only in-sync copy of any partitions.`,
-          `Run "systemctl start zookeeper kafka${spec.sharesHosts === true ? " kafka-N" : ""}" on the other servers to find out, and not on this one. ${accept}`,
+          `${nameOf(id)}: its data is missing or leaves the cluster. No broker responds, ` +
+            "so it is unknown whether that includes the only in-sync copy of any partitions.",
+          `Run "systemctl start zookeeper kafka${spec.sharesHosts === true ? " kafka-N" : ""}" ` +
+            `on the other servers to find out, and not on this one. ${accept}`,
         ),
       );
   }
@@ -39,7 +41,8 @@ export function checkOnlyCopies(spec: ClusterSpec, survey: Survey, restarted?: r
     const here = copies.filter((copy) => copy.where === where);
     return problem(
       "only-replica",
-      `${where}: the plan gives up the only in-sync copy of ${counted(here.length, "partition")}, and the records that no other replica has: ${here.map(partitionName).join(", ")}.`,
+      `${where}: the plan gives up the only in-sync copy of ${counted(here.length, "partition")}, ` +
+        `and the records that no other replica has: ${here.map(partitionName).join(", ")}.`,
       here.some(({ isOffline }) => isOffline)
         ? `To keep the records, bring that broker back with its data. ${accept}`
         : `To keep the records, give the new server an id of its own, so that this one is drained. ${accept}`,
@@ -63,7 +66,8 @@ export function checkRoom(spec: ClusterSpec, survey: Survey): Finding[] {
   return [
     warning(
       "too-few-brokers",
-      `${counted(length, spec.sharesHosts === true ? "host" : "broker")} will remain, so these topics will have only ${counted(length, "replica")}: ${topics.join(", ")}.`,
+      `${counted(length, spec.sharesHosts === true ? "host" : "broker")} will remain, ` +
+        `so these topics will have only ${counted(length, "replica")}: ${topics.join(", ")}.`,
       `To keep their replicas, add a host to ${spec.file}.`,
     ),
   ];

@@ -48,7 +48,8 @@ function checkSecuring(spec: ClusterSpec, securing: Securing, { servers }: Surve
         problem(
           "security-change",
           `it has security settings of its own, which its clients would lose: ${someOf(own)}.`,
-          'Remove them in a deploy without "security: true" first. Or stop the services on all servers and deploy, which secures the cluster at once.',
+          'Remove them in a deploy without "security: true" first. ' +
+            "Or stop the services on all servers and deploy, which secures the cluster at once.",
         ),
       );
     else if (facts.setup.ports.secure !== securePort)
@@ -89,7 +90,8 @@ export function stillOpen({ ports, securing }: ClusterSpec, use: PlaintextUse): 
     );
   return warning(
     "plaintext-open",
-    `The cluster is still open: anyone who reaches port ${use.port} may do everything, and ZooKeeper's port ${ports.zookeeper} takes plaintext too. ${useText(use)}`,
+    `The cluster is still open: anyone who reaches port ${use.port} may do everything, ` +
+      `and ZooKeeper's port ${ports.zookeeper} takes plaintext too. ${useText(use)}`,
     `Give each client a user and ACLs, and move it to TLS on port ${securing?.securePort}. Then close the plaintext ports:`,
     "odradek deploy --close-plaintext",
   );
@@ -113,7 +115,8 @@ export function rotationPending(spec: ClusterSpec): Finding {
   return warning(
     "rotation-pending",
     "The old authority and passwords are still valid beside the new ones.",
-    `Give every client the new ${vaultDirectory(spec)}/ca.pem, and those that log in as the administrator the new admin files. Then drop the old ones:`,
+    `Give every client the new ${vaultDirectory(spec)}/ca.pem, ` +
+      "and those that log in as the administrator the new admin files. Then drop the old ones:",
     "odradek deploy --finish-rotation",
   );
 }

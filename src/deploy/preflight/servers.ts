@@ -42,17 +42,20 @@ function accessProblem({ file }: ClusterSpec, { id, sshHost }: Place, { kind, de
         "ssh",
         `ssh to ${sshHost} failed: ${detail}`,
         /host key/i.test(detail)
-          ? `Compare the server's host key, and accept it with "ssh ${shellWord(sshHost)}". To accept the keys of new servers unseen, give "--ssh-option StrictHostKeyChecking=accept-new".`
+          ? `Compare the server's host key, and accept it with "ssh ${shellWord(sshHost)}". ` +
+              `To accept the keys of new servers unseen, give "--ssh-option StrictHostKeyChecking=accept-new".`
           : /Permission denied/.test(detail)
             ? `Correct the user and key under ssh in ${file}. A key with a passphrase must be in the ssh agent.`
-            : `Check that the server is up and that its address is right. To go on without it, add --skip ${id}. If it is lost, give the node a new server's address in ${file}.`,
+            : "Check that the server is up and that its address is right. To go on without it, " +
+              `add --skip ${id}. If it is lost, give the node a new server's address in ${file}.`,
       );
     case "sudo":
       return problem(
         "sudo",
         `no command runs as root: ${detail}`,
         /password/.test(detail)
-          ? "Give the ssh user's password on a terminal, in ODRADEK_SUDO_PASSWORD, or with --sudo-password-file. It must be the same on all servers."
+          ? "Give the ssh user's password on a terminal, in ODRADEK_SUDO_PASSWORD, " +
+              "or with --sudo-password-file. It must be the same on all servers."
           : "Log in as root, or as a user who may run bash with sudo.",
       );
     case "tools":
@@ -159,7 +162,8 @@ export function checkClocks(servers: readonly Server[]): Finding[] {
   return [
     (skewMs > SKEW_MS_MAX ? problem : warning)(
       "clock-skew",
-      `The clock of ${placeText(ahead.node)} is ${Math.round(skewMs / 1000)} s ahead of that of ${placeText(behind.node)}. Retention and transaction timeouts depend on it.`,
+      `The clock of ${placeText(ahead.node)} is ${Math.round(skewMs / 1000)} s ahead of ` +
+        `that of ${placeText(behind.node)}. Retention and transaction timeouts depend on it.`,
       "Synchronize the clocks, on each server:",
       "timedatectl set-ntp true",
     ),

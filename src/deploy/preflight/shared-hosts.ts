@@ -40,7 +40,8 @@ export function checkMemory({ engine, environment, file }: ClusterSpec, { node, 
   return [
     warning(
       "memory-overcommitted",
-      `its ${node.brokers} brokers have an ODRADEK_MEMORY of ${bytes / MIB} MiB each, and the server has ${Math.floor(facts.memoryBytes / MIB)} MiB.`,
+      `its ${node.brokers} brokers have an ODRADEK_MEMORY of ${bytes / MIB} MiB each, ` +
+        `and the server has ${Math.floor(facts.memoryBytes / MIB)} MiB.`,
       `Lower it in ${file}, or remove it, so that the brokers share half of the server's memory.`,
     ),
   ];
@@ -62,7 +63,8 @@ export function checkBrokerCounts(spec: ClusterSpec, survey: Survey): Finding[] 
       problem(
         "brokers-stopped",
         `it has the data of ${numberOf(last)} brokers, and only a running cluster can be drained to ${node.brokers}.`,
-        `Deploy with "brokers: ${numberOf(last)}" for it in ${file}, and lower that afterwards. If the data in ${someOf(dataDirectories(spec, last))} is left over, delete it.`,
+        `Deploy with "brokers: ${numberOf(last)}" for it in ${file}, and lower that afterwards. ` +
+          `If the data in ${someOf(dataDirectories(spec, last))} is left over, delete it.`,
       ),
     ]);
   });

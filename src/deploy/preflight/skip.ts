@@ -55,7 +55,8 @@ export function checkSkipped(spec: ClusterSpec, survey: Survey): Finding[] {
     findings.push(
       problem(
         "skip-hosts",
-        `No node can leave or move, and no member join, while node ${someOf(skipped)} is skipped: it would come back to another cluster than it knows.`,
+        `No node can leave or move, and no member join, while node ${someOf(skipped)} is skipped: ` +
+          "it would come back to another cluster than it knows.",
         `Bring it back first. If it is lost, give it a new address in ${spec.file}, or remove it.`,
       ),
     );
@@ -78,7 +79,8 @@ export function checkDowntime(
     return [
       problem(
         "skip-stages",
-        `A change of security, of the protocol or of the controllers needs every node: node ${someOf(skipped)} might not be able to join the cluster afterwards.`,
+        "A change of security, of the protocol or of the controllers needs every node: " +
+          `node ${someOf(skipped)} might not be able to join the cluster afterwards.`,
         "Bring that node back first.",
       ),
     ];

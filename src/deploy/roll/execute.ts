@@ -249,7 +249,8 @@ export class Executor {
     if (reason === undefined) return;
     throw deployError([
       `The step "${stepTitle(step)}" is not done: ${reason}`,
-      `Nothing further was changed. odradek logs --file ${this.#site.spec.file} shows the controllers' logs. Run the command again to go on.`,
+      `Nothing further was changed. odradek logs --file ${this.#site.spec.file} shows the controllers' logs. ` +
+        "Run the command again to go on.",
     ]);
   }
 
@@ -261,7 +262,8 @@ export class Executor {
     if (reason === undefined) return;
     throw deployError([
       `The cluster is not healthy: ${reason}`,
-      `Nothing further was changed. odradek doctor -f ${this.#site.spec.file} looks for the cause. If replicas are still being copied, run the command again, or raise --timeout.`,
+      `Nothing further was changed. odradek doctor -f ${this.#site.spec.file} looks for the cause. ` +
+        "If replicas are still being copied, run the command again, or raise --timeout.",
     ]);
   }
 

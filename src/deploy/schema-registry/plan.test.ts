@@ -37,7 +37,8 @@ function plan(
 test("the registry's unit follows the broker's", () => {
   expect(unit.split("\n")).toEqual(
     expect.arrayContaining([
-      "ExecStart=/opt/kafka/bin/odradek registry --server-config /opt/kafka/config/server.properties --host 10.0.0.1 --port 8081 --replication-factor 1",
+      "ExecStart=/opt/kafka/bin/odradek registry --server-config /opt/kafka/config/server.properties " +
+        "--host 10.0.0.1 --port 8081 --replication-factor 1",
       "User=kafka",
       "PartOf=kafka.service",
       "WantedBy=kafka.service",

@@ -66,7 +66,10 @@ export function vaultDirectory({ file }: ClusterSpec): string {
 }
 
 export function missingVaultAdvice(spec: ClusterSpec): string {
-  return `Copy ${vaultDirectory(spec)} from the machine that deployed the cluster, or from a backup. If it is lost, move away what is left of it, and run "odradek deploy --rotate-secrets".`;
+  return (
+    `Copy ${vaultDirectory(spec)} from the machine that deployed the cluster, or from a backup. ` +
+    `If it is lost, move away what is left of it, and run "odradek deploy --rotate-secrets".`
+  );
 }
 
 /** Undefined if there is none. Writes nothing. Throws ERR_CONFIG_FILE. */

@@ -67,7 +67,7 @@ export interface NewPartitions {
 }
 
 /** `message` is the broker's error message, if any. */
-export interface Outcome {
+export interface AdminOutcome {
   readonly code: number;
   readonly message: string | null;
 }
@@ -93,7 +93,7 @@ export interface DescribedConfig extends ConfigValue {
   readonly synonyms: readonly ConfigValue[];
 }
 
-export interface ConfigResult extends Outcome {
+export interface ConfigResult extends AdminOutcome {
   readonly resource: ConfigResource;
   /** In response order. */
   readonly entries: readonly DescribedConfig[];
@@ -169,7 +169,7 @@ export class ClusterAdmin {
   async createTopic(
     topic: NewTopic,
     { validateOnly = false }: { readonly validateOnly?: boolean } = {},
-  ): Promise<Outcome> {
+  ): Promise<AdminOutcome> {
     const { name, partitions = BROKERS_DEFAULT, replicationFactor = BROKERS_DEFAULT, assignment } = topic;
     const usesDefaults =
       assignment === undefined && (partitions === BROKERS_DEFAULT || replicationFactor === BROKERS_DEFAULT);
@@ -193,8 +193,8 @@ export class ClusterAdmin {
   }
 
   /** Returns the results keyed by topic name. */
-  async deleteTopics(names: readonly string[]): Promise<ReadonlyMap<string, Outcome>> {
-    const outcomes = new Map<string, Outcome>();
+  async deleteTopics(names: readonly string[]): Promise<ReadonlyMap<string, AdminOutcome>> {
+    const outcomes = new Map<string, AdminOutcome>();
     let left = names;
     await this.#sendToController(
       deleteTopics,
@@ -216,7 +216,7 @@ export class ClusterAdmin {
   async createPartitions(
     { topic, count, assignment }: NewPartitions,
     { validateOnly = false }: { readonly validateOnly?: boolean } = {},
-  ): Promise<Outcome> {
+  ): Promise<AdminOutcome> {
     const assignments = assignment?.map((brokerIds) => ({ brokerIds: brokerIds.map(toBrokerId) })) ?? null;
     const [result] = await this.#sendToController(
       createPartitions,
@@ -283,7 +283,7 @@ export class ClusterAdmin {
     resource: ConfigResource,
     changes: readonly ConfigChange[],
     { validateOnly = false }: { readonly validateOnly?: boolean } = {},
-  ): Promise<Outcome> {
+  ): Promise<AdminOutcome> {
     const configs = changes.map((change) => ({
       name: change.name,
       configOperation: CHANGES[change.kind],
@@ -371,11 +371,11 @@ function outcomeOf({
 }: {
   readonly errorCode: number;
   readonly errorMessage?: string | null;
-}): Outcome {
+}): AdminOutcome {
   return { code, message: message === "" ? null : message };
 }
 
 /** The broker's error message, or else the name of the error code. */
-export function outcomeText({ code, message }: Outcome): string {
+export function outcomeText({ code, message }: AdminOutcome): string {
   return message ?? errorName(code);
 }

@@ -10,7 +10,7 @@ export interface PartitionQuery extends FetchWanted {
   readonly retryTimeoutMs?: number;
 }
 
-export interface Fetched {
+export interface PartitionFetchResult {
   /** Undefined if the offset is out of range. A view of a pooled buffer. */
   readonly bytes: Buffer | undefined;
   readonly aborted: readonly { readonly producerId: number; readonly firstOffset: number }[];
@@ -20,7 +20,7 @@ export interface Fetched {
 }
 
 /** Follows the partition's leader, and waits out a quota. Rejects with the name of any other error code. */
-export async function fetchPartition(client: KafkaClient, wanted: PartitionQuery): Promise<Fetched> {
+export async function fetchPartition(client: KafkaClient, wanted: PartitionQuery): Promise<PartitionFetchResult> {
   const { topic, partition, bytesMax, readCommitted, channel, retryTimeoutMs } = wanted;
   const query = { wanted: [wanted], readCommitted, responseBytesMax: bytesMax };
   for (;;) {

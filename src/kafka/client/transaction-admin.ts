@@ -9,7 +9,7 @@ import { initProducerId } from "../protocol/messages/init-producer-id.ts";
 import { listTransactions } from "../protocol/messages/list-transactions.ts";
 import { writeTxnMarkers } from "../protocol/messages/write-txn-markers.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
-import { encodeOutcome, type Outcome } from "../protocol/extensions.ts";
+import { encodeOutcome, type TransactionOutcome } from "../protocol/extensions.ts";
 import { perTopic } from "./group-offsets.ts";
 import { brokerError, isCoordinatorMoving, isLeaderMoving, retryCause, type KafkaClient } from "./kafka-client.ts";
 import type { ProducerIdentity } from "./producer.ts";
@@ -202,7 +202,7 @@ export class TransactionAdmin {
   }
 
   /** For an entry of `producers` that stands for an undecided transaction. The leader applies it after its response. */
-  decide(undecided: ActiveProducer, outcome: Outcome): Promise<void> {
+  decide(undecided: ActiveProducer, outcome: TransactionOutcome): Promise<void> {
     return this.#writeMarker({ ...undecided, producerEpoch: encodeOutcome(outcome) }, "decide");
   }
 

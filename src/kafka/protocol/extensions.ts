@@ -49,13 +49,13 @@ export function decodeGapOffset(txnStartOffset: number, lastSequence: number): n
 
 /** `continued`: the transaction did not end in the gap, so the producer's next marker applies to it. */
 export const OUTCOMES = ["aborted", "committed", "continued"] as const;
-export type Outcome = (typeof OUTCOMES)[number];
+export type TransactionOutcome = (typeof OUTCOMES)[number];
 
 /** WriteTxnMarkers request, `producerEpoch` of a marker with an undecided tag: the operator's decision. */
-export function encodeOutcome(outcome: Outcome): number {
+export function encodeOutcome(outcome: TransactionOutcome): number {
   return OUTCOMES.indexOf(outcome);
 }
 
-export function decodeOutcome(producerEpoch: number): Outcome | undefined {
+export function decodeOutcome(producerEpoch: number): TransactionOutcome | undefined {
   return OUTCOMES[producerEpoch];
 }

@@ -4,7 +4,7 @@ import type { Decoded, Input } from "../../../src/codec/schema.ts";
 import { must } from "../../../src/lib/assert.ts";
 import type { BrokerConnection } from "../../../src/kafka/client/broker-connection.ts";
 import { readFetched } from "../../../src/kafka/client/fetched-batches.ts";
-import type { Producer } from "../../../src/kafka/coordinators/transaction/types.ts";
+import type { ProducerIdAndEpoch } from "../../../src/kafka/coordinators/transaction/types.ts";
 import type { Api } from "../../../src/kafka/protocol/api.ts";
 import { apis } from "../../../src/kafka/protocol/apis.ts";
 import { errorName } from "../../../src/kafka/protocol/error-codes.ts";
@@ -15,7 +15,7 @@ import type { Partition } from "../../../src/kafka/replication/partition.ts";
 export const STATE = "__transaction_state";
 export const OFFSETS = "__consumer_offsets";
 
-export interface TestProducer extends Producer {
+export interface TestProducer extends ProducerIdAndEpoch {
   readonly transactionalId: string;
 }
 

@@ -10,7 +10,7 @@ import {
   type AbortTarget,
 } from "../../../admin/transactions.ts";
 import { decideTransaction, describeUndecided } from "../../../admin/undecided.ts";
-import { OUTCOMES, type Outcome } from "../../../kafka/protocol/extensions.ts";
+import { OUTCOMES, type TransactionOutcome } from "../../../kafka/protocol/extensions.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { exactJson } from "../../../lib/text/long-text.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
@@ -32,7 +32,7 @@ export interface TransactionsOptions extends ClusterOptions {
   readonly partition?: number;
   readonly startOffset?: number;
   readonly yes?: boolean;
-  readonly outcome?: Outcome;
+  readonly outcome?: TransactionOutcome;
 }
 
 function print<T>(

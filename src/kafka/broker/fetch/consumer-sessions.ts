@@ -8,7 +8,7 @@ import type { Fetched } from "../../replication/fetch.ts";
 import { ConsumerSession, type ConsumerSessionOptions } from "./consumer-session.ts";
 import type { FetchPartition, PartitionKey } from "./consumer-view.ts";
 
-export interface SessionRequest {
+export interface ConsumerSessionRequest {
   readonly sessionId: number;
   readonly sessionEpoch: number;
   readonly byTopicId: boolean;
@@ -63,7 +63,7 @@ export class ConsumerSessions {
    * Returns the session of an incremental fetch, on which the caller must call `endRequest`. Otherwise returns the
    * top-level error code, or the partitions to fetch without a session.
    */
-  begin(request: SessionRequest): ConsumerSession | ErrorCode | readonly FetchPartition[] {
+  begin(request: ConsumerSessionRequest): ConsumerSession | ErrorCode | readonly FetchPartition[] {
     const session = this.#cache.get(request.sessionId);
     if (isFullFetch(request.sessionEpoch)) {
       if (session !== undefined) this.#cache.drop(session);
@@ -96,7 +96,7 @@ export class ConsumerSessions {
   }
 
   /** Creates a session from a full fetch and its results, if it asks for one and there is room. Returns its id. */
-  create(request: SessionRequest, results: readonly Fetched[]): number {
+  create(request: ConsumerSessionRequest, results: readonly Fetched[]): number {
     const { sessionEpoch, partitions, byTopicId, nowMs } = request;
     if (sessionEpoch !== INITIAL_EPOCH || partitions.length === 0 || !this.#fits(partitions)) return NO_SESSION;
     this.#dropIdleIfShort(request);
@@ -112,7 +112,7 @@ export class ConsumerSessions {
   }
 
   /** Sessions outlive their clients, so the idle ones go before they can cause a warning. */
-  #dropIdleIfShort({ partitions, nowMs }: SessionRequest): void {
+  #dropIdleIfShort({ partitions, nowMs }: ConsumerSessionRequest): void {
     const { limit } = this.#options;
     if (limit === undefined) return;
     const addedBytes = partitions.length * PARTITION_BYTES;
@@ -124,13 +124,13 @@ export class ConsumerSessions {
     }
   }
 
-  #admits({ client }: SessionRequest, demand: Demand, id: number, sizeBefore: number, size: number): boolean {
+  #admits({ client }: ConsumerSessionRequest, demand: Demand, id: number, sizeBefore: number, size: number): boolean {
     const exists = (): boolean => (this.#cache.get(id)?.size ?? 0) > sizeBefore;
     const entry = { key: `${id} ${sizeBefore}`, bytes: (size - sizeBefore) * PARTITION_BYTES, exists };
     return this.#options.limit?.admits(client, demand, entry) ?? true;
   }
 
-  #reserveSlot(request: SessionRequest): boolean {
+  #reserveSlot(request: ConsumerSessionRequest): boolean {
     if (!this.#cache.isFull) return true;
     const victim = this.#victim(request);
     if (victim !== undefined) this.#cache.drop(victim);
@@ -138,7 +138,7 @@ export class ConsumerSessions {
   }
 
   /** Picks an idle session, or else the smallest old session with fewer partitions than the request. */
-  #victim({ partitions, nowMs }: SessionRequest): ConsumerSession | undefined {
+  #victim({ partitions, nowMs }: ConsumerSessionRequest): ConsumerSession | undefined {
     let smallest: ConsumerSession | undefined;
     for (const session of this.#cache.sessions) {
       if (nowMs - session.lastUsedMs > EVICTION_MS) return session;

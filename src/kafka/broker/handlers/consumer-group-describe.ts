@@ -1,6 +1,6 @@
 import type { Input } from "../../../codec/schema.ts";
 import { idOf, nameOf, type Assignment } from "../../coordinators/group/consumer/assignment.ts";
-import type { DescribedConsumer, Refusal } from "../../coordinators/group/consumer/types.ts";
+import type { DescribedConsumer, GroupRefusal } from "../../coordinators/group/consumer/types.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import { onGroup, onTopic, permits } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
@@ -81,7 +81,7 @@ function partitionsOf(assignment: Assignment): DescribedMember["assignment"] {
   };
 }
 
-function failed(groupId: string, { error, message }: Refusal): Described {
+function failed(groupId: string, { error, message }: GroupRefusal): Described {
   return {
     errorCode: error,
     errorMessage: message,

@@ -15,7 +15,7 @@ import { FINAL_EPOCH, INITIAL_EPOCH, NO_SESSION } from "../../replication/fetch-
 import { failedFetch, fetchFrom, isFailure, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { ConsumerSession, resultOf, type PartitionResult } from "../fetch/consumer-session.ts";
-import type { ConsumerSessions, SessionRequest } from "../fetch/consumer-sessions.ts";
+import type { ConsumerSessions, ConsumerSessionRequest } from "../fetch/consumer-sessions.ts";
 import {
   CONSUMER_REPLICA_ID,
   ConsumerView,
@@ -135,7 +135,7 @@ async function fetchAsConsumer(
   }
 }
 
-function sessionRequestOf(request: Request, client: RequestContext, nowMs: number): SessionRequest {
+function sessionRequestOf(request: Request, client: RequestContext, nowMs: number): ConsumerSessionRequest {
   const { apiVersion } = client;
   return {
     client,

@@ -3,7 +3,7 @@ import type { StateClient } from "../../../host/state-holders.ts";
 import type { StateLimit } from "../../../host/state-limits.ts";
 import { errorCode as codeOf } from "../../../lib/error.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
-import type { Producer } from "../../coordinators/transaction/types.ts";
+import type { ProducerIdAndEpoch } from "../../coordinators/transaction/types.ts";
 import { ANY_TOPIC, onCluster, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -41,7 +41,7 @@ export function initProducerIdRoute(
   async function init(
     { transactionalId, transactionTimeoutMs, producerId, producerEpoch }: Request,
     client: StateClient,
-  ): Promise<Producer | ErrorCode> {
+  ): Promise<ProducerIdAndEpoch | ErrorCode> {
     if ((producerId === -1) !== (producerEpoch === -1)) return ErrorCode.INVALID_REQUEST;
     const isNew =
       producerId === -1 &&

@@ -40,7 +40,7 @@ import {
 } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
-import type { PartitionVerifier, TransactionalProducer } from "../producers/partition-verifier.ts";
+import type { PartitionVerifier, TransactionOwner } from "../producers/partition-verifier.ts";
 import { TransactionalProduce } from "../producers/transactional-produce.ts";
 
 export interface ProduceServices {
@@ -343,7 +343,7 @@ function producerActions({ transactionalId, topicData }: Request): Action[] {
 }
 
 /** Undefined unless `producerActions` requires the right to write to the request's transactional id. */
-export function transactionalProducerOf({ transactionalId, topicData }: Request): TransactionalProducer | undefined {
+export function transactionalProducerOf({ transactionalId, topicData }: Request): TransactionOwner | undefined {
   if (transactionalId === null) return undefined;
   for (const { partitionData } of topicData) {
     for (const { records } of partitionData) {

@@ -1,7 +1,7 @@
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { NegotiatedConnection } from "../../client/api-negotiation.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
-import type { Producer, VerifyRequest } from "../../coordinators/transaction/types.ts";
+import type { ProducerIdAndEpoch, VerifyRequest } from "../../coordinators/transaction/types.ts";
 import { partitionName } from "../../log/files/names.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { TRANSACTION_STATE_TOPIC, partitionForKey } from "../../protocol/internal-topics.ts";
@@ -17,7 +17,7 @@ export interface PartitionVerifierOptions {
   readonly topic: Pick<CoordinatorTopic, "partitionCountForRouting">;
 }
 
-export interface TransactionalProducer extends Producer {
+export interface TransactionOwner extends ProducerIdAndEpoch {
   readonly transactionalId: string;
 }
 
@@ -57,7 +57,7 @@ export class PartitionVerifier {
     });
   }
 
-  async verify(producer: TransactionalProducer, partitions: readonly Partition[]): Promise<Verdict> {
+  async verify(producer: TransactionOwner, partitions: readonly Partition[]): Promise<Verdict> {
     const { producerId } = producer;
     const before = new Map(
       partitions.map((partition) => [
@@ -84,7 +84,7 @@ export class PartitionVerifier {
    */
   keepsOrder(
     { log }: Partition,
-    { producerId, producerEpoch }: Producer,
+    { producerId, producerEpoch }: ProducerIdAndEpoch,
     sequence: number,
     verdict: ErrorCode,
   ): boolean {
@@ -146,7 +146,7 @@ export class PartitionVerifier {
 }
 
 /** False if the partition's own state decides: the transaction is open there, or the append will be refused. */
-export function needsVerification(partition: Partition, { producerId, producerEpoch }: Producer): boolean {
+export function needsVerification(partition: Partition, { producerId, producerEpoch }: ProducerIdAndEpoch): boolean {
   if (!partition.isLeader) return false;
   const known = partition.log.producers.get(producerId);
   if (known === undefined || known.epoch < producerEpoch) return true;

@@ -13,7 +13,7 @@ import { abortableFor } from "./old-clients.ts";
 import {
   needsVerification,
   type PartitionVerifier,
-  type TransactionalProducer,
+  type TransactionOwner,
   type Verdict,
 } from "./partition-verifier.ts";
 
@@ -36,7 +36,7 @@ export class TransactionalProduce {
   readonly failure: Produced | undefined;
   readonly #services: Services;
   readonly #apiVersion: number;
-  readonly #producer: TransactionalProducer;
+  readonly #producer: TransactionOwner;
   readonly #targets: readonly Target<Buffer>[];
   #verdict: Verdict | undefined;
 

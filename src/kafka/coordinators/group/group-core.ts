@@ -11,7 +11,12 @@ import { consumerHeartbeat, notAConsumerGroup } from "./consumer/heartbeat.ts";
 import { checkConsumerFetch } from "./consumer/offset-checks.ts";
 import { fence, onChangesStored, onConsumerSessionDeadline } from "./consumer/removal.ts";
 import { keepRecordFresh } from "./consumer/storage.ts";
-import type { ConsumerEnvironment, ConsumerGroupDescription, ConsumerHeartbeat, Refusal } from "./consumer/types.ts";
+import type {
+  ConsumerEnvironment,
+  ConsumerGroupDescription,
+  ConsumerHeartbeat,
+  GroupRefusal,
+} from "./consumer/types.ts";
 import { heartbeatProblem } from "./consumer/validate.ts";
 import { GroupContext, joinError, syncError, type GroupRules, type PendingAppend } from "./context.ts";
 import { newIdentity } from "./group-base.ts";
@@ -238,7 +243,7 @@ export class GroupCore {
   }
 
   consumerHeartbeat(request: ConsumerHeartbeat, ticket: number, now: Now): void {
-    const reject = (result: Refusal): void => void this.effects.push({ kind: "heartbeat", ticket, result });
+    const reject = (result: GroupRefusal): void => void this.effects.push({ kind: "heartbeat", ticket, result });
     const problem = heartbeatProblem(request, this.#context.consumers.assignors);
     if (problem !== undefined) return reject(problem);
     const home = this.#partitionOrError(request.groupId, "named");
@@ -260,7 +265,7 @@ export class GroupCore {
     return pattern === "" || consumer?.subscriptions.matchOf(pattern)?.version === version ? undefined : pattern;
   }
 
-  describeConsumerGroup(groupId: string): ConsumerGroupDescription | Refusal {
+  describeConsumerGroup(groupId: string): ConsumerGroupDescription | GroupRefusal {
     const home = this.#partitionOrError(groupId, "named");
     if (typeof home === "number") return { error: home, message: null };
     const group = home.groups.get(groupId);

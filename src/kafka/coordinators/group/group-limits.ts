@@ -3,7 +3,7 @@ import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
 import { textBytes } from "../../../lib/bytes/heap-bytes.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { Bytes, protocolBytes } from "../sizes.ts";
-import type { Refusal } from "./consumer/types.ts";
+import type { GroupRefusal } from "./consumer/types.ts";
 import type { GroupCore } from "./group-core.ts";
 import type { CommitRequest, JoinRequest } from "./types.ts";
 
@@ -24,7 +24,10 @@ export class GroupLimits {
     this.#members = pool.add("group_members", { bytes: () => core().usage.memberBytes, part });
   }
 
-  refuseJoin({ groupId, memberId, instanceId, protocols = [] }: Joining, client?: StateClient): Refusal | undefined {
+  refuseJoin(
+    { groupId, memberId, instanceId, protocols = [] }: Joining,
+    client?: StateClient,
+  ): GroupRefusal | undefined {
     const group = this.#core().find(groupId);
     if (typeof group === "number") return undefined;
     if (group !== undefined) {

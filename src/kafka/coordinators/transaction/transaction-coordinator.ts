@@ -24,7 +24,7 @@ import type {
   InitRequest,
   Marker,
   MarkerResult,
-  Producer,
+  ProducerIdAndEpoch,
   TransactionEffect,
   TransactionRequest,
   TransactionResult,
@@ -126,7 +126,10 @@ export class TransactionCoordinator {
   // ---- requests
 
   /** Rejects like `newProducerId`. */
-  async initProducer(request: Omit<InitRequest, "kind">, client?: StateClient): Promise<Producer | ErrorCode> {
+  async initProducer(
+    request: Omit<InitRequest, "kind">,
+    client?: StateClient,
+  ): Promise<ProducerIdAndEpoch | ErrorCode> {
     const isNew = this.#core.describe(request.transactionalId) === ErrorCode.TRANSACTIONAL_ID_NOT_FOUND;
     if (isNew && !this.#idLimit.admits(client, "new", this.#idEntry(request.transactionalId)))
       return ErrorCode.POLICY_VIOLATION;

@@ -5,7 +5,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { TransactionCore } from "./transaction-core.ts";
 import { includes, isOpen } from "./transitions.ts";
-import type { Marker, Producer, StoredTransaction, TransactionEffect, TransactionRequest } from "./types.ts";
+import type { Marker, ProducerIdAndEpoch, StoredTransaction, TransactionEffect, TransactionRequest } from "./types.ts";
 
 /**
  * Runs random requests, append outcomes, marker outcomes and failovers against one transactional id. A failover may
@@ -19,7 +19,7 @@ class Model {
   #ms = 0;
   #epoch = 0;
   #ticket = 0;
-  #producer: Producer = { producerId: 0, producerEpoch: 0 };
+  #producer: ProducerIdAndEpoch = { producerId: 0, producerEpoch: 0 };
   #isHealed = false;
   readonly waiting = new Map<number, TransactionRequest>();
   #appends: { token: number; end: number }[] = [];

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import { HOLD_MS_MAX, TransactionCore } from "./transaction-core.ts";
-import type { Producer, StoredTransaction, TransactionRequest, TransactionState } from "./types.ts";
+import type { ProducerIdAndEpoch, StoredTransaction, TransactionRequest, TransactionState } from "./types.ts";
 
 const PRODUCER = { producerId: 7, producerEpoch: 3 };
 const T0 = { topic: "t", partition: 0 };
@@ -16,7 +16,7 @@ class Script {
   #appendToken = 0;
   #markerToken = 0;
 
-  constructor(state?: TransactionState, producer: Producer = PRODUCER) {
+  constructor(state?: TransactionState, producer: ProducerIdAndEpoch = PRODUCER) {
     const partitions = new Map(/Ongoing|Prepare/.test(state ?? "") ? [["t", new Set([0, 1])]] : []);
     const stored = new Map<string, StoredTransaction>();
     if (state !== undefined)
@@ -27,7 +27,7 @@ class Script {
   }
 
   /** Like the constructor, with what the load wrote replicated. */
-  static settled(state: TransactionState, producer?: Producer): Script {
+  static settled(state: TransactionState, producer?: ProducerIdAndEpoch): Script {
     const script = new Script(state, producer);
     script.appended();
     return script;
@@ -42,7 +42,7 @@ class Script {
     return this.effects();
   }
 
-  init(current?: Producer, unusedProducerId?: number): string[] {
+  init(current?: ProducerIdAndEpoch, unusedProducerId?: number): string[] {
     return this.submit({
       kind: "init",
       transactionalId: "x",

@@ -19,7 +19,7 @@ export const TRANSACTION_STATES = [
 
 export type TransactionState = (typeof TRANSACTION_STATES)[number];
 
-export interface Producer {
+export interface ProducerIdAndEpoch {
   readonly producerId: number;
   readonly producerEpoch: number;
 }
@@ -31,7 +31,7 @@ export interface ClaimedProducer {
 }
 
 /** The state of a transactional id: the value of its record in `__transaction_state`. */
-export interface StoredTransaction extends Producer {
+export interface StoredTransaction extends ProducerIdAndEpoch {
   readonly state: TransactionState;
   readonly timeoutMs: number;
   /** Partition numbers by topic. */
@@ -74,9 +74,9 @@ export type TransactionRequest = InitRequest | AddRequest | EndRequest;
 export type VerifyRequest = Omit<AddRequest, "kind">;
 
 /** The producer to continue as, or an error other than NONE. */
-export type TransactionResult = Producer | ErrorCode | "needs producer id";
+export type TransactionResult = ProducerIdAndEpoch | ErrorCode | "needs producer id";
 
-export interface Marker extends Producer {
+export interface Marker extends ProducerIdAndEpoch {
   readonly committed: boolean;
   readonly coordinatorEpoch: number;
 }

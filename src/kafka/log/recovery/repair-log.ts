@@ -1,6 +1,6 @@
 import { syncFile, writeFileSync } from "../../../host/durable-file.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";
-import type { Outcome } from "../../protocol/extensions.ts";
+import type { TransactionOutcome } from "../../protocol/extensions.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { BATCH_PREFIX_BYTES, setBatchOffsetAndEpoch } from "../../records/batch.ts";
 import {
@@ -36,7 +36,7 @@ interface Decision {
   readonly gap: UndecidedGap;
   /** Of the transaction, among those of the gap. */
   readonly index: number;
-  readonly outcome: Outcome;
+  readonly outcome: TransactionOutcome;
 }
 
 type LoadOptions = Pick<OpenLogOptions, "repair" | "startOffset">;

@@ -4,7 +4,7 @@ import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { formatRanges, type OffsetRange } from "../../log/files/damage.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
-import { undecidedTag, type Outcome } from "../../protocol/extensions.ts";
+import { undecidedTag, type TransactionOutcome } from "../../protocol/extensions.ts";
 import type { Leadership } from "../partition.ts";
 import type { RepairContext, RepairServices } from "./context.ts";
 import { GapCheck } from "./gap-check.ts";
@@ -86,7 +86,7 @@ export class Repairs {
   }
 
   /** Begins to apply an operator's decision, unless it is a repetition. The replica is out of service meanwhile. */
-  decide(log: PartitionLog, producerId: number, tag: number, outcome: Outcome): void {
+  decide(log: PartitionLog, producerId: number, tag: number, outcome: TransactionOutcome): void {
     const gap = log.undecided.find(({ to }) => undecidedTag(to) === tag);
     const index = gap?.transactions.findIndex((one) => one.producerId === producerId) ?? -1;
     if (gap === undefined || index < 0) return;

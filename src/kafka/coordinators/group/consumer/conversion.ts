@@ -11,7 +11,7 @@ import { ConsumerGroup } from "./consumer-group.ts";
 import type { ConsumerMember } from "./member.ts";
 import { restartSession, type Scope } from "./scope.ts";
 import { deleteMemberRecords } from "./storage.ts";
-import type { Refusal } from "./types.ts";
+import type { GroupRefusal } from "./types.ts";
 
 /**
  * Turns a classic group into a consumer group when the first member of that protocol joins, and back when the last one
@@ -23,7 +23,7 @@ const PARSED_BYTES_MAX = 4 * 1024 * 1024;
 const CONSUMER_PROTOCOL_VERSION_MAX = 3;
 
 /** The classic group is unchanged if this returns a refusal. */
-export function upgrade(context: GroupContext, group: ClassicGroup, now: Now): Scope | Refusal {
+export function upgrade(context: GroupContext, group: ClassicGroup, now: Now): Scope | GroupRefusal {
   const consumer = new ConsumerGroup(group, now.wallMs, Math.max(group.generation, 1), now.wallMs);
   const refusal = group.members.size === 0 ? undefined : copyMembers(context, group, consumer);
   if (refusal !== undefined) {
@@ -45,9 +45,9 @@ export function upgrade(context: GroupContext, group: ClassicGroup, now: Now): S
   return scope;
 }
 
-function copyMembers(context: GroupContext, group: ClassicGroup, consumer: ConsumerGroup): Refusal | undefined {
+function copyMembers(context: GroupContext, group: ClassicGroup, consumer: ConsumerGroup): GroupRefusal | undefined {
   const { migrationPolicy, maxSize, topics } = context.consumers;
-  const refused = (reason: string): Refusal => ({
+  const refused = (reason: string): GroupRefusal => ({
     error: ErrorCode.GROUP_ID_NOT_FOUND,
     message:
       `Group ${group.id} has classic members and can't become a consumer group: ` +

@@ -17,7 +17,7 @@ import {
   type ConsumerHeartbeat,
   type ConsumerHeartbeatResult,
   type MemberDetails,
-  type Refusal,
+  type GroupRefusal,
 } from "./types.ts";
 
 /** Handles a valid ConsumerGroupHeartbeat. Source: GroupMetadataManager.consumerGroupHeartbeat at 4.3.1. */
@@ -49,7 +49,7 @@ function findGroup(
   home: GroupsPartition,
   request: ConsumerHeartbeat,
   now: Now,
-): Scope | Refusal {
+): Scope | GroupRefusal {
   const { groupId, memberEpoch } = request;
   const known = home.groups.get(groupId);
   if (known === undefined && memberEpoch !== MemberEpoch.join) return notAConsumerGroup(groupId, known);
@@ -69,7 +69,7 @@ function upgradeOnJoin(
   group: ClassicGroup,
   request: ConsumerHeartbeat,
   now: Now,
-): Scope | Refusal {
+): Scope | GroupRefusal {
   if (request.memberEpoch !== MemberEpoch.join) {
     // The group turned classic after this member was removed. Unlike GROUP_ID_NOT_FOUND, this error makes it rejoin.
     if (group.hasConsumerProtocolType && request.memberEpoch > 0) return unknownMember(request);
@@ -82,13 +82,13 @@ function upgradeOnJoin(
   return upgrade(context, group, now);
 }
 
-export function notAConsumerGroup(groupId: string, group: Group | undefined): Refusal {
+export function notAConsumerGroup(groupId: string, group: Group | undefined): GroupRefusal {
   const message = group === undefined ? `Group ${groupId} not found.` : `Group ${groupId} is not a consumer group.`;
   return { error: ErrorCode.GROUP_ID_NOT_FOUND, message };
 }
 
 /** A member that joins owns no partitions, whether or not the group knows it. */
-function admit(scope: Scope, request: ConsumerHeartbeat): ConsumerMember | Refusal {
+function admit(scope: Scope, request: ConsumerHeartbeat): ConsumerMember | GroupRefusal {
   const { context, group } = scope;
   const { memberId, instanceId } = request;
   const known = group.members.get(memberId);
@@ -120,7 +120,7 @@ export function replaceStaticMember(scope: Scope, previous: ConsumerMember, memb
   return group.replace(previous, memberId);
 }
 
-function findMember({ group }: Scope, request: ConsumerHeartbeat): ConsumerMember | Refusal {
+function findMember({ group }: Scope, request: ConsumerHeartbeat): ConsumerMember | GroupRefusal {
   const { memberId, instanceId, memberEpoch } = request;
   const member = instanceId === null ? group.members.get(memberId) : group.staticMember(instanceId);
   if (member !== undefined && member.id !== memberId)
@@ -212,17 +212,17 @@ function ownedOf({ owned }: ConsumerHeartbeat): Owned | undefined {
   return (topic) => byId.get(idOf(topic));
 }
 
-function unknownMember({ memberId, groupId }: ConsumerHeartbeat): Refusal {
+function unknownMember({ memberId, groupId }: ConsumerHeartbeat): GroupRefusal {
   return { error: ErrorCode.UNKNOWN_MEMBER_ID, message: `Member ${memberId} is not a member of group ${groupId}.` };
 }
 
-function full(maxSize: number): Refusal {
+function full(maxSize: number): GroupRefusal {
   const message = `The group already has the ${maxSize} members that group.consumer.max.size allows.`;
   return { error: ErrorCode.GROUP_MAX_SIZE_REACHED, message };
 }
 
 /** `error` is what a classic member would get. */
-function storageRefusal(error: ErrorCode): Refusal {
+function storageRefusal(error: ErrorCode): GroupRefusal {
   if (error === ErrorCode.UNKNOWN_SERVER_ERROR)
     return {
       error,

@@ -57,13 +57,13 @@ export interface ConsumerHeartbeat {
   readonly match: PatternMatch | undefined;
 }
 
-export interface Refusal {
+export interface GroupRefusal {
   readonly error: ErrorCode;
   readonly message: string | null;
 }
 
 export type ConsumerHeartbeatResult =
-  | Refusal
+  | GroupRefusal
   | {
       readonly memberId: string;
       readonly memberEpoch: number;

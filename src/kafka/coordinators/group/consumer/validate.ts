@@ -1,12 +1,12 @@
 import { ErrorCode } from "../../../protocol/error-codes.ts";
 import { fits } from "../../record-codec.ts";
-import { MemberEpoch, type ConsumerHeartbeat, type Refusal } from "./types.ts";
+import { MemberEpoch, type ConsumerHeartbeat, type GroupRefusal } from "./types.ts";
 
 /** The coordinator sorts, indexes and stores a subscription in one turn of the event loop. */
 export const SUBSCRIBED_NAMES_MAX = 10_000;
 
 /** Checks a heartbeat by itself. Source: GroupCoordinatorService.throwIfConsumerGroupHeartbeatRequestIsInvalid. */
-export function heartbeatProblem(request: ConsumerHeartbeat, assignors: readonly string[]): Refusal | undefined {
+export function heartbeatProblem(request: ConsumerHeartbeat, assignors: readonly string[]): GroupRefusal | undefined {
   const message = invalidField(request);
   if (message !== undefined) return { error: ErrorCode.INVALID_REQUEST, message };
   if (request.assignor === null || assignors.includes(request.assignor)) return undefined;
