@@ -13,6 +13,7 @@ export const PARTITIONS = 3;
 /** A broker's ZooKeeper session expires after 18 s, and a follower leaves the ISR after up to 45 s. */
 export const FAILOVER_MS_MAX = 90_000;
 const POLL_MS = 300;
+const LEAVE_MS_MAX = 15_000;
 
 interface Metadata {
   readonly brokers: readonly unknown[];
@@ -173,7 +174,9 @@ export class GroupConsumer {
 
   /** Leaves the group to a new member, which counts what this one has received. */
   async handOver(...successor: ConstructorParameters<typeof GroupConsumer>): Promise<GroupConsumer> {
-    await this.#process.stop("SIGTERM");
+    // After a full stop of the brokers, kcat can hang while it leaves the group.
+    await Promise.race([this.#process.stop("SIGTERM"), sleep(LEAVE_MS_MAX, undefined, { ref: false })]);
+    await this.kill();
     const next = new GroupConsumer(...successor);
     for (const line of this.#received) next.#received.add(line);
     return next;
