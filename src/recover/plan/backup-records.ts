@@ -16,7 +16,8 @@ export function compareWithBackup(
 ): Partial<PlanText> {
   if (backup === undefined) {
     const isAnyEmptied = ends.some(({ topic, offset }) => offset === undefined && !isInternal(topic, settings));
-    const line = `If you have a backup, refill the empty partitions before their clients start: ${restoreCommand(backup, "--topic TOPIC")}.`;
+    const command = restoreCommand(backup, "--topic TOPIC");
+    const line = `If you have a backup, refill the empty partitions before their clients start: ${command}.`;
     return { advice: lineIf(isAnyEmptied, line) };
   }
   const copies = new Map(backup.manifest.topics.map((copy) => [copy.name, copy]));
