@@ -40,6 +40,10 @@ export interface SubjectVersion extends Schema {
   readonly id: number;
 }
 
+interface Deletion {
+  readonly permanent?: boolean | undefined;
+}
+
 export class RegistryError extends OperationalError {
   /** Undefined if the registry did not respond. */
   readonly status: number | undefined;
@@ -63,6 +67,8 @@ function fields(json: unknown): Record<string, unknown> {
 function listOf<T>(type: "string" | "number"): Shape<T[]> {
   return (json) => (Array.isArray(json) && json.every((one) => typeof one === type) ? (json as T[]) : undefined);
 }
+
+const OBJECT: Shape<object> = (json) => (typeof json === "object" && json !== null ? json : undefined);
 
 const SCHEMA: Shape<Schema> = (json) => {
   const { schema, schemaType: type = "AVRO", references: listed } = fields(json);
@@ -140,15 +146,51 @@ export class RegistryClient {
     return { id: use.id, source: await root.sourceOf(await root.#call(path, SCHEMA)) };
   }
 
-  /** The subject's own level, or else its context's or the registry's. */
-  async level(subject: string): Promise<CompatibilityLevel> {
-    const shape = (json: unknown) => ({
-      compatibilityLevel: COMPATIBILITY_LEVELS.find((one) => one === fields(json)["compatibilityLevel"]),
-    });
-    const own = await this.#call(`/config/${encodeURIComponent(subject)}?defaultToGlobal=true`, shape).catch(
+  /** The subject's own level, or else its context's or the registry's. Without a subject, the registry's. */
+  async level(subject?: string): Promise<CompatibilityLevel> {
+    if (subject === undefined) return levelIn(await this.#call("/config", OBJECT)) ?? "BACKWARD";
+    const config = await this.#call(`/config/${encodeURIComponent(subject)}?defaultToGlobal=true`, OBJECT).catch(
       ignoreNotFound,
     );
-    return own?.compatibilityLevel ?? (await this.#call("/config", shape)).compatibilityLevel ?? "BACKWARD";
+    return levelIn(config) ?? this.level();
+  }
+
+  /** Undefined if the subject has no config of its own, and so inherits its level. */
+  async ownLevel(subject: string): Promise<CompatibilityLevel | undefined> {
+    return levelIn(await this.#call(configPathOf(subject), OBJECT).catch(ignoreNotFound));
+  }
+
+  /** Without a subject, sets the registry's level. The subject need not exist yet. */
+  async setLevel(subject: string | undefined, level: CompatibilityLevel): Promise<void> {
+    await this.#request("PUT", configPathOf(subject), OBJECT, { compatibility: level });
+  }
+
+  /** Lets the subject inherit its level again. Without a subject, restores the registry's default. */
+  async unsetLevel(subject: string | undefined): Promise<void> {
+    const path = configPathOf(subject);
+    const config = await this.#call(path, OBJECT).catch(ignoreNotFound);
+    if (config === undefined) return;
+    // DELETE would also remove settings such as an alias.
+    const hasOtherSettings = Object.keys(config).some((key) => key !== "compatibilityLevel");
+    if (hasOtherSettings) await this.#request("PUT", path, OBJECT, { compatibility: null });
+    else await this.#request("DELETE", path, fields);
+  }
+
+  /** Resolves with the deleted versions. After a soft deletion, records that use them can still be decoded. */
+  async deleteSubject(subject: string, { permanent = false }: Deletion = {}): Promise<number[]> {
+    return this.#delete(`/subjects/${segmentOf(subject)}`, listOf<number>("number"), permanent);
+  }
+
+  /** Resolves with the number of the deleted version. */
+  async deleteVersion(
+    subject: string,
+    version: number | "latest",
+    { permanent = false }: Deletion = {},
+  ): Promise<number> {
+    const path = `/subjects/${segmentOf(subject)}/versions`;
+    // After the soft step, "latest" could mean another version.
+    const number = version === "latest" ? (await this.version(subject, version)).version : version;
+    return this.#delete(`${path}/${number}`, (json) => (typeof json === "number" ? json : undefined), permanent);
   }
 
   /** Why the schema could not be registered under the subject's level. Empty if it could. */
@@ -177,11 +219,23 @@ export class RegistryClient {
     return { type: schemaType, text: schema, dependencies };
   }
 
-  async #call<T>(path: string, shape: Shape<T>, body?: Schema): Promise<T> {
+  /** A registry deletes permanently only what is soft-deleted, so a permanent deletion takes both steps. */
+  async #delete<T>(path: string, shape: Shape<T>, permanent: boolean): Promise<T> {
+    const soft = this.#request("DELETE", path, shape);
+    if (!permanent) return soft;
+    await soft.catch(ignoreNotFound);
+    return this.#request("DELETE", `${path}?permanent=true`, shape);
+  }
+
+  #call<T>(path: string, shape: Shape<T>, body?: Schema): Promise<T> {
+    return this.#request(body === undefined ? "GET" : "POST", path, shape, body);
+  }
+
+  async #request<T>(method: string, path: string, shape: Shape<T>, body?: object): Promise<T> {
     const { url, ca, login } = this.#address;
     const response = await this.#send({
       url: url.replace(/\/$/, "") + path,
-      method: body === undefined ? "GET" : "POST",
+      method,
       headers: {
         accept: "application/vnd.schemaregistry.v1+json, application/json",
         ...(body !== undefined && { "content-type": "application/vnd.schemaregistry.v1+json" }),
@@ -213,6 +267,20 @@ export class RegistryClient {
 
 function pathOf(subject: string): string {
   return `/subjects/${encodeURIComponent(subject)}`;
+}
+
+function configPathOf(subject: string | undefined): string {
+  return subject === undefined ? "/config" : `/config/${segmentOf(subject)}`;
+}
+
+/** Refuses the names that vanish from a path, because a change would then apply to something else. */
+function segmentOf(subject: string): string {
+  if (["", ".", ".."].includes(subject)) throw new RegistryError(422, `"${subject}" is not the name of a subject`);
+  return encodeURIComponent(subject);
+}
+
+function levelIn(config: unknown): CompatibilityLevel | undefined {
+  return COMPATIBILITY_LEVELS.find((one) => one === fields(config)["compatibilityLevel"]);
 }
 
 function jsonOf(text: string): unknown {
