@@ -112,6 +112,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka/client",
     "kafka/security",
     "kafka/znodes",
+    "schemas",
     "zookeeper/client",
   ],
   backup: [
