@@ -112,6 +112,7 @@ export const ERROR_CODES = {
     ERR_UNSUPPORTED_VERSION: "The broker supports no version of the request that the command can send.",
     ERR_CANCELLED: "A prompt was cancelled, and nothing was changed.",
     ERR_FILE: "An input file cannot be read.",
+    ERR_OUTPUT: "A write to the standard output failed, so the output is incomplete. Check the free space of its disk.",
     ERR_CSV: "A CSV file of offsets is malformed.",
     ERR_DATE_TIME: "A date and time is not of the form `2026-11-22T14:05:00.000`.",
     ERR_DURATION: "A duration is not of the form `PnDTnHnMn.nS`.",

@@ -6,7 +6,7 @@ import { password } from "../../lib/config/key.ts";
 import { ConfigReading } from "../../lib/config/read.ts";
 import { parseProperties, quoteProperty } from "../../lib/java/properties.ts";
 import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
-import { streamOutput } from "./tool-process.ts";
+import { streamOutput } from "./output.ts";
 
 const TEXT = "a\nb\u001b[2J\u009b\u2028\u202e";
 

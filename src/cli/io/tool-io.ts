@@ -17,7 +17,10 @@ export interface ToolIo {
 export type ToolRun = (io: ToolIo) => Promise<number>;
 
 export interface ByteOutput {
-  /** Call once at a time. Resolves when ready for more, or with false if the reader has closed the output. */
+  /**
+   * Call once at a time. Resolves with true once the system has taken every byte, or with false if the reader has closed
+   * the output. Any other failure rejects with an OutputError and closes the output.
+   */
   write(bytes: Buffer): Promise<boolean>;
 }
 

@@ -1,19 +1,17 @@
 import process from "node:process";
-import type { Writable } from "node:stream";
 import { isatty } from "node:tty";
 import { realHost } from "../../host/real/host.ts";
-import { multiline, printable } from "../../lib/text/printable.ts";
-import { commandIo, type CommandIo } from "./command-io.ts";
-import { interruptExitCode, type ByteOutput, type ToolRun } from "./tool-io.ts";
+import { commandIo, ExitCode, type CommandIo } from "./command-io.ts";
+import { interruptExitCode, type ToolRun } from "./tool-io.ts";
+import { OutputError, streamOutput, watchStandardOutput } from "./output.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
-/**
- * Line output on this process's streams. Write errors are ignored, so a reader that exits early (`| head -1`) does not
- * crash the process with a stack trace.
- */
+/** Line output on this process's streams. A failed write to the standard output is reported when the process exits. */
 export function processIo(): CommandIo {
-  for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
+  watchStandardOutput();
+  // There is nowhere to report this error.
+  process.stderr.on("error", () => undefined);
   return commandIo(process.stdout, process.stderr);
 }
 
@@ -37,27 +35,9 @@ export async function withToolIo(run: ToolRun): Promise<number> {
     err,
     interrupt: interrupt.signal,
     interactive: isatty(0) && isatty(1),
+  }).catch((error: unknown) => {
+    if (!(error instanceof OutputError)) throw error;
+    err(error.message);
+    return ExitCode.failed;
   });
-}
-
-/** Passes bytes on unchanged, except that a terminal gets no control characters other than line breaks and tabs. */
-export function streamOutput(stream: Writable & { readonly isTTY?: boolean }): ByteOutput {
-  let open = true;
-  stream.on("error", () => {
-    open = false;
-  });
-  return {
-    write: (bytes) =>
-      open
-        ? new Promise((done) => {
-            stream.write(stream.isTTY === true ? forTerminal(bytes) : bytes, (error) =>
-              done(error === undefined || error === null),
-            );
-          })
-        : Promise.resolve(false),
-  };
-}
-
-function forTerminal(bytes: Buffer): string {
-  return printable(multiline(bytes.toString("utf8")));
 }

@@ -57,7 +57,8 @@ export const dumpLog = streamingScript(SCRIPT, async (options, io) => {
       try {
         pushAll(findings, await dump(path));
       } catch (error) {
-        if (!isOperational(error) || errorCode(error) === "ERR_STOPPED") throw error;
+        const endsDump = errorCode(error) === "ERR_STOPPED" || errorCode(error) === "ERR_OUTPUT";
+        if (endsDump || !isOperational(error)) throw error;
         await output.fail(`${path}: ${plainMessage(toError(error))}`);
       }
     }

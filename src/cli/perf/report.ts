@@ -1,6 +1,7 @@
 import { maxOf } from "../../lib/collections/lists.ts";
 import { printable } from "../../lib/text/printable.ts";
 import type { ToolIo } from "../io/tool-io.ts";
+import { settled } from "../../lib/error.ts";
 
 /** Apache's tools call this many bytes a MB. */
 export const MIB = 1024 * 1024;
@@ -35,6 +36,8 @@ export class Report {
   print(...lines: readonly string[]): void {
     const bytes = Buffer.from(lines.map((line) => `${printable(line)}\n`).join(""));
     this.#written = this.#written.then(() => this.#io.output.write(bytes));
+    // `flush` reports a failure.
+    void settled(this.#written);
   }
 
   async flush(): Promise<void> {
