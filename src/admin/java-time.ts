@@ -1,4 +1,6 @@
 import { OperationalError } from "../lib/error.ts";
+import { parseIsoDuration } from "../lib/text/duration.ts";
+import { zoneOffsetMs } from "../lib/text/time.ts";
 
 const DATE_TIME = /^(\d+)-(\d+)-(\d+)T(\d+):(\d+):(\d+)\.(\d+)(?:(Z|[+-]\d{2}(?::?\d{2})?)(?:\[[^\]]*\])?)?$/;
 
@@ -21,40 +23,20 @@ export function parseDateTime(text: string): number {
   const time = new Date(0);
   time.setUTCFullYear(year, month - 1, day);
   time.setUTCHours(hour, minute, second, millis);
-  return time.getTime() - zoneMinutes(match[8] ?? "Z") * 60_000;
+  return time.getTime() - zoneOffsetMs(match[8] ?? "Z");
 }
-
-function zoneMinutes(zone: string): number {
-  if (zone === "Z") return 0;
-  const minutes = Number(zone.slice(1, 3)) * 60 + Number(zone.slice(3).replace(":", "") || 0);
-  return zone.startsWith("-") ? -minutes : minutes;
-}
-
-const DURATION =
-  /^([+-]?)P(?:([+-]?\d+)D)?(?:T(?=[+-]?\d)(?:([+-]?\d+)H)?(?:([+-]?\d+)M)?(?:([+-]?\d+)(?:[.,](\d{0,9}))?S)?)?$/i;
 
 /**
  * Parses an ISO 8601 duration of days and time (`P7D`, `PT1H30M`, `-PT0.5S`) to milliseconds. Throws ERR_DURATION.
  * Source: java.time.Duration.parse.
  */
 export function parseDuration(text: string): number {
-  const match = DURATION.exec(text);
-  if (match === null || match.slice(2, 6).every((part) => part === undefined)) {
+  const ms = parseIsoDuration(text);
+  if (ms === undefined) {
     throw new OperationalError(
       "ERR_DURATION",
       `"${text}" is not a duration: expected the form PnDTnHnMn.nS, such as P7D or PT1H30M`,
     );
   }
-  const [days, hours, minutes, seconds] = match.slice(2, 6).map((part) => Number(part ?? 0)) as [
-    number,
-    number,
-    number,
-    number,
-  ];
-  const fraction = Math.floor(Number(`0.${match[6] || "0"}`) * 1000);
-  const millis =
-    ((days * 24 + hours) * 60 + minutes) * 60_000 +
-    seconds * 1000 +
-    (match[5]?.startsWith("-") === true ? -fraction : fraction);
-  return match[1] === "-" ? -millis : millis;
+  return ms;
 }

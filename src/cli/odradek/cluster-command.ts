@@ -4,6 +4,7 @@ import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
 import { securityOf } from "../connection/client-security.ts";
 import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { addBootstrapOptions } from "./bootstrap-options.ts";
+import { duration } from "../options/quantities.ts";
 
 /** Options shared by the `topics`, `groups` and `transactions` subcommands. */
 export interface ClusterOptions extends BootstrapOptions {
@@ -19,7 +20,7 @@ const TIMEOUT_MS = 30_000;
 /** Adds a subcommand with the shared options. */
 export function clusterCommand(parent: Command, usage: string, description: string, directory: string): Command {
   return addBootstrapOptions(parent.command(usage).description(description), directory)
-    .option("--timeout <ms>", "how long to wait for the cluster", positive, TIMEOUT_MS)
+    .option("--timeout <duration>", "how long to wait for the cluster", duration, TIMEOUT_MS)
     .option("--json", "print JSON");
 }
 

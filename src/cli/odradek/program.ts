@@ -41,6 +41,7 @@ import type { ToolRun } from "../io/tool-io.ts";
 import { processIo, withToolIo } from "../io/tool-process.ts";
 import { SESSION_TIMEOUT_MS } from "../zookeeper/arguments.ts";
 import { runShellProcess } from "../zookeeper/terminal.ts";
+import { duration } from "../options/quantities.ts";
 
 /** Declares the commands of odradek, in the order of its help. */
 
@@ -163,7 +164,7 @@ for (const [name, description, run] of [
   ["doctor", "check a node's files and its cluster, and print each finding with its fix", doctor],
 ] as const) {
   addFileOptions(addSubjectOptions(program.command(name).description(description), DEFAULT_DIRECTORY))
-    .option("--timeout <ms>", "how long to wait for each response", positive, RESPONSE_TIMEOUT_MS)
+    .option("--timeout <duration>", "how long to wait for each response", duration, RESPONSE_TIMEOUT_MS)
     .option("--json", "print one JSON object")
     .action(({ file }: { file?: string }, command: Command) =>
       administering((adminIo) =>

@@ -14,6 +14,7 @@ import type { AdminIo } from "../../connection/admin-session.ts";
 import { fittedTable } from "../../print/table.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { ExitCode } from "../../io/command-io.ts";
+import { parseSize } from "../../../lib/text/size.ts";
 
 export interface QuotasOptions extends ClusterOptions {
   readonly user?: string;
@@ -64,8 +65,16 @@ export async function removeCommand(keys: readonly string[], options: QuotasOpti
 
 function parsePair(pair: string): [string, number] {
   const [, key = "", value = ""] = /^(.*?)=(.*)$/s.exec(pair) ?? [];
-  if (isQuotaKey(key)) return [key, parseQuotaValue(key, value)];
+  if (isQuotaKey(key)) return [key, quotaValue(key, value)];
   throw new UsageError(`"${pair}": expected QUOTA=VALUE, with one of ${QUOTA_KEYS.join(", ")}`);
+}
+
+function quotaValue(key: string, text: string): number {
+  const isSize = key.endsWith("_byte_rate") && /[a-z]$/i.test(text);
+  if (!isSize) return parseQuotaValue(key, text);
+  const bytes = parseSize(text);
+  if (bytes === undefined) throw new UsageError(`${key}=${text}: expected a number of bytes, such as 1048576 or 10M`);
+  return bytes;
 }
 
 function entityOf(options: QuotasOptions): QuotaEntity {
@@ -101,7 +110,7 @@ function print(quotas: readonly Quota[], { json }: QuotasOptions, io: AdminIo): 
 
 const QUOTAS_HELP = `
 Quotas, each of which holds per broker:
-  producer_byte_rate        bytes per second that a client may send
+  producer_byte_rate        bytes per second that a client may send, such as 10M
   consumer_byte_rate        bytes per second that a client may fetch
   request_percentage        percent of the broker's thread that a client may use
   controller_mutation_rate  partitions per second that a client may create or delete

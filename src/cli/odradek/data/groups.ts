@@ -19,6 +19,9 @@ import { groupMembers, groupOffsets, groupState, groupStates, groupTypes, resetR
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { deleteNamedGroups, type DeleteGroupsOptions } from "./delete-groups.ts";
 import { ExitCode } from "../../io/command-io.ts";
+import { TIME_EXAMPLES } from "../../options/quantities.ts";
+import { parseDuration } from "../../../lib/text/duration.ts";
+import { parseTimeOrAgo } from "../../../lib/text/time.ts";
 
 export interface ListGroupsOptions extends ClusterOptions {
   readonly state?: boolean;
@@ -152,17 +155,28 @@ function scenarioOf(options: ResetGroupOptions, nowMs: number): ResetScenario {
   ];
   if (given.length !== 1)
     throw new UsageError(`exactly one of --${[...SCENARIO_FLAGS, "from-file"].join(", --")} is required`);
-  try {
-    const scenario = resetScenario((flag) => {
-      const value = byFlag[flag];
-      return value === true ? "" : typeof value === "string" ? value : undefined;
-    }, nowMs);
-    // With --from-file the offsets come from the plan, and the scenario is ignored.
-    return scenario ?? { kind: "to-current" };
-  } catch (error) {
-    if (!isOperational(error)) throw error;
-    throw new UsageError(toError(error).message, { cause: error });
-  }
+  // ListOffsets gives negative times other meanings: -1 is the log's end.
+  const toTime = (ms: number): ResetScenario => ({ kind: "to-time", time: Math.max(0, ms) });
+  if (options.toDatetime !== undefined) return toTime(resetTime(options.toDatetime, nowMs));
+  if (options.byDuration !== undefined) return toTime(nowMs - resetDuration(options.byDuration));
+  // With --from-file the offsets come from the plan, and the scenario is ignored.
+  return resetScenario((flag) => byFlag[flag]?.toString(), nowMs) ?? { kind: "to-current" };
+}
+
+function resetTime(text: string, nowMs: number): number {
+  // As in Kafka's script and in earlier releases, "14:05:00.5" has 5 milliseconds in this option.
+  const padded = text.replace(/(?<=:\d+\.)\d+/, (digits) => digits.padStart(3, "0"));
+  const ms = parseTimeOrAgo(padded, nowMs);
+  if (ms !== undefined) return ms;
+  throw new UsageError(
+    `--to-datetime: "${text}" is not a date and time: expected year-month-day, as in ${TIME_EXAMPLES}`,
+  );
+}
+
+function resetDuration(text: string): number {
+  const ms = parseDuration(text);
+  if (ms !== undefined) return ms;
+  throw new UsageError(`--by-duration: "${text}" is not a duration: expected a form such as 10m, 1h30m, 7d or PT1H30M`);
 }
 
 async function scopeOf({ topic, allTopics, fromFile }: ResetGroupOptions, { host }: AdminIo): Promise<ResetScope> {
@@ -207,8 +221,11 @@ export function addGroups(program: Command, directory: string, run: RunAdmin): v
     .option("--all-topics", "reset every partition with a committed offset")
     .option("--to-offset <n>", "reset to this offset")
     .option("--shift-by <n>", "move the committed offset by n, which may be negative")
-    .option("--to-datetime <time>", "reset to the first record at or after this time, e.g. 2026-11-22T14:05:00.000")
-    .option("--by-duration <duration>", "reset to this long ago, e.g. P7D or PT1H30M")
+    .option(
+      "--to-datetime <time>",
+      "reset to the first record at or after this time, e.g. 2026-11-22T14:05 (default zone: UTC)",
+    )
+    .option("--by-duration <duration>", "reset to this long ago, e.g. 10m, 7d or PT1H30M")
     .option("--to-earliest", "reset to the earliest offset")
     .option("--to-latest", "reset to the log end offset")
     .option("--to-current", "keep the committed offset; use the log end offset if there is none")

@@ -3,6 +3,7 @@ import type { FaultReport, InjectionReport, NodeFault } from "../../../console/s
 import { ExitCode } from "../../io/command-io.ts";
 import { positive, type RunAdmin } from "../cluster-command.ts";
 import type { FaultTarget } from "./fault-client.ts";
+import { duration } from "../../options/quantities.ts";
 
 interface FaultOptions extends FaultTarget {
   readonly json?: boolean;
@@ -68,7 +69,7 @@ export function addFault(program: Command, directory: string, run: RunAdmin): vo
   command("inject <api>", "make clients' requests of an API, such as Produce, fail or slow down; prints an id")
     .option("--error <name>", "respond with this error, such as NOT_ENOUGH_REPLICAS, or its code", nameOrCode)
     .option("--disconnect", "close the connection")
-    .option("--delay <ms>", "hold back the response", positive)
+    .option("--delay <duration>", "hold back the response", duration)
     .option("--topic <name>", "hit only requests that name this topic")
     .option("--times <n>", "how many requests to hit (default: all)", positive)
     .action((api: string, { error, disconnect, delay: delayMs, topic, times, ...options }: InjectOptions) => {
@@ -87,7 +88,7 @@ export function addFault(program: Command, directory: string, run: RunAdmin): vo
       return call(options, `GET /leader?${query.toString()}`, ({ leader }: { leader: number }) => [String(leader)]);
     });
   command("wait", "wait until the nodes without a fault lead all partitions and make up their ISRs")
-    .option("--timeout <ms>", "how long to wait, up to 240000", positive, 30_000)
+    .option("--timeout <duration>", "how long to wait, up to 4m", duration, 30_000)
     .action((options: FaultOptions & { timeout: number }) =>
       call(options, `GET /healthy?timeoutMs=${options.timeout}`, () => ["the cluster is healthy"]),
     );

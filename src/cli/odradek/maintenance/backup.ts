@@ -1,5 +1,4 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { parseDateTime } from "../../../admin/java-time.ts";
 import type { ClusterTarget } from "../../../admin/health/target.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { bootstrapOf } from "../../connection/bootstrap.ts";
@@ -16,6 +15,7 @@ import { clusterCommand, collect, type RunAdmin } from "../cluster-command.ts";
 import { addFileOptions, withDeployer } from "../servers/deploy-commands.ts";
 import { rate } from "./moves.ts";
 import { subjectOf, subjectOptions } from "../subject.ts";
+import { fixedTime } from "../../options/quantities.ts";
 
 const RECORD_OPTIONS = ["keepRecords", "allowIncomplete", "newestOffsets", "throttle", "partition", "append"];
 
@@ -51,7 +51,7 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
     .option(
       "--until <time>",
       "leave out later records and metadata, e.g. 2026-11-22T14:05:00Z (default zone: UTC)",
-      untilTime,
+      fixedTime,
     )
     .option("--keep-records", "give the restored topics no retention limits")
     .option("--allow-incomplete", "restore what there is of a backup that did not finish")
@@ -72,19 +72,6 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
 function partitions(text: string, earlier: readonly number[] = []): number[] {
   if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError("expected a partition's number, such as 0.");
   return [...earlier, Number(text)];
-}
-
-/** Takes the form of `groups reset --to-datetime`, in which the seconds and their fraction may be left out here. */
-export function untilTime(text: string): number {
-  const match = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)?(Z|[+-]\d\d(?::?\d\d)?)?$/.exec(
-    text.trim(),
-  );
-  const [, day, minute, second = "00", fraction = "", zone = ""] = match ?? [];
-  const local = `${day}T${minute}:${second}.${fraction.padEnd(3, "0").slice(0, 3)}`;
-  // A field that is out of range would otherwise carry over.
-  if (match === null || new Date(parseDateTime(local)).toISOString() !== `${local}Z`)
-    throw new InvalidArgumentError("expected a date and time, such as 2026-11-22T14:05:00Z or 2026-11-22T22:05+08:00.");
-  return parseDateTime(local + zone);
 }
 
 /** The brokers, and the ensemble if --zookeeper or the nodes' own files name it. */

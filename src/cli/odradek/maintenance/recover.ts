@@ -2,10 +2,10 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import type { PlanOptions } from "../../deploy/run-plan.ts";
 import { installationDirectory } from "../../../node/installed/files.ts";
 import type { OnServerOptions } from "../../recover/on-server.ts";
-import { positive, type RunAdmin } from "../cluster-command.ts";
+import { type RunAdmin } from "../cluster-command.ts";
 import { addFileOptions, WAIT_MS, withDeployer } from "../servers/deploy-commands.ts";
 import { filesOf, subjectOf, subjectOptions, type SubjectOptions } from "../subject.ts";
-import { untilTime } from "./backup.ts";
+import { duration, fixedTime } from "../../options/quantities.ts";
 
 type Options = SubjectOptions & OnServerOptions & Omit<PlanOptions, "file"> & { readonly file?: string };
 
@@ -22,7 +22,7 @@ export function addRecover(program: Command, directory: string, run: RunAdmin): 
     .description("get a cluster going again after it has lost servers or ZooKeeper's data; shows a plan, and asks")
     .option("--lost <id,...>", "nodes that will never return with their data", nodeIds)
     .option("--backup <directory>", "a backup, for the configs, users, ACLs and quotas that ZooKeeper has lost")
-    .option("--until <time>", "use the backup's configs, users, ACLs and quotas as they were at this time", untilTime)
+    .option("--until <time>", "use the backup's configs, users, ACLs and quotas as they were at this time", fixedTime)
     .option("--cluster-id <id>", "the cluster to keep, if the disks have records of two")
     .option("--plan", "only print the plan")
     .addOption(new Option("--dry-run", "same as --plan").implies({ plan: true }))
@@ -36,7 +36,7 @@ export function addRecover(program: Command, directory: string, run: RunAdmin): 
     .addOption(new Option("--carry-out").hideHelp().conflicts(["file", "plan"]))
     .addOption(new Option("--myid <id>").hideHelp());
   addFileOptions(command)
-    .option("--timeout <ms>", "with --file, how long to wait for the cluster to be healthy", positive, WAIT_MS)
+    .option("--timeout <duration>", "with --file, how long to wait for the cluster to be healthy", duration, WAIT_MS)
     .action(() =>
       run(async (io) => {
         const options = subjectOptions<Options>(command, installationDirectory());

@@ -9,7 +9,8 @@ import { addRegistryAddressOptions, requireRegistry, type RegistryOptions } from
 import { ExitCode } from "../../io/command-io.ts";
 import { readUserText } from "../../options/user-file.ts";
 import { fittedTable } from "../../print/table.ts";
-import { positive, type RunAdmin } from "../cluster-command.ts";
+import type { RunAdmin } from "../cluster-command.ts";
+import { duration } from "../../options/quantities.ts";
 
 interface SchemasOptions extends RegistryOptions {
   readonly timeout: number;
@@ -114,7 +115,7 @@ export function addSchemas(program: Command, directory: string, run: RunAdmin): 
   ] as const) {
     const command = addRegistryAddressOptions(parent.command(usage).description(description))
       .option("--dir <directory>", "a local cluster", directory)
-      .option("--timeout <ms>", "how long to wait for each response", positive, 30_000)
+      .option("--timeout <duration>", "how long to wait for each response", duration, 30_000)
       .option("--json", "print JSON");
     if (action === check || action === register)
       command

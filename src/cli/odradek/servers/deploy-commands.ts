@@ -6,9 +6,10 @@ import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
 import type { DestroyOptions } from "../../deploy/destroy.ts";
 import type { PlanOptions } from "../../deploy/run-plan.ts";
 import type * as Deployer from "../../main/odradek-deploy.ts";
-import { collect, positive, type RunAdmin } from "../cluster-command.ts";
+import { collect, type RunAdmin } from "../cluster-command.ts";
 import type { InitOptions } from "./init.ts";
 import { addMoveOptions } from "../maintenance/moves.ts";
+import { duration } from "../../options/quantities.ts";
 
 const CLUSTER_FILE = "cluster.yaml";
 export const WAIT_MS = 300_000;
@@ -63,7 +64,12 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
       .option("--skip <node>", "leave out a node that is down; may be repeated", collect)
       .option("--allow-downtime", "accept an outage: with --skip, or in a swap with Apache Kafka 2.8 to 3.9")
       .option("--plan", "only check the servers and print the plan")
-      .option("--timeout <ms>", "how long to wait for a node, or for the cluster to be healthy", positive, WAIT_MS)
+      .option(
+        "--timeout <duration>",
+        "how long to wait for a node, or for the cluster to be healthy",
+        duration,
+        WAIT_MS,
+      )
       .option("--json", "print one JSON object, and the progress on the standard error");
 
   addSudoOption(command("init", "write a cluster file for odradek deploy; asks unless --hosts is given"))

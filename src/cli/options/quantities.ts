@@ -1,0 +1,32 @@
+import { InvalidArgumentError } from "commander";
+import { parseDuration } from "../../lib/text/duration.ts";
+import { parseTime, parseTimeOrAgo } from "../../lib/text/time.ts";
+
+/** Parsers for the options of `odradek` that take a duration or a time. */
+
+export const TIME_EXAMPLES = "2026-11-22, 2026-11-22T14:05:00Z or 2026-11-22T22:05+08:00";
+
+/** A positive duration in milliseconds, which are also the unit of a bare number. */
+export function duration(text: string): number {
+  const ms = parseDuration(/^\d+$/.test(text) ? `${text}ms` : text);
+  if (ms === undefined || ms < 1)
+    throw new InvalidArgumentError(
+      "expected a positive integer number of milliseconds, or a duration such as 30s or 5m.",
+    );
+  return ms;
+}
+
+/** Milliseconds since the epoch. For a command that must get the same time when it is run again. */
+export function fixedTime(text: string): number {
+  const ms = parseTime(text);
+  if (ms === undefined) throw new InvalidArgumentError(`expected a date and time, such as ${TIME_EXAMPLES}.`);
+  return ms;
+}
+
+/** Milliseconds since the epoch. It is never negative, because ListOffsets gives such times other meanings. */
+export function timeOrAgo(text: string): number {
+  const ms = parseTimeOrAgo(text, Date.now());
+  if (ms === undefined)
+    throw new InvalidArgumentError(`expected a date and time, such as ${TIME_EXAMPLES}, or how long ago, such as 10m.`);
+  return Math.max(0, ms);
+}
