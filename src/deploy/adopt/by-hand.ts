@@ -1,3 +1,4 @@
+import { isWildcardAddress } from "../../host/net.ts";
 import {
   compareApiVersions,
   isLaterApiVersion,
@@ -27,6 +28,7 @@ export interface ServiceByHand {
   readonly properties: Properties;
   readonly launch: Launch | undefined;
   readonly release: Release | undefined;
+  readonly myId: number | undefined;
 }
 
 interface Position {
@@ -66,10 +68,19 @@ function comesAlong(key: string, value: string): boolean {
   return version !== undefined && compareApiVersions(version, latestApiVersion) < 0;
 }
 
-/** The defaults that the service relies on, and that deploy or Odradek would replace with their own. */
+/** What the service relies on without a line of its own, and deploy or Odradek would replace with their defaults. */
 export function impliedSettings(found: ServiceByHand): Map<string, string> {
   const defaults = found.service === "kafka" ? brokerDefaults(found) : memberDefaults(found);
-  return new Map([...defaults].filter(([key]) => !found.properties.has(key)));
+  const implied = new Map([...defaults].filter(([key]) => !found.properties.has(key)));
+  const clientHost = clientHostInServerLine(found);
+  return clientHost === undefined ? implied : implied.set("clientPortAddress", clientHost);
+}
+
+/** A member binds the address after the semicolon of its own server.N line. Deploy writes these lines without one. */
+function clientHostInServerLine({ properties, myId }: ServiceByHand): string | undefined {
+  const line = properties.get(`server.${myId}`)?.value.trim() ?? "";
+  const [, host] = /;\[?(.+?)\]?:\d+$/.exec(line) ?? [];
+  return host === undefined || isWildcardAddress(host) ? undefined : host;
 }
 
 function defaultsIn(table: ConfigTable, keys: readonly string[]): Map<string, string> {

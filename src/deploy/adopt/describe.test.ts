@@ -85,3 +85,19 @@ test.each([
 ])("refuses with: %s", (message, servers) => {
   expect(() => describeCluster(servers)).toThrow(message);
 });
+
+test("writes only the synonym that is in effect, so that deleting its line changes nothing", () => {
+  const text = textOf(all({ broker: "log.retention.hours=168\nlog.retention.minutes=5\nlog.roll.hours=1" }));
+  expect(text.match(/log\.(?:retention|roll).*/g)).toEqual(["log.retention.ms: -1", "log.roll.hours: 1"]);
+});
+
+test.each([
+  ["a:2181", "a"],
+  ["a:2181\nclientPortAddress=0.0.0.0", "a"],
+  ["[fd00::1]:2181", "fd00::1"],
+  ["0.0.0.0:2181", undefined],
+  ["2181", undefined],
+])("writes the client address of a server line that ends in %j", (client, expected) => {
+  const { nodes } = specOf(all({ member: `server.1=a:2888:3888;${client}` }));
+  expect(nodes[0].zookeeperSettings.get("clientPortAddress")?.value).toBe(expected);
+});

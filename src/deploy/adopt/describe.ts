@@ -182,11 +182,11 @@ function addressOf(server: FoundServer, all: readonly FoundServer[]): string {
 }
 
 function describeHost(server: FoundServer, all: readonly FoundServer[], kafkaPort: number): DescribedHost {
-  const { sshHost, release, broker, member } = server;
+  const { sshHost, release, broker, member, myId } = server;
   const address = addressOf(server, all);
   const describe = (service: AdoptedService, { launch, properties }: FoundService): Original => {
     const original = originalOf(
-      { service, launch, properties, release },
+      { service, launch, properties, release, myId },
       { address, kafkaPort, hostCount: all.length },
     );
     const options = [original.variables.get("KAFKA_OPTS") ?? "", ...launch.scriptOptions].join(" ").trim();

@@ -1,6 +1,7 @@
 import { stringify } from "yaml";
 import { isAuthorizerKey } from "../../kafka/config/authorizer-config.ts";
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
+import { brokerSynonyms } from "../../kafka/config/dynamic.ts";
 import { ownKeys } from "../../kafka/config/keys/own.ts";
 import { parseListenerKey } from "../../kafka/config/listener-keys.ts";
 import type { ConfigTable } from "../../lib/config/key.ts";
@@ -55,7 +56,12 @@ function sectionOf(entries: readonly Entry[]): object | undefined {
 function settingsOf(host: DescribedHost, service: AdoptedService): Entry[] {
   const { settings } = withoutAddress(host[service] ?? NOTHING, host.address);
   const entries = Array.from(settings, ([key, value]): Entry => [key, value.trim()]);
-  return entries.filter(([key]) => key !== "broker.rack").filter(isPublicSetting);
+  return entries.filter(([key]) => key !== "broker.rack" && !isShadowed(key, settings)).filter(isPublicSetting);
+}
+
+/** Such a line has no effect, but would replace the adopted value once the line that outranks it is deleted. */
+function isShadowed(key: string, settings: ReadonlyMap<string, string>): boolean {
+  return brokerSynonyms(key, false).find((synonym) => settings.has(synonym)) !== key;
 }
 
 export function adoptedFileText(

@@ -94,6 +94,38 @@ test("refuses a setting that Odradek can't serve, until it is unset", () => {
   });
 });
 
+describe("a member's client address", () => {
+  function withMemberLine(line) {
+    const facts = byHand();
+    facts.a.files.set(MEMBER, Buffer.from(MEMBER_TEXT + line)).set("/opt/kafka/zookeeper/myid", Buffer.from("1\n"));
+    return facts;
+  }
+
+  test("is kept from its server line, and the plan says when it is dropped", () => {
+    const facts = withMemberLine("server.1=a:2888:3888;a:2181");
+    const { servers, risks } = deploy(BARE, facts);
+    expect([valuesOn(servers.a, MEMBER).clientPortAddress, risks]).toEqual(["a", []]);
+    expect(deploy(fileWith("unset: clientPortAddress"), facts).risks).toMatchObject([
+      { kind: "access", subject: "clientPortAddress", from: "a", to: null, nodes: [0] },
+    ]);
+  });
+
+  test.each(["clientPortAddress=127.0.0.1", "server.1=a:2888:3888;localhost:2181"])("is refused with %s", (line) => {
+    const facts = withMemberLine(line);
+    expect(deploy(BARE, facts).findings).toMatchObject([
+      { severity: "problem", message: expect.stringContaining("connects the brokers to a") },
+    ]);
+    expect(deploy(fileWith('zookeeperSettings: {clientPortAddress: "{address}"}'), facts).findings).toEqual([]);
+  });
+
+  test("is named if it is another one, and the member does not respond at the host's", () => {
+    const { survey, findings } = deploy(BARE, withMemberLine("clientPortAddress=10.0.0.1"));
+    expect(findings).toEqual([]);
+    const silent = { ...survey, cluster: { ...survey.cluster, members: new Map() } };
+    expect(withKeptSettings(BARE, silent).findings).toMatchObject([{ severity: "warning" }]);
+  });
+});
+
 test("leaves the spec of a cluster that deploy has set up as it is", () => {
   const running = fileWith("settings: {log.retention.hours: 999}");
   expect(withKeptSettings(BARE, surveyOf(BARE, { running })).spec).toBe(BARE);

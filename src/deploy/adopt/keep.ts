@@ -1,15 +1,23 @@
-import { problem, type Finding } from "../../admin/finding.ts";
+import { problem, warning, type Finding } from "../../admin/finding.ts";
+import { isWildcardAddress } from "../../host/net.ts";
 import { brokerSynonyms } from "../../kafka/config/dynamic.ts";
 import { decodeProperties, mergeProperties, type Properties } from "../../lib/java/properties.ts";
+import { isLoopback } from "../../lib/network/address.ts";
 import { mentionsSecret } from "../../lib/text/secrets.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { derivedSettings } from "../../node/config/settings.ts";
 import { conflictWithSecurity } from "../cluster-file/check-security.ts";
 import { checkSettings } from "../cluster-file/check-settings.ts";
-import { ADOPTED_SERVICES, type AdoptedService, type ClusterSpec, type HostSpec } from "../cluster-file/spec.ts";
+import {
+  ADOPTED_SERVICES,
+  myIdOf,
+  type AdoptedService,
+  type ClusterSpec,
+  type HostSpec,
+} from "../cluster-file/spec.ts";
 import { settingsPath, unitPath } from "../layout.ts";
 import { on } from "../preflight/servers.ts";
-import { hasData, type ServerFacts, type Survey, type Visit } from "../survey/facts.ts";
+import { hasData, isServing, type ServerFacts, type Survey, type Visit } from "../survey/facts.ts";
 import { originalOf } from "./by-hand.ts";
 import { inherit, type Inheritance } from "./inherit.ts";
 import {
@@ -54,7 +62,10 @@ export function withKeptSettings(given: ClusterSpec, survey: Survey): CheckedSpe
   const spec = { ...given, nodes };
   // A server that can't be read has only a guess of its settings.
   const isRead = survey.servers.every(({ facts }) => facts !== undefined);
-  return { spec, findings: isRead ? [...findings, ...checkKept(spec)] : findings };
+  if (!isRead) return { spec, findings };
+  const members = nodes.filter(({ isMember }) => isMember);
+  const unreachable = members.flatMap((node) => on(node, checkClientAddress(spec, node, survey)));
+  return { spec, findings: [...findings, ...checkKept(spec), ...unreachable] };
 }
 
 /** `NOTHING` if deploy has set the service up from the cluster file alone. Undefined if it is yet to be set up. */
@@ -77,7 +88,8 @@ function originalOn(spec: ClusterSpec, { place, facts }: Visit, service: Adopted
   // Earlier releases stored no original, and left a file as it was if it had the right meaning.
   const unit = deployedUnit(facts, service);
   if (unit !== undefined && facts.release?.engine === "apache") return NOTHING;
-  const found = { service, launch, properties: decodeProperties(bytes, path), release: facts.release };
+  const properties = decodeProperties(bytes, path);
+  const found = { service, launch, properties, release: facts.release, myId: myIdOf(spec, place.id) };
   const original = originalOf(found, {
     address: place.address,
     kafkaPort: spec.ports.kafka,
@@ -181,6 +193,19 @@ function checkKept(spec: ClusterSpec): Finding[] {
       "zookeeper.ssl.client.enable: deploy connects the brokers to clientPort, where TLS needs client.portUnification",
     );
   return messages.map((message) => problem("kept-setting", message, fix));
+}
+
+/** Deploy writes the hosts' addresses in zookeeper.connect, whatever the brokers have used so far. */
+function checkClientAddress({ file }: ClusterSpec, node: HostSpec, { cluster }: Survey): Finding[] {
+  const bound = node.zookeeperSettings.get("clientPortAddress")?.value.trim() || node.address;
+  if (bound === node.address || isWildcardAddress(bound)) return [];
+  const message = `ZooKeeper listens for clients only on ${bound}, but deploy connects the brokers to ${node.address}.`;
+  const fix =
+    `In ${file}, set clientPortAddress to "{address}", and close the port to other machines with a firewall. ` +
+    `Or make ${bound} the host's address.`;
+  if (isLoopback(bound) && !isLoopback(node.address)) return [problem("kept-setting", message, fix)];
+  // Both may lead to the same interface, by DNS or NAT.
+  return isServing(cluster, node) ? [] : [warning("kept-setting", message, fix)];
 }
 
 function needsSecureClientPort({ settings, zookeeperSettings }: HostSpec): boolean {

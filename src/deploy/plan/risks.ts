@@ -111,13 +111,13 @@ function accessEffect(key: string): string | undefined {
   return ACCESS_SETTINGS.find(([pattern]) => pattern.test(name))?.[1];
 }
 
-function settingRisks(file: NodeFile, existing: Buffer, { release, launches }: ServerFacts): NodeRisk[] {
+function settingRisks(file: NodeFile, existing: Buffer, { release, launches, files }: ServerFacts): NodeRisk[] {
   const service = file.service === "zookeeper" ? "zookeeper" : "kafka";
   const table: ConfigTable = service === "zookeeper" ? memberKeys : brokerKeys;
   const properties = decodeProperties(existing, file.path);
   const before = new Map([
-    ...impliedSettings({ service, properties, release, launch: launches?.[service] }),
     ...valuesOf(properties),
+    ...impliedSettings({ service, properties, release, launch: launches?.[service], myId: myIdIn(files) }),
   ]);
   const wanted = decodeProperties(Buffer.from(file.content), file.path);
   const after = valuesOf(wanted);
@@ -141,6 +141,11 @@ function settingRisks(file: NodeFile, existing: Buffer, { release, launches }: S
     ...dataRisks(lookupIn(before), lookupIn(after)),
     ...access,
   ];
+}
+
+function myIdIn(files: ServerFacts["files"]): number | undefined {
+  const [, content] = [...files].find(([path]) => path.endsWith("/myid")) ?? [];
+  return content && Number(content.toString());
 }
 
 function keepsProtocols(before: Properties, after: Properties): boolean {
