@@ -38,6 +38,8 @@ export interface StoredSettings {
   /** Dynamic configs by broker id, or by `<default>` for the cluster's. */
   readonly brokers: ReadonlyMap<string, Readonly<Record<string, string>>>;
   readonly acls?: readonly Acl[] | "unknown";
+  /** Whether the configs of some topics or brokers could not be read. */
+  readonly lacksConfigs?: boolean;
   readonly hasAddressQuotas?: boolean;
   readonly consumerProtocolGroups?: ConsumerProtocolGroups;
 }

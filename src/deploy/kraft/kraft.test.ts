@@ -183,6 +183,17 @@ describe("the way to Kafka 4", () => {
   });
 });
 
+test("warns before Kafka 4 if the stored configs could not be read", () => {
+  const [world, { spec, release }] = [new KraftWorld(), WAY.upgraded];
+  for (const wish of [WAY.swapped, WAY.raised, WAY.migrated]) deploy(world, wish);
+  const warns = (stored) => {
+    const survey = { ...world.survey(spec), kraft: { isCopied: true, stored } };
+    return checkUpgrade(spec, survey, release, false).some(({ code }) => code === "configs-unread");
+  };
+  const read = { topics: [], brokers: new Map() };
+  expect([read, { ...read, lacksConfigs: true }, undefined].map(warns)).toEqual([false, true, true]);
+});
+
 describe("a KRaft cluster", () => {
   function running(...dead: string[]): KraftWorld {
     const world = new KraftWorld();

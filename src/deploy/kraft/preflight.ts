@@ -45,12 +45,20 @@ export function checkUpgrade(spec: ClusterSpec, survey: Survey, release: Release
   if (order.length > 0 || release.engine !== "apache") return order;
   const entersFour = !hasZooKeeper(release.version) && runsOlder(subject.progress, "4.0");
   const stored = entersFour ? survey.kraft?.stored : undefined;
+  const lacksConfigs = stored === undefined || stored.lacksConfigs === true;
   return [
     ...engineFindings(removedSettings(spec, release.version, stored)),
+    ...(entersFour && lacksConfigs ? [CONFIGS_UNREAD] : []),
     ...(entersFour ? FOUR_WARNINGS : []),
     ...(spec.kraft === undefined ? [] : checkControllers(subject)),
   ];
 }
+
+const CONFIGS_UNREAD = warning(
+  "configs-unread",
+  "Some configs of topics and brokers could not be read, so they were not checked for settings that Kafka 4 ignores.",
+  "Check that the brokers respond and let deploy describe configs. Then run odradek deploy --plan again.",
+);
 
 const FOUR_WARNINGS = [
   warning(

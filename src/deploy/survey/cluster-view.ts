@@ -5,6 +5,7 @@ import { ClusterAdmin, type ConfigResult } from "../../kafka/client/cluster-admi
 import { GroupAdmin } from "../../kafka/client/group-admin.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { fullDirectoriesOf } from "../../kafka/client/log-dirs.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { Address } from "../../lib/network/address.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { minOf } from "../../lib/collections/lists.ts";
@@ -109,7 +110,7 @@ export async function topicMinIsr(reach: Reach, cluster: ClusterView): Promise<M
 /** The configs that the cluster keeps in ZooKeeper. None are known if no broker responds. */
 export async function storedSettings(reach: Reach, cluster: ClusterView): Promise<StoredSettings> {
   const view = commonView(cluster);
-  if (view === undefined) return { topics: [], brokers: new Map() };
+  if (view === undefined) return { topics: [], brokers: new Map(), lacksConfigs: true };
   const client = clientOf(reach, responding(reach, cluster), 4 * RESPONSE_MS_MAX);
   const describe = (type: "topic" | "broker", names: readonly string[]): Promise<ConfigResult[]> =>
     new ClusterAdmin(client).describeConfigs(
@@ -143,6 +144,7 @@ export async function storedSettings(reach: Reach, cluster: ClusterView): Promis
         ["<default>", from("DYNAMIC_DEFAULT_BROKER_CONFIG", defaults)],
         ...brokers.map((result) => [result.resource.name, from("DYNAMIC_BROKER_CONFIG", result)] as const),
       ]),
+      lacksConfigs: [...topics, defaults, ...brokers].some((result) => result?.code !== ErrorCode.NONE),
       acls: acls ?? "unknown",
       hasAddressQuotas: quotas.some(({ entity }) => entity.ip !== undefined),
       consumerProtocolGroups: groups?.filter(({ type }) => type === "consumer") ?? "unknown",

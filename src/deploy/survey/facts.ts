@@ -38,7 +38,7 @@ export interface Survey {
   readonly kraft?: {
     /** Whether ZooKeeper says that controllers have copied its metadata. */
     readonly isCopied: boolean;
-    /** Only while Kafka 3 runs. */
+    /** Only while Kafka 3 runs, and if they could be read. */
     readonly stored: StoredSettings | undefined;
   };
 }
