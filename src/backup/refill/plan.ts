@@ -1,7 +1,10 @@
 import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
+import { batchRecordCount } from "../../kafka/records/batch.ts";
+import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { must } from "../../lib/assert.ts";
 import { counted } from "../../lib/text/wording.ts";
 import type { Manifest } from "../format/manifest.ts";
+import { DECOMPRESSED_BYTES_MAX } from "../format/record-files.ts";
 import { possibleLosses } from "../losses.ts";
 import { PartitionPlan } from "../restore/partition-plan.ts";
 import type { RestoreOptions } from "../restore/plan.ts";
@@ -43,7 +46,8 @@ export async function planRefill(
         plan.offsets.stageIntact(topic, live);
       } else if (wasRefilled(live, loss)) transfer.notice(`${nameOf(live)} has been refilled already.`);
       else {
-        const obstacle = await obstacleOf(transfer, topic, live, loss, options);
+        const obstacle =
+          (await obstacleOf(transfer, topic, live, loss, options)) ?? (await keyObstacleOf(transfer, topic, loss));
         if (obstacle !== undefined) {
           const lacking = counted(loss.target.records - loss.comparison.position, "record");
           transfer.problems.push(`${nameOf(live)} lacks ${lacking} of the backup, and was not refilled: ${obstacle}.`);
@@ -103,6 +107,29 @@ async function obstacleOf(
   if (mayHaveExpired && append !== true)
     return "its records have been deleted, perhaps after an earlier refill. Add --append to refill it anyway";
   return undefined;
+}
+
+/** The applications of a live topic rely on its policy, so only the operator changes that. */
+async function keyObstacleOf(transfer: Transfer, { settings }: LiveTopic, loss: Loss): Promise<string | undefined> {
+  const needsKeys = settings.effective["cleanup.policy"]?.includes("compact") === true;
+  if (!needsKeys || !(await hasLostKeylessRecord(transfer, loss))) return undefined;
+  return (
+    "some have no key, which a compacted topic refuses. Note the topic's configs, and run " +
+    `"odradek topics alter ${loss.target.topic} --set retention.ms=-1 --set retention.bytes=-1 --set cleanup.policy=delete". ` +
+    "Then restore again, and set the configs back. Compaction will delete the records without a key"
+  );
+}
+
+async function hasLostKeylessRecord(transfer: Transfer, { target, comparison }: Loss): Promise<boolean> {
+  const reader = new RecordReader();
+  let batchPosition = 0;
+  for await (const batch of storedBatches(transfer, target)) {
+    reader.open(batch, 0, batch.length, DECOMPRESSED_BYTES_MAX);
+    for (let position = batchPosition; reader.next(); position++)
+      if (position >= comparison.position && reader.keyLength < 0) return true;
+    batchPosition += batchRecordCount(batch, 0);
+  }
+  return false;
 }
 
 /** After a restart, the high watermark can be below records that the log still has. */

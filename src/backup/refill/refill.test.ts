@@ -193,3 +193,31 @@ test("writes nothing from a damaged file", async () => {
   expect(await source.odradek(REFILL)).toMatchObject({ code: "ERR_BACKUP_DAMAGED" });
   expect([await source.values("t", 1), await source.offsets("g")]).toEqual(["", "t-0@1 t-1@3"]);
 });
+
+test("changes nothing if a compacted topic would refuse records without a key, and names a command that helps", async () => {
+  const { source, loseDisk } = await withBackup();
+  await source.send("t", [{ key: null, value: Buffer.from("keyless"), timestamp: 1 }], 1);
+  await source.succeed("topics alter t --set cleanup.policy=compact");
+  await source.succeed("backup /b");
+  await loseDisk();
+  const refused = await source.odradek(REFILL);
+  expect(refused).toMatchObject(failure("some have no key"));
+  expect([await source.values("t", 1), await source.offsets("g")]).toEqual(["", "t-0@1 t-1@3"]);
+  expect(await source.configs("t")).toEqual({ "flush.ms": "9999", "cleanup.policy": "compact" });
+  await source.succeed(/"odradek (.*)"/.exec(refused.stderr)[1]);
+  await source.succeed(REFILL);
+  expect(await source.values("t", 1)).toBe("c d e f keyless");
+});
+
+test("says that a failed refill leaves temporary configs, which the next run replaces", async () => {
+  const { source, world, brokers, loseDisk } = await withBackup({ config: "cleanup.policy=compact,delete" });
+  await loseDisk();
+  const running = source.begin(`${REFILL} --timeout 2000`);
+  await world.run({ forMs: 500 });
+  await brokers.stop(2);
+  expect((await world.settle(running)).stderr).toMatch(/1 topic \(t\) with temporary configs.*same command again/);
+  await brokers.start(2);
+  await source.succeed(REFILL);
+  expect(await source.values("t", 1)).toBe("c d e f");
+  expect(await source.configs("t")).toEqual({ "cleanup.policy": "compact,delete" });
+});

@@ -47,11 +47,11 @@ async function restoreTopics(transfer: Transfer, manifest: Manifest, options: Re
   const topics = [...whole, ...refillPlan.topics];
 
   const configs = new TargetConfigs(transfer, options, manifest.id, await findReplicasMax(transfer, brokers, whole));
-  await configs.prepare(topics);
-  const refilled = await refill(transfer, refillPlan);
-  const filled = await fillTopics(transfer, plan.topics);
-  const groups = await restoreGroups(transfer, plan.topics);
-  await configs.finish(topics);
+  const { refilled, filled, groups } = await configs.withTemporary(topics, async () => ({
+    refilled: await refill(transfer, refillPlan),
+    filled: await fillTopics(transfer, plan.topics),
+    groups: await restoreGroups(transfer, plan.topics),
+  }));
   // A live topic keeps its ACLs, which may be newer than the backup's.
   const access = await restoreAccess(transfer, plan.access, {
     clusterId,

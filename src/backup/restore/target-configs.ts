@@ -43,8 +43,21 @@ export class TargetConfigs {
     this.#replicasMax = replicasMax;
   }
 
+  /** Runs `fill` under the temporary configs. They stay if it fails, because the next run goes on from them. */
+  async withTemporary<Result>(topics: readonly TargetTopic[], fill: () => Promise<Result>): Promise<Result> {
+    try {
+      await this.#prepare(topics);
+      const result = await fill();
+      await this.#finish(topics);
+      return result;
+    } catch (error) {
+      noticeUnfinished(this.#transfer, topics.filter(mayHaveTemporaryConfigs).map(nameOf));
+      throw error;
+    }
+  }
+
   /** Creates the missing topics and partitions, and gives every topic that needs records the configs for a restore. */
-  async prepare(topics: readonly TargetTopic[]): Promise<void> {
+  async #prepare(topics: readonly TargetTopic[]): Promise<void> {
     const { cluster, client } = this.#transfer.admin;
     const unfinished = topics.filter(({ existing, needsRecords }) => existing === undefined || needsRecords);
     await forEach(topics, REQUESTS_AT_ONCE, async (topic) => {
@@ -60,7 +73,7 @@ export class TargetConfigs {
   }
 
   /** Gives the topics their own configs, and warns of what those will do to the restored records. */
-  async finish(topics: readonly TargetTopic[]): Promise<void> {
+  async #finish(topics: readonly TargetTopic[]): Promise<void> {
     const { admin } = this.#transfer;
     const current = await readSettings(admin, topics.map(nameOf));
     const marked = topics.flatMap((topic) => {
@@ -258,6 +271,20 @@ export class TargetConfigs {
     else if (bytes >= 0 && partitions.some((partition) => partition.bytes > bytes))
       notice(`retention.bytes=${bytes} will delete restored records beyond ${sizeText(bytes)} a partition. ${advice}`);
   }
+}
+
+function mayHaveTemporaryConfigs({ plan, existing, needsRecords }: TargetTopic): boolean {
+  if (existing === undefined || needsRecords) return true;
+  return markOf(plan, existing.settings) !== undefined;
+}
+
+function noticeUnfinished(transfer: Transfer, topics: readonly string[]): void {
+  if (topics.length === 0) return;
+  transfer.notice(
+    `The restore may have left ${counted(topics.length, "topic")} (${someOf(topics.toSorted())}) with temporary configs, ` +
+      "under which retention deletes nothing. To finish it and give each topic its own configs, " +
+      "fix the error and run the same command again.",
+  );
 }
 
 export function noticeSuspended(transfer: Transfer, topics: readonly string[]): void {
