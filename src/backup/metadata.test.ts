@@ -4,9 +4,11 @@ import { backupClusters } from "../../test/support/simulated/backup-clusters.ts"
 import { aclsThroughBrokers } from "../admin/acls.ts";
 import { alterScramUser } from "../kafka/client/scram-users.ts";
 import { LOST_CONFIGS, suspendRetention } from "../kafka/protocol/suspended-retention.ts";
+import { sanitizeName } from "../kafka/znodes/names.ts";
 import { encodeJson, requireManifest } from "./format/manifest.ts";
 import { readMetadata } from "./format/metadata.ts";
 import { mergeConfigs } from "./topic-configs.ts";
+import { loginNames } from "./user-names.ts";
 
 const ZOOKEEPER = "--zookeeper zookeeper:2181";
 const BACKUP = `backup /b ${ZOOKEEPER}`;
@@ -133,3 +135,26 @@ test.each([
     isSuspended ? suspendRetention(merged) : merged,
   );
 });
+
+test("takes the ACLs of a broker without ZooKeeper only if it has no others, and gives them no time", async () => {
+  const { source, world, brokers, operator, metadata } = await withBackup();
+  const { acls, readMs } = (await metadata()).manifest;
+  await source.succeed("acls add --principal other --topic t --operation Read");
+  world.net.partition([brokers.node(1)], [brokers.zookeeperNode]);
+  for (const directory of ["/b", "/new"])
+    expect(await source.odradek(`backup ${directory} --timeout 2000`)).toMatchObject(
+      failure("The ACLs were not copied"),
+    );
+  expect((await metadata()).manifest).toMatchObject({ acls, readMs });
+  const first = await world.settle(requireManifest(operator.host.disk, "/new"));
+  expect([first.acls.length, first.readMs.acls]).toEqual([2, undefined]);
+});
+
+test.each(["app@corp", "a@b,a%40b,a b", "50%,a+b", "plain"])(
+  "finds the users %s, however the broker lists them",
+  async (text) => {
+    const names = text.split(",");
+    for (const listed of [names, names.map(sanitizeName)])
+      expect(await loginNames(listed, async (name) => names.includes(name))).toEqual(names);
+  },
+);

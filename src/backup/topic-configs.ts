@@ -1,3 +1,4 @@
+import { hasRestoreMark } from "../admin/retention/restore-ids.ts";
 import {
   hasLostConfigs,
   isRetentionSuspended,
@@ -7,7 +8,6 @@ import {
 } from "../kafka/protocol/suspended-retention.ts";
 import type { TopicSettings } from "./cluster-reads.ts";
 import type { TopicCopy } from "./format/manifest.ts";
-import { hasRestoreMark } from "./restore-ids.ts";
 
 /** Which of a topic's stored configs a restore sets. */
 

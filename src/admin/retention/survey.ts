@@ -7,6 +7,7 @@ import { must } from "../../lib/assert.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import type { Admin } from "../admin.ts";
 import { byUrgency, cutoffMs, forecast, isProblem, type Forecast, type TopicProblem } from "./forecast.ts";
+import { hasRestoreMark } from "./restore-ids.ts";
 import { resumedSettings, type Configs, type Settings } from "./settings.ts";
 import { configValues, describeRetention, ownTopicConfigs } from "./topic-configs.ts";
 
@@ -70,6 +71,8 @@ async function findSuspended(
     const own = ownTopicConfigs(result.entries);
     if (result.code !== ErrorCode.NONE) {
       problems.push({ name, error: `its configs can't be read: ${outcomeText(result)}` });
+    } else if (hasRestoreMark(own)) {
+      problems.push({ name, error: "a restore of its records is unfinished. Let it finish, or run it again" });
     } else if (isRetentionSuspended(own)) {
       const holders = [...new Set(partitions.flatMap(({ replicas }) => replicas))];
       const defaults = holders.map((id) => brokers.get(id)).filter((configs) => configs !== undefined);

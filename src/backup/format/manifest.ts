@@ -52,6 +52,8 @@ const partitionCopy = z.object({
   /** How many offsets were deleted before a run copied them, and the first and last of them. */
   missed: z.optional(z.object({ offsets: count, first: count, last: count })),
   mayLackTombstones: z.optional(z.boolean()),
+  /** Whether the run that retired the copy found its last record gone. Missing up to 0.6.0. */
+  wasTruncated: z.optional(z.boolean()),
 });
 
 export interface GroupOffset {

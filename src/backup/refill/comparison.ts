@@ -1,3 +1,4 @@
+import { isRestoreId } from "../../admin/retention/restore-ids.ts";
 import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch-partition.ts";
 import { AbortFilter, readFetched, type ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
@@ -14,13 +15,15 @@ import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { readBounds, type Bounds } from "../cluster-reads.ts";
 import { readRecordFile } from "../format/record-files.ts";
-import { isRestoreId } from "../restore-ids.ts";
 import type { TargetPartition } from "../restore/fill-partition.ts";
 import { isSameRecord } from "../save/copy-partition.ts";
 import type { Transfer } from "../transfer.ts";
 
 const FETCH_BYTES = 1024 * 1024;
 const SEQUENCES = 2 ** 31;
+const OPEN_TRANSACTION =
+  "a transaction is still open there. Wait for it, or end it as odradek transactions find-hanging says. " +
+  "Then run the restore again";
 
 /**
  * Reads a live partition to find how much of its copy it has. First come the records that survived, at the offsets that
@@ -105,11 +108,8 @@ export class Comparison {
       const query = { topic, partition, offset: this.end, bytesMax: FETCH_BYTES, readCommitted: true, channel };
       const { bytes, aborted } = await client.retry({ again: isHeldBack }, () => fetchPartition(client, query));
       if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) {
-        const reason = bytes === undefined ? "it was deleted meanwhile" : "a transaction is still open there";
-        throw new OperationalError(
-          "ERR_RESTORE",
-          `failed to read offset ${this.end} of ${nameOf(query)}: ${reason}. Run the restore again`,
-        );
+        const reason = bytes === undefined ? "it was deleted meanwhile. Run the restore again" : OPEN_TRANSACTION;
+        throw new OperationalError("ERR_RESTORE", `failed to read offset ${this.end} of ${nameOf(query)}: ${reason}`);
       }
       await this.#transfer.pace(bytes.length);
       const aborts = new AbortFilter(aborted);

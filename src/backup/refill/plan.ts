@@ -3,7 +3,7 @@ import { batchRecordCount } from "../../kafka/records/batch.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { must } from "../../lib/assert.ts";
 import { counted } from "../../lib/text/wording.ts";
-import type { Manifest } from "../format/manifest.ts";
+import type { Manifest, TopicCopy } from "../format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../format/record-files.ts";
 import { possibleLosses } from "../losses.ts";
 import { PartitionPlan } from "../restore/partition-plan.ts";
@@ -40,9 +40,10 @@ export async function planRefill(
   for (const topic of topics) {
     const sizes = new Map<number, PartitionPlan>();
     for (const live of topic.partitions) {
-      const { loss } = live;
+      const { loss, doubtful } = live;
       if (loss === undefined) {
-        transfer.notice(intactLine(live));
+        if (doubtful === undefined) transfer.notice(intactLine(live));
+        else transfer.problems.push(doubtfulLine(live, doubtful));
         plan.offsets.stageIntact(topic, live);
       } else if (wasRefilled(live, loss)) transfer.notice(`${nameOf(live)} has been refilled already.`);
       else {
@@ -69,6 +70,14 @@ function intactLine(live: LivePartition): string {
   const { start } = live.bounds;
   const line = `${nameOf(live)} has lost nothing that the backup holds, and is left as it is.`;
   return start === 0 ? line : `${line} Retention or a client has deleted its records before offset ${start}.`;
+}
+
+function doubtfulLine(live: LivePartition, { seenMs }: TopicCopy): string {
+  return (
+    `${nameOf(live)} is left as it is, but a backup run found that it had lost records. It has been compacted since. ` +
+    "Unless you have refilled it already, restore the topic into another cluster with " +
+    `--until ${new Date(seenMs).toISOString()}, and copy the missing keys.`
+  );
 }
 
 function wasRefilled({ intact }: LivePartition, { target, comparison }: Loss): boolean {

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { joinGroup } from "../../kafka/protocol/messages/join-group.ts";
+import { resumeRetention, suspendedKeys } from "../../kafka/protocol/suspended-retention.ts";
 import { encodeJson, requireManifest } from "../format/manifest.ts";
 
 const REFILL = "restore /b --topic t";
@@ -10,7 +11,7 @@ const failure = (text: string) => ({ code: 1, stderr: expect.stringContaining(te
 /** Topic t has partition 0 on broker 1, and partition 1 on broker 2. That one holds "c d e f" from offset 2 on. */
 async function withBackup({ config = "flush.ms=9999", target = 0 } = {}) {
   const clusters = await backupClusters({ source: 2, target, settings: ["unclean.leader.election.enable=true"] });
-  const { source, world, brokers } = clusters;
+  const { source, world, brokers, operator, put } = clusters;
   const deleteBefore = (offset: number) =>
     world.settle(deletePartitionRecords(source.admin.client, [{ topic: "t", partition: 1, offset }], 5000));
   await world.settle(source.admin.cluster.createTopic({ name: "__consumer_offsets", assignment: [[1]] }));
@@ -28,7 +29,13 @@ async function withBackup({ config = "flush.ms=9999", target = 0 } = {}) {
     await brokers.start(2);
     await world.run({ forMs: 2000 });
   };
-  return { ...clusters, deleteBefore, loseDisk };
+  /** As if the backup were from Kafka 2.7.1. */
+  const forgetIds = async (): Promise<void> => {
+    const manifest = await world.settle(requireManifest(operator.host.disk, "/b"));
+    for (const copy of manifest.topics) copy.topicId = null;
+    put("/b/backup.json", encodeJson(manifest));
+  };
+  return { ...clusters, deleteBefore, forgetIds, loseDisk };
 }
 
 test("refills a lost partition once, and moves a group to the record that it had reached", async () => {
@@ -57,16 +64,14 @@ test("refills a lost partition once, and moves a group to the record that it had
 });
 
 test("takes records and lost offsets from the copy that a scheduled backup has retired, also without topic IDs", async () => {
-  const { source, world, brokers, operator, put, loseDisk } = await withBackup();
+  const { source, world, brokers, forgetIds, loseDisk } = await withBackup();
   await brokers.stop(2);
   expect(await source.odradek("backup /b --timeout 1000")).toMatchObject({ code: 1 });
   await brokers.start(2);
   await loseDisk();
   await world.settle(source.admin.groups.delete(["g"]));
   expect((await source.succeed("backup /b")).stderr).toContain(`odradek ${REFILL}`);
-  const manifest = await world.settle(requireManifest(operator.host.disk, "/b"));
-  for (const copy of manifest.topics) copy.topicId = null;
-  put("/b/backup.json", encodeJson(manifest));
+  await forgetIds();
   expect((await source.succeed(REFILL)).stderr).toContain("lacks any records from offset 6 on");
   expect([await source.values("t", 1), await source.offsets("g")]).toEqual(["c d e f", "t-0@1 t-1@1"]);
 });
@@ -114,7 +119,9 @@ test.each([false, true])(
     expect((await source.values("t", 1)).replaceAll("new ", "")).toBe(values);
     expect(await source.offsets("g")).toBe(`t-0@1 t-1@${hasProducers ? 0 : 18}`);
     const { topics } = await world.settle(requireManifest(operator.host.disk, "/b"));
-    for (const configs of [await source.configs("t"), topics.at(-1)?.configs])
+    const live = await source.configs("t");
+    expect(suspendedKeys(live)).toEqual(hasProducers ? ["retention.ms", "retention.bytes"] : []);
+    for (const configs of [resumeRetention(live), topics.at(-1)?.configs])
       expect(configs).toEqual({ "flush.ms": "9999" });
   },
 );
@@ -152,14 +159,15 @@ test("waits for a group's consumers to stop, and translates the other groups' of
   expect([await source.offsets("g"), await source.offsets("idle")]).toEqual(["t-0@1 t-1@1", "t-1@3"]);
 });
 
-test("appends the tail that an outdated replica lacks", async () => {
-  const { source, world, brokers } = await withBackup();
+test.each([true, false])("appends the tail that an outdated replica lacks (topic IDs: %s)", async (hasIds) => {
+  const { source, world, brokers, forgetIds } = await withBackup();
   await source.succeed("topics create u --replica-assignment 2:1");
   await world.settle((await source.openTransaction("u", "aborted")).abort());
   await source.write("u", "a b");
   await brokers.stop(1);
   await source.write("u", "c d");
   await source.odradek("backup /b --topic u --timeout 1000");
+  if (!hasIds) await forgetIds();
   await brokers.stop(2);
   await brokers.start(1);
   await world.run({ forMs: 10_000 });
@@ -220,4 +228,55 @@ test("says that a failed refill leaves temporary configs, which the next run rep
   await source.succeed(REFILL);
   expect(await source.values("t", 1)).toBe("c d e f");
   expect(await source.configs("t")).toEqual({ "cleanup.policy": "compact,delete" });
+});
+
+test("suspends retention after --append, even if other runs without it begin and end the refill", async () => {
+  const { source, world, operator, loseDisk } = await withBackup({ config: "retention.bytes=5000" });
+  await loseDisk();
+  for (const command of [REFILL, `${REFILL} --append`]) {
+    void source.begin(command);
+    await world.run({ forMs: 500 });
+    operator.kill();
+  }
+  expect((await source.succeed(REFILL)).stderr).toContain("odradek retention confirm");
+  const configs = await source.configs("t");
+  expect(suspendedKeys(configs)).toContain("retention.bytes");
+  expect(resumeRetention(configs)).toEqual({ "retention.bytes": "5000" });
+});
+
+test("reports a loss that a backup run has seen, and that compaction has hidden since", async () => {
+  const { source, target, world, loseDisk } = await withBackup({ target: 1 });
+  await loseDisk();
+  await source.succeed("backup /b");
+  await source.succeed("topics alter t --set cleanup.policy=compact --set segment.ms=100");
+  for (let round = 0; round < 2; round++) {
+    await source.write("t", "k k k k k k k k", 1);
+    await world.run({ forMs: 20_000 });
+  }
+  const result = await source.odradek(REFILL);
+  expect(result).toMatchObject(failure("t-1 is left as it is, but a backup run found that it had lost records"));
+  expect(result.stderr).toContain("t-0 has lost nothing");
+  await target.succeed(`${REFILL} ${/--until \S+Z/.exec(result.stderr)[0]}`);
+  expect(await target.values("t", 1)).toBe("c d e f");
+});
+
+test("without topic IDs, tells an emptied topic from a recreated one by its groups' offsets", async () => {
+  const { source, world, forgetIds, loseDisk } = await withBackup();
+  await source.succeed("topics create u --replica-assignment 2");
+  await world.settle((await source.openTransaction("u", "aborted")).abort());
+  await world.run({ forMs: 500 });
+  await source.write("u", "a b c");
+  await source.succeed("backup /b");
+  await source.commit("h", "u", 3);
+  await forgetIds();
+  await loseDisk();
+  for (let run = 0; run < 2; run++) await source.succeed("restore /b --topic u");
+  expect([await source.values("u"), await source.offsets("h")]).toEqual(["a b c", "u-0@1"]);
+
+  await world.settle(source.admin.cluster.deleteTopics(["u"]));
+  await world.run({ forMs: 2000 });
+  await source.succeed("topics create u --partitions 1");
+  for (let run = 0; run < 2; run++)
+    expect((await source.succeed("restore /b --topic u")).stderr).not.toContain("refilled");
+  expect(await source.values("u")).toBe("a b c");
 });

@@ -1,3 +1,5 @@
+import { hasRestoreMark, restoreIdOf } from "../../admin/retention/restore-ids.ts";
+import { ZERO_UUID } from "../../codec/model.ts";
 import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
@@ -7,10 +9,10 @@ import { batchProducerId, wholeBatchSize } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
 import { readBounds, readSettings, type Bounds, type TopicSettings } from "../cluster-reads.ts";
 import { partitionDirectory, type Manifest, type TopicCopy } from "../format/manifest.ts";
-import { hasRestoreMark, restoreIdOf } from "../restore-ids.ts";
 import type { TargetPartition } from "../restore/fill-partition.ts";
+import { committedOffsets } from "../restore/groups.ts";
 import { producerIdOf, type RestoreOptions } from "../restore/plan.ts";
-import { markOf, targetOf } from "../restore/target-topics.ts";
+import { locate, markOf, targetOf } from "../restore/target-topics.ts";
 import { compareLastRecord, type Continuity } from "../save/copy-partition.ts";
 import type { Transfer } from "../transfer.ts";
 import { Comparison, nameOf } from "./comparison.ts";
@@ -32,6 +34,8 @@ export interface LivePartition extends TopicPartition {
   /** The copies whose offsets are valid in the partition, newest first. */
   readonly intact: readonly TopicCopy[];
   readonly loss: Loss | undefined;
+  /** A copy whose end the partition once lost, if compaction has removed what would show a refill. */
+  readonly doubtful: TopicCopy | undefined;
 }
 
 /** The newest copy whose end the partition has lost. It may have been refilled since. */
@@ -42,6 +46,8 @@ export interface Loss {
 }
 
 const EMPTY: Bounds = { code: ErrorCode.NONE, start: 0, end: 0 };
+/** How many of a partition's first offsets are read to recognize it. */
+const SAMPLE_OFFSETS = 1000;
 
 /** Changes nothing. Of the topics that `--topic` names, leaves out those that are missing or have been recreated. */
 export async function surveyLiveTopics(
@@ -64,13 +70,16 @@ export async function surveyLiveTopics(
     const isMarked = markOf({ producerId: markId }, settings) !== undefined;
     if (hasRestoreMark(settings.overrides) && !isMarked) continue;
     const survey = new TopicSurvey(transfer, manifest, description);
-    const copies = await survey.findCopies();
-    const hasRecords = copies.some(({ partitions }) => partitions.some(({ last }) => last !== undefined));
-    if (!hasRecords) continue;
+    const copies = await survey.findCopies(isMarked);
+    if (!copies.some(hasRecords)) continue;
     const partitions = await survey.examine(copies, options.partitions);
     topics.push({ description, settings, copies, markId, partitions });
   }
   return topics;
+}
+
+function hasRecords({ partitions }: TopicCopy): boolean {
+  return partitions.some(({ last }) => last !== undefined);
 }
 
 class TopicSurvey {
@@ -84,11 +93,72 @@ class TopicSurvey {
     this.#topic = topic;
   }
 
-  async findCopies(): Promise<TopicCopy[]> {
+  /** `isMarked`: whether a refill of the topic has begun. */
+  async findCopies(isMarked: boolean): Promise<TopicCopy[]> {
+    const named = this.#namesakes();
     const copies: TopicCopy[] = [];
-    for (const copy of this.#manifest.topics.filter(({ name }) => name === this.#topic.name))
-      if (copy.topicId === this.#topic.id || (await this.#hasOriginalRecord(copy))) copies.push(copy);
-    return copies.toReversed();
+    for (const copy of named) if (await this.#isCopyOfTopic(copy)) copies.push(copy);
+    const newest = named.find(hasRecords);
+    if (newest === undefined || copies.some(hasRecords)) return copies;
+    if (this.#canCompareIds(newest)) return copies;
+    return isMarked || (await this.#wasEmptied(newest)) ? [...copies, newest] : copies;
+  }
+
+  /** All copies with the topic's name, newest first. */
+  #namesakes(): TopicCopy[] {
+    return this.#manifest.topics.filter(({ name }) => name === this.#topic.name).toReversed();
+  }
+
+  async #isCopyOfTopic(copy: TopicCopy): Promise<boolean> {
+    if (copy.topicId === this.#topic.id || (await this.#hasOriginalRecord(copy))) return true;
+    return !this.#canCompareIds(copy) && this.#beginsLike(copy);
+  }
+
+  #canCompareIds({ topicId }: TopicCopy): boolean {
+    return topicId !== null && this.#topic.id !== ZERO_UUID;
+  }
+
+  /** Whether a partition begins with records of the copy that have survived, or that a refill has written. */
+  async #beginsLike(copy: TopicCopy): Promise<boolean> {
+    const channel = "survey";
+    for (const { target, bounds } of await this.#locateCopied(copy)) {
+      const { start, end } = bounds;
+      if (start === end) continue;
+      const writer = await this.#writerAt(target.partition, start, channel);
+      if (this.#namesakes().some((one) => writer === producerIdOf(this.#manifest, one))) return false;
+      const comparison = new Comparison(this.#transfer, target);
+      await comparison.begin({ ...bounds, end: Math.min(end, start + SAMPLE_OFFSETS) }, channel);
+      if (comparison.hasSurvivors || comparison.hasBegun) return true;
+    }
+    return false;
+  }
+
+  /** Whether a group has read from a partition that is now empty. Deleting the topic would have deleted its offsets. */
+  async #wasEmptied(copy: TopicCopy): Promise<boolean> {
+    const { admin } = this.#transfer;
+    const empty = (await this.#locateCopied(copy)).filter(({ bounds }) => bounds.end === 0);
+    const names = new Set(empty.map(({ target }) => nameOf(target)));
+    if (names.size === 0) return false;
+    for (const { groupId } of await admin.groups.list()) {
+      const offsets = await committedOffsets(admin, groupId);
+      if (offsets.some((one) => one.offset > 0 && names.has(nameOf(one)))) return true;
+    }
+    return false;
+  }
+
+  /** The live partitions of which the copy has records. */
+  #locateCopied(copy: TopicCopy): ReturnType<typeof locate> {
+    const copied = this.#topic.partitions.filter(({ index }) => copy.partitions[index]?.last !== undefined);
+    const targets = copied.map(({ index }) => this.#targetOf(copy, index));
+    return locate(this.#transfer, targets);
+  }
+
+  #targetOf(copy: TopicCopy, partition: number): TargetPartition {
+    const stored = must(copy.partitions[partition], "the partition's copy");
+    const records = stored.files.reduce((sum, file) => sum + file.records, 0);
+    // A copy that has grown since an earlier refill needs new sequence numbers, and so a new producer.
+    const producerId = restoreIdOf(`${this.#manifest.id} ${copy.number} refill ${records}`);
+    return targetOf(this.#transfer, copy, { partition, producerId, records });
   }
 
   /** Includes the partitions that only the copies have, because a recovery cannot know of a lost last partition. */
@@ -105,12 +175,17 @@ class TopicSurvey {
       if (bounds.code !== ErrorCode.NONE) throw brokerError(`failed to find the end of ${nameOf(at)}`, bounds.code);
       const intact: TopicCopy[] = [];
       let loss: Loss | undefined;
+      let doubtful: TopicCopy | undefined;
       for (const copy of copies) {
         loss = await this.#findLoss(copy, at.partition, bounds, channel);
         if (loss !== undefined) break;
+        if (await this.#isDoubtful(copy, at.partition, bounds, channel)) {
+          doubtful = copy;
+          break;
+        }
         intact.push(copy);
       }
-      found[index] = { ...at, bounds, intact, loss };
+      found[index] = { ...at, bounds, intact, loss, doubtful };
     });
     return found;
   }
@@ -118,17 +193,20 @@ class TopicSurvey {
   async #findLoss(copy: TopicCopy, partition: number, bounds: Bounds, channel: string): Promise<Loss | undefined> {
     const stored = copy.partitions[partition];
     if (stored?.last === undefined) return undefined;
-    const records = stored.files.reduce((sum, file) => sum + file.records, 0);
-    // A copy that has grown since an earlier refill needs new sequence numbers, and so a new producer.
-    const producerId = restoreIdOf(`${this.#manifest.id} ${copy.number} refill ${records}`);
-    const target = targetOf(this.#transfer, copy, { partition, producerId, records });
+    const target = this.#targetOf(copy, partition);
     // Retention and compaction remove records, but never move the end back or put another record in their place.
     const isShorter = bounds.end <= stored.last.offset;
     const wasTruncated = isShorter || (await this.#compareLast(copy, partition, channel)) === "different";
-    if (!wasTruncated && (await this.#writerOfLast(copy, partition, channel)) !== producerId) return undefined;
+    if (!wasTruncated && (await this.#writerOfLast(copy, partition, channel)) !== target.producerId) return undefined;
     const comparison = new Comparison(this.#transfer, target);
     await comparison.begin(bounds, channel);
     return { copy, target, comparison };
+  }
+
+  async #isDoubtful(copy: TopicCopy, partition: number, { start }: Bounds, channel: string): Promise<boolean> {
+    const { wasTruncated, last } = copy.partitions[partition] ?? {};
+    if (wasTruncated !== true || last === undefined) return false;
+    return start <= last.offset && (await this.#compareLast(copy, partition, channel)) === "unknown";
   }
 
   /** Kafka 2.7.1 has no topic IDs, and a swap of the brokers changes them. */
@@ -151,13 +229,13 @@ class TopicSurvey {
   }
 
   /** The producer ID of the live batch at the copy's last offset. */
-  async #writerOfLast(
-    { name: topic, partitions }: TopicCopy,
-    partition: number,
-    channel: string,
-  ): Promise<number | undefined> {
+  #writerOfLast({ partitions }: TopicCopy, partition: number, channel: string): Promise<number | undefined> {
+    return this.#writerAt(partition, must(partitions[partition]?.last, "the copy's last batch").offset, channel);
+  }
+
+  async #writerAt(partition: number, offset: number, channel: string): Promise<number | undefined> {
     const { client } = this.#transfer.admin;
-    const { offset } = must(partitions[partition]?.last, "the copy's last batch");
+    const topic = this.#topic.name;
     const { bytes } = await fetchPartition(client, {
       topic,
       partition,

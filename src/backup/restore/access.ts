@@ -1,6 +1,5 @@
 import { aclsThroughBrokers, listAcls } from "../../admin/acls.ts";
 import { alterQuotas, listQuotas } from "../../admin/quotas.ts";
-import { describeScramUsers } from "../../kafka/client/scram-users.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
 import { isQuotaKey } from "../../kafka/protocol/quotas.ts";
 import { isScram } from "../../kafka/security/sasl/mechanism.ts";
@@ -13,6 +12,7 @@ import { aclKey, isPlaceholder, PLACEHOLDER_PRINCIPAL, quotaEntityText } from ".
 import { inCluster } from "../cluster-reads.ts";
 import type { Manifest, UserCredentials } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
+import { readUserNames } from "../user-names.ts";
 
 export interface StoredAccess {
   readonly manifest: Pick<Manifest, "users" | "acls" | "quotas">;
@@ -59,7 +59,7 @@ async function restoreUsers(
   const { admin, options } = transfer;
   const { users } = plan.manifest;
   if (users.length === 0) return 0;
-  const existing = new Set((await describeScramUsers(admin.client)).map(({ user }) => user));
+  const existing = new Set(await readUserNames(admin.client));
   const stored = new Map(plan.credentials.map((user) => [user.name, user]));
   const tell = (names: readonly { readonly name: string }[], text: string, say = onLeftOut): void => {
     if (names.length > 0) say(`${text}: ${names.map(({ name }) => name).join(", ")}.`);

@@ -1,3 +1,4 @@
+import { hasRestoreMark } from "../../admin/retention/restore-ids.ts";
 import { outcomeText, type ConfigChange } from "../../kafka/client/cluster-admin.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { isRetentionSuspended } from "../../kafka/protocol/suspended-retention.ts";
@@ -10,7 +11,6 @@ import { requireTopics, type Contents } from "../check.ts";
 import { readSettings, type TopicSettings } from "../cluster-reads.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
 import { metadataAt, versionTimes, type BackupMetadata } from "../format/metadata.ts";
-import { hasRestoreMark } from "../restore-ids.ts";
 import { chosenConfigs, hasOwnConfigs, mergeConfigs, restorableConfigs, type Configs } from "../topic-configs.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
 import { restoreAccess } from "./access.ts";

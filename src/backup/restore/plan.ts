@@ -1,3 +1,4 @@
+import { restoreIdOf } from "../../admin/retention/restore-ids.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
@@ -6,7 +7,6 @@ import { noteDamage, problemLine, scanCopies, type FileProblem } from "../check.
 import { readCredentials, type GroupOffset, type Manifest, type TopicCopy } from "../format/manifest.ts";
 import { metadataAt, versionTimes, type BackupMetadata } from "../format/metadata.ts";
 import { possibleLosses } from "../losses.ts";
-import { restoreIdOf } from "../restore-ids.ts";
 import { wasDescribed } from "../topic-configs.ts";
 import type { Transfer, TransferOptions } from "../transfer.ts";
 import type { StoredAccess } from "./access.ts";

@@ -85,10 +85,10 @@ export class TargetConfigs {
     const saved = hasSaved ? await admin.groups.offsets(this.#group) : [];
     await forEach(marked, REQUESTS_AT_ONCE, async ({ plan, settings, mark, existing }) => {
       const { name } = plan.copy;
-      const text = mark === "existing" ? saved.find(({ topic }) => topic === name)?.metadata : undefined;
+      const former = mark === "existing" ? savedConfigs(saved, name) : undefined;
       const replicas = existing?.replicationFactor ?? this.#replicasOf(plan);
       const own: Configs = {
-        ...(text === undefined ? fallbackConfigs(plan, replicas) : (JSON.parse(text) as Configs)),
+        ...(former ?? fallbackConfigs(plan, replicas)),
         ...(this.#options.keepRecords === true && { "retention.ms": "-1", "retention.bytes": "-1" }),
       };
       const keys = Object.keys(temporaryConfigs(plan, replicas, TIME_LIMITS)).filter(
@@ -158,15 +158,32 @@ export class TargetConfigs {
         configs[key] = String(Math.max(Number(configs[key]), acceptedBytes));
     }
     const mark = markOf(plan, settings);
-    if (mark === undefined) {
-      const own = Object.entries(settings.overrides).filter(([key]) => key in configs);
-      const offset = { topic: name, partition: 0, offset: 0, metadata: JSON.stringify(Object.fromEntries(own)) };
-      const [code = ErrorCode.NONE] = await this.#transfer.admin.groups.resetOffsets(this.#group, [offset]);
-      requireDone(`save the configs of ${name} in group ${this.#group}`, { code, message: null });
-    }
+    const replaced = Object.fromEntries(Object.entries(settings.overrides).filter(([key]) => key in configs));
+    if (plan.isRefill && this.#options.append === true)
+      await this.#saveSuspended(name, mark === undefined ? replaced : await this.#saved(name));
+    else if (mark === undefined) await this.#save(name, replaced);
     if (mark !== "created") configs["retention.bytes"] = String(plan.producerId + 1);
     const changes = Object.entries(configs).map(([key, value]): ConfigChange => ({ kind: "set", name: key, value }));
     requireDone(`prepare topic ${name}`, await this.#alter(name, changes));
+  }
+
+  async #save(topic: string, own: Configs): Promise<void> {
+    const offset = { topic, partition: 0, offset: 0, metadata: JSON.stringify(own) };
+    const [code = ErrorCode.NONE] = await this.#transfer.admin.groups.resetOffsets(this.#group, [offset]);
+    requireDone(`save the configs of ${topic} in group ${this.#group}`, { code, message: null });
+  }
+
+  /** Whichever run finishes the topic then leaves its retention suspended. It also does if the saved configs have expired. */
+  async #saveSuspended(topic: string, own: Configs | undefined): Promise<void> {
+    if (own !== undefined) await this.#save(topic, suspendRetention(own));
+    this.#transfer.notice(
+      `Topic ${topic}: --append puts old records behind newer ones, so a retention.bytes would delete the newer ones first. ` +
+        "Raise any such limit before you confirm the topic's retention.",
+    );
+  }
+
+  async #saved(name: string): Promise<Configs | undefined> {
+    return savedConfigs(await this.#transfer.admin.groups.offsets(this.#group), name);
   }
 
   #alter(name: string, changes: readonly ConfigChange[]): Promise<AdminOutcome> {
@@ -293,6 +310,11 @@ export function noticeSuspended(transfer: Transfer, topics: readonly string[]): 
     `Retention and compaction are suspended for ${counted(topics.length, "topic")} (${someOf(topics.toSorted())}). ` +
       "To see what they would delete and turn them on, run odradek retention confirm",
   );
+}
+
+function savedConfigs(offsets: readonly { topic: string; metadata: string }[], name: string): Configs | undefined {
+  const text = offsets.find(({ topic }) => topic === name)?.metadata;
+  return text === undefined ? undefined : (JSON.parse(text) as Configs);
 }
 
 /** For a topic whose own configs were not saved, or have expired. The backup's must not delete a live topic's records. */

@@ -1,3 +1,4 @@
+import { hasRestoreMark } from "../../admin/retention/restore-ids.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
@@ -5,7 +6,6 @@ import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { readBounds, readSettings, type Bounds, type TopicSettings } from "../cluster-reads.ts";
 import { partitionDirectory, type TopicCopy } from "../format/manifest.ts";
-import { hasRestoreMark } from "../restore-ids.ts";
 import type { Transfer } from "../transfer.ts";
 import { writerOf, type TargetPartition } from "./fill-partition.ts";
 import type { TopicPlan } from "./plan.ts";

@@ -1,8 +1,9 @@
 import { aclsThroughBrokers, listAcls } from "../../admin/acls.ts";
 import type { Admin } from "../../admin/admin.ts";
 import { listQuotas } from "../../admin/quotas.ts";
-import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { describeScramUsers } from "../../kafka/client/scram-users.ts";
+import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { describeUserScramCredentials } from "../../kafka/protocol/messages/describe-user-scram-credentials.ts";
 import { isScram } from "../../kafka/security/sasl/mechanism.ts";
 import { readAllConfigs } from "../../kafka/znodes/entity-configs.ts";
 import { desanitizeName } from "../../kafka/znodes/names.ts";
@@ -11,11 +12,14 @@ import { pushAll } from "../../lib/collections/lists.ts";
 import { inCluster } from "../cluster-reads.ts";
 import type { Manifest, UserCredentials } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
+import { readUserNames } from "../user-names.ts";
 import { orFailure, readApart } from "./attempts.ts";
 
 /** Each is undefined if it could not be read, and then stays as the run before found it. */
 export interface Access {
   readonly acls: Manifest["acls"] | undefined;
+  /** What a broker has listed, even if it was cut off from ZooKeeper. */
+  readonly cachedAcls: Manifest["acls"] | undefined;
   readonly quotas: Manifest["quotas"] | undefined;
   readonly users: readonly string[] | undefined;
 }
@@ -31,12 +35,32 @@ export async function readAccess(transfer: Transfer, manifest: Manifest): Promis
     else if (errorCode(result) !== "SECURITY_DISABLED") transfer.problems.push(line);
     return undefined;
   };
+  let cachedAcls: Access["cachedAcls"];
+  const readAcls = async ({ client }: Admin): Promise<Manifest["acls"]> => {
+    cachedAcls = await listAcls(aclsThroughBrokers(client), [{}]);
+    await requireZooKeeper(client);
+    // The broker may only just have reconnected.
+    return listAcls(aclsThroughBrokers(client), [{}]);
+  };
   const [acls, quotas, users] = await Promise.all([
-    read("ACLs", ({ client }) => listAcls(aclsThroughBrokers(client), [{}])),
+    read("ACLs", readAcls),
     read("quotas", ({ client }) => readQuotas(client, manifest.quotas)),
-    read("users", ({ client }) => describeScramUsers(client)),
+    read("users", ({ client }) => readUserNames(client)),
   ]);
-  return { acls, quotas, users: users?.map(({ user }) => user).toSorted() };
+  return { acls, cachedAcls, quotas, users: users?.toSorted() };
+}
+
+/** The controller lists ACLs from its cache, however old that is. Users come from ZooKeeper, and need the same right. */
+async function requireZooKeeper(client: KafkaClient): Promise<void> {
+  try {
+    const { response } = await client.retry({ again: () => false }, () =>
+      client.send("controller", describeUserScramCredentials, () => ({ users: null })),
+    );
+    if (response.errorCode !== ErrorCode.NONE)
+      throw brokerError("failed to check that they are up to date", response.errorCode, response.errorMessage);
+  } catch (error) {
+    if (errorCode(error) !== "ERR_UNSUPPORTED_VERSION") throw error;
+  }
 }
 
 async function readQuotas(client: KafkaClient, earlier: Manifest["quotas"]): Promise<Manifest["quotas"]> {
@@ -68,6 +92,9 @@ export async function updateAccess(
   for (const kind of ["acls", "quotas", "users"] as const)
     if (access[kind] !== undefined) manifest.readMs = { ...manifest.readMs, [kind]: manifest.startedMs };
   manifest.acls = access.acls ?? manifest.acls;
+  // ACLs of unknown age are better than none, but get no time with which they could overrule others.
+  const hasNoAcls = manifest.readMs?.acls === undefined && manifest.acls.length === 0;
+  if (hasNoAcls) manifest.acls = access.cachedAcls ?? [];
   manifest.quotas = access.quotas ?? manifest.quotas;
   const { users: names } = access;
   if (names === undefined) return undefined;

@@ -1,9 +1,9 @@
+import { hasRestoreMark } from "../../admin/retention/restore-ids.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
-import { hasRestoreMark } from "../restore-ids.ts";
 import { wasDescribed } from "../topic-configs.ts";
 import type { Transfer } from "../transfer.ts";
 import { readApart } from "./attempts.ts";
@@ -50,6 +50,8 @@ export async function surveyTopics(
       problems.push(`Topic ${name} was not copied: ${reason}.`);
       continue;
     }
+    for (const [index, partition] of earlier?.partitions.entries() ?? [])
+      if (evidence[index] === "different") partition.wasTruncated = true;
     const copy = isSame ? must(earlier, "the copy") : beginCopy(transfer, manifest, topic, earlier);
     copies.push(copy);
     // A partition that was created since an earlier run began at 0, and may have lost records already.

@@ -5,6 +5,7 @@ import { PrintedIo } from "../../../../test/support/commands/admin-io.ts";
 import { outcomeOf } from "../../../../test/support/requests/authorization-table.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { adminOf } from "../../../admin/admin.ts";
+import { restoreIdOf } from "../../../admin/retention/restore-ids.ts";
 import { resumeTopics } from "../../../admin/retention/resume.ts";
 import { resumedSettings } from "../../../admin/retention/settings.ts";
 import { surveyRetention } from "../../../admin/retention/survey.ts";
@@ -176,6 +177,16 @@ test("a topic stays suspended if it can't be worked out, or has changed since th
     errors: [{ name: "absent" }, { name: "offline" }],
   });
   expect((await inspect(status)).stdout).toContain("since a recovery: 1 (offline)");
+});
+
+test("the temporary configs of an unfinished restore are not confirmed", async () => {
+  const { odradek, create, inspect } = toolsFor(await SimulatedBrokers.start(1));
+  await create("t", { ...suspendRetention({}), "retention.ms": -1, "retention.bytes": restoreIdOf("t") + 1 });
+  expect(await odradek("retention confirm --yes")).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("unfinished"),
+  });
+  expect((await inspect(status)).stdout).toContain("since a recovery: 1 (t)");
 });
 
 test("status needs no right to describe configs, and confirming names each right that is missing", async () => {
