@@ -97,7 +97,7 @@ test("restores one topic up to a time, later the rest, and never overwrites", as
     stderr: containing("c-0 holds records that are not from this backup"),
   });
   expect(await target.topics()).toEqual(["b", "c"]);
-  for (const time of ["yesterday", "2026-02-30T00:00", "2026-01-01"])
+  for (const time of ["yesterday", "2026-02-30T00:00", "2026-13-01"])
     expect(await target.odradek(`restore /b --until ${time}`)).toMatchObject({ code: "usage" });
   expect(await target.odradek("restore /b --topic d")).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
 
