@@ -213,6 +213,21 @@ test.each([[[2, 1]], [[1, 2]]])(
     }),
 );
 
+test("a flipped bit in the epoch of a short replica does not make it the leader", () =>
+  play(1, async (site) => {
+    await site.createTopic("flipped", [[1, 2, 3]]);
+    await site.write("flipped", 1);
+    await site.stop(3);
+    await site.failOver("flipped");
+    await site.write("flipped");
+    stopAll(site);
+    const { files } = site.cluster.node(3).disk;
+    files.write(files.file(`${LOG_DIRECTORY}/flipped-0/${"0".repeat(20)}.log`), [Buffer.from([1])], 14);
+    loseDisks(site, site.cluster.members);
+    const [{ elections }] = (await recover(site)).orders;
+    expect([1, 2]).toContain(elections.find(({ topic }) => topic === "flipped").leader);
+  }));
+
 const MISTAKE = { survivor: 1, outdated: "the survivor", goesOn: false, cuts: [], isRepeated: false } as const;
 
 test("an outdated retention deletes none of the survivor's records", () =>

@@ -79,6 +79,7 @@ export async function readBrokerDisks(
 async function readLogs(disk: Disk, path: string): Promise<StoredLog[]> {
   const highWatermarks = await readCheckpoint(disk, `${path}/${HIGH_WATERMARK_FILE}`, parseOffsets);
   const cleaned = await readCheckpoint(disk, `${path}/${CLEANER_FILE}`, parseOffsets);
+  const recoveryPoints = await readCheckpoint(disk, `${path}/${RECOVERY_POINT_FILE}`, parseOffsets);
   const logs: StoredLog[] = [];
   for (const { name } of (await unlessMissing(disk.readDirectory(path))) ?? []) {
     const directory = `${path}/${name}`;
@@ -88,10 +89,12 @@ async function readLogs(disk: Disk, path: string): Promise<StoredLog[]> {
     if (kind !== "current") continue;
     const state = decodeSideFile(await readTextFile(disk, `${directory}/${STATE_FILE}`)) as StoredState | undefined;
     const epochs = await readCheckpoint(disk, `${directory}/${LEADER_EPOCH_FILE}`, parseLeaderEpochs);
+    const end = await readLogEnd(disk, directory, epochs?.at(-1)?.epoch);
     logs.push({
       topic,
       partition,
-      ...(await readLogEnd(disk, directory, epochs?.at(-1)?.epoch)),
+      offset: end.offset,
+      epoch: verifiedEpoch(end, epochs, recoveryPoints?.get(name)),
       epochs: epochs?.slice(-EPOCHS_REPORTED).map(({ epoch, startOffset }) => [epoch, startOffset]),
       highWatermark: highWatermarks?.get(name) ?? 0,
       identity: state?.identity,
@@ -101,6 +104,16 @@ async function readLogs(disk: Disk, path: string): Promise<StoredLog[]> {
     });
   }
   return logs.toSorted(byName);
+}
+
+/**
+ * A batch's checksum does not cover its epoch, and one flipped bit could make a short log the leader. The checkpoint of the
+ * epochs is a second witness, but only for flushed records, because it is written in the background.
+ */
+function verifiedEpoch(end: LogEnd, epochs: ReturnType<typeof parseLeaderEpochs> = [], recoveryPoint = 0): number {
+  const checkpointed = epochs.findLast(({ startOffset }) => startOffset < end.offset);
+  if (checkpointed === undefined || end.offset > recoveryPoint) return end.epoch;
+  return checkpointed.epoch;
 }
 
 function byName(a: StoredLog, b: StoredLog): number {
@@ -168,7 +181,7 @@ async function lastIndexed(disk: Disk, path: string, logBytes: number): Promise<
   }
 }
 
-/** The broker rebuilds a checkpoint that is malformed. */
+/** Undefined if it is malformed. The plan can do without it, and the broker deals with the file when it starts. */
 async function readCheckpoint<T>(
   disk: Disk,
   path: string,

@@ -17,7 +17,7 @@ export function rotated<T>(items: readonly T[], by: number): T[] {
 }
 
 /** Adds spare brokers until there are `count` replicas, but none on a host that has one. */
-export function filled(
+export function withSpareBrokers(
   replicas: readonly number[],
   spare: readonly number[],
   count: number,
@@ -47,6 +47,7 @@ export function nameOf({ topic, partition }: TopicPartition): string {
   return partitionName(topic, partition);
 }
 
+/** It names no leader yet. The controller elects the only in-sync replica once that broker runs. */
 export function encodeElection({ leader, leaderEpoch }: Election, controllerEpoch: number): Buffer {
   return encodePartitionState({ leader: -1, isr: [leader], leaderEpoch, controllerEpoch });
 }

@@ -4,6 +4,7 @@ import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { must } from "../../lib/assert.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { decodeText } from "../../lib/text/text-file.ts";
+import { counted } from "../../lib/text/wording.ts";
 import { needsStop, type Order, type Plan } from "../../recover/orders.ts";
 import { requireRecent } from "../../recover/plan/report-age.ts";
 import { nodeText, parseReports, refusal, type Report } from "../../recover/report.ts";
@@ -91,9 +92,10 @@ function nextSteps({ orders }: Plan, reports: readonly Report[], ownCount: numbe
   if (first === undefined) return steps;
   if (reports.slice(0, ownCount).filter(({ member }) => member).length >= first.voters.length)
     return [...steps, "Start the members and the brokers."];
+  if (first.voters.length === 1) return [...steps, `Start member ${first.id}, and then the brokers.`];
   return [
     ...steps,
-    `Start member ${first.id} first. Then start the empty members one at a time, and let them form a quorum before you ` +
-      "add more than it needs. Then start the brokers.",
+    `Start member ${first.id}, and ${counted(Math.floor(first.voters.length / 2), "empty member")} with it. Wait until ` +
+      '"odradek status" shows a ZooKeeper leader. Only then start the other members, and the brokers.',
   ];
 }

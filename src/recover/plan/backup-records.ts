@@ -21,6 +21,8 @@ export function compareWithBackup(
     return { advice: lineIf(isAnyEmptied, line) };
   }
   const copies = new Map(backup.manifest.topics.map((copy) => [copy.name, copy]));
+  // A run of the backup during the disaster leaves its copies marked as incomplete.
+  const isIncomplete = missing.some((name) => copies.get(name)?.partitions.some(({ complete }) => !complete));
   for (const name of missing) copies.delete(name);
   const ranges: string[] = [];
   const toRefill = new Set<string>();
@@ -36,7 +38,8 @@ export function compareWithBackup(
     ranges.push(`${nameOf(end)} at offsets ${offset} to ${copiedEnd - 1}`);
     toRefill.add(copy.name);
   }
-  const options = [...toRefill, ...missing].map((name) => `--topic ${name}`).join(" ");
+  const topicOptions = [...toRefill, ...missing].map((name) => `--topic ${name}`).join(" ");
+  const options = isIncomplete ? `${topicOptions} --allow-incomplete` : topicOptions;
   return {
     losses: [
       ...listing("Until you restore them, the records that only the backup has", "partition", ranges),

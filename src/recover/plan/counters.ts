@@ -7,7 +7,11 @@ import { maxOf } from "../../lib/collections/lists.ts";
 import type { NewZnode } from "../orders.ts";
 import type { Inventory } from "./inventory.ts";
 
-/** The counters that must not go backwards, although the lost servers may have advanced them. Both follow the clock. */
+/**
+ * The two counters that must not go backwards, although the lost servers may have advanced them: producer ids, and
+ * generations. A broker keeps its generation both on its disks and in ZooKeeper, and raises it as its logs change, so
+ * the side with the lower one is an older copy (broker/lifecycle/generations.ts). The new values follow the clock.
+ */
 
 /** More than a cluster can hand out, even since an earlier recovery. A producer may hold an id that is on no disk. */
 const PRODUCER_IDS_PER_MS = 1000;
@@ -25,8 +29,9 @@ export function planCounters(inventory: Inventory, settingsMs: number): NewZnode
   const replacementsStartAt = Math.max(Math.floor(wallMs / MS_PER_GENERATION), highest + GENERATION_MARGIN);
   const givenUp = { ...metadata?.recovery?.givenUp };
   for (const [id, generation] of generations) {
-    const isReplacement = generation >= (givenUp[id] ?? 0);
-    if (!isReplacement) delete givenUp[id];
+    // This plan has compared its logs, so it may join again.
+    const hasOriginalReturned = generation < (givenUp[id] ?? 0);
+    if (hasOriginalReturned) delete givenUp[id];
   }
   for (const id of withoutData) {
     generations.set(id, replacementsStartAt);

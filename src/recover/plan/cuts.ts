@@ -38,12 +38,14 @@ export function describeCuts(cuts: readonly Cut[], hasUnknown: boolean, backup: 
         open.map((one) => `${nameOf(one)} at offset ${one.start}`),
       ),
       ...(backup.losses ?? []),
-      "STOP THE PRODUCERS AND CONSUMERS of partitions that lose records before you go on. A group that has read beyond the new " +
+      "Further records, unless you STOP THE PRODUCERS AND CONSUMERS " +
+        "of partitions that lose records before you go on. A group that has read beyond the new " +
         "end would skip new records. A transaction whose end is lost blocks read_committed consumers, and its producer's " +
         "next commit would commit it, even if it was aborted.",
     ],
     advice: [
-      'Before the producers start, run "odradek transactions find-hanging", and abort what it lists.',
+      'Before the producers start, run "odradek transactions find-hanging", and abort what it lists. An "Undecided" transaction ' +
+        'needs "odradek transactions decide" instead.',
       ...open.map(
         ({ topic, partition, start }) =>
           `Abort an open transaction: "odradek transactions abort --topic ${topic} --partition ${partition} ` +

@@ -123,8 +123,12 @@ function gatherEntities({ metadata, baseline, backup, survivors }: Comparison): 
       withQuotaChanges(new Map(), new Map(Object.entries(values))),
     );
   const credentials = new Map(backup?.credentials.map((user) => [user.name, user.credentials]));
-  for (const { name } of backup?.manifest.users ?? [])
-    entryOf(userEntity(name)).copiedCredentials = credentials.get(name);
+  for (const { name } of backup?.manifest.users ?? []) {
+    // Apache Kafka 2.7 lists app@corp by its znode's name, app%40corp. That must not look like a removed user.
+    const byZnodeName = credentials.has(name) ? undefined : entities.get(paths.config("users", name));
+    const entry = byZnodeName ?? entryOf(userEntity(name));
+    entry.copiedCredentials = credentials.get(name);
+  }
   for (const login of survivors.flatMap(({ settings }) => settings.scram ?? []))
     entryOf(userEntity(login.name)).ownCredentials = login.credentials;
   return [...entities.values()];

@@ -13,9 +13,10 @@ import { assertSafeMetadata } from "./invariants.ts";
 import type { Inventory } from "./inventory.ts";
 import { describeOutcomes, electLeaders, type PartitionOutcome } from "./partitions.ts";
 import { requireEnoughBrokers, znodeOwners } from "./refusals.ts";
-import { planSettings, settingZnodes } from "./settings.ts";
+import { returnedSettings } from "./returned-settings.ts";
+import { planSettings, settingZnodes, type SettingsPlan } from "./settings.ts";
 import { ensembleZxid, type Source } from "./source.ts";
-import { joinTexts, listing } from "./text.ts";
+import { earlierVersionsAdvice, joinTexts, listing } from "./text.ts";
 import { clusterCreation, findTopics, topicZnode, type FoundTopic } from "./topics.ts";
 import { acceptances, lostByRepairs } from "./waiting.ts";
 
@@ -31,7 +32,7 @@ export function planMetadata(inventory: Inventory, target: Source): Plan {
   if (!hasMetadata && roster === undefined) requireEnoughBrokers(survivors, inventory.allBrokers);
   const topics = findTopics(inventory);
   const outcomes = electLeaders(inventory, topics);
-  const settings = planSettings(inventory, topics, "stopped");
+  const settings = planNewestSettings(inventory, topics);
   const clusterZnode = {
     path: paths.clusterId,
     data: encodeClusterId(clusterId).toString(),
@@ -75,6 +76,18 @@ export function planMetadata(inventory: Inventory, target: Source): Plan {
       ...accepted,
     ],
   };
+}
+
+function planNewestSettings(inventory: Inventory, topics: readonly FoundTopic[]): SettingsPlan {
+  const backup = returnedSettings(inventory);
+  if (backup === undefined) return planSettings(inventory, topics, "stopped");
+  const withReturned = { ...inventory, backup };
+  const plan = planSettings(withReturned, findTopics(withReturned), "stopped");
+  const step =
+    `Use the settings in ${backup.directory}, which the last recovery lacked, but not its passwords. In the lines about ` +
+    'configs, users, ACLs and quotas, "the backup" means that data.';
+  const advice = plan.advice.filter((line) => line !== earlierVersionsAdvice(backup));
+  return { ...plan, steps: [step, ...plan.steps], advice };
 }
 
 /** It differs between members: two that were each recovered as the only survivor must not take their data for equal. */

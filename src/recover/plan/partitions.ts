@@ -2,7 +2,7 @@ import { LEADER_EPOCH_MARGIN } from "../../kafka/broker/lifecycle/generations.ts
 import { must } from "../../lib/assert.ts";
 import { maxOf } from "../../lib/collections/lists.ts";
 import { counted } from "../../lib/text/wording.ts";
-import { ascending, filled, mostComplete, nameOf, rotated } from "../elections.ts";
+import { ascending, withSpareBrokers, mostComplete, nameOf, rotated } from "../elections.ts";
 import type { Election, PlanText } from "../orders.ts";
 import type { StoredLog } from "../report.ts";
 import { describeCuts } from "./cuts.ts";
@@ -68,7 +68,7 @@ function guessReplicas(
   turn: number,
 ): number[] {
   const holders = ascending(logs.map(({ broker }) => broker));
-  return rotated(filled(holders, rotated(withoutData, turn), topic.replicationFactor, hostOf), turn);
+  return rotated(withSpareBrokers(holders, rotated(withoutData, turn), topic.replicationFactor, hostOf), turn);
 }
 
 function intactInSyncLogs({ survivors, metadata }: Inventory, { logs, state }: FoundPartition): FoundReplica[] {
@@ -120,14 +120,14 @@ function chooseReplicas(inventory: Inventory, { former, best, wanted, turn }: Pl
   if (best === undefined) {
     // An empty leader would wait for any replica that does not start.
     const kept = former.filter((id) => starting.includes(id));
-    return filled(kept, rotated(starting, turn), wanted, hostOf);
+    return withSpareBrokers(kept, rotated(starting, turn), wanted, hostOf);
   }
   // Without a cluster file, a lost broker may still be replaced.
   const allowed = roster ?? allBrokers;
   // The best log may have moved to another broker of its host since the metadata was written.
   const isDisplaced = (id: number): boolean => id !== best.broker && hostOf(id) === hostOf(best.broker);
   const kept = former.filter((id) => allowed.includes(id) && !isDisplaced(id));
-  return filled([...kept, best.broker], rotated(allowed, turn), wanted, hostOf);
+  return withSpareBrokers([...kept, best.broker], rotated(allowed, turn), wanted, hostOf);
 }
 
 /** Whether `log` has records that `best` lacks, by the rule with which a follower truncates. */

@@ -271,6 +271,36 @@ test("a late backup undoes no revocation, and replaces the stale values beside t
   ]);
 });
 
+test("a server that was taken for lost brings back the settings that the recovery lacked", () => {
+  const recovered = { ...WITH_ACCESS, recovery: { ...RECOVERED, settingsMs: 50, givenUp: { 2: 9 } } };
+  const survivor = sinceRecovery(recovered, recovered);
+  const access = { acls: [readBy("new")], entities: [storedUser("a")] };
+  const { member } = keeper([], {
+    activeMs: 55,
+    generations: {},
+    topics: withConfigs({ "retention.ms": "-1" }),
+    access,
+  });
+  const { at } = plan([survivor, { ...node(2, [{}]), member: { ...member!, id: 2 } }], { wallMs: 99 });
+  expect(resumeRetention(at("/config/topics/t").config)).toEqual({ "retention.ms": "-1" });
+  expect(at("/kafka-acl/Topic/t").acls).toMatchObject([{ principal: "User:new" }]);
+  expect([at("/config/users/a"), at("/config/users/b").config]).toEqual([null, {}]);
+});
+
+test("a user whom Apache Kafka 2.7 listed by the name of its znode keeps its password", () => {
+  const backup = backupAt(51);
+  backup.manifest.users = [{ name: "app%40corp", copied: false }];
+  const reports = [keeper([{}], { access: { acls: [], entities: [storedUser("app%40corp")] } })];
+  expect(plan(reports, { lost: [2], backup }).at("/config/users/app%40corp")).toBeNull();
+});
+
+test("the plan's restore accepts a copy that a run during the disaster left incomplete", () => {
+  const backup = backupOf({ name: "later", partitions: [{ next: 3, complete: false }] });
+  const { advice } = planRecovery({ reports: [node(1, [{}])], lost: [], backup, wallMs: 1 });
+  expect(advice.join()).toContain("--topic later --allow-incomplete");
+  expect(advice.join()).toContain("--versions");
+});
+
 test("a mistyped --lost changes nothing in a healthy cluster", () => {
   expect(planRecovery({ reports: [keeper([{}]), node(2, [{}])], lost: [7], wallMs: 1 }).orders).toEqual([]);
 });

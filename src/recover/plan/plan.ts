@@ -7,7 +7,7 @@ import { asRecovered, recentRecovery, takeInventory, type Inventory } from "./in
 import { planMetadata } from "./metadata.ts";
 import { planSettings } from "./settings.ts";
 import { unlistedLogs, type Source } from "./source.ts";
-import { joinTexts, listing, restoreCommand, timeText } from "./text.ts";
+import { earlierVersionsAdvice, joinTexts, listing, restoreCommand, timeText } from "./text.ts";
 import { findTopics } from "./topics.ts";
 import { planWaiting } from "./waiting.ts";
 
@@ -86,7 +86,7 @@ function withUnusedBackup(plan: Plan, backup: Backup | undefined): Plan {
   const line =
     "The backup's topic configs, users, ACLs and quotas are not used, because ZooKeeper has its own. To add them, run " +
     `${restoreCommand(backup, "--metadata-only")}.`;
-  return { ...plan, advice: [...plan.advice, line] };
+  return { ...plan, advice: [...plan.advice, line, earlierVersionsAdvice(backup)] };
 }
 
 function planStart({ logs }: Inventory, target: Source): Plan {

@@ -8,13 +8,13 @@ import { planAcls, without } from "./acls.ts";
 import { planEntities } from "./entities.ts";
 import { asRecovered, recentRecovery, type Inventory } from "./inventory.ts";
 import { isCompared, type Comparison } from "./newest.ts";
-import { joinTexts, lineIf, timeText } from "./text.ts";
+import { earlierVersionsAdvice, joinTexts, lineIf, timeText } from "./text.ts";
 import { planTopicConfigs } from "./topic-configs.ts";
 import type { FoundTopic } from "./topics.ts";
 
 /** Plans the topic configs, users, ACLs and quotas, each from the newest source that has it. */
 
-interface SettingsPlan extends PlanText {
+export interface SettingsPlan extends PlanText {
   readonly changes: SettingChanges;
   /** The time of the newest source; 0 without any. */
   readonly asOfMs: number;
@@ -34,6 +34,8 @@ export function planSettings(
     asOfMs > 0,
     `Check the topic configs, users, ACLs and quotas. Changes after ${timeText(asOfMs)} may be missing.`,
   );
+  if (inventory.backup !== undefined && configs.unknown.length > 0)
+    advice.push(earlierVersionsAdvice(inventory.backup));
   return {
     changes: { configs: [...configs.changes, ...entities.changes], addedAcls: acls.added, removedAcls: acls.removed },
     asOfMs,

@@ -23,6 +23,14 @@ export function timeText(ms: number): string {
   return new Date(ms).toISOString();
 }
 
+/** A scheduled backup may have run since the settings were lost. */
+export function earlierVersionsAdvice(backup: Backup): string {
+  return (
+    `If settings are missing, an earlier version in the backup may have them. "odradek backup ${shellWord(backup.directory)} ` +
+    `--versions" lists the versions, and ${restoreCommand(backup, "--metadata-only --until TIME")} brings one back.`
+  );
+}
+
 /** In quotes, for a line of a plan. */
 export function restoreCommand(backup: Backup | undefined, options: string): string {
   return `"odradek restore ${backup === undefined ? "DIRECTORY" : shellWord(backup.directory)} ${options}"`;

@@ -1,6 +1,6 @@
 import { assert, must } from "../../lib/assert.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
-import { ascending, filled, mostComplete, nameOf, rotated } from "../elections.ts";
+import { ascending, withSpareBrokers, mostComplete, nameOf, rotated } from "../elections.ts";
 import type { Election, Order, Plan } from "../orders.ts";
 import { refusal, type LiveReport, type Report, type StuckPartition } from "../report.ts";
 import { compareWithBackup } from "./backup-records.ts";
@@ -37,8 +37,8 @@ export function planWaiting(inventory: Inventory, live: LiveReport): Plan {
 
   const elections = leaderless.map((one, turn) => electionFor(inventory, live, one, turn));
   const cuts = [
-    ...leaderless.map((one, index) => cutAt(one, must(elections[index], "election"))),
-    ...elected.map((one) => cutAt(one, { leader: must(one.isr[0], "elected broker"), replicas: one.replicas })),
+    ...leaderless.map((one, index) => newEndOf(one, must(elections[index], "election"))),
+    ...elected.map((one) => newEndOf(one, { leader: must(one.isr[0], "elected broker"), replicas: one.replicas })),
   ];
   const hasLostReplica = ({ replicas }: StuckPartition): boolean => !replicas.every(isUp);
   const accepted = acceptances(reports, new Set(due.filter(hasLostReplica).map(nameOf)));
@@ -137,14 +137,16 @@ function electionFor({ hostOf }: Inventory, live: LiveReport, stuck: StuckPartit
   assert(!isr.some((id) => live.brokers.includes(id)), "no election overrules a running in-sync replica");
   const best = mostComplete(ends);
   const replicas =
-    best === undefined ? filled([], rotated(live.brokers, turn), stuck.replicas.length, hostOf) : stuck.replicas;
+    best === undefined
+      ? withSpareBrokers([], rotated(live.brokers, turn), stuck.replicas.length, hostOf)
+      : stuck.replicas;
   const leader = best?.broker ?? must(replicas[0], "replica");
   const election = { topic, partition, replicas, leader, leaderEpoch: stuck.leaderEpoch + 1 };
   assertSafeElection(election, ends);
   return election;
 }
 
-function cutAt(
+function newEndOf(
   { topic, partition, ends }: StuckPartition,
   { leader, replicas }: Pick<Election, "leader" | "replicas">,
 ): Cut {
