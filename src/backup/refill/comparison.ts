@@ -43,7 +43,11 @@ export class Comparison {
   hasOtherRestore = false;
   hasSurvivors = false;
   hasBegun = false;
+  /** The copy's records before `survivedEnd` that the partition has aborted, because it lost their commit. */
+  abortedRecords = 0;
 
+  /** Also counts those behind `survivedEnd`, which a refill writes again. */
+  #abortedSeen = 0;
   readonly #transfer: Transfer;
   readonly #target: TargetPartition;
 
@@ -59,7 +63,9 @@ export class Comparison {
       await stored.seek(start);
       this.position = stored.position;
       this.survivedEnd = this.end = start;
-      for await (const batch of this.#committedBatches(end, channel)) await this.#visit(batch, stored);
+      for await (const { batch, isAborted } of this.#batches(end, channel))
+        if (isAborted) await this.#visitAborted(batch, stored);
+        else await this.#visit(batch, stored);
     } finally {
       await stored.close();
     }
@@ -70,7 +76,8 @@ export class Comparison {
     const [bounds] = await readBounds(this.#transfer.admin, [this.#target], { readCommitted: false });
     const { code, end } = must(bounds, "the partition's offsets");
     if (code !== ErrorCode.NONE) throw brokerError(`failed to find the end of ${nameOf(this.#target)}`, code);
-    for await (const batch of this.#committedBatches(end, channel)) await this.#visit(batch, undefined);
+    for await (const { batch, isAborted } of this.#batches(end, channel))
+      if (!isAborted) await this.#visit(batch, undefined);
   }
 
   async #visit(batch: Buffer, stored: StoredRecords | undefined): Promise<void> {
@@ -82,6 +89,7 @@ export class Comparison {
         this.position = must(stored, "the copy's records").position + 1;
         this.survivedEnd = record.offset + 1;
         this.hasSurvivors = true;
+        this.abortedRecords = this.#abortedSeen;
         // Records before a survivor are older ones that the copy lacks.
         this.newerRecords = 0;
         this.hasOtherRestore = false;
@@ -92,6 +100,11 @@ export class Comparison {
     }
   }
 
+  async #visitAborted(batch: Buffer, stored: StoredRecords): Promise<void> {
+    for (const { offset } of recordsOf(this.#target, batch, this.end))
+      if ((await stored.seek(offset))?.offset === offset) this.#abortedSeen++;
+  }
+
   #visitRefilled(batch: Buffer): void {
     const nextSequence = addToSequence(batchBaseSequence(batch, 0), batchLastOffsetDelta(batch, 0) + 1);
     // Sequence numbers wrap around, so take the nearest position that has this one.
@@ -100,7 +113,7 @@ export class Comparison {
     this.hasBegun = true;
   }
 
-  async *#committedBatches(end: number, channel: string): AsyncGenerator<Buffer> {
+  async *#batches(end: number, channel: string): AsyncGenerator<{ batch: Buffer; isAborted: boolean }> {
     const { client } = this.#transfer.admin;
     const { topic, partition } = this.#target;
     const isHeldBack = ({ bytes }: PartitionFetchResult): boolean => bytes?.length === 0;
@@ -114,7 +127,7 @@ export class Comparison {
       await this.#transfer.pace(bytes.length);
       const aborts = new AbortFilter(aborted);
       for (const batch of batchesIn(bytes)) {
-        if (!aborts.isAborted(batch, 0, batch.length)) yield batch;
+        yield { batch, isAborted: aborts.isAborted(batch, 0, batch.length) };
         this.end = batchLastOffset(batch, 0) + 1;
       }
       client.host.buffers.release(bytes);

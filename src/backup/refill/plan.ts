@@ -41,6 +41,7 @@ export async function planRefill(
     const sizes = new Map<number, PartitionPlan>();
     for (const live of topic.partitions) {
       const { loss, doubtful } = live;
+      if (loss !== undefined) reportAborted(transfer, loss);
       if (loss === undefined) {
         if (doubtful === undefined) transfer.notice(intactLine(live));
         else transfer.problems.push(doubtfulLine(live, doubtful));
@@ -77,6 +78,15 @@ function doubtfulLine(live: LivePartition, { seenMs }: TopicCopy): string {
     `${nameOf(live)} is left as it is, but a backup run found that it had lost records. It has been compacted since. ` +
     "Unless you have refilled it already, restore the topic into another cluster with " +
     `--until ${new Date(seenMs).toISOString()}, and copy the missing keys.`
+  );
+}
+
+function reportAborted({ problems }: Transfer, { target, copy, comparison }: Loss): void {
+  if (comparison.abortedRecords === 0) return;
+  problems.push(
+    `${nameOf(target)} has aborted ${counted(comparison.abortedRecords, "record")} that the backup holds as committed. ` +
+      "A refill leaves these out, because later records have survived. To read them, restore the topic into another " +
+      `cluster with --until ${new Date(copy.seenMs).toISOString()}.`,
   );
 }
 

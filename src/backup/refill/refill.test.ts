@@ -1,8 +1,11 @@
 import { expect, test } from "vitest";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
+import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
 import { joinGroup } from "../../kafka/protocol/messages/join-group.ts";
+import { writeTxnMarkers } from "../../kafka/protocol/messages/write-txn-markers.ts";
 import { resumeRetention, suspendedKeys } from "../../kafka/protocol/suspended-retention.ts";
+import { batchProducerId } from "../../kafka/records/batch.ts";
 import { encodeJson, requireManifest } from "../format/manifest.ts";
 
 const REFILL = "restore /b --topic t";
@@ -29,10 +32,10 @@ async function withBackup({ config = "flush.ms=9999", target = 0 } = {}) {
     await brokers.start(2);
     await world.run({ forMs: 2000 });
   };
-  /** As if the backup were from Kafka 2.7.1. */
-  const forgetIds = async (): Promise<void> => {
+  /** As if the backup were from Kafka 2.7.1, or the IDs had changed. */
+  const forgetIds = async (topicId: string | null = null): Promise<void> => {
     const manifest = await world.settle(requireManifest(operator.host.disk, "/b"));
-    for (const copy of manifest.topics) copy.topicId = null;
+    for (const copy of manifest.topics) copy.topicId = topicId;
     put("/b/backup.json", encodeJson(manifest));
   };
   return { ...clusters, deleteBefore, forgetIds, loseDisk };
@@ -167,7 +170,7 @@ test.each([true, false])("appends the tail that an outdated replica lacks (topic
   await brokers.stop(1);
   await source.write("u", "c d");
   await source.odradek("backup /b --topic u --timeout 1000");
-  if (!hasIds) await forgetIds();
+  if (!hasIds) await forgetIds("changed");
   await brokers.stop(2);
   await brokers.start(1);
   await world.run({ forMs: 10_000 });
@@ -260,7 +263,7 @@ test("reports a loss that a backup run has seen, and that compaction has hidden 
   expect(await target.values("t", 1)).toBe("c d e f");
 });
 
-test("without topic IDs, tells an emptied topic from a recreated one by its groups' offsets", async () => {
+test.each([null, "changed"])("tells an emptied topic from a recreated one (stored ID: %s)", async (id) => {
   const { source, world, forgetIds, loseDisk } = await withBackup();
   await source.succeed("topics create u --replica-assignment 2");
   await world.settle((await source.openTransaction("u", "aborted")).abort());
@@ -268,7 +271,7 @@ test("without topic IDs, tells an emptied topic from a recreated one by its grou
   await source.write("u", "a b c");
   await source.succeed("backup /b");
   await source.commit("h", "u", 3);
-  await forgetIds();
+  await forgetIds(id);
   await loseDisk();
   for (let run = 0; run < 2; run++) await source.succeed("restore /b --topic u");
   expect([await source.values("u"), await source.offsets("h")]).toEqual(["a b c", "u-0@1"]);
@@ -279,4 +282,34 @@ test("without topic IDs, tells an emptied topic from a recreated one by its grou
   for (let run = 0; run < 2; run++)
     expect((await source.succeed("restore /b --topic u")).stderr).not.toContain("refilled");
   expect(await source.values("u")).toBe("a b c");
+});
+
+test("counts the committed records that an outdated replica has aborted", async () => {
+  const { source, world, brokers } = await withBackup();
+  await world.settle(source.admin.cluster.createTopic({ name: "__transaction_state", assignment: [[2]] }));
+  await source.succeed("topics create u --replica-assignment 2:1");
+  const producer = await source.openTransaction("u", "committed");
+  await source.write("u", "a");
+  await brokers.stop(1);
+  await world.settle(producer.commit());
+  await source.write("u", "b");
+  await source.odradek("backup /b --topic u --timeout 1000");
+  await brokers.stop(2);
+  await brokers.start(1);
+  await world.run({ forMs: 10_000 });
+  const query = { topic: "u", partition: 0, offset: 0, bytesMax: 1, readCommitted: false, channel: "test" };
+  const { bytes } = await world.settle(fetchPartition(source.admin.client, query));
+  const abort = {
+    producerId: batchProducerId(bytes, 0),
+    producerEpoch: 0,
+    transactionResult: false,
+    coordinatorEpoch: 9,
+  };
+  await brokers.send(1, writeTxnMarkers, 0, {
+    markers: [{ ...abort, topics: [{ name: "u", partitionIndexes: [0] }] }],
+  });
+  expect(await source.odradek("restore /b --topic u")).toMatchObject(
+    failure("u-0 has aborted 1 record that the backup"),
+  );
+  expect(await source.values("u")).toBe("a b");
 });

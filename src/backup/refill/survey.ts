@@ -1,5 +1,4 @@
 import { hasRestoreMark, restoreIdOf } from "../../admin/retention/restore-ids.ts";
-import { ZERO_UUID } from "../../codec/model.ts";
 import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
@@ -100,7 +99,6 @@ class TopicSurvey {
     for (const copy of named) if (await this.#isCopyOfTopic(copy)) copies.push(copy);
     const newest = named.find(hasRecords);
     if (newest === undefined || copies.some(hasRecords)) return copies;
-    if (this.#canCompareIds(newest)) return copies;
     return isMarked || (await this.#wasEmptied(newest)) ? [...copies, newest] : copies;
   }
 
@@ -109,13 +107,10 @@ class TopicSurvey {
     return this.#manifest.topics.filter(({ name }) => name === this.#topic.name).toReversed();
   }
 
+  /** Kafka 2.7.1 has no topic IDs, and a swap of the brokers or a recovery may change them. */
   async #isCopyOfTopic(copy: TopicCopy): Promise<boolean> {
     if (copy.topicId === this.#topic.id || (await this.#hasOriginalRecord(copy))) return true;
-    return !this.#canCompareIds(copy) && this.#beginsLike(copy);
-  }
-
-  #canCompareIds({ topicId }: TopicCopy): boolean {
-    return topicId !== null && this.#topic.id !== ZERO_UUID;
+    return this.#beginsLike(copy);
   }
 
   /** Whether a partition begins with records of the copy that have survived, or that a refill has written. */
@@ -209,7 +204,6 @@ class TopicSurvey {
     return start <= last.offset && (await this.#compareLast(copy, partition, channel)) === "unknown";
   }
 
-  /** Kafka 2.7.1 has no topic IDs, and a swap of the brokers changes them. */
   async #hasOriginalRecord(copy: TopicCopy): Promise<boolean> {
     const channel = "survey";
     for (const { index } of this.#topic.partitions) {
