@@ -49,7 +49,7 @@ test("keeps the earlier offsets while results wait behind an open transaction, a
   const other = await source.openTransaction("out", "open");
   await step("B", 2);
   await source.commit("new", "in", 2);
-  const said = /open transaction were not copied from out-0.*earlier offsets of 2 groups/s;
+  const said = /open transaction were not copied from out-0.*earlier offsets of 2 groups.*starts at the beginning/s;
   expect(await source.odradek("backup /b --timeout 1000")).toMatchObject(failure(said));
   expect(await source.odradek("backup /b --check")).toMatchObject(failure(said, "stdout"));
   expect((await target.succeed("restore /b --allow-incomplete")).stderr).toMatch(said);

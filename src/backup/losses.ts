@@ -34,6 +34,6 @@ export function heldGroupsLine(copies: readonly TopicCopy[]): string[] {
   return [
     `The earlier offsets of ${counted(held.size, "group")} (${someOf([...held].toSorted())}) are kept, because the ` +
       "backup may lack what they have written since. After a restore they read records again, unless it has " +
-      "--newest-offsets.",
+      "--newest-offsets. A group without earlier offsets starts at the beginning.",
   ];
 }

@@ -199,7 +199,8 @@ function checkBroker(
       return [problem("broker-down", `Broker ${id}, this server's, is down.`, fix, ...commands)];
     }
     const setup = cluster?.kraft ? `node.id=${id} and newly formatted` : `broker.id=${id} and empty`;
-    const worse = cluster?.kraft ? "" : ' If several are lost, run "odradek recover" first.';
+    const recoverFirst = ' But if a partition has no leader, or several servers are lost, run "odradek recover" first.';
+    const worse = cluster?.kraft ? "" : recoverFirst;
     const fix = `Start it. If its server is lost, set up a new one with ${setup} data directories.${worse}`;
     return [problem("broker-down", `Broker ${id} is down.`, fix)];
   }

@@ -98,12 +98,17 @@ function checkSetAside({ path, setAside = [] }: DirectoryFacts): Finding[] {
 export function checkSpace({ path, space }: Pick<DirectoryFacts, "path" | "space">): Finding[] {
   if (space === undefined) return [];
   const { freeBytes, totalBytes } = space;
-  if (freeBytes >= Math.max(FREE_BYTES_MIN, Math.min(totalBytes / 10, FREE_BYTES_AMPLE))) return [];
+  const advisedBytes = Math.max(FREE_BYTES_MIN, Math.min(Math.floor(totalBytes / 10), FREE_BYTES_AMPLE));
+  if (freeBytes >= advisedBytes) return [];
+  const isTooSmall = totalBytes <= advisedBytes;
   return [
     (freeBytes < FREE_BYTES_MIN ? problem : warning)(
       "disk-space",
-      `The disk of ${path} has ${sizeText(freeBytes)} free of ${sizeText(totalBytes)}. A broker with a full disk takes no more records.`,
-      "Enlarge the disk, delete topics, or lower their retention.ms or retention.bytes. Do not delete log files by hand.",
+      `The disk of ${path} has ${sizeText(freeBytes)} free of ${sizeText(totalBytes)}, and should have at least ` +
+        `${sizeText(advisedBytes)} free. Once a disk is full, its broker takes no more records.`,
+      isTooSmall
+        ? "Use a larger disk."
+        : "Enlarge the disk, delete topics, or lower their retention.ms or retention.bytes. Do not delete log files by hand.",
     ),
   ];
 }

@@ -272,6 +272,11 @@ test.each<[string, string, Change]>([
   ["warning disk-space", "retention", (s) => (s.broker.directories[0]!.space!.freeBytes = 5 * GIB)],
   ["problem disk-space", "retention", (s) => (s.broker.directories[0]!.space!.freeBytes = 1000)],
   [
+    "problem disk-space",
+    "a larger disk",
+    (s) => Object.assign(s.broker.directories[0]!.space!, { freeBytes: GIB / 8, totalBytes: GIB / 8 }),
+  ],
+  [
     "warning records-set-aside",
     "odradek set-aside list --log-dir",
     (s) => (s.broker.directories[0]!.setAside = [{ topic: "t", partition: 0, sizeBytes: 1000 }]),

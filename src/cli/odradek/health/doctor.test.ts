@@ -66,7 +66,13 @@ partitions without a leader: none
     offline: [],
   });
   expect(await findings()).toMatchObject([
-    { check: "cluster", severity: "problem", code: "broker-down", message: "Broker 3 is down." },
+    {
+      check: "cluster",
+      severity: "problem",
+      code: "broker-down",
+      message: "Broker 3 is down.",
+      fix: expect.stringMatching(/if a partition has no leader.*"odradek recover" first/),
+    },
     { check: "partitions", code: "under-replicated", fix: expect.stringMatching(/^Start broker 3\./) },
     {
       check: "security",
