@@ -31,13 +31,19 @@ export interface Settlement {
 }
 
 /** Whether the log must end in this hole. Usually it keeps the records after a hole, even one that stays empty. */
-export function endsLog({ hole, gaps, isContinued }: FilledHole, damage: Damage, plan: Fill): boolean {
+export function endsLog(
+  { hole, gaps, isContinued }: FilledHole,
+  failed: readonly number[],
+  damage: Damage,
+  plan: Fill,
+): boolean {
   const last = gaps.at(-1);
   const lacksEndOfHole = last?.to === hole.to;
   if (!lacksEndOfHole || isContinued) return false;
   // Records that were not known to be committed, and that reached no other replica, were never acknowledged. Their
   // producers will send them again, so nothing may remain after them.
-  const haveAllResponded = plan.peers.length > 0 && plan.silent.length === 0;
+  const isAnySilent = plan.silent.length > 0 || failed.length > 0;
+  const haveAllResponded = plan.peers.length > 0 && !isAnySilent;
   const isUnacknowledged = haveAllResponded && last.from >= damage.knownOffset;
   // As in Apache Kafka, nothing remains after a power cut's hole that may have had markers.
   const isTorn = damage.isUnflushed && hole.lost === "anything";
@@ -51,7 +57,7 @@ export function settleFill(
   damage: Damage,
   plan: Fill,
 ): Settlement | Wait {
-  const cut = filled.find((one) => endsLog(one, damage, plan));
+  const cut = filled.find((one) => endsLog(one, failed, damage, plan));
   assert(cut === undefined || cut === filled.at(-1), "a hole was filled beyond the log's new end");
   const gapAtCut = cut?.gaps.at(-1);
   const gaps = filled.flatMap((one) => one.gaps).map((gap) => (gap === gapAtCut ? { ...gap, to: OPEN_END } : gap));

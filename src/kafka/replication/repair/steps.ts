@@ -113,14 +113,14 @@ export class RepairSteps {
   async #fill(log: PartitionLog, damage: Damage, plan: Fill): Promise<Prepared> {
     const peers = plan.peers.map(({ broker }) => this.#context.peer(broker));
     const staged = this.#staged;
+    const failed = (): number[] => peers.filter((peer) => peer.hasFailed).map(({ broker }) => broker);
     const filled: FilledHole[] = [];
     for (const hole of damage.holes.filter((one) => !isOpenEnded(one))) {
       const result = await fillHole(log, hole, peers, staged);
       filled.push(result);
-      if (endsLog(result, damage, plan)) break;
+      if (endsLog(result, failed(), damage, plan)) break;
     }
-    const failed = peers.filter((peer) => peer.hasFailed).map(({ broker }) => broker);
-    const settlement = settleFill(filled, failed, damage, plan);
+    const settlement = settleFill(filled, failed(), damage, plan);
     if (settlement.kind === "wait") return settlement;
     if (staged.isOverflowed) return { kind: "wait", for: "room", bytes: staged.bytes };
 
