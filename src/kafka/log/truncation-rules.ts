@@ -52,8 +52,6 @@ export type TruncationReason =
    * operator's consent or, after a power cut, a quorum that has waited for odradek.recovery.wait.ms.
    */
   | "endsAtHole"
-  /** The same, where the files are sound and nothing was copied. Only the label of what is set aside differs. */
-  | "resumesAtHole"
   /**
    * The partition was reassigned, and its leader has shown that it has all committed records of this log
    * (broker/lifecycle/stray-replicas.ts). The rest is set aside before the log is deleted.
@@ -81,7 +79,6 @@ export function truncateReplica(log: PartitionLog, offset: number, reason: Trunc
       assertStartsHole(log, offset);
       return log.truncateTo(offset, { setsAside: true });
     case "refetchesFromHole":
-    case "resumesAtHole":
       assertStartsHole(log, offset);
       return log.truncateTo(offset, { setsAside: "damaged" });
     case "matchesSource":

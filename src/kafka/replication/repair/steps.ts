@@ -129,7 +129,7 @@ export class RepairSteps {
     if (suspects.length > 0) await log.sideFiles.update({ suspects: [...log.sideFiles.suspects, ...suspects] });
     const addsNothing = staged.bytes === 0 && undecided.length === 0;
     if (addsNothing && !damage.isCorrupt) {
-      if (cutAt !== undefined) await truncateReplica(log, cutAt, "resumesAtHole");
+      if (cutAt !== undefined) await truncateReplica(log, cutAt, "endsAtHole");
       return this.#resume(log);
     }
     if (cutAt !== undefined) {
