@@ -309,8 +309,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a repair cuts out a marker, and lets the next one decide its transaction",
     file: "kafka/log/recovery/survey.ts",
-    find: '=== MARKER_BYTES ? "anything" : "records"',
-    replace: '=== MARKER_BYTES ? "records" : "records"',
+    find: 'mayBeMarker ? "anything" : "records"',
+    replace: 'mayBeMarker ? "records" : "records"',
     by: { file: "transaction-scenarios", title: "a lost marker stops" },
   },
   {

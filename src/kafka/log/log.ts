@@ -39,7 +39,7 @@ import { abandon, close } from "./operations/close.ts";
 import { deleteOldSegments, pruneSnapshots } from "./operations/delete-old.ts";
 import { skipTo, takeOver } from "./operations/move.ts";
 import { replaceSegments } from "./operations/replace-segments.ts";
-import { truncateFullyAndStartAt, truncateTo } from "./operations/truncate.ts";
+import { truncateFullyAndStartAt, truncateTo, type TruncateOptions } from "./operations/truncate.ts";
 
 export type { Appended, LeaderAppend, UnexpectedOffset } from "./log-context.ts";
 
@@ -452,10 +452,10 @@ export class PartitionLog {
    * ends at its base offset, so that the batch is fetched again in full. (Apache's log would end at `offset` and reject
    * that batch.)
    * Returns false if the log already ends at or below `offset`; only leader epochs without records are dropped then.
-   * Rejects if the log is unusable (ERR_LOG_STORAGE) or on an I/O error. `setsAside` keeps the records if they fit.
+   * Rejects if the log is unusable (ERR_LOG_STORAGE) or on an I/O error.
    */
-  truncateTo(offset: number, { setsAside = false }: { setsAside?: boolean | "damaged" } = {}): Promise<boolean> {
-    return truncateTo(this.#state, offset, setsAside);
+  truncateTo(offset: number, options: TruncateOptions = {}): Promise<boolean> {
+    return truncateTo(this.#state, offset, options);
   }
 
   /** Removes all records, leaving an empty log that starts at `offset`. */

@@ -6,25 +6,30 @@ import type { PartitionLog } from "./log.ts";
  * (test/house/truncation.test.ts). A leader that is in service is never truncated.
  *
  * "Set aside" means that the records move to a directory from which an operator can restore them, if they fit its
- * budget (set-aside/).
+ * budget (set-aside/). A "hole" is a range of offsets that a crash or damage may have taken from this replica, and that
+ * it must ask the others for (files/damage.ts).
  *
  * 1. An open log loses its end for a `TruncationReason`, or all its records for a `RestartReason`. Both are below.
  *
- * 2. Loading removes no valid batch at or above the log start offset (recovery/open-log.ts).
- *    - It cuts a torn write: an incomplete batch at or above the recovery point, with no valid batch after it in its
- *      segment (recovery/recover-segment.ts). Any other bad bytes stay, and the replica is repaired.
+ * 2. Loading removes no valid batch at or above the log start offset, with one exception (recovery/open-log.ts).
+ *    - It cuts a torn write: an incomplete batch that ends its segment, at or above the recovery point
+ *      (recovery/recover-segment.ts). Any other bad bytes stay, and the replica is repaired.
+ *    - The exception is a batch there with a corrupt body and a corrupt length that points beyond the file. It looks
+ *      like a torn write, so the rest of its segment is cut, as in Apache Kafka. Nothing is set aside.
  *    - It removes the empty segments after an end that a crash took.
  *    - It empties a log that ends below its own start offset.
  *
  * 3. A repair changes the files of a closed log, once the damage is durably recorded (recovery/repair-log.ts).
- *    - `salvage` cuts out corrupt bytes, and keeps every valid batch.
- *    - `end` sets segments aside, and puts a durable copy of the leader's batches in their place.
- *    - `delete` deletes those segments first if the disk cannot hold both. The leader's batches have been read and
- *      verified by then. The replica has left the ISR before either of these two.
+ *    - Salvage cuts out corrupt bytes, and keeps every valid batch.
+ *    - A copy sets segments aside, and puts the leader's batches in their place. The replica has left the ISR by then.
+ *      If the disk cannot hold both, it verifies the leader's batches, deletes the segments, and then copies.
+ *    - A fill or an operator's decision only adds batches here, so the replica may be in the ISR.
  *
  * 4. A whole log is deleted on the controller's StopReplica, or after `movedAway` below. If it belongs to an earlier
  *    topic of its name, or is unassigned without proof that the leader has its records, it is set aside instead
  *    (replication/replica-manager.ts). An operator's `odradek recover` may set whole logs aside too (src/recover).
+ *    The future log of a move between log directories is deleted if the move is given up or must start over
+ *    (manager/future-logs.ts), or if its source is set aside (manager/assignments.ts).
  *
  * 5. Retention and DeleteRecords remove the oldest segments (operations/delete-old.ts), and compaction removes
  *    superseded records (cleaner/). Loading completes either if a crash has interrupted it (recovery/interrupted.ts).
@@ -34,11 +39,12 @@ export type TruncationReason =
   /**
    * The usual case: a follower drops what its leader lacks, as in Apache Kafka (replication/fetcher-core.ts). The offset is
    * - where the last leader epoch that both have ends, in whichever log it ends first;
-   * - the follower's high watermark, if there are no epochs to compare;
+   * - the follower's high watermark, if it has no epochs, or the leader knows no end for its latest one;
    * - the leader's log end offset, if a fetch was beyond it.
    *
-   * The replica must still follow in the epoch in which it asked. Committed records go only if the leader lacks them,
-   * as after an unclean election or a power cut.
+   * The replica must still follow in the epoch in which it asked. Records below its own high watermark go only if the
+   * leader lacks them, as after an unclean election or a power cut. That watermark lags, so a cut at it can also take
+   * committed records, which the follower then fetches again.
    */
   | "followsLeader"
   /**
@@ -47,9 +53,13 @@ export type TruncationReason =
    */
   | "refetchesFromHole"
   /**
-   * No replica that responds has the end of a hole or anything after it, and the missing records were either never
-   * acknowledged or torn by a power cut (`endsLog` in replication/repair/fill.ts). If a replica is silent, this needs an
-   * operator's consent or, after a power cut, a quorum that has waited for odradek.recovery.wait.ms.
+   * No replica that responds has the end of a hole or anything after it. The log is then cut at the hole in two cases
+   * (`endsLog` in replication/repair/fill.ts):
+   * - The missing records were never acknowledged: they were not known to be committed, and every replica has responded.
+   *   An operator's consent does not replace a response.
+   * - A power cut tore the hole, so it may have held transaction markers. The records after it go even if they were
+   *   committed. If a replica is silent, this needs an operator's consent or a wait of odradek.recovery.wait.ms. The wait
+   *   counts only with a quorum if the log may lack committed records (`needsQuorum` in replication/repair/plan.ts).
    */
   | "endsAtHole"
   /**
@@ -80,7 +90,7 @@ export function truncateReplica(log: PartitionLog, offset: number, reason: Trunc
       return log.truncateTo(offset, { setsAside: true });
     case "refetchesFromHole":
       assertStartsHole(log, offset);
-      return log.truncateTo(offset, { setsAside: "damaged" });
+      return log.truncateTo(offset, { setsAside: true, label: "damaged" });
     case "matchesSource":
       // Committed records that the source lacks may be the last copy: the source may replace a log that has vanished.
       return log.truncateTo(offset, { setsAside: offset < log.highWatermark });

@@ -68,7 +68,7 @@ export class HealthCore {
     const staysHealthy = isHealthy(this.#reported) && isHealthy(reported);
     const { faults: lasting, nextMs } = this.#settling.update(reported, nowMs);
     for (const id of [...lasting.cutOff, ...lasting.stalled])
-      assert(lasting.demoted.includes(id), `broker ${id} is cut off or stalled, but may be the controller`);
+      assert(lasting.demoted.includes(id), `broker ${id} is cut off or stalled, but is not demoted`);
     this.#reported = reported;
     this.#lasting = lasting;
 

@@ -44,7 +44,7 @@ export function shouldHandOver(faults: Faults, status: LeaderStatus, rules: Lead
     }
     case "cutOff": {
       if (!successorCanCommit) return false;
-      const remaining = 1 + inSync.filter((follower) => !isLost(follower, faults, status, rules)).length;
+      const remaining = 1 + inSync.filter((follower) => !lagsFromFault(follower, faults, status, rules)).length;
       const canCommit = remaining >= rules.inSyncMin;
       // A transaction needs the links between its coordinator and its partitions' leaders.
       const needsOtherBrokers = status.hasTransactions || status.topic === TRANSACTION_STATE_TOPIC;
@@ -67,11 +67,11 @@ export function followersToDrop(faults: Faults, status: LeaderStatus, rules: Lea
   if (ownFault === "full") return [];
   if (ownFault === "stalled" && status.progress !== "steady") return [];
   const behind = status.followers.filter(({ endOffset }) => endOffset < status.endOffset);
-  return idsOf(behind.filter((follower) => isLost(follower, faults, status, rules)));
+  return idsOf(behind.filter((follower) => lagsFromFault(follower, faults, status, rules)));
 }
 
 /** Whether the follower lags, and a reported fault explains that. Neither is enough alone. */
-function isLost(follower: FollowerStatus, faults: Faults, status: LeaderStatus, rules: LeaderRules): boolean {
+function lagsFromFault(follower: FollowerStatus, faults: Faults, status: LeaderStatus, rules: LeaderRules): boolean {
   const hasFetched = follower.endOffset >= 0;
   const keepsUp = hasFetched && follower.lagMs <= rules.lagMsMax;
   return !keepsUp && !canFollow(follower.id, status.leader, faults, status);

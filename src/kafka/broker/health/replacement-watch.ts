@@ -22,7 +22,7 @@ export interface ReplacementWatchOptions extends Omit<PeerLeadersOptions & Store
 
 /** Whether this broker is part of the cluster. While it has no working ZooKeeper session, it asks its `peers`. */
 type Standing =
-  | { readonly kind: "member" }
+  | { readonly kind: "registered" }
   /** It carries on, because ZooKeeper may be down for everyone. */
   | { readonly kind: "unsure"; readonly peers: PeerLeaders }
   /** Another broker no longer lists it, and has named the new leaders. */
@@ -39,7 +39,7 @@ export class ReplacementWatch {
   readonly #outside: Condition;
   #sessionId = 0n;
   #stored: StoredLeaders | undefined;
-  #standing: Standing = { kind: "member" };
+  #standing: Standing = { kind: "registered" };
   /** The number of partitions that this broker no longer leads, and whose writes were stuck at the last tick. */
   #abandoned = 0;
 
@@ -74,15 +74,14 @@ export class ReplacementWatch {
   }
 
   tick(elapsedMs: number, disk: DiskState): void {
-    const { brokerId, zookeeper, tasks, failures } = this.#options;
+    const { zookeeper } = this.#options;
     this.#stored?.refresh();
     this.#releaseStuckClients(disk);
     const hasSession = zookeeper.client.state === "connected" && zookeeper.sessionId === this.#sessionId;
     if (!hasSession) return this.#ask(elapsedMs);
-    // If the registration exists after all, the other broker was out of date. A new one undoes what was learned from it.
-    const hasLearnedFromPeers = this.#standing.kind !== "member" && this.#standing.peers.isDropped;
-    if (hasLearnedFromPeers)
-      tasks.run(() => zookeeper.run(removeRegistration(brokerId, this.#sessionId)).catch(failures.report));
+    // If the registration exists after all, the other broker was out of date.
+    const hasLearnedFromPeers = this.#standing.kind !== "registered" && this.#standing.peers.isDropped;
+    if (hasLearnedFromPeers) this.#registerAgain();
     this.#stopAsking();
   }
 
@@ -90,6 +89,12 @@ export class ReplacementWatch {
     this.#outside.close();
     this.followZooKeeper(false);
     this.#stopAsking();
+  }
+
+  /** A broker registers again once its registration is gone. The controller then corrects what it learned from its peers. */
+  #registerAgain(): void {
+    const { brokerId, zookeeper, tasks, failures } = this.#options;
+    tasks.run(() => zookeeper.run(removeRegistration(brokerId, this.#sessionId)).catch(failures.report));
   }
 
   /** Writes that wait for the disk cannot be answered, and they hold up all later requests on their connections. */
@@ -104,7 +109,7 @@ export class ReplacementWatch {
 
   #ask(elapsedMs: number): void {
     const before = this.#standing;
-    const peers = before.kind === "member" ? this.#openPeers() : before.peers;
+    const peers = before.kind === "registered" ? this.#openPeers() : before.peers;
     peers.tick(elapsedMs);
     const kind = this.#judge(peers);
     this.#standing = { kind, peers };
@@ -125,7 +130,7 @@ export class ReplacementWatch {
     return new PeerLeaders({ ...this.#options, learn: (news, controller) => this.#learn(news, controller) });
   }
 
-  #judge(peers: PeerLeaders): Exclude<Standing["kind"], "member"> {
+  #judge(peers: PeerLeaders): Exclude<Standing["kind"], "registered"> {
     const silentMsMax = (2 * this.#options.timing.silentMs) / 3;
     const reachesNobody = peers.silentMs >= silentMsMax;
     // Open connections may work although new ones fail, as when DNS is down or a certificate has expired.
@@ -154,8 +159,8 @@ export class ReplacementWatch {
   }
 
   #stopAsking(): void {
-    if (this.#standing.kind !== "member") this.#standing.peers.close();
-    this.#standing = { kind: "member" };
+    if (this.#standing.kind !== "registered") this.#standing.peers.close();
+    this.#standing = { kind: "registered" };
     this.#outside.end("Broker is part of the cluster again");
   }
 

@@ -13,7 +13,12 @@ export interface OffsetRange {
 
 /** Offsets that a replica must ask the others for before it serves again. */
 export interface Hole extends OffsetRange {
-  /** `unproven`: perhaps nothing. `records`: no transaction marker. `anything`: perhaps markers too. */
+  /**
+   * What kind of batches it held. These values are stored on disk.
+   * - `unproven`: perhaps none.
+   * - `records`: only records, and no transaction marker.
+   * - `anything`: records or markers.
+   */
   readonly lost: "unproven" | "records" | "anything";
   /** The producers whose abort markers the transaction index had in the hole. */
   readonly aborted?: readonly number[];
@@ -82,6 +87,14 @@ export function combineDamage(earlier: Damage | undefined, found: Omit<Damage, "
     holes,
     isSalvaged: !isCorrupt && holes.every(isOpenEnded),
   };
+}
+
+export function mayHaveHeldMarkers({ lost }: Pick<Hole, "lost">): boolean {
+  return lost === "anything";
+}
+
+export function isProvenLoss({ lost }: Pick<Hole, "lost">): boolean {
+  return lost !== "unproven";
 }
 
 export function isOpenEnded({ to }: OffsetRange): boolean {

@@ -3,7 +3,18 @@ import { SegmentFiles } from "../recovery/segment-files.ts";
 import { cutIn, resetLog, truncateLog, type TruncatedLog } from "../truncation.ts";
 import type { LogState } from "../log-state.ts";
 
-export function truncateTo(log: LogState, offset: number, setsAside: boolean | "damaged"): Promise<boolean> {
+export interface TruncateOptions {
+  /** Whether to set the records aside, if they fit. */
+  readonly setsAside?: boolean;
+  /** What they are set aside as. By default, the high watermark decides between "truncated" and "uncommitted". */
+  readonly label?: "damaged";
+}
+
+export function truncateTo(
+  log: LogState,
+  offset: number,
+  { setsAside = false, label }: TruncateOptions,
+): Promise<boolean> {
   assert(offset >= 0, `${log.name} cannot be truncated to ${offset}`);
   return log.exclusively(async () => {
     if (offset >= log.endOffset) {
@@ -11,9 +22,8 @@ export function truncateTo(log: LogState, offset: number, setsAside: boolean | "
       log.appender.saveEpochs();
       return false;
     }
-    await (setsAside !== false && log.appender.segments.sizeBytes > 0
-      ? setAsideFrom(log, offset, setsAside === "damaged")
-      : truncate(log, truncateLog, offset));
+    if (setsAside && log.appender.segments.sizeBytes > 0) await setAsideFrom(log, offset, label);
+    else await truncate(log, truncateLog, offset);
     return true;
   });
 }
@@ -22,11 +32,11 @@ export function truncateFullyAndStartAt(log: LogState, offset: number): Promise<
   return log.exclusively(() => truncate(log, resetLog, offset));
 }
 
-async function setAsideFrom(log: LogState, offset: number, isDamaged: boolean): Promise<void> {
+async function setAsideFrom(log: LogState, offset: number, label: TruncateOptions["label"]): Promise<void> {
   const { disk, setAside } = log.context;
   const { topic, partition, endOffset, highWatermark } = log;
   const startOffset = Math.max(offset, log.startOffset);
-  const reason = isDamaged ? "damaged" : startOffset < highWatermark ? "truncated" : "uncommitted";
+  const reason = label ?? (startOffset < highWatermark ? "truncated" : "uncommitted");
   const note = { topic, partition, reason, startOffset, endOffset, highWatermark } as const;
   const whole = log.appender.segments.all.filter(({ baseOffset }) => baseOffset > offset);
   const partial = log.appender.segments.floor(offset);

@@ -46,6 +46,7 @@ export async function measureCorruptBytes(
   // A record's value may itself contain a batch. Prefer the header's word that the bytes belong to this batch.
   if (fits && (await isBatchAt(file, declaredEnd, fileBytes))) return { end: declaredEnd, kind: "batch", baseOffset };
   const isHeaderPlausible = inPlace && declaredEnd - start <= BATCH_BYTES_MAX;
+  // For the same reason this counts as a torn write, even if `findBatch` has found a batch in the rest of the file.
   if (isHeaderPlausible && declaredEnd > fileBytes) return { end: fileBytes, kind: "partial" };
   return { end, kind: isWritten && inPlace ? "more" : "partial" };
 }

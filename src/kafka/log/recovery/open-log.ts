@@ -46,7 +46,8 @@ export interface OpenLogOptions extends NewLogOptions {
  * recovery point on. A torn tail is truncated. Anything else is left as it is, and recorded in `log.damage` or as a
  * suspect gap. Source: Log.loadSegments.
  *
- * Invariant: loading removes no valid batch at or above the log start offset (../truncation-rules.ts).
+ * Invariant: loading removes no valid batch at or above the log start offset, unless it seems to be part of a torn
+ * write (../truncation-rules.ts).
  */
 export async function openLog(context: LogContext, options: OpenLogOptions): Promise<PartitionLog> {
   const { disk, log } = context;

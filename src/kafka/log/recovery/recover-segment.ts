@@ -107,8 +107,7 @@ export function recoverSegment(
       else isUnwritten = await hasZeroSector(file, scan.position, rest.end);
     }
     assert(segment.sizeBytes === scan.position, "recovery must keep every batch before the first invalid one");
-    // This cuts the file if it is said to be longer than its valid batches, so only if it is torn.
-    await segment.finishRecovery(kind === "corrupt" ? scan.position : sizeBytes);
+    await segment.finishRecovery({ cutsFile: kind === "torn" });
     const bytesCut = sizeBytes - scan.position;
     if (kind === "torn") log.warn("Truncated log at an incomplete write", { log: directory, endOffset, bytesCut });
     // The old transaction index tells which abort markers were in the damaged bytes.

@@ -41,6 +41,7 @@ interface Decision {
 
 type LoadOptions = Pick<OpenLogOptions, "repair" | "startOffset">;
 
+/** The last step of a copy, a fill or a decision. */
 interface EndOfRepair {
   readonly kind: "end";
   /** The segments in these ranges are set aside. */
@@ -52,15 +53,19 @@ interface EndOfRepair {
   readonly undecided?: readonly UndecidedGap[];
 }
 
-/** While a repair changes files, a crash must lead to a new survey. What caused the damage stays as it was. */
-const REWRITTEN = { isUnflushed: true, isCorrupt: true };
-
 /** Another replica may have committed records after the end: the log is an old copy, or replaces a vanished one. */
 export function markOutdated(log: PartitionLog, isUnflushed: boolean): Promise<void> {
   const from = log.endOffset;
   return log.guarded(() =>
     mark(log, { isUnflushed, isCorrupt: false }, from, [{ from, to: OPEN_END, lost: "unproven" }]),
   );
+}
+
+/** While a repair changes files, a crash must lead to a new survey. What caused the damage stays as it was. */
+function markForSurvey(log: PartitionLog, from: number, holes?: readonly Hole[]): Promise<void> {
+  // An operator's decision changes a log without damage, which should raise no alarm.
+  const isUnflushed = log.damage?.isUnflushed ?? true;
+  return mark(log, { isUnflushed, isCorrupt: true }, from, holes);
 }
 
 function mark(
@@ -136,7 +141,7 @@ async function endRepair(context: LogContext, log: PartitionLog, step: EndOfRepa
   const isUpdated = (gap: OffsetRange): boolean => undecided.some(({ from, to }) => from === gap.from || to === gap.to);
   const kept = log.undecided.filter((gap) => !isUpdated(gap) && !isInRanges(gap.from, ranges));
   // The load must read the segment before the first undecided gap, to find the transactions that are open there.
-  await mark(log, REWRITTEN, Math.max(0, (undecided[0]?.from ?? OPEN_END) - 1));
+  await markForSurvey(log, Math.max(0, (undecided[0]?.from ?? OPEN_END) - 1));
   await clear(context, log, ranges, { setsAside: true });
   await log.sideFiles.update({
     undecided: [...kept, ...undecided].toSorted((a, b) => a.to - b.to),
@@ -162,7 +167,7 @@ async function clear(
   if (ranges[0] === undefined) return;
   const files = new SegmentFiles(disk, log.directory);
   const holes = ranges.map(({ from, to }) => ({ from, to, lost: "anything" }) as const);
-  await mark(log, REWRITTEN, ranges[0].from, holes);
+  await markForSurvey(log, ranges[0].from, holes);
   const all = await files.from(0);
   const gone = all.filter(({ baseOffset }) => isInRanges(baseOffset, ranges));
   const damage = must(log.damage, "damage");
@@ -173,7 +178,7 @@ async function clear(
   const remove = async (keptIn?: string): Promise<void> => {
     for (const segment of gone.toReversed()) await files.remove(segment, keptIn);
     // An empty segment keeps the log start offset in place.
-    if (all[0] !== undefined && all[0] === gone[0]) await syncFile(disk, all[0].path);
+    if (all[0] !== undefined && all[0] === gone[0]) await files.createEmpty(all[0].baseOffset);
   };
   const sizeBytes = gone.reduce((sum, segment) => sum + segment.sizeBytes, 0);
   if (!setsAside || sizeBytes === 0) return remove();

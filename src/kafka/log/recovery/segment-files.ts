@@ -1,4 +1,5 @@
 import type { Disk, File } from "../../../host/disk.ts";
+import { syncFile } from "../../../host/durable-file.ts";
 import { closeAll } from "../../../lib/async/close-all.ts";
 import type { OffsetRange } from "../files/damage.ts";
 import { parseSegmentFile, segmentFileName, stageSuffix } from "../files/names.ts";
@@ -46,6 +47,10 @@ export class SegmentFiles {
   /** A segment that has no file yet. */
   empty(baseOffset: number): StoredSegment {
     return { baseOffset, path: `${this.directory}/${segmentFileName(baseOffset, "log")}`, sizeBytes: 0 };
+  }
+
+  createEmpty(baseOffset: number): Promise<void> {
+    return syncFile(this.disk, this.empty(baseOffset).path);
   }
 
   /** The producers whose abort markers the segment's transaction index has in the range. */

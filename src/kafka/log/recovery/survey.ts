@@ -8,7 +8,7 @@ import {
   isBatchChecksumValid,
 } from "../../records/batch.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
-import { OPEN_END, type Damage, type Hole } from "../files/damage.ts";
+import { isProvenLoss, mayHaveHeldMarkers, OPEN_END, type Damage, type Hole } from "../files/damage.ts";
 import { LeaderEpochs } from "../files/leader-epochs.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
 import { scanBatches, type ScanOptions } from "../segments/scan.ts";
@@ -238,10 +238,11 @@ class SegmentSurvey {
 }
 
 function worstOf(losses: readonly Pick<Hole, "lost">[]): Hole["lost"] {
-  if (losses.some(({ lost }) => lost === "anything")) return "anything";
-  return losses.some(({ lost }) => lost === "records") ? "records" : "unproven";
+  if (losses.some(mayHaveHeldMarkers)) return "anything";
+  return losses.some(isProvenLoss) ? "records" : "unproven";
 }
 
 function lossOf(batch: Span): Hole["lost"] {
-  return batch.end - batch.start === MARKER_BYTES ? "anything" : "records";
+  const mayBeMarker = batch.end - batch.start === MARKER_BYTES;
+  return mayBeMarker ? "anything" : "records";
 }

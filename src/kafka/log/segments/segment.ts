@@ -482,13 +482,13 @@ export class Segment implements Cached {
     }
   }
 
-  /** Ends recovery of a file of `foundBytes`: truncates `.log` after the last valid batch and syncs the segment. */
-  async finishRecovery(foundBytes: number): Promise<void> {
+  /** Ends recovery, and syncs the segment. `cutsFile` truncates `.log` after the last valid batch. */
+  async finishRecovery({ cutsFile }: { cutsFile: boolean }): Promise<void> {
     this.writtenBytes = this.sizeBytes;
-    if (foundBytes > this.sizeBytes) await this.file.truncate(this.sizeBytes);
+    if (cutsFile) await this.file.truncate(this.sizeBytes);
     this.deactivate();
     // Skip the fsync for empty segments: among thousands of partitions many are empty, and each fsync is slow.
-    if (foundBytes > 0) await this.sync();
+    if (cutsFile || this.sizeBytes > 0) await this.sync();
   }
 
   /**

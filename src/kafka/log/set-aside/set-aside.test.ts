@@ -164,7 +164,7 @@ test("uncommitted and damaged records expire after a day, and committed ones do 
   const { world, node, settle, logs, log, entries } = await machine();
   await settle(log.truncateTo(8, { setsAside: true }));
   await settle(log.truncateTo(5, { setsAside: true }));
-  await settle(log.truncateTo(3, { setsAside: "damaged" }));
+  await settle(log.truncateTo(3, { setsAside: true, label: "damaged" }));
   expect([(await entries()).at(-1).reason, logs.setAside.length]).toEqual(["damaged", 1]);
   logs.maintenance.start();
   node.clock.step(25 * 3_600_000);
@@ -187,8 +187,8 @@ test("retention leaves a loaded log alone until the controller has assigned it",
 
 test("over the budget, uncommitted records go first, then the oldest committed ones", async () => {
   const { settle, log, entries } = await machine(1, 2 * testBatch().length);
-  const keptAfter = async (offset, setsAside = true) => {
-    await settle(log.truncateTo(offset, { setsAside }));
+  const keptAfter = async (offset, label?: "damaged") => {
+    await settle(log.truncateTo(offset, { setsAside: true, label }));
     return (await entries()).map(({ startOffset }) => startOffset);
   };
   for (const offset of [9, 8]) await keptAfter(offset);

@@ -7,11 +7,18 @@ import type { Peer } from "./peer.ts";
 
 const WHOLE_LOG: readonly OffsetRange[] = [{ from: 0, to: OPEN_END }];
 
+interface Replacement {
+  /** The segments in these ranges give way to the copy. */
+  readonly ranges: readonly OffsetRange[];
+  /** Where the log starts afterwards. */
+  readonly startOffset: number;
+}
+
 interface LeaderCopy {
   readonly leader: Peer;
   readonly staged: StagedSegments;
   /** The later of the two logs' start offsets. */
-  readonly start: number;
+  readonly copyFrom: number;
   /** This log's end offset. Ordinary replication brings the rest. */
   readonly end: number;
 }
@@ -26,37 +33,48 @@ export async function copyFromLeader(
   survey: Survey,
   leader: Peer,
   staged: StagedSegments,
-): Promise<{ readonly ranges: readonly OffsetRange[]; readonly startOffset: number } | undefined> {
+): Promise<Replacement | undefined> {
   const wanted = rangesOf(survey, log.endOffset);
   const ownStart = startOffsetWith(log, survey.holes);
   if (wanted[0] === undefined) return { ranges: [], startOffset: ownStart };
-  const start = Math.max(ownStart, await leader.startOffset());
-  const copy = { leader, staged, start, end: survey.endOffset };
+  const copyFrom = Math.max(ownStart, await leader.startOffset());
+  const copy = { leader, staged, copyFrom, end: survey.endOffset };
 
   const last = wanted.at(-1) ?? wanted[0];
   // If both logs have the same batch here, they have not diverged before it.
   const boundary = isOpenEnded(last) ? last.from - 1 : last.to;
-  const sharesHistory = async (): Promise<boolean> => boundary < start || leader.shares(log, boundary);
+  const sharesHistory = async (): Promise<boolean> => boundary < copyFrom || leader.shares(log, boundary);
   const isUncompacted = survey.denseFrom <= wanted[0].from;
   const mayCopyPart = isUncompacted && (await sharesHistory());
 
-  // Damage below the leader's start takes everything before it along.
-  const head = wanted.findLast(({ from }) => from <= start);
-  // This fetch updates `sharedStartOffset`.
-  await leader.batchAt(start, 1);
   // Records that only the leader lacks, because its disk was freed, must stay here.
-  const leaderLacksStart = start > Math.max(ownStart, leader.sharedStartOffset);
-  if (leaderLacksStart && head !== undefined) return undefined;
+  const leaderLacksOldest = copyFrom > Math.max(ownStart, await partitionStartOf(copy));
+  const replacesOldest = wanted[0].from <= copyFrom;
+  if (leaderLacksOldest && replacesOldest) return undefined;
 
   if (mayCopyPart) {
-    const ranges = head ? [{ from: 0, to: head.to }, ...wanted.filter(({ from }) => from > start)] : wanted;
-    const startOffset = head ? Math.max(ownStart, Math.min(start, head.to)) : ownStart;
-    if (await stageRanges(copy, ranges, { allowsGaps: false })) return { ranges, startOffset };
+    const part = partToReplace(wanted, ownStart, copyFrom);
+    if (await stageRanges(copy, part.ranges, { allowsGaps: false })) return part;
   }
   if (await hasCopiedGap(leader, log, survey)) return undefined;
-  if (leader.isCorrupt || leaderLacksStart) return undefined;
+  if (leader.isCorrupt || leaderLacksOldest) return undefined;
   const isStaged = await stageRanges(copy, WHOLE_LOG, { allowsGaps: true });
-  return isStaged ? { ranges: WHOLE_LOG, startOffset: start } : undefined;
+  return isStaged ? { ranges: WHOLE_LOG, startOffset: copyFrom } : undefined;
+}
+
+/** Only the response to a fetch has this offset. */
+async function partitionStartOf({ leader, copyFrom }: LeaderCopy): Promise<number> {
+  await leader.batchAt(copyFrom, 1);
+  return leader.partitionStartOffset;
+}
+
+function partToReplace(wanted: readonly OffsetRange[], ownStart: number, copyFrom: number): Replacement {
+  const lastExpired = wanted.findLast(({ from }) => from <= copyFrom);
+  if (lastExpired === undefined) return { ranges: wanted, startOffset: ownStart };
+  // The records below `copyFrom` have expired, so damage there cannot be copied. The older segments go too, to leave no gap.
+  const ranges = [{ from: 0, to: lastExpired.to }, ...wanted.filter(({ from }) => from > copyFrom)];
+  const firstKept = Math.min(copyFrom, lastExpired.to);
+  return { ranges, startOffset: Math.max(ownStart, firstKept) };
 }
 
 /** Returns whether the leader has supplied all of the ranges. */
@@ -65,10 +83,10 @@ async function stageRanges(
   ranges: readonly OffsetRange[],
   { allowsGaps }: { allowsGaps: boolean },
 ): Promise<boolean> {
-  const { leader, staged, start, end } = copy;
+  const { leader, staged, copyFrom, end } = copy;
   await staged.reset();
   for (const { from, to } of ranges) {
-    let next = Math.max(from, start);
+    let next = Math.max(from, copyFrom);
     await staged.roll(next);
     while (next < Math.min(to, end)) {
       const batch = await leader.batchAt(next);
@@ -86,10 +104,10 @@ async function stageRanges(
 }
 
 /** Whether the batch may be the next one of a range of which `rest` is still to be copied. */
-function continuesCopy({ leader, start }: LeaderCopy, batch: Buffer, rest: OffsetRange): boolean {
+function continuesCopy({ leader, copyFrom }: LeaderCopy, batch: Buffer, rest: OffsetRange): boolean {
   const first = batchBaseOffset(batch, 0);
   // A log may start inside its first batch.
-  const overlapsPrevious = first < rest.from && rest.from > start;
+  const overlapsPrevious = first < rest.from && rest.from > copyFrom;
   const overlapsNext = batchLastOffset(batch, 0) >= rest.to;
   if (overlapsPrevious || overlapsNext) return false;
   // The leader accounts for its gaps only below its last stable offset.

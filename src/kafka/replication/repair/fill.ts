@@ -1,6 +1,8 @@
 import { assert } from "../../../lib/assert.ts";
 import {
   isOpenEnded,
+  isProvenLoss,
+  mayHaveHeldMarkers,
   OPEN_END,
   type Damage,
   type Hole,
@@ -46,7 +48,7 @@ export function endsLog(
   const haveAllResponded = plan.peers.length > 0 && !isAnySilent;
   const isUnacknowledged = haveAllResponded && last.from >= damage.knownOffset;
   // As in Apache Kafka, nothing remains after a power cut's hole that may have had markers.
-  const isTorn = damage.isUnflushed && hole.lost === "anything";
+  const isTorn = damage.isUnflushed && mayHaveHeldMarkers(hole);
   return isUnacknowledged || isTorn;
 }
 
@@ -67,23 +69,24 @@ export function settleFill(
   if (gaps.length > 0 && !mayGiveUp) return { kind: "wait", for: "replicas", brokers: silent };
   assert(cut === undefined || mayGiveUp, "a log may not be cut while a silent replica may have its missing records");
 
-  const lost = gaps.filter((gap) => gap.lost !== "unproven");
+  const lost = gaps.filter(isProvenLoss);
   // A follower gets its end from the leader, and a cut has replaced the old end.
   const end = plan.leads && cut === undefined ? damage.holes.find(isOpenEnded) : undefined;
   if (end !== undefined) {
-    const hadRecords = end.lost !== "unproven" || end.from < damage.knownOffset;
+    const hadRecords = isProvenLoss(end) || end.from < damage.knownOffset;
     if (hadRecords || isAnySilent) lost.push(end);
   }
   const undecided = lost
-    .filter((gap) => mayHideMarkers(gap, damage, plan))
+    .filter((gap) => needsDecision(gap, damage, plan))
     .map(({ from, to, aborted = [] }) => ({ from, to, aborted, continued: [], transactions: [] }));
   const recoverable = isAnySilent ? lost.filter((gap) => !isOpenEnded(gap)) : [];
   const suspects = recoverable.map(({ from, to }) => ({ from, to, mayBeCompacted: false }));
   return { kind: "settled", cutAt: cut?.hole.from, lost, undecided, suspects };
 }
 
-function mayHideMarkers(gap: Hole, damage: Damage, plan: Fill): boolean {
-  if (gap.lost !== "anything") return false;
+/** Whether an operator must decide the transactions that were open at the gap. */
+function needsDecision(gap: Hole, damage: Damage, plan: Fill): boolean {
+  if (!mayHaveHeldMarkers(gap)) return false;
   if (!isOpenEnded(gap)) return true;
   // A follower fetches its end again, and an end that was never flushed counts as never written.
   return plan.leads && !damage.isUnflushed;

@@ -151,9 +151,10 @@ export class GapCheck {
     if (isBehind) return [];
 
     const compactable = suspects.filter((gap) => gap.mayBeCompacted && gap.to > peerStart);
-    let lost: OffsetRange | undefined;
+    let lost: OffsetRange | "peerLags" | undefined;
     if (compactable.length > 0)
       lost = await this.#context.turns.background.run(() => this.#findLoss(compactable, peer, peerStart));
+    if (lost === "peerLags") return [];
     if (!peer.hasFailed) this.#agreed.add(peer.broker);
     return lost === undefined ? [] : [lost];
   }
@@ -172,13 +173,17 @@ export class GapCheck {
   }
 
   /** Returns a gap in which the peer has a record that no cleaner removes. */
-  async #findLoss(gaps: readonly Suspect[], peer: Peer, peerStart: number): Promise<OffsetRange | undefined> {
+  async #findLoss(
+    gaps: readonly Suspect[],
+    peer: Peer,
+    peerStart: number,
+  ): Promise<OffsetRange | "peerLags" | undefined> {
     const search = new LostRecordSearch(gaps);
     let from = search.nextOffset(peerStart);
     while (from !== undefined) {
       const read = readFetched(await peer.fetch(from, { committed: true }));
       // It cannot yet show all the records that this log's cleaner knew, so it must be asked again.
-      if (peer.lastStableOffset < this.#cleanedBelow) peer.hasFailed = true;
+      if (peer.lastStableOffset < this.#cleanedBelow) return "peerLags";
       const hasAdvanced = read.problem === undefined && read.next !== from;
       if (peer.hasFailed || !hasAdvanced) return undefined;
       const isCompacted = this.#context.logs.isCompacted(this.#log);

@@ -44,7 +44,8 @@ export class Peer {
   /** As of the last fetch. */
   highWatermark = -1;
   lastStableOffset = -1;
-  sharedStartOffset = -1;
+  /** Where the partition starts. Its own log starts later if its oldest segments were removed by hand. */
+  partitionStartOffset = -1;
   readonly broker: number;
   readonly #link: () => Link | undefined;
   readonly #at: TopicPartition;
@@ -118,7 +119,7 @@ export class Peer {
     );
     const result = response?.responses[0]?.partitions[0];
     if (result?.errorCode === ErrorCode.NONE) {
-      this.sharedStartOffset = result.logStartOffset;
+      this.partitionStartOffset = result.logStartOffset;
       this.highWatermark = result.highWatermark;
       this.lastStableOffset = result.lastStableOffset;
     } else this.hasFailed ||= result?.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE;

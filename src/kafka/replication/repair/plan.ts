@@ -21,7 +21,7 @@ export interface PlanInputs {
   readonly isCompacted: boolean;
   /** False once copies from a working leader have failed. */
   readonly mayCopy: boolean;
-  /** `hasQuorum` has held for odradek.recovery.wait.ms. */
+  /** It has waited for odradek.recovery.wait.ms, with a quorum if it `needsQuorum`. */
   readonly hasWaited: boolean;
   /** An operator has chosen to go on without the replicas that do not respond. */
   readonly acceptsLoss: boolean;
@@ -109,6 +109,11 @@ function planForPartition({ self, damage, isCompacted }: PlanInputs, fill: Fill)
   return fill;
 }
 
+/** Where a `copy` cuts a log whose files are sound, so that ordinary replication brings the rest. A lost end needs no cut. */
+export function refetchOffset({ holes }: Damage): number | undefined {
+  return holes.find((hole) => !isOpenEnded(hole))?.from;
+}
+
 /** Whether this broker may decide from which log the partition goes on. */
 export function speaksForPartition(broker: number, assignment: Leadership): boolean {
   return assignment.leader === broker || isLastInSync(broker, assignment);
@@ -122,16 +127,17 @@ export function isLeading({ broker, leaderEpoch }: PeerState, assignment: Leader
   return broker === assignment.leader && leaderEpoch === assignment.leaderEpoch;
 }
 
+/** Whether the log may lack committed records. If not, even a replica that is alone goes on after the wait. */
+export function needsQuorum({ holes, knownOffset }: Damage): boolean {
+  return holes.some((hole) => isOpenEnded(hole) || hole.from < knownOffset);
+}
+
 /**
  * Whether enough replicas are `present`, this one included, to give up what a power cut took. Half of them are enough
  * only if the topic allows unclean elections, and so prefers a loss to an outage.
  */
-export function hasQuorum(
-  { holes, knownOffset }: Damage,
-  { present, replicas, allowsUnclean }: { present: number; replicas: number; allowsUnclean: boolean },
-): boolean {
-  const lacksRecords = holes.some((hole) => isOpenEnded(hole) || hole.from < knownOffset);
-  if (!lacksRecords) return true;
+export function hasQuorum(count: { present: number; replicas: number; allowsUnclean: boolean }): boolean {
+  const { present, replicas, allowsUnclean } = count;
   return allowsUnclean ? 2 * present >= replicas : 2 * present > replicas;
 }
 

@@ -5,7 +5,7 @@ import type { LogRepair } from "../../log/recovery/repair-log.ts";
 import type { Leadership } from "../partition.ts";
 import type { IsrProposal } from "../ports.ts";
 import type { PeerState } from "./peer.ts";
-import { hasQuorum, planRepair, speaksForPartition, type OwnEnd, type Wait, type Work } from "./plan.ts";
+import { hasQuorum, needsQuorum, planRepair, speaksForPartition, type OwnEnd, type Wait, type Work } from "./plan.ts";
 
 const BACKOFF_MS = [1000, 60_000] as const;
 const FAILED_COPIES_MAX = 2;
@@ -30,8 +30,8 @@ export type RepairState =
   | { readonly kind: "waiting"; readonly wait: Wait }
   /** The same work lacked disk space last time. */
   | { readonly kind: "checkingRoom"; readonly work: Work; readonly damage: Damage; readonly setback: Setback }
-  /** Reads the log and the other replicas, and stages what it copies (steps.ts). */
-  | { readonly kind: "preparing"; readonly work: Work }
+  /** Reads the log and the other replicas, stages what it copies, and may truncate the log at a hole (steps.ts). */
+  | { readonly kind: "working"; readonly work: Work }
   /** Closes the log, changes its files, and loads it again (log/recovery/repair-log.ts). */
   | { readonly kind: "applying"; readonly change: LogRepair }
   /** The damage is gone. Removes the operator's consent to a loss, so that it does not cover a later one. */
@@ -61,8 +61,14 @@ export interface ProbeResult {
   readonly acceptsLoss: boolean;
 }
 
-/** The change to apply to the log's files, a reason to wait, or undefined to plan again. */
-export type Prepared = LogRepair | Wait | undefined;
+export type WorkResult =
+  /** The change to apply to the log's files. */
+  | LogRepair
+  /** The files were sound, and the damage is cleared. The log may have been truncated at a hole. */
+  | { readonly kind: "repaired" }
+  /** The leader has changed, or the log was closed. */
+  | { readonly kind: "abandoned" }
+  | Wait;
 
 export type RepairInput =
   /** Begins a round. Only valid while no task is running. */
@@ -70,7 +76,7 @@ export type RepairInput =
   // The results of tasks.
   | { readonly kind: "probed"; readonly result: ProbeResult }
   | { readonly kind: "roomChecked"; readonly hasRoom: boolean }
-  | { readonly kind: "prepared"; readonly result: Prepared }
+  | { readonly kind: "worked"; readonly result: WorkResult }
   | { readonly kind: "applied" }
   | { readonly kind: "finished" }
   // These may come at any time, and start no task.
@@ -105,7 +111,7 @@ export type RepairTask =
   /** With `leaderSuffices`, the other replicas are asked only if the leader does not work. */
   | { readonly kind: "probe"; readonly assignment: Leadership; readonly leaderSuffices: boolean }
   | { readonly kind: "checkRoom"; readonly bytes: number }
-  | { readonly kind: "prepare"; readonly work: Work; readonly damage: Damage; readonly isThrottled: boolean }
+  | { readonly kind: "work"; readonly work: Work; readonly damage: Damage; readonly isThrottled: boolean }
   | { readonly kind: "apply"; readonly change: LogRepair; readonly isThrottled: boolean }
   | { readonly kind: "finish" }
   | { readonly kind: "sleep"; readonly wait: Wait; readonly cause: RepairCause | undefined };
@@ -148,7 +154,7 @@ export class RepairCore {
   #proposedAt: number | undefined;
   /** From the last LeaderAndIsr, because the metadata does not show a reassignment. */
   #addingReplicas: readonly number[] = [];
-  #quorumSinceMs: number | undefined;
+  #waitingSinceMs: number | undefined;
   /** Copies that failed although the leader was working. */
   #failedCopies = 0;
   #failedChanges = 0;
@@ -198,8 +204,8 @@ export class RepairCore {
         return this.#onProbed(input.result, now);
       case "roomChecked":
         return this.#onRoomChecked(input.hasRoom, now);
-      case "prepared":
-        return this.#onPrepared(input.result, now);
+      case "worked":
+        return this.#onWorked(input.result, now);
       case "applied":
         this.#onApplied(now);
         break;
@@ -258,8 +264,8 @@ export class RepairCore {
     if (this.#state.kind === "closed") return undefined;
     assert(this.#state.kind === "probing", "a repair got the result of a probe that it did not start");
     const { damage, assignment } = this.#state;
-    if (this.#hasQuorum(probe, damage, assignment)) this.#quorumSinceMs ??= probe.atMs;
-    else this.#quorumSinceMs = undefined;
+    if (this.#countsAsWaiting(probe, damage, assignment)) this.#waitingSinceMs ??= probe.atMs;
+    else this.#waitingSinceMs = undefined;
 
     const isOvertaken = now.assignment?.zkVersion !== assignment.zkVersion || this.#requested.length > 0;
     if (isOvertaken) {
@@ -272,7 +278,7 @@ export class RepairCore {
       damage,
       mayCopy: this.#mayCopy,
       elapsedMs: probe.atMs - this.#options.beganMs,
-      hasWaited: this.#quorumSinceMs !== undefined && probe.atMs - this.#quorumSinceMs >= probe.recoveryWaitMs,
+      hasWaited: this.#waitingSinceMs !== undefined && probe.atMs - this.#waitingSinceMs >= probe.recoveryWaitMs,
     });
     this.#successor = undefined;
     switch (plan.kind) {
@@ -289,13 +295,18 @@ export class RepairCore {
     }
   }
 
-  #hasQuorum({ peers, recoveryWaitMs, allowsUnclean }: ProbeResult, damage: Damage, assignment: Leadership): boolean {
+  #countsAsWaiting(
+    { peers, recoveryWaitMs, allowsUnclean }: ProbeResult,
+    damage: Damage,
+    assignment: Leadership,
+  ): boolean {
     if (recoveryWaitMs < 0) return false;
+    if (!needsQuorum(damage)) return true;
     // A replica that is still being filled says nothing about what was committed.
     const isVoter = (id: number): boolean => !this.#addingReplicas.includes(id) || assignment.isr.includes(id);
     const voters = assignment.replicas.filter(isVoter);
     const present = voters.filter((id) => id === this.#options.brokerId || peers.some(({ broker }) => broker === id));
-    return hasQuorum(damage, { present: present.length, replicas: voters.length, allowsUnclean });
+    return hasQuorum({ present: present.length, replicas: voters.length, allowsUnclean });
   }
 
   /** Invariants 3 and 4. Salvage keeps every valid batch, so any replica may do it. */
@@ -335,12 +346,12 @@ export class RepairCore {
 
   #attempt(work: Work, damage: Damage, now: Situation): RepairTask {
     const setback = this.#setback;
-    if (setback === undefined || !isSameAttempt(setback.work, work)) return this.#prepare(work, damage);
+    if (setback === undefined || !isSameAttempt(setback.work, work)) return this.#work(work, damage);
     if (setback.wait.for === "room") {
       this.#state = { kind: "checkingRoom", work, damage, setback };
       return { kind: "checkRoom", bytes: setback.wait.bytes };
     }
-    return now.nowMs >= setback.untilMs ? this.#prepare(work, damage) : this.#wait(setback.wait, now);
+    return now.nowMs >= setback.untilMs ? this.#work(work, damage) : this.#wait(setback.wait, now);
   }
 
   #onRoomChecked(hasRoom: boolean, now: Situation): RepairTask | undefined {
@@ -348,23 +359,23 @@ export class RepairCore {
     assert(this.#state.kind === "checkingRoom", "a repair got the result of a check that it did not start");
     const { work, damage, setback } = this.#state;
     const mayRetry = hasRoom && now.nowMs >= setback.untilMs;
-    return mayRetry ? this.#prepare(work, damage) : this.#wait(setback.wait, now);
+    return mayRetry ? this.#work(work, damage) : this.#wait(setback.wait, now);
   }
 
-  #prepare(work: Work, damage: Damage): RepairTask {
-    this.#state = { kind: "preparing", work };
-    return { kind: "prepare", work, damage, isThrottled: hasOtherLeader(work) };
+  #work(work: Work, damage: Damage): RepairTask {
+    this.#state = { kind: "working", work };
+    return { kind: "work", work, damage, isThrottled: hasOtherLeader(work) };
   }
 
-  #onPrepared(result: Prepared, now: Situation): RepairTask | undefined {
+  #onWorked(result: WorkResult, now: Situation): RepairTask | undefined {
     if (this.#state.kind === "closed") {
       // A change that is fully staged is still applied, unless the log manager has let go of the log.
       return isChange(result) ? { kind: "apply", change: result, isThrottled: false } : undefined;
     }
-    assert(this.#state.kind === "preparing", "a repair got the result of work that it did not start");
+    assert(this.#state.kind === "working", "a repair got the result of work that it did not start");
     const { work } = this.#state;
     this.#setback = undefined;
-    if (result === undefined) {
+    if (result.kind === "repaired" || result.kind === "abandoned") {
       this.#state = { kind: "idle" };
       return undefined;
     }
@@ -423,8 +434,8 @@ export class RepairCore {
   }
 }
 
-export function isChange(result: Prepared): result is LogRepair {
-  return result !== undefined && result.kind !== "wait";
+export function isChange(result: WorkResult): result is LogRepair {
+  return !["repaired", "abandoned", "wait"].includes(result.kind);
 }
 
 /** Whether the work relies on another replica that leads. The partition is available then, so there is no hurry. */

@@ -136,8 +136,8 @@ export class Repair {
           kind: "roomChecked",
           hasRoom: await hasRoom(host.disk, this.log.directory, task.bytes),
         });
-      case "prepare":
-        return this.#prepare(task.work, task.damage, task.isThrottled);
+      case "work":
+        return this.#work(task.work, task.damage, task.isThrottled);
       case "apply":
         return this.#apply(task.change, task.isThrottled);
       case "finish":
@@ -216,7 +216,7 @@ export class Repair {
     return states.filter((state) => state !== undefined);
   }
 
-  async #prepare(work: Work, damage: Damage, isThrottled: boolean): Promise<void> {
+  async #work(work: Work, damage: Damage, isThrottled: boolean): Promise<void> {
     const { turns } = this.#context;
     const { log } = this;
     this.#progress.isThrottled = isThrottled;
@@ -225,14 +225,15 @@ export class Repair {
     const readingTurns = isThrottled ? turns.background : turns.urgent;
     // Sound files need little reading, so they do not queue behind long repairs.
     const queue = damage.isCorrupt ? readingTurns : turns.probes;
-    const prepared = await queue.run(async () => {
-      const result = this.#isClosed ? undefined : await log.guarded(() => this.#steps.prepare(log, damage, work));
+    const outcome = await queue.run(async () => {
+      const done = this.#isClosed ? undefined : await log.guarded(() => this.#steps.run(log, damage, work));
+      const result = done ?? ({ kind: "abandoned" } as const);
       if (!log.isOpen) this.close();
       // Applying a change reads the log again, so it keeps the turn. A wait does not.
-      if (isChange(result)) await this.#advance({ kind: "prepared", result });
+      if (isChange(result)) await this.#advance({ kind: "worked", result });
       return result;
     });
-    if (!isChange(prepared)) await this.#advance({ kind: "prepared", result: prepared });
+    if (!isChange(outcome)) await this.#advance({ kind: "worked", result: outcome });
   }
 
   async #apply(change: LogRepair, isThrottled: boolean): Promise<void> {

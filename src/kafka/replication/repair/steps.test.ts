@@ -28,7 +28,7 @@ test.each([
     { disk: context.disk, logger: context.log, peer, pace: () => Promise.resolve(), onLoss: () => undefined },
     log,
   );
-  await fixture.settle(steps.prepare(log, log.damage, work));
+  await fixture.settle(steps.run(log, log.damage, work));
   expect([log.endOffset, log.damage]).toEqual([4, undefined]);
   const entries = await fixture.settle(listEntries(context.disk, fixture.logDirectory));
   expect(entries).toMatchObject([{ reason, startOffset: 4, endOffset: 12 }]);

@@ -21,8 +21,8 @@ import { copyFromLeader, startOffsetWith } from "./copy.ts";
 import { fillHole } from "./fill-hole.ts";
 import { endsLog, settleFill, type FilledHole } from "./fill.ts";
 import type { Peer, PeerState } from "./peer.ts";
-import type { Fill, Work } from "./plan.ts";
-import type { Prepared } from "./repair-core.ts";
+import { refetchOffset, type Fill, type Work } from "./plan.ts";
+import type { WorkResult } from "./repair-core.ts";
 
 export interface StepContext {
   readonly disk: Disk;
@@ -48,15 +48,15 @@ export class RepairSteps {
     this.#staged = new StagedSegments(this.#files, config.segmentBytes);
   }
 
-  async prepare(log: PartitionLog, damage: Damage, work: Work): Promise<Prepared> {
-    let result: Prepared;
+  async run(log: PartitionLog, damage: Damage, work: Work): Promise<WorkResult> {
+    let result: WorkResult | undefined;
     this.#staged.allowanceBytes = damage.freedBytes ?? 0;
     await this.#staged.reset();
     try {
       if (work.kind === "copy") result = await this.#copy(log, damage, work.leader);
       else if (work.kind === "fill") result = await this.#fill(log, damage, work);
       else result = await this.#salvage(log, damage);
-      if (result?.kind === "end") assert(!this.#staged.isOverflowed, "a repair may not end with an incomplete copy");
+      if (result.kind === "end") assert(!this.#staged.isOverflowed, "a repair may not end with an incomplete copy");
       return result;
     } finally {
       if (result?.kind !== "end") await this.#staged.reset();
@@ -69,7 +69,7 @@ export class RepairSteps {
     else this.#survey = undefined;
   }
 
-  async #salvage(log: PartitionLog, damage: Damage): Promise<Prepared> {
+  async #salvage(log: PartitionLog, damage: Damage): Promise<WorkResult> {
     // Salvage edits the surveyed files and records the surveyed holes, so both must be current.
     if (this.#hasDeletedSinceSurvey) this.#survey = undefined;
     const survey = await this.#surveyOf(log, damage);
@@ -81,25 +81,25 @@ export class RepairSteps {
     return bytes > usableBytes ? { kind: "wait", for: "room", bytes } : { kind: "salvage", survey };
   }
 
-  async #copy(log: PartitionLog, damage: Damage, leader: PeerState): Promise<Prepared> {
+  async #copy(log: PartitionLog, damage: Damage, leader: PeerState): Promise<WorkResult> {
     const [context, staged] = [this.#context, this.#staged];
     if (!damage.isCorrupt) {
-      const firstHole = damage.holes.find((hole) => !isOpenEnded(hole));
-      if (firstHole !== undefined) await truncateReplica(log, firstHole.from, "refetchesFromHole");
+      const cutAt = refetchOffset(damage);
+      if (cutAt !== undefined) await truncateReplica(log, cutAt, "refetchesFromHole");
       return this.#resume(log);
     }
     const survey = await this.#surveyOf(log, damage);
     const copied = await copyFromLeader(log, survey, context.peer(leader.broker), staged);
     // A leader does not truncate within its epoch, so the copy is valid if that epoch still lasts.
     const leaderNow = await context.peer(leader.broker).state();
-    if (leaderNow?.leaderEpoch !== leader.leaderEpoch) return undefined;
+    if (leaderNow?.leaderEpoch !== leader.leaderEpoch) return { kind: "abandoned" };
     if (copied === undefined) return { kind: "wait", for: "leader" };
     if (staged.isOverflowed) return this.#makeRoom(log, copied.ranges);
     return { kind: "end", ...copied, staged: staged.baseOffsets };
   }
 
   /** The leader's batches have been read and are intact, so the segments that they replace may go first. */
-  async #makeRoom(log: PartitionLog, ranges: readonly OffsetRange[]): Promise<Prepared> {
+  async #makeRoom(log: PartitionLog, ranges: readonly OffsetRange[]): Promise<WorkResult> {
     const staged = this.#staged;
     const replaced = (await this.#files.from(0)).filter(({ baseOffset }) => isInRanges(baseOffset, ranges));
     const freedBytes = replaced.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
@@ -110,7 +110,7 @@ export class RepairSteps {
     return { kind: "delete", ranges, freedBytes: staged.allowanceBytes + freedBytes };
   }
 
-  async #fill(log: PartitionLog, damage: Damage, plan: Fill): Promise<Prepared> {
+  async #fill(log: PartitionLog, damage: Damage, plan: Fill): Promise<WorkResult> {
     const peers = plan.peers.map(({ broker }) => this.#context.peer(broker));
     const staged = this.#staged;
     const failed = (): number[] => peers.filter((peer) => peer.hasFailed).map(({ broker }) => broker);
@@ -141,11 +141,11 @@ export class RepairSteps {
   }
 
   /** Ends the repair of a log whose files are sound, and which need not be loaded again. */
-  async #resume(log: PartitionLog): Promise<undefined> {
+  async #resume(log: PartitionLog): Promise<WorkResult> {
     assert(!must(log.damage, "damage").isCorrupt, "a corrupt log must be loaded again before it serves");
     await log.saveCheckpoints();
     if (log.isOpen) await log.sideFiles.update({ damage: undefined });
-    return undefined;
+    return { kind: "repaired" };
   }
 
   async #surveyOf(log: PartitionLog, damage: Damage): Promise<Survey> {

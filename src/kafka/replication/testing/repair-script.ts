@@ -3,11 +3,11 @@ import { formatRanges, OPEN_END, type Damage, type Hole, type OffsetRange } from
 import type { Leadership } from "../partition.ts";
 import { settleFill } from "../repair/fill.ts";
 import type { PeerState } from "../repair/peer.ts";
-import type { Wait, Work } from "../repair/plan.ts";
+import { refetchOffset, type Wait, type Work } from "../repair/plan.ts";
 import {
   RepairCore,
   type HandOver,
-  type Prepared,
+  type WorkResult,
   type RepairEffect,
   type RepairInput,
   type RepairTask,
@@ -16,7 +16,7 @@ import {
 type Args = Readonly<Record<string, string | undefined>>;
 
 const SEGMENT = [{ from: 0, to: 50 }];
-const PREPARED: Readonly<Record<string, Prepared>> = {
+const WORK_RESULTS: Readonly<Record<string, WorkResult>> = {
   copy: { kind: "end", ranges: SEGMENT },
   "copy-that-needs-the-old-space": { kind: "delete", ranges: SEGMENT, freedBytes: 1000 },
   salvage: { kind: "salvage", survey: { damaged: [], holes: [], denseFrom: 0, endOffset: 0 } },
@@ -30,7 +30,7 @@ const PREPARED: Readonly<Record<string, Prepared>> = {
  *
  * These describe the world, and print nothing:
  *   begin [end=] [led-epoch=] [recovery-wait=] [compacted] [unclean]    a new repair, with all peers silent
- *   damage none | [corrupt] [unflushed] [salvaged] [holes=40-49,90-end] [lost=] [known=]
+ *   damage none | [corrupt] [unflushed] [salvaged] [holes=40-49,90-end] [maybe-markers | maybe-empty] [known=]
  *   partition leader= isr= [epoch=] [replicas=] [adding=]
  *   peer ID silent | [end=] [last-epoch=] [damaged]
  *   elapse MS
@@ -39,8 +39,9 @@ const PREPARED: Readonly<Record<string, Prepared>> = {
  * These are inputs. They print the effects, and then the state with its task:
  *   next, probed, applied, finished, close
  *   round                                       next, and probed if the core probes
- *   prepared NAME                               see PREPARED
+ *   worked NAME                                 see WORK_RESULTS
  *   filled [missing=] [continued] [failed=]     what the peers had in the first hole; prints what fill.ts decides
+ *   refetch                                     a copy to a log with sound files; prints where it is cut
  *   room yes|no
  *   hand-over accepted|refused
  *   corrupt-read
@@ -95,10 +96,12 @@ export class RepairScript {
         const output = this.#step({ kind: "next" });
         return this.#core.state.kind === "probing" ? this.#probed() : output;
       }
-      case "prepared":
-        return this.#step({ kind: "prepared", result: must(PREPARED[first], first) });
+      case "worked":
+        return this.#step({ kind: "worked", result: must(WORK_RESULTS[first], first) });
       case "filled":
         return this.#filled(args);
+      case "refetch":
+        return this.#refetch();
       case "room":
         return this.#step({ kind: "roomChecked", hasRoom: first === "yes" });
       case "hand-over":
@@ -147,16 +150,24 @@ export class RepairScript {
     return this.#step({ kind: "probed", result });
   }
 
+  #refetch(): string[] {
+    const { state } = this.#core;
+    assert(state.kind === "working" && state.work.kind === "copy", "no copy is running");
+    const cutAt = refetchOffset(must(this.#damage, "damage"));
+    this.#damage = undefined;
+    return [formatCut(cutAt), ...this.#step({ kind: "worked", result: { kind: "repaired" } })];
+  }
+
   #filled(args: Args): string[] {
     const { state } = this.#core;
-    assert(state.kind === "preparing" && state.work.kind === "fill", "no fill is running");
+    assert(state.kind === "working" && state.work.kind === "fill", "no fill is running");
     const damage = must(this.#damage, "damage");
     const hole = must(damage.holes[0], "hole");
     const gaps = parseRanges(args["missing"]).map((range) => ({ ...hole, ...range }));
     const filled = hole.to === OPEN_END ? [] : [{ hole, gaps, isContinued: "continued" in args }];
     const result = settleFill(filled, parseIds(args["failed"]), damage, state.work);
-    if (result.kind === "wait") return this.#step({ kind: "prepared", result });
-    const output = [result.cutAt === undefined ? "truncate nothing" : `truncate to ${result.cutAt}`];
+    if (result.kind === "wait") return this.#step({ kind: "worked", result });
+    const output = [formatCut(result.cutAt)];
     if (result.undecided.length > 0) output.push(`transactions may have ended in ${formatRanges(result.undecided)}`);
     if (result.suspects.length > 0) output.push(`ask the silent replicas later for ${formatRanges(result.suspects)}`);
     const reports = state.work.leads ? this.#step({ kind: "lost", ranges: result.lost }).slice(0, -1) : [];
@@ -173,8 +184,13 @@ function parseRanges(text: string | undefined): OffsetRange[] {
   return pairs.map(([from, last]) => ({ from: Number(from), to: last === "end" ? OPEN_END : Number(last) + 1 }));
 }
 
+function parseLost(args: Args): Hole["lost"] {
+  if ("maybe-markers" in args) return "anything";
+  return "maybe-empty" in args ? "unproven" : "records";
+}
+
 function parseDamage(args: Args): Damage {
-  const lost = (args["lost"] ?? "records") as Hole["lost"];
+  const lost = parseLost(args);
   return {
     isCorrupt: "corrupt" in args,
     isUnflushed: "unflushed" in args,
@@ -198,6 +214,10 @@ function parseAssignment(args: Args, zkVersion: number): Leadership {
   };
 }
 
+function formatCut(offset: number | undefined): string {
+  return offset === undefined ? "truncate nothing" : `truncate to ${offset}`;
+}
+
 function formatEffect(effect: RepairEffect): string {
   switch (effect.kind) {
     case "notifyController":
@@ -219,7 +239,7 @@ function formatTask(task: RepairTask): string {
       return task.leaderSuffices ? "ask the leader first" : "ask all replicas";
     case "checkRoom":
       return `look for ${task.bytes} bytes`;
-    case "prepare":
+    case "work":
       return formatWork(task.work) + (task.isThrottled ? ", throttled" : "");
     case "apply":
       return task.change.kind + (task.isThrottled ? ", throttled" : "");
