@@ -97,7 +97,7 @@ test("refuses a setting that Odradek can't serve, until it is unset", () => {
 describe("a member's client address", () => {
   function withMemberLine(line) {
     const facts = byHand();
-    facts.a.files.set(MEMBER, Buffer.from(MEMBER_TEXT + line)).set("/opt/kafka/zookeeper/myid", Buffer.from("1\n"));
+    facts.a.files.set(MEMBER, Buffer.from(MEMBER_TEXT + line));
     return facts;
   }
 

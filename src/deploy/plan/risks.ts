@@ -41,7 +41,7 @@ export function risksOf(steps: readonly Step[], { servers }: Survey): Risk[] {
     const updates = updatesOf(steps).filter((update) => isSameNode(update.place, place));
     // A plan with stages writes a file several times, and the last one stays.
     const files = new Map(updates.flatMap((update) => update.files.map(({ file }) => [file.path, file] as const)));
-    for (const risk of [...files.values()].flatMap((file) => fileRisks(file, facts))) {
+    for (const risk of [...files.values()].flatMap((file) => fileRisks(file, facts, place.id))) {
       const key = JSON.stringify(risk);
       merged.set(key, { ...risk, nodes: [...new Set(merged.get(key)?.nodes).add(place.id)] });
     }
@@ -77,10 +77,10 @@ function stepRisks(step: Step): Risk[] {
   ];
 }
 
-function fileRisks(file: NodeFile, facts: ServerFacts): NodeRisk[] {
+function fileRisks(file: NodeFile, facts: ServerFacts, nodeId: number): NodeRisk[] {
   const existing = facts.files.get(file.path);
   if (existing === undefined || !hasData(facts, file.service)) return [];
-  if (file.role === "settings") return settingRisks(file, existing, facts);
+  if (file.role === "settings") return settingRisks(file, existing, facts, nodeId + facts.setup.myIdOffset);
   if (file.role === "unit") return optionRisks(file, existing, facts);
   // A node's renewed certificate shuts nobody out.
   if (file.role === "myid" || file.path.endsWith(NODE_IDENTITY_FILE)) return [];
@@ -111,13 +111,13 @@ function accessEffect(key: string): string | undefined {
   return ACCESS_SETTINGS.find(([pattern]) => pattern.test(name))?.[1];
 }
 
-function settingRisks(file: NodeFile, existing: Buffer, { release, launches, files }: ServerFacts): NodeRisk[] {
+function settingRisks(file: NodeFile, existing: Buffer, { release, launches }: ServerFacts, myId: number): NodeRisk[] {
   const service = file.service === "zookeeper" ? "zookeeper" : "kafka";
   const table: ConfigTable = service === "zookeeper" ? memberKeys : brokerKeys;
   const properties = decodeProperties(existing, file.path);
   const before = new Map([
     ...valuesOf(properties),
-    ...impliedSettings({ service, properties, release, launch: launches?.[service], myId: myIdIn(files) }),
+    ...impliedSettings({ service, properties, release, launch: launches?.[service], myId }),
   ]);
   const wanted = decodeProperties(Buffer.from(file.content), file.path);
   const after = valuesOf(wanted);
@@ -141,11 +141,6 @@ function settingRisks(file: NodeFile, existing: Buffer, { release, launches, fil
     ...dataRisks(lookupIn(before), lookupIn(after)),
     ...access,
   ];
-}
-
-function myIdIn(files: ServerFacts["files"]): number | undefined {
-  const [, content] = [...files].find(([path]) => path.endsWith("/myid")) ?? [];
-  return content && Number(content.toString());
 }
 
 function keepsProtocols(before: Properties, after: Properties): boolean {

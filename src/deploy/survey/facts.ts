@@ -130,6 +130,8 @@ export interface UnitState {
 
 /** What the existing properties files say. */
 export interface Setup {
+  /** A member's myid minus its node's id. */
+  readonly myIdOffset: number;
   readonly errors: readonly string[];
   /** Whether they are those of `security: true`. */
   readonly isSecured: boolean;

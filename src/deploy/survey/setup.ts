@@ -63,6 +63,7 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
       zookeeper: absolute([value(member, "dataDir"), value(member, "dataLogDir")]),
       [CONTROLLER]: absolute([value(controller, "log.dirs")]),
     },
+    myIdOffset: spec.zookeeperIdOffset ?? 0,
     members: member && servers.map(({ id, address }) => ({ id: id - (spec.zookeeperIdOffset ?? 0), address })),
     ports: Object.fromEntries(ports.flatMap(([name, port]) => (port === undefined ? [] : [[name, Number(port)]]))),
   };
