@@ -64,6 +64,7 @@ export function checkUnregistered({ id, registered, advertised, presumed }: Brok
   return problem(
     "broker-down",
     `Broker ${id} is down: its server is off, or cut from the network (${at}: ${portErrorText(port.error)}).`,
-    "Start the server, or repair its network. If it is lost, set up a new one with the same id and empty data directories.",
+    "Start the server, or repair its network. If it is lost, set up a new one with the same id and empty data directories. " +
+      "But first deal with any partitions without a leader, because an empty broker would hide their loss.",
   );
 }

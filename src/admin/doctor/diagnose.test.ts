@@ -219,6 +219,12 @@ test.each<[string, string, Change]>([
     (s) => (s.cluster.ensemble[2]!.ports!.quorum.error = "ECONNREFUSED"),
   ],
   ["problem broker-unregistered", "ZooKeeper", (s) => (s.cluster.brokers[1]!.registered = false)],
+  [
+    "problem broker-down",
+    "first deal with any partitions without a leader",
+    (s) =>
+      Object.assign(s.cluster.brokers[1]!, { registered: false, advertised: { ...open(2, 9092), error: "ETIMEDOUT" } }),
+  ],
   ["problem no-controller", "quorum", (s) => (s.cluster.controllerId = undefined)],
   [
     "problem newer-protocol",
