@@ -1,19 +1,28 @@
 // The one list of suites. vitest.config.ts, npm run suite, .ci/run, .ci/full and the workflows read it.
 
 /** Tests that repeat a run for every seed, disk operation or bit, or are otherwise too slow for `npm test`. */
-const EXHAUSTIVE = [
+const EXHAUSTIVE_IN_GATE = [
   "src/admin/rebalance/plan.test.ts",
-  "src/backup/{faults,limits}.test.ts",
+  "src/backup/faults.test.ts",
   "src/cli/{odradek/{maintenance/rebalance,maintenance/rebalance-faults,health/verify},deploy/move-replicas,kafka/perf-tests}.test.ts",
-  "src/deploy/{plan/member-change,kraft/kraft,security/stages}.test.ts",
+  "src/deploy/{plan/member-change,kraft/kraft}.test.ts",
   "src/host/sim/power-loss.test.ts",
-  "src/kafka/broker/{fuzz,outage,repair-faults,request-bounds}.test.ts",
+  "src/kafka/broker/{fuzz,outage,repair-faults}.test.ts",
   "src/kafka/log/{cleaner/{cleaner,cleaner.property,crash},recovery/{corruption,recovery},manager/log-manager}.test.ts",
   "src/kafka/{replication/fetcher-core,coordinators/group/group-core}.property.test.ts",
-  "src/schemas/{readable,worker}.test.ts",
+  "src/schemas/readable.test.ts",
   "src/zookeeper/quorum/election/{simulation,election.property}.test.ts",
-  "src/zookeeper/{store/store,server/{fuzz,request-bounds},tree/operations}.test.ts",
+  "src/zookeeper/{store/store,server/fuzz,tree/operations}.test.ts",
 ];
+/** Slow tests of limits and of rare procedures. None of them guards stored data. */
+const EXHAUSTIVE_IN_FULL = [
+  "src/backup/limits.test.ts",
+  "src/deploy/security/stages.test.ts",
+  "src/kafka/broker/request-bounds.test.ts",
+  "src/schemas/worker.test.ts",
+  "src/zookeeper/server/request-bounds.test.ts",
+];
+const EXHAUSTIVE = [...EXHAUSTIVE_IN_GATE, ...EXHAUSTIVE_IN_FULL];
 const LONG_SIMULATIONS = [
   "sim/{nodes,cluster,groups,backups,ensemble}.test.ts",
   "sim/{operator,recover,moves,registry,address,full-disk,windows,groups,outage}-scenarios.test.ts",
@@ -83,7 +92,7 @@ export const SUITES = [
     isolated: ["src/deploy/plan/member-change.test.ts", "src/cli/kafka/perf-tests.test.ts"],
     vitest: { maxWorkers: "100%" },
     minutes: 45,
-    gate: ["suite exhaustive"],
+    gate: [`suite exhaustive ${EXHAUSTIVE_IN_GATE.join(" ")}`],
   },
   {
     name: "simulation",
