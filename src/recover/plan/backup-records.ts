@@ -22,7 +22,10 @@ export function compareWithBackup(
   }
   const copies = new Map(backup.manifest.topics.map((copy) => [copy.name, copy]));
   // A run of the backup during the disaster leaves its copies marked as incomplete.
-  const isIncomplete = missing.some((name) => copies.get(name)?.partitions.some(({ complete }) => !complete));
+  const hasProblems = backup.manifest.problems.length > 0;
+  const isIncomplete = missing.some(
+    (name) => hasProblems || copies.get(name)?.partitions.some(({ complete }) => !complete),
+  );
   for (const name of missing) copies.delete(name);
   const ranges: string[] = [];
   const toRefill = new Set<string>();

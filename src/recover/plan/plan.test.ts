@@ -204,6 +204,7 @@ test.each([
   const situation = { reports: [keeper([{}], WITH_ACCESS)], lost: [2], backup, wallMs: 99 };
   expect(plan(situation.reports, situation).znodes.filter(({ path }) => /acl|users/.test(path))).toEqual([]);
   expect(planRecovery(situation).losses.join()).toMatch(/users\/a \(producer_byte_rate SCRAM-SHA-256\).*User:new/);
+  expect(planRecovery(situation).advice.join()).toContain("Changes after 1970-01-01T00:00:00.050Z");
 });
 
 test("a new quota keeps a password that is newer than the backup's, which no report shows", () => {

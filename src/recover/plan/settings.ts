@@ -2,6 +2,7 @@ import { byPattern, patternKey } from "../../kafka/protocol/acls.ts";
 import { aclPath, encodeAcls } from "../../kafka/znodes/acl.ts";
 import { encodeConfig } from "../../kafka/znodes/config.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
+import { minOf } from "../../lib/collections/lists.ts";
 import { grouped } from "../elections.ts";
 import type { NewZnode, PlanText, SettingChanges } from "../orders.ts";
 import { planAcls, without } from "./acls.ts";
@@ -32,7 +33,7 @@ export function planSettings(
   const asOfMs = Math.max(comparison.storedMs, inventory.backup?.manifest.startedMs ?? 0);
   const advice = lineIf(
     asOfMs > 0,
-    `Check the topic configs, users, ACLs and quotas. Changes after ${timeText(asOfMs)} may be missing.`,
+    `Check the topic configs, users, ACLs and quotas. Changes after ${timeText(completeUntil(comparison))} may be missing.`,
   );
   if (inventory.backup !== undefined && configs.unknown.length > 0)
     advice.push(earlierVersionsAdvice(inventory.backup));
@@ -61,6 +62,12 @@ export function settingZnodes(inventory: Inventory, { configs, addedAcls, remove
       keepsExisting,
     })),
   ];
+}
+
+/** The backup's last run may have failed to read some kinds of setting. */
+function completeUntil({ storedMs, backup }: Comparison): number {
+  const { startedMs = 0, readMs = {} } = backup?.manifest ?? {};
+  return Math.max(storedMs, minOf(Object.values(readMs), startedMs));
 }
 
 function baselineOf(inventory: Inventory): Pick<Comparison, "storedMs" | "baseline"> {
