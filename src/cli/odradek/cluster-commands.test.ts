@@ -58,7 +58,7 @@ test("creates, lists, describes, alters and deletes topics, and exits with 1 for
   expect([code, text.replace(replicas, "Leader: 1\tReplicas: 1,2").replace(/Isr: \d,\d/, "Isr: 1,2"), stderr]).toEqual([
     1,
     "Topic: t\tPartitionCount: 1\tReplicationFactor: 2\tConfigs: retention.ms=1000\n" +
-      "\tTopic: t\tPartition: 0\tLeader: 1\tReplicas: 1,2\tIsr: 1,2\n",
+      "\tTopic: t\tPartition: 0\tLeader: 1\tReplicas: 1,2\tIsr: 1,2\tStartOffset: 0\tEndOffset: 0\tSize: 0 B\n",
     "topic none does not exist\n",
   ]);
   const [described] = JSON.parse((await odradek("topics describe t.a --json"))[1]) as unknown[];

@@ -1,6 +1,8 @@
 import { replicationFactor } from "../../admin/health/predicates.ts";
+import type { PartitionExtent } from "../../admin/partition-extents.ts";
 import type { PartitionDescription, TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import { formatted, joined, type Formatted } from "../../lib/text/printable.ts";
+import { sizeText } from "../../lib/text/wording.ts";
 
 /** What kafka-topics.sh prints, byte for byte. Source: core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
 export function topicList(names: readonly string[]): Formatted {
@@ -31,14 +33,29 @@ export function topicLine(topic: TopicDescription, options: TopicLineOptions): F
   return formatted`${joined(fields, "\t")}\n`;
 }
 
-export function partitionLine(topic: string, partition: PartitionDescription, isDeleting = false): Formatted {
+/** Only `odradek topics` reads these figures. Those that are unknown are left out. */
+function extentFields({ startOffset, endOffset, sizeBytes }: Partial<PartitionExtent>): Formatted {
+  const fields = [
+    typeof startOffset === "number" ? formatted`\tStartOffset: ${startOffset}` : "",
+    typeof endOffset === "number" ? formatted`\tEndOffset: ${endOffset}` : "",
+    typeof sizeBytes === "number" ? formatted`\tSize: ${sizeText(sizeBytes)}` : "",
+  ];
+  return joined(fields, "");
+}
+
+export function partitionLine(
+  topic: string,
+  partition: PartitionDescription & Partial<PartitionExtent>,
+  isDeleting = false,
+): Formatted {
   const { index, leader, replicas, isr, adding, removing } = partition;
   const moves =
     adding.length + removing.length > 0
       ? formatted`\tAdding Replicas: ${adding.join(",")}\tRemoving Replicas: ${removing.join(",")}`
       : "";
   const brokers = formatted`Leader: ${leader < 0 ? "none" : leader}\tReplicas: ${replicas.join(",")}\tIsr: ${isr.join(",")}`;
-  return formatted`\tTopic: ${topic}\tPartition: ${index}\t${brokers}${moves}${isDeleting ? formatted`\t${DELETING}` : ""}\n`;
+  const deleting = isDeleting ? formatted`\t${DELETING}` : "";
+  return formatted`\tTopic: ${topic}\tPartition: ${index}\t${brokers}${moves}${deleting}${extentFields(partition)}\n`;
 }
 
 export function collisionWarning(name: string): Formatted {

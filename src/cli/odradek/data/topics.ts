@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import { throwIfFailed } from "../../../admin/admin.ts";
 import { alterConfigs } from "../../../admin/configs.ts";
+import { readExtents } from "../../../admin/partition-extents.ts";
 import { ownTopicConfigs } from "../../../admin/retention/topic-configs.ts";
 import {
   addPartitions,
@@ -63,27 +64,39 @@ export async function describeNamedTopics(
   io: AdminIo,
 ): Promise<number> {
   const filter = filterOf(options);
-  const [described, absent] = await withCluster(options, io, async ({ cluster, client }) => {
+  const { selected, extentOf, absent } = await withCluster(options, io, async ({ cluster, client }) => {
     const all = await selectTopics(cluster, {
       matches: named(names),
       internal: names.length > 0 || options.internal === true,
     });
     const sorted = (await describeTopics(cluster, all)).toSorted((a, b) => (a.topic.name < b.topic.name ? -1 : 1));
-    return [
-      sorted,
-      await absentTopics(
+    const matching = sorted.map(({ topic, configs, minIsr }) => ({
+      topic,
+      configs,
+      partitions: topic.partitions.filter(
+        (partition) => filter === undefined || matchesFilter(filter, partition, minIsr),
+      ),
+    }));
+    const wanted = matching.flatMap(({ topic, partitions }) =>
+      partitions.map(({ index, leader }) => ({ topic: topic.name, partition: index, leader })),
+    );
+    return {
+      selected: matching,
+      extentOf: await readExtents(client, wanted, options.timeout),
+      absent: await absentTopics(
         client,
         names,
         sorted.map(({ topic }) => topic),
       ),
-    ] as const;
+    };
   });
-  const shown = described.map(({ topic, configs, minIsr }) => ({
+  const shown = selected.map(({ topic, configs, partitions }) => ({
     topic,
     configs,
-    partitions: topic.partitions.filter(
-      (partition) => filter === undefined || matchesFilter(filter, partition, minIsr),
-    ),
+    partitions: partitions.map((partition) => ({
+      ...partition,
+      ...extentOf({ topic: topic.name, partition: partition.index }),
+    })),
   }));
   if (options.json === true) {
     io.out(
@@ -289,17 +302,17 @@ export function addTopics(program: Command, directory: string, run: RunAdmin): v
     .option("--internal", "include internal topics")
     .action((options: ListTopicsOptions) => run((io) => listTopics(options, io)));
   clusterCommand(topics, "create <name>", "create a topic", directory)
-    .option("--partitions <n>", "number of partitions (default: the broker's num.partitions)", positive)
+    .option("-p, --partitions <n>", "number of partitions (default: the broker's num.partitions)", positive)
     .option(
-      "--replication-factor <n>",
+      "-r, --replication-factor <n>",
       "replicas per partition (default: the broker's default.replication.factor)",
       positive,
     )
     .option("--replica-assignment <ids>", "broker ids for each partition in order, e.g. 1:2,2:3")
-    .option("--config <name=value>", "set a topic config; repeatable", collect)
+    .option("-c, --config <name=value>", "set a topic config; repeatable", collect)
     .option("--if-not-exists", "do not fail if the topic already exists")
     .action((name: string, options: CreateTopicOptions) => run((io) => createNamedTopic(name, options, io)));
-  clusterCommand(topics, "describe [name...]", "show the partitions and configs of topics", directory)
+  clusterCommand(topics, "describe [name...]", "show the configs, partitions, offsets and sizes of topics", directory)
     .option("--internal", "include internal topics")
     .option("--under-replicated", "show only partitions with out-of-sync replicas")
     .option("--unavailable", "show only partitions without a leader")
@@ -313,8 +326,12 @@ export function addTopics(program: Command, directory: string, run: RunAdmin): v
     .option("--regex", "treat each name as a regular expression that must match the whole topic name")
     .action((names: readonly string[], options: DeleteTopicsOptions) => run((io) => deleteTopics(names, options, io)));
   addMoveOptions(clusterCommand(topics, "alter <name>", "add partitions, or change replicas or configs", directory))
-    .option("--partitions <n>", "new total number of partitions", positive)
-    .option("--replication-factor <n>", "new number of replicas per partition; waits until they are in sync", positive)
+    .option("-p, --partitions <n>", "new total number of partitions", positive)
+    .option(
+      "-r, --replication-factor <n>",
+      "new number of replicas per partition; waits until they are in sync",
+      positive,
+    )
     .option("--set <name=value>", "set a topic config; repeatable", collect)
     .option("--unset <name>", "reset a topic config to its default; repeatable", collect)
     .action((name: string, options: AlterTopicOptions) => run((io) => alterTopic(name, options, io)));

@@ -17,6 +17,8 @@ import { adminAccess } from "../../../cluster/security.ts";
 import { clusterStatus, type ClusterStatus } from "../../../cluster/status.ts";
 import type { RegistryFacts } from "../../../deploy/schema-registry/health.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
+import { isInternalTopic } from "../../../kafka/protocol/internal-topics.ts";
+import { SCHEMAS_TOPIC } from "../../../schemas/topic.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { loadNode } from "../../../node/installed/files.ts";
 import { suspensionReminder } from "../../print/retention.ts";
@@ -207,6 +209,16 @@ function partitions(what: string, names: readonly string[] | undefined): string[
   if (names === undefined) return [`partitions ${what}: unknown, no broker responds`];
   const more = names.length > SHOWN_MAX ? `, and ${names.length - SHOWN_MAX} more` : "";
   return [
-    `partitions ${what}: ${names.length === 0 ? "none" : `${names.length} (${names.slice(0, SHOWN_MAX).join(", ")}${more})`}`,
+    `partitions ${what}: ${names.length === 0 ? "none" : `${names.length} (${usersFirst(names).slice(0, SHOWN_MAX).join(", ")}${more})`}`,
   ];
+}
+
+/** The internal topics alone have more partitions than are shown. */
+function usersFirst(names: readonly string[]): string[] {
+  return [...names.filter((name) => !isInternalPartition(name)), ...names.filter(isInternalPartition)];
+}
+
+function isInternalPartition(name: string): boolean {
+  const topic = name.slice(0, name.lastIndexOf("-"));
+  return isInternalTopic(topic) || topic === SCHEMAS_TOPIC;
 }
