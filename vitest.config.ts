@@ -1,6 +1,9 @@
 import { defineConfig } from "vitest/config";
 import { projectsOf, SUITES } from "./test/suites.js";
 
+// Tests, and the commands that they start, must never reach the cluster of the developer's profile.
+process.env["ODRADEK_PROFILE"] = "none";
+
 // One suite after another.
 const projects = SUITES.flatMap((suite, order) =>
   projectsOf(suite).map((project) => ({ test: { ...project, sequence: { groupOrder: order + 1 } } })),

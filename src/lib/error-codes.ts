@@ -14,6 +14,7 @@ export const ERROR_CODES = {
     ERR_USAGE: "An option or argument is invalid, or contradicts an existing cluster's files.",
     ERR_CONFIG: "A config is invalid. Fix the lines that the message lists.",
     ERR_CONFIG_FILE: "A config file is missing, unreadable or invalid.",
+    ERR_PROFILE: "A profile is missing, is incomplete or already exists. `odradek profile list` shows the saved ones.",
     ERR_PROPERTIES: "A properties file has a malformed escape sequence.",
     ERR_LISTEN: "A local cluster cannot open a port. Change the port or address.",
     ERR_LISTENER: "A broker's listener cannot be opened, reached or changed as configured.",

@@ -97,6 +97,10 @@ export class RegistryClient {
     this.#timeoutMs = timeoutMs;
   }
 
+  get url(): string {
+    return this.#address.url;
+  }
+
   async subjects(): Promise<string[]> {
     return (await this.#call("/subjects", listOf<string>("string"))).toSorted();
   }

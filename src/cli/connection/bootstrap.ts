@@ -6,7 +6,7 @@ import { OperationalError, toError, UsageError } from "../../lib/error.ts";
 import { hidden, hideSecrets } from "../../lib/text/secrets.ts";
 import type { SecurityOptions } from "./client-security.ts";
 
-const DEFAULT_PORT = 9092;
+export const DEFAULT_PORT = 9092;
 /** What Kafka's clients skip before a host, such as `PLAINTEXT://`. Source: Utils.java, getHost. */
 const PREFIX = /^.*[/@=](?=.*:\d+$)|^\w+:\/\//;
 

@@ -23,6 +23,7 @@ import {
 import { FAILOVER_SETTINGS } from "../../lib/network/client-settings.ts";
 import { zookeeperTlsKeys } from "../../zookeeper/client/tls-keys.ts";
 import { readUserFile } from "../options/user-file.ts";
+import { isProfileFile } from "../profiles/store.ts";
 
 export interface PropertySources {
   readonly disk: Disk;
@@ -172,6 +173,8 @@ function noEffectNotices(properties: Properties, known: ReadonlySet<string>): st
   const keys = [...properties.keys()];
   return [...properties.values()].flatMap((property, index) => {
     if (known.has(property.key) || isProviderKey(property.key) || isGenerated(property)) return [];
+    // A profile serves all commands, and each of them uses only some of its keys.
+    if (isProfileFile(property.origin)) return [];
     return [`${placeOf(property)}: ${quoteKey(property, keys.slice(0, index))} has no effect`];
   });
 }

@@ -8,8 +8,14 @@ import { UsageError } from "../../lib/error.ts";
 import type { RegistryAddress } from "../../schemas/client.ts";
 import { clientPaths } from "../../node/security/client-files.ts";
 import { readUserText } from "../options/user-file.ts";
+import type { Properties } from "../../lib/java/properties.ts";
+import { readProfile, REGISTRY_KEYS, registrySettings } from "../profiles/settings.ts";
+import type { Profile } from "../profiles/store.ts";
+
+const URL_VARIABLE = "ODRADEK_REGISTRY_URL";
 
 export interface RegistryOptions {
+  readonly activeProfile?: Profile | undefined;
   readonly dir: string;
   readonly registry?: string | undefined;
   readonly registryCa?: string | undefined;
@@ -20,9 +26,9 @@ export interface RegistryOptions {
 
 export function addRegistryAddressOptions(command: Command): Command {
   const help =
-    "a schema registry (default: that of the cluster in --dir); log in with ODRADEK_REGISTRY_LOGIN=user:password";
+    "a schema registry (default: that of the profile or of --dir); log in with ODRADEK_REGISTRY_LOGIN=user:password";
   return command
-    .addOption(new Option("--registry <url>", help).env("ODRADEK_REGISTRY_URL"))
+    .addOption(new Option("--registry <url>", help).env(URL_VARIABLE))
     .option("--registry-ca <file>", "the authority of the registry's certificate, in PEM");
 }
 
@@ -31,13 +37,20 @@ export function registryUrlFile(directory: string): string {
   return `${directory}/registry.url`;
 }
 
-/** The registry that the options name, or else that of the local cluster if the command uses that cluster. */
+/** The registry that the options name, or else that of the profile or the local cluster that the command uses. */
 export async function registryOf(options: RegistryOptions, disk: Disk): Promise<RegistryAddress | undefined> {
   const { registry = "", registryCa, commandConfig = "" } = options;
   const ca =
     registryCa === undefined ? undefined : await readUserText(disk, { option: "--registry-ca", path: registryCa });
   const login = process.env["ODRADEK_REGISTRY_LOGIN"] || undefined;
-  if (registry !== "") return { ...parseUrl(registry), ca, ...(login !== undefined && { login }) };
+  if (registry !== "") return { ...parseUrl(registry, "--registry"), ca, ...(login !== undefined && { login }) };
+  if (options.activeProfile !== undefined) {
+    const saved = await registryIn(await readProfile(disk, options.activeProfile), disk);
+    if (saved === undefined) return undefined;
+    // If both variables are set, their login belongs to their registry.
+    const givenLogin = process.env[URL_VARIABLE] ? undefined : login;
+    return { url: saved.url, ca: ca ?? saved.ca, login: givenLogin ?? saved.login };
+  }
 
   const directory = absolutePath(options.dir);
   const read = (path: string): Promise<string> => readUserText(disk, { option: "--dir", path });
@@ -55,19 +68,35 @@ export async function registryOf(options: RegistryOptions, disk: Disk): Promise<
   return { ...address, login: `${sasl.username}:${sasl.password}` };
 }
 
+/** The registry that a profile's properties name. */
+export async function registryIn(properties: Properties, disk: Disk): Promise<RegistryAddress | undefined> {
+  const settings = registrySettings(properties);
+  if (settings === undefined) return undefined;
+  const { url, login } = parseUrl(settings.url, "the profile's registry");
+  const ca =
+    settings.caFile && (await readUserText(disk, { option: "the registry's authority", path: settings.caFile }));
+  return { url, ca, login: settings.login ?? login };
+}
+
 export async function requireRegistry(options: RegistryOptions, disk: Disk): Promise<RegistryAddress> {
   const address = await registryOf(options, disk);
   if (address !== undefined) return address;
+  if (options.activeProfile !== undefined) {
+    const { name, file } = options.activeProfile;
+    throw new UsageError(
+      `profile ${name} has no schema registry: give --registry URL, or add ${REGISTRY_KEYS.url} to ${file}`,
+    );
+  }
   throw new UsageError(
     "no schema registry is known: start one with odradek up --registry, or name one with --registry URL",
   );
 }
 
-function parseUrl(text: string): RegistryAddress {
+function parseUrl(text: string, origin: string): RegistryAddress {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   // The text is not repeated, since it may hold a password.
   if (url === undefined || !/^https?:$/.test(url.protocol) || url.search !== "" || url.hash !== "")
-    throw new UsageError("--registry: expected one URL such as http://localhost:8081");
+    throw new UsageError(`${origin}: expected one URL such as http://localhost:8081`);
   const login =
     url.username === ""
       ? undefined

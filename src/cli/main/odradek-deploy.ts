@@ -2,6 +2,7 @@
 
 export { errorText } from "../../lib/error.ts";
 export { backup, restore } from "../deploy/backup.ts";
+export { clientAddresses } from "../deploy/client-addresses.ts";
 export { deploy } from "../deploy/deploy.ts";
 export { destroy } from "../deploy/destroy.ts";
 export { doctor, status } from "../deploy/inspect.ts";

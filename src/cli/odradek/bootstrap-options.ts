@@ -12,11 +12,15 @@ import {
   subjectOptions,
   useConfiguredBrokers,
 } from "./subject.ts";
+import { addProfileOption } from "../profiles/option.ts";
 
 /** Declares the options that select a cluster. `bootstrapOf` resolves them to broker addresses. */
 export function addBootstrapOptions(command: Command, directory: string): Command {
-  return command
-    .option("--bootstrap <host:port,...>", "brokers to connect to (default: the cluster in --dir, or this server's)")
+  return addProfileOption(command)
+    .option(
+      "--bootstrap <host:port,...>",
+      "brokers to connect to (default: those of the profile, --dir or this server)",
+    )
     .option("--bootstrap-server <host:port,...>", "same as --bootstrap")
     .option("--dir <directory>", "a local cluster, or a node's directory", directory)
     .addOption(commandConfigOption())

@@ -9,6 +9,7 @@ import { installationDirectory } from "../../node/installed/files.ts";
 import { addAcls } from "./access/acls.ts";
 import { addBackup } from "./maintenance/backup.ts";
 import { positive } from "./cluster-command.ts";
+import { addClusterNotices } from "./cluster-notice.ts";
 import { addCompletion } from "./completion.ts";
 import { addConsole, addConsoleOptions } from "./console/console.ts";
 import { addConsume } from "./data/consume.ts";
@@ -21,6 +22,7 @@ import { fresh } from "./local/fresh.ts";
 import { addGroups } from "./data/groups.ts";
 import { logs, type LogsOptions } from "./local/logs.ts";
 import { addProduce } from "./data/produce.ts";
+import { addProfile } from "./profile.ts";
 import { addQuotas } from "./access/quotas.ts";
 import { addRebalance } from "./maintenance/rebalance.ts";
 import { addRegistry, addRegistryOptions } from "./registry/registry.ts";
@@ -146,6 +148,9 @@ program
   .option("--yes", "confirm the deletion")
   .action((directory: string, options: { yes?: boolean }) => setExitCode(fresh(directory, options, io)));
 
+program.commandsGroup("Choose a cluster:");
+addProfile(program, administering);
+
 program.commandsGroup("Work with topics and records:");
 addTopics(program, DEFAULT_DIRECTORY, administering);
 addProduce(program, DEFAULT_DIRECTORY, streaming);
@@ -212,5 +217,6 @@ program.commandsGroup("Get help:");
 addCompletion(program);
 program.helpCommand("help [command]", "show a command's options and examples");
 addExamples(program);
+addClusterNotices(program, io.err);
 // Set last, so that subcommands do not inherit it. Names alone leave room for the descriptions.
 program.configureHelp({ subcommandTerm: (command) => command.name() });

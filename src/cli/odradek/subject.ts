@@ -26,6 +26,7 @@ import {
   type LoadedNode,
   type NodeFiles,
 } from "../../node/installed/files.ts";
+import { addProfileOption } from "../profiles/option.ts";
 
 /** The options that say which cluster `status`, `doctor` and `zk` look at. */
 export interface SubjectOptions extends BootstrapOptions {
@@ -42,7 +43,7 @@ export type Subject =
   | { readonly kind: "remote"; readonly target: ClusterTarget };
 
 export function addSubjectOptions(command: Command, directory: string): Command {
-  return command
+  return addProfileOption(command, "zookeeper")
     .option("--dir <directory>", "a local cluster, or a node's directory; by default also this installation", directory)
     .option("--bootstrap <host:port,...>", "brokers of any cluster")
     .option("--bootstrap-server <host:port,...>", "same as --bootstrap")

@@ -10,9 +10,12 @@ const PASSWORD_BYTES_MAX = 4096;
  * Reads a password from the file, the terminal or standard input, but never from an argument, which other users can
  * see. Throws ERR_USAGE.
  */
-export async function readNewPassword(disk: Disk, path: string | undefined): Promise<string> {
+export async function readNewPassword(
+  disk: Disk,
+  path: string | undefined,
+  option = "--password-file",
+): Promise<string> {
   if (path === undefined && process.stdin.isTTY) return ask();
-  const option = "--password-file";
   const bytes = path === undefined ? await readInput() : await readUserFile(disk, { option, path }, PASSWORD_BYTES_MAX);
   const password = decodeText(bytes).replace(/\r?\n$/, "");
   if (password === "" || /[\r\n]/.test(password))

@@ -59,6 +59,13 @@ export async function resolveVariables(
   return resolved;
 }
 
+/** Replaces the path of each variable that has one. */
+export function mapVariablePaths(text: string, map: (path: string) => string): string {
+  return text.replace(VARIABLE, (variable, name: string, path: string | undefined, key: string) =>
+    path ? `\${${name}:${map(path)}:${key}}` : variable,
+  );
+}
+
 /** The listed providers that can't be used, each with the property to correct. */
 export function unusableProviders(properties: Properties): { readonly property: Property; readonly message: string }[] {
   const list = properties.get("config.providers");

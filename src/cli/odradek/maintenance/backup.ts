@@ -16,6 +16,7 @@ import { addFileOptions, withDeployer } from "../servers/deploy-commands.ts";
 import { rate } from "./moves.ts";
 import { subjectOf, subjectOptions } from "../subject.ts";
 import { fixedTime } from "../../options/quantities.ts";
+import { NO_PROFILE } from "../../profiles/store.ts";
 
 const RECORD_OPTIONS = ["keepRecords", "allowIncomplete", "newestOffsets", "throttle", "partition", "append"];
 
@@ -37,15 +38,14 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
       );
   add("backup", "copy a running cluster into a directory, or add what is new to it")
     .addOption(
-      new Option("--check", "only verify the directory's files; needs no cluster").conflicts(["file", "throttle"]),
+      new Option("--check", "only verify the directory's files; needs no cluster")
+        .implies({ profile: NO_PROFILE })
+        .conflicts(["file", "throttle"]),
     )
     .addOption(
-      new Option("--versions", "only list the versions of the configs, users, ACLs and quotas").conflicts([
-        "file",
-        "throttle",
-        "check",
-        "topic",
-      ]),
+      new Option("--versions", "only list the versions of the configs, users, ACLs and quotas")
+        .implies({ profile: NO_PROFILE })
+        .conflicts(["file", "throttle", "check", "topic"]),
     );
   add("restore", "fill a cluster from a backup, refill lost partitions, or finish a restore that stopped")
     .option(

@@ -12,6 +12,7 @@ import { entryAt, moveEntryBack, produceEntry } from "../../set-aside/restore.ts
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { filesOf, subjectOf, subjectOptions, type SubjectOptions } from "../subject.ts";
+import { NO_PROFILE } from "../../profiles/store.ts";
 
 interface ListOptions extends SubjectOptions {
   readonly logDir?: readonly string[];
@@ -114,6 +115,8 @@ export function addSetAside(program: Command, directory: string, run: RunAdmin):
     .option("--json", "print JSON")
     .action((_: unknown, command: Command) => run((io) => list(subjectOptions(command, installationDirectory()), io)));
   clusterCommand(parent, "restore <path>", "write the records to a topic, or move a whole log back", directory)
+    // The records belong to this machine's cluster, whichever profile is selected.
+    .setOptionValueWithSource("profile", NO_PROFILE, "default")
     .option("--topic <topic>", "write the records to this topic, at new offsets")
     .option("--partition <number>", "the partition to write to (default: the one that they came from)", partitionNumber)
     .option("--in-place", "make the log the empty partition's again; its brokers must be stopped")

@@ -5,6 +5,7 @@ import type { ZooKeeperSecurity } from "../../../zookeeper/client/security.ts";
 import { ensembleSecurityOf } from "../../connection/client-security.ts";
 import { nodePropertiesOf, loadNode, localNodeFiles, targetOf } from "../../../node/installed/files.ts";
 import { requireTarget, subjectOf, type SubjectOptions } from "../subject.ts";
+import { currentChoice } from "../../profiles/store.ts";
 
 export interface ZkTarget {
   readonly connect: string;
@@ -17,6 +18,12 @@ export async function zkTarget(words: readonly string[], options: SubjectOptions
   const [first = "", ...rest] = words;
   if (options.zookeeper === undefined && /[:.]/.test(first))
     return { connect: first, security: await ensembleSecurityOf(options, host), words: rest };
+  const isClusterNamed = options.zookeeper !== undefined || options.installation === undefined;
+  const profile = isClusterNamed ? undefined : await currentChoice(host.disk);
+  if (profile !== undefined)
+    throw new UsageError(
+      `profile ${profile.name} is selected, but a profile names no ZooKeeper members: give --zookeeper or --dir`,
+    );
   const subject = await subjectOf(options, host);
   const files =
     subject.kind === "local" ? await localNodeFiles(subject.directory) : subject.kind === "node" ? [subject.files] : [];

@@ -15,7 +15,7 @@ const CLUSTER_FILE = "cluster.yaml";
 export const WAIT_MS = 300_000;
 
 /** Loads the deployer's bundle, which is beside this one and has error classes of its own. */
-export async function withDeployer(work: (deployer: typeof Deployer) => Promise<number>): Promise<number> {
+export async function withDeployer<T>(work: (deployer: typeof Deployer) => Promise<T>): Promise<T> {
   if (IS_WINDOWS)
     throw new OperationalError(
       "ERR_UNSUPPORTED_SYSTEM",

@@ -1,0 +1,25 @@
+import { loadClusterFile } from "../../deploy/cluster-file/load.ts";
+import { brokerAddresses } from "../../deploy/cluster-file/brokers.ts";
+import { clientPort } from "../../deploy/node-files/securing.ts";
+import { registryUrls } from "../../deploy/schema-registry/plan.ts";
+import { vaultDirectory } from "../../deploy/security/vault.ts";
+import type { Disk } from "../../host/disk.ts";
+import { absolutePath } from "../../host/real/system.ts";
+import { formatAddress } from "../../lib/network/address.ts";
+
+export interface ClientAddresses {
+  readonly bootstrap: string;
+  readonly registry: string | undefined;
+  /** The directory with the client files of a secure cluster. */
+  readonly vault: string | undefined;
+}
+
+/** How clients reach the cluster of a cluster file. Contacts no server. */
+export async function clientAddresses(disk: Disk, file: string): Promise<ClientAddresses> {
+  const spec = await loadClusterFile(disk, file);
+  return {
+    bootstrap: brokerAddresses(spec, clientPort(spec)).map(formatAddress).join(","),
+    registry: registryUrls(spec)?.[0],
+    vault: spec.security ? absolutePath(vaultDirectory(spec)) : undefined,
+  };
+}

@@ -1,0 +1,199 @@
+import fs from "node:fs";
+import { tmpdir } from "node:os";
+import { join, relative } from "node:path";
+import { Command } from "commander";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
+import { realHost } from "../../host/real/host.ts";
+import { addRegistryAddressOptions, registryOf } from "../connection/registry-address.ts";
+import { readProfile } from "../profiles/settings.ts";
+import { profileNamed } from "../profiles/store.ts";
+import { clusterCommand } from "./cluster-command.ts";
+import { addProfile } from "./profile.ts";
+import { addFileOptions } from "./servers/deploy-commands.ts";
+import { addSubjectOptions } from "./subject.ts";
+
+const host = realHost({ logLevel: "silent" });
+let home: string;
+
+function write(name: string, content: string | Buffer): string {
+  fs.writeFileSync(join(home, name), content);
+  return join(home, name);
+}
+
+async function profile(line: string) {
+  const io = new PrintedIo(host);
+  const program = new Command().exitOverride();
+  addProfile(program, async (command) => void (await command(io)));
+  await program.parseAsync(["profile", ...line.split(" ")], { from: "user" });
+  return io.stdout + io.stderr;
+}
+
+/** Where a command with the options of `restore` or of `status` would connect, and with which logins. */
+async function target(line: string) {
+  const program = new Command().exitOverride();
+  clusterCommand(program, "restore", "", home).option("--zookeeper <members>");
+  addSubjectOptions(program.command("status"), home);
+  let found;
+  for (const command of program.commands)
+    addFileOptions(addRegistryAddressOptions(command)).action(async (options) => {
+      const brokers = options.bootstrap ?? options.bootstrapServer;
+      found = { brokers, login: options.commandConfig, registry: await registryOf(options, host.disk) };
+    });
+  await program.parseAsync(line.split(" "), { from: "user" });
+  return found;
+}
+
+async function saved(name: string) {
+  return Object.fromEntries(
+    [...(await readProfile(host.disk, profileNamed(name)))].map(([key, { value }]) => [key, value]),
+  );
+}
+
+beforeEach(async () => {
+  home = fs.mkdtempSync(join(tmpdir(), "odradek-profiles-"));
+  vi.stubEnv("XDG_CONFIG_HOME", home);
+  for (const name of ["PROFILE", "COMMAND_CONFIG", "REGISTRY_URL", "REGISTRY_LOGIN"])
+    vi.stubEnv(`ODRADEK_${name}`, undefined);
+  const login = `--user alice --password-file ${write("password", "hunter2 é\\\n")}`;
+  await profile(`create prod --bootstrap prod:1 ${login} --registry http://prod:2 --registry-user alice --use`);
+  await profile("create dev --bootstrap dev:1");
+});
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  fs.rmSync(home, { recursive: true });
+});
+
+describe.each(["restore", "status"])("the cluster of %s", (command) => {
+  const registry = { url: "http://prod:2", login: "alice:hunter2 é\\" };
+
+  test("is that of the flag, or else the variable, or else the selection", async () => {
+    expect(await target(command)).toEqual({ brokers: "prod:1", login: profileNamed("prod").file, registry });
+    vi.stubEnv("ODRADEK_PROFILE", "dev");
+    expect(await target(command)).toEqual({ brokers: "dev:1", login: profileNamed("dev").file });
+    expect(await target(`${command} --profile prod`)).toMatchObject({ brokers: "prod:1" });
+    expect(await target(`${command} --profile none`)).toEqual({});
+    vi.stubEnv("ODRADEK_PROFILE", "none");
+    expect(await target(command)).toEqual({});
+  });
+
+  test("gets nothing of the profile if an option or a variable names it", async () => {
+    const file = write("other", "bootstrap.servers=other:1");
+    for (const [option, expected] of Object.entries({
+      "--bootstrap other:1": { brokers: "other:1" },
+      "--bootstrap-server other:1": { brokers: "other:1" },
+      [`--dir ${home}`]: {},
+      "-f cluster.yaml": {},
+      [`--command-config ${file}`]: { brokers: "other:1", login: file },
+    })) {
+      expect(await target(`${command} ${option}`)).toEqual(expected);
+      await expect(target(`${command} ${option} --profile prod`)).rejects.toThrow("--profile can't be used with");
+    }
+    expect(await target(`${command} --registry http://other:2`)).toMatchObject({
+      registry: { url: "http://other:2", login: undefined },
+    });
+    vi.stubEnv("ODRADEK_COMMAND_CONFIG", file);
+    vi.stubEnv("ODRADEK_REGISTRY_URL", "http://other:2");
+    vi.stubEnv("ODRADEK_REGISTRY_LOGIN", "bob:b");
+    expect(await target(command)).toEqual({
+      brokers: "other:1",
+      login: file,
+      registry: { url: "http://other:2", login: "bob:b" },
+    });
+    expect(await target(`${command} --profile prod`)).toEqual({
+      brokers: "prod:1",
+      login: profileNamed("prod").file,
+      registry,
+    });
+    vi.stubEnv("ODRADEK_PROFILE", "dev");
+    await expect(target(command)).rejects.toThrow("are both set");
+  });
+
+  test("is never the local one by accident", async () => {
+    await expect(target(`${command} --command-config ${write("login", "")}`)).rejects.toThrow(
+      "add --bootstrap or --dir",
+    );
+    fs.writeFileSync(profileNamed("prod").file, "");
+    await expect(target(command)).rejects.toThrow("profile prod names no brokers");
+    await profile("delete prod");
+    await expect(target(command)).rejects.toThrow('the selected profile "prod" does not exist');
+    await expect(target(`${command} --profile prod`)).rejects.toThrow("profile prod does not exist");
+    expect(await target(`${command} --bootstrap other:1`)).toEqual({ brokers: "other:1" });
+    await profile("use none");
+    expect(await target(command)).toEqual({});
+  });
+});
+
+test("--zookeeper goes with a profile only if a flag names that too", async () => {
+  expect(await target("status --zookeeper other:1")).toEqual({});
+  await expect(target("restore --zookeeper other:1")).rejects.toThrow("add --profile prod");
+  expect(await target("restore --zookeeper prod:3 --profile prod")).toMatchObject({ brokers: "prod:1" });
+});
+
+test("only the owner can read a profile, even if it replaces files that others could read", async () => {
+  const { file } = profileNamed("prod");
+  fs.chmodSync(file, 0o644);
+  fs.copyFileSync(file, `${file}.tmp`);
+  await expect(profile("create prod --bootstrap a:1")).rejects.toThrow("replace it with --force");
+  await profile("create prod --bootstrap a:1 --force");
+  expect([file, join(file, "..")].map((path) => fs.statSync(path).mode & 0o777)).toEqual([0o600, 0o700]);
+});
+
+test("a name is short, and stays in the directory", async () => {
+  for (const name of ["../prod", "a/b", "a\\b", "..", "", "a\n", "a".repeat(65)])
+    for (const line of [`create ${name} --bootstrap a:1`, `use ${name}`, `show ${name}`, `delete ${name}`])
+      await expect(profile(line)).rejects.toThrow("1 to 64");
+  await expect(profile("create none --bootstrap a:1")).rejects.toThrow('is not "none"');
+  expect(await profile(`create ${"a".repeat(64)} --bootstrap a:1`)).toContain("created");
+});
+
+test("list and show print no secret", async () => {
+  const lines = ["schema.registry.url=http://u:hunter2@prod:2", "my.token=hunter2", "ssl.key.pem=-----", "hunter2"];
+  fs.appendFileSync(profileNamed("prod").file, lines.join("\n"));
+  for (const line of ["list", "list --json", "show", "show prod --json"]) {
+    expect(await profile(line)).toContain("http://[hidden]@prod:2");
+    expect(await profile(line)).not.toContain("hunter2");
+  }
+  expect(await profile("show")).toContain("sasl.username=alice\nsasl.password=[hidden]\n");
+  expect(await profile("list")).toMatch(/dev +no +dev:1.*\nprod +yes +prod:1/);
+  expect(await profile("current")).toBe("prod\n");
+});
+
+test.each([
+  ["utf8", ""],
+  ["utf8", "\uFEFF"],
+  ["utf16le", "\uFEFF"],
+] as const)("a properties file in %s with the mark %j is copied with absolute paths", async (encoding, mark) => {
+  write("密码", "login=bob:hunter2");
+  const [ca, key] = [write("证书.pem", ""), write("key.pem", "")];
+  const lines = [
+    "bootstrap.servers=a:1",
+    "ssl.ca.location=证书.pem ",
+    `ssl.key.location=${relative(".", key)}`,
+    "sasl.password=é",
+    "config.providers=file",
+    "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider",
+    "schema.registry.url=http://a:2,http://b:2",
+    `schema.registry.basic.auth.user.info=\${file:密码:login}`,
+  ];
+  await profile(`create copy --command-config ${write("client", Buffer.from(mark + lines.join("\r\n"), encoding))}`);
+  expect(await saved("copy")).toMatchObject({ "ssl.ca.location": ca, "ssl.key.location": key, "sasl.password": "é" });
+  expect(await target("status --profile copy")).toMatchObject({
+    brokers: "a:1",
+    registry: { url: "http://a:2", login: "bob:hunter2" },
+  });
+  expect(fs.readFileSync(profileNamed("copy").file, "utf8")).not.toContain("hunter2");
+});
+
+test.each([
+  ["--tls", "name the brokers"],
+  ["--bootstrap a:x", "host:port"],
+  ["--bootstrap a --tls-ca missing.pem", "missing.pem"],
+  ["--bootstrap a --mechanism PLAIN", "need --user"],
+  ["--bootstrap a --registry a:8081", "expected one URL"],
+  ["--bootstrap a --registry http://a --registry-user bob", "needs --registry-password-file"],
+])("create %s saves nothing", async (options, message) => {
+  await expect(profile(`create bad ${options}`)).rejects.toThrow(message);
+  expect(await profile("list")).not.toContain("bad");
+});
