@@ -28,16 +28,20 @@ export async function readExtents(
 ): Promise<(partition: TopicPartition) => PartitionExtent> {
   const online = partitions.filter(({ leader }) => leader >= 0);
   const brief = client.fork(Math.min(timeoutMs, REQUEST_TIMEOUT_MS));
-  const [starts, ends, sizes] = await Promise.all([
-    offsetsAt(brief, online, "earliest"),
-    offsetsAt(brief, online, "latest"),
-    leaderSizes(brief, online),
-  ]).finally(() => brief.close());
-  return (partition) => ({
-    startOffset: starts.get(keyOf(partition)) ?? null,
-    endOffset: ends.get(keyOf(partition)) ?? null,
-    sizeBytes: sizes.get(keyOf(partition)) ?? null,
-  });
+  try {
+    const [starts, ends, sizes] = await Promise.all([
+      offsetsAt(brief, online, "earliest"),
+      offsetsAt(brief, online, "latest"),
+      leaderSizes(brief, online),
+    ]);
+    return (partition) => ({
+      startOffset: starts.get(keyOf(partition)) ?? null,
+      endOffset: ends.get(keyOf(partition)) ?? null,
+      sizeBytes: sizes.get(keyOf(partition)) ?? null,
+    });
+  } finally {
+    await brief.close();
+  }
 }
 
 function keyOf({ topic, partition }: TopicPartition): string {

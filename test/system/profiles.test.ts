@@ -25,7 +25,7 @@ beforeAll(async () => {
   const flags = "--nodes 1 --secure --no-console --registry-port 0 --topic orders:1".split(" ");
   running = await up({ ...place, flags: [...place.flags, ...flags] });
   // A cluster file for the same cluster, with the client files where deploy would have put them.
-  const ports = `{ registry: ${new URL(running.ready.registry!).port} }`;
+  const ports = `{ registry: ${new URL(running.ready.registry).port} }`;
   fs.writeFileSync(join(home, "cluster.yaml"), `hosts: [127.0.0.1]\nsecurity: true\nregistry: true\nports: ${ports}\n`);
   fs.cpSync(join(place.directory, "clients"), join(home, "cluster-secrets"), { recursive: true });
   await succeed("profile create prod -f cluster.yaml --use");
