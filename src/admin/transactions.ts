@@ -60,7 +60,7 @@ export async function describeTransaction(admin: Admin, id: string): Promise<Des
 
 /** Sorted. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the scope names something that does not exist. */
 export async function partitionsIn(
-  { client }: Admin,
+  { client }: Pick<Admin, "client">,
   { topic, partition, brokerId }: PartitionScope,
 ): Promise<TopicPartition[]> {
   const { topics } = await client.metadata(topic === undefined ? null : [topic]);

@@ -15,17 +15,22 @@ export interface SecurityOptions {
   readonly nodeProperties?: ReadonlyMap<string, string> | undefined;
 }
 
-export async function readCommandConfig({ disk }: Host, path: string): Promise<ClientConfig> {
-  return new ClientConfig(await readProperties({ disk, file: { option: "--command-config", path } }), []);
+export async function readCommandConfig(
+  { disk }: Host,
+  path: string,
+  used: readonly string[] = [],
+): Promise<ClientConfig> {
+  return new ClientConfig(await readProperties({ disk, file: { option: "--command-config", path } }), used);
 }
 
 /** Prints the notices about the file's properties. Throws if the file, or a store that it names, can't be used. */
 export async function securityOf(
   { commandConfig, nodeProperties }: SecurityOptions,
   { host, err }: { readonly host: Host; readonly err: (line: string) => void },
+  used: readonly string[] = [],
 ): Promise<ClientSecurity> {
   if (commandConfig !== undefined && commandConfig !== "") {
-    const config = await readCommandConfig(host, commandConfig);
+    const config = await readCommandConfig(host, commandConfig, used);
     for (const notice of config.notices) err(notice);
     return config.security(host);
   }

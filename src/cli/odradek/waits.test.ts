@@ -88,11 +88,10 @@ test.each([
   if (typeof fault === "string") respond(fault, () => ErrorCode[cause]);
   else Object.assign(cluster, fault);
   const { code, waits, rest, tookMs } = await odradek(line);
-  const [exitCode, ending] = line.startsWith("consume") ? [0, "no records received"] : [1, cause];
   expect({ code, waits, rest }).toEqual({
-    code: exitCode,
+    code: 1,
     waits: [expect.stringContaining(cause)],
-    rest: expect.stringContaining(ending),
+    rest: expect.stringContaining(cause),
   });
   expect(Math.abs(tookMs - TIMEOUT_MS)).toBeLessThan(500);
 });

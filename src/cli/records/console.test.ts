@@ -175,9 +175,9 @@ test("consumes one partition from an offset, and reports a missing partition", a
   expect((await consume(["one"], { partition: 0 })).printed).toBe("a\nb\nc\n");
   const missing = "cannot read one-7: the broker returned UNKNOWN_TOPIC_OR_PARTITION";
   expect(await consume(["one"], { partition: 7, offset: 1, fromBeginning: false })).toEqual({
-    code: 0,
+    code: 1,
     printed: "",
-    stderr: [missing, "no records received for 2000 ms"],
+    stderr: [missing, "partition 7 of topic one does not exist"],
   });
 });
 
@@ -212,7 +212,7 @@ test("exits with 0 when the output is closed, and does not commit unprinted reco
   terminal.writesMax = 0;
   expect(await settle(consumeCommand(["t"], { ...consumeOptions, group: "g", timeout: 20_000 }, terminal.io))).toBe(0);
   expect(terminal.stderr).toEqual(["output closed by the reader"]);
-  expect(await settle(fetchOffsets(client, "g", null))).toEqual([]);
+  expect(await settle(fetchOffsets(client, "g", null))).toMatchObject([{ offset: 0 }, { offset: 0 }]);
 });
 
 test("an interactive producer prompts for each line, and on Ctrl-C sends the complete lines and exits with 130", async () => {

@@ -1,149 +1,188 @@
+import { partitionName } from "../../admin/partitions.ts";
+import type { TopicRange } from "../../admin/record-scan.ts";
 import { within } from "../../host/wait.ts";
-import { Consumer, type ConsumedRecord, type ConsumerOptions } from "../../kafka/client/consumer.ts";
+import { Consumer, type ConsumerOptions } from "../../kafka/client/consumer.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
-import { errorReporter } from "../connection/bootstrap.ts";
+import { errorReporter, waitForCluster } from "../connection/bootstrap.ts";
 import { waitReporter } from "../connection/wait-reporter.ts";
-import { unlessAborted, type ToolIo } from "../io/tool-io.ts";
+import { unlessAborted, untilAborted, type ToolIo } from "../io/tool-io.ts";
+import { IdleCheck } from "./idle-check.ts";
+import { lastRecords } from "./last-records.ts";
+import { selectedRanges, type Selection } from "./offset-ranges.ts";
+import { Printer, type PrintEnd, type PrintRules } from "./printer.ts";
 
-export interface ConsumeRequest {
+export interface ConsumeRequest extends PrintRules {
   readonly bootstrap: readonly Address[];
   readonly security?: ClientSecurity | undefined;
   readonly clientId: string;
   readonly requestTimeoutMs: number;
   readonly consumer: Omit<ConsumerOptions, "onRetriableError">;
-  /** Stop after this many records; Infinity for no limit. */
-  readonly recordsMax: number;
   /** Stop if no record arrives for this long; undefined to wait forever. */
   readonly idleMs: number | undefined;
-  /** Runs before these records are formatted. */
-  readonly prepare?: ((records: readonly ConsumedRecord[]) => Promise<void>) | undefined;
-  /** Returns the bytes to print. Throws ERR_FORMAT if the record can't be formatted. */
-  readonly format: (record: ConsumedRecord) => Buffer;
-  /** Report and skip records that can't be formatted, instead of stopping. */
-  readonly skipErrors: boolean;
+  /** It is a failure if these records cannot be read after `idleMs`. Kafka's script has no such check. */
+  readonly selection?: Selection;
 }
 
+/** `end`: all selected records were read. */
+type ConsumeEnd = PrintEnd | "idle" | "end";
+
 export interface ConsumeOutcome {
-  /** `closed`: the reader has closed the output. */
-  readonly ended: "max" | "idle" | "closed" | "interrupt" | "failure";
+  readonly ended: ConsumeEnd;
   readonly count: number;
+  readonly hasCommitFailed: boolean;
 }
 
 const POLL_MS = 10_000;
-/** Output is flushed once this many bytes are buffered. */
-const WRITE_BYTES = 65_536;
+/** How soon a consumer that needed more time than `idleMs` is checked again. */
+const RECHECK_MS = 250;
 /** Time limit for the final commit and for leaving the group. */
 const CLOSE_MS_MAX = 5000;
 
 /**
- * Prints records until the limit is reached or something else stops it. Only records written to the output count as
- * consumed, so a group commits only those. Errors are printed to `err`.
+ * Prints records until the limit is reached or something else stops it. A group never commits beyond a record that is
+ * still to be written. Errors are printed to `err`.
  */
-export async function consume(request: ConsumeRequest, io: ToolIo): Promise<ConsumeOutcome> {
-  const { bootstrap, security, clientId, requestTimeoutMs, recordsMax, idleMs } = request;
-  const { host, interrupt, err } = io;
-  const client = new KafkaClient({
-    host,
-    bootstrap,
-    security,
-    clientId,
-    requestTimeoutMs,
-    onWait: waitReporter(host, err),
-    random: host.random,
-  });
-  const report = errorReporter(host, err);
-  const where = bootstrap.map(formatAddress).join(", ");
-  const onRetriableError = (error: Error): void => {
-    const unreachable = errorCode(error)?.startsWith("E") === true && client.brokerIds.length === 0;
-    report(unreachable ? new Error(`no broker reachable at ${where} yet: ${error.message}`) : error);
-  };
-  const consumer = new Consumer(client, { ...request.consumer, onRetriableError });
-  const printer = new Printer(consumer, request, io);
-  let ended: ConsumeOutcome["ended"] | undefined;
-  try {
-    while (ended === undefined) {
-      if (printer.count >= recordsMax) {
-        ended = "max";
-        continue;
-      }
-      const records = await unlessAborted(consumer.poll(idleMs ?? POLL_MS), interrupt);
-      if (records === undefined) ended = "interrupt";
-      else if (records.length > 0) ended = await printer.print(records);
-      else if (idleMs !== undefined) {
-        err(`no records received for ${idleMs} ms`);
-        ended = "idle";
-      }
-    }
-  } catch (error) {
-    if (!isOperational(error)) throw error;
-    err(toError(error).message);
-    ended = "failure";
-  } finally {
-    await within(client.host.timers, CLOSE_MS_MAX, consumer.close());
-    await client.close();
-  }
-  return { ended, count: printer.count };
+export function consume(request: ConsumeRequest, io: ToolIo): Promise<ConsumeOutcome> {
+  return new ConsumeRun(request, io).run();
 }
 
-class Printer {
-  readonly #consumer: Consumer;
+class ConsumeRun {
   readonly #request: ConsumeRequest;
   readonly #io: ToolIo;
-  #pieces: Buffer[] = [];
-  #bytes = 0;
-  #last: ConsumedRecord | undefined;
-  /** Records processed, including those that could not be formatted. */
-  count = 0;
+  readonly #client: KafkaClient;
+  readonly #printer: Printer;
+  readonly #idleCheck: IdleCheck | undefined;
+  readonly #lookupOptions: { readonly readCommitted: boolean; readonly retryTimeoutMs: number };
+  #consumer: Consumer | undefined;
+  #isClosed = false;
 
-  constructor(consumer: Consumer, request: ConsumeRequest, io: ToolIo) {
-    this.#consumer = consumer;
+  constructor(request: ConsumeRequest, io: ToolIo) {
+    const { bootstrap, security, clientId, requestTimeoutMs, selection, idleMs } = request;
+    const { readCommitted } = request.consumer;
+    const { host, err } = io;
+    const reportWait = waitReporter(host, err);
+    const onWait = (cause: Error, retryTimeoutMs: number): void => {
+      this.#idleCheck?.noteFailure(cause);
+      reportWait(cause, retryTimeoutMs);
+    };
     this.#request = request;
     this.#io = io;
+    this.#client = new KafkaClient({
+      host,
+      bootstrap,
+      security,
+      clientId,
+      requestTimeoutMs,
+      onWait,
+      random: host.random,
+    });
+    this.#printer = new Printer(request, io);
+    this.#idleCheck = selection && new IdleCheck(this.#client, selection, readCommitted);
+    this.#lookupOptions = { readCommitted, retryTimeoutMs: idleMs ?? requestTimeoutMs };
   }
 
-  /** Prints records of one partition. Returns the reason to stop, or undefined to continue. */
-  async print(records: readonly ConsumedRecord[]): Promise<ConsumeOutcome["ended"] | undefined> {
-    const { recordsMax, prepare, format, skipErrors } = this.#request;
-    if (prepare !== undefined) {
-      await unlessAborted(prepare(records.slice(0, recordsMax - this.count)), this.#io.interrupt);
-      if (this.#io.interrupt.aborted) return "interrupt";
+  async run(): Promise<ConsumeOutcome> {
+    const { host, err } = this.#io;
+    let ended: ConsumeEnd;
+    try {
+      ended = this.#printer.isFull ? "max" : await this.#read();
+    } catch (error) {
+      if (!isOperational(error)) throw error;
+      err(this.#explain(toError(error), ""));
+      ended = "failure";
+    } finally {
+      if (this.#consumer !== undefined) await within(host.timers, CLOSE_MS_MAX, this.#consumer.close());
+      this.#isClosed = true;
+      await this.#client.close();
     }
-    for (const record of records) {
-      if (this.count >= recordsMax) break;
-      this.count++;
-      try {
-        const piece = format(record);
-        this.#pieces.push(piece);
-        this.#bytes += piece.length;
-      } catch (error) {
-        if (errorCode(error) !== "ERR_FORMAT") throw error;
-        this.#io.err(toError(error).message);
-        if (!skipErrors) return (await this.#flush()) ?? "failure";
-      }
-      this.#last = record;
-      if (this.#bytes < WRITE_BYTES) continue;
-      const ended = await this.#flush();
+    const hasCommitFailed = this.#consumer?.isCommitDue ?? false;
+    if (hasCommitFailed) err("the group's last offsets were not committed, so its next run may print records again");
+    return { ended, count: this.#printer.count, hasCommitFailed };
+  }
+
+  async #read(): Promise<ConsumeEnd> {
+    const { selection } = this.#request;
+    if (selection === undefined) return this.#poll({});
+    const { since, last, stopsAtEnd } = selection;
+    const hasStart = since !== undefined || last !== undefined;
+    if (!hasStart && !stopsAtEnd) return this.#poll({});
+
+    const ranges = await unlessAborted(this.#findRanges(selection), this.#io.interrupt);
+    if (ranges === undefined) return "interrupt";
+    const starts = new Map(ranges.map((range) => [partitionName(range), range.from]));
+    const ends = new Map(ranges.map((range) => [partitionName(range), range.to]));
+    if (last === undefined) return this.#poll(stopsAtEnd ? { starts, ends } : { starts });
+
+    const ended = await this.#printLast(ranges, last);
+    if (ended !== undefined) return ended;
+    return stopsAtEnd ? "end" : this.#poll({ starts: ends });
+  }
+
+  async #findRanges(selection: Selection): Promise<TopicRange[]> {
+    await waitForCluster(this.#client, this.#request.bootstrap, this.#lookupOptions.retryTimeoutMs, this.#io.err);
+    return selectedRanges(this.#client, selection, this.#lookupOptions);
+  }
+
+  async #printLast(ranges: readonly TopicRange[], count: number): Promise<PrintEnd | undefined> {
+    const { prepare, matches } = this.#request;
+    const { interrupt } = this.#io;
+    const search = matches === undefined ? { matches: (): boolean => true } : { prepare, matches };
+    const found = lastRecords(this.#client, ranges, { ...this.#lookupOptions, ...search, recordsMax: count });
+    for await (const records of untilAborted(found, interrupt)) {
+      const ended = await this.#printer.print(records);
       if (ended !== undefined) return ended;
     }
-    return this.#flush();
+    return interrupt.aborted ? "interrupt" : undefined;
   }
 
-  async #flush(): Promise<"closed" | "interrupt" | undefined> {
-    const last = this.#last;
-    const bytes = Buffer.concat(this.#pieces);
-    this.#pieces = [];
-    this.#bytes = 0;
-    this.#last = undefined;
-    const written = bytes.length === 0 || (await unlessAborted(this.#io.output.write(bytes), this.#io.interrupt));
-    if (written === undefined) return "interrupt";
-    if (!written) {
-      this.#io.err("output closed by the reader");
-      return "closed";
+  async #poll(bounds: Pick<ConsumerOptions, "starts" | "ends">): Promise<ConsumeEnd> {
+    const { idleMs } = this.#request;
+    const { interrupt, err } = this.#io;
+    const consumer = this.#startConsumer(bounds);
+    let waitMs = idleMs;
+    while (!consumer.isAtEnd) {
+      const records = await unlessAborted(consumer.poll(waitMs ?? POLL_MS), interrupt);
+      if (records === undefined) return "interrupt";
+      if (records.length > 0) {
+        const ended = await this.#printer.print(records);
+        if (ended !== undefined) return ended;
+        this.#idleCheck?.noteRecords();
+        waitMs = idleMs;
+      } else if (idleMs !== undefined && !consumer.isAtEnd) {
+        const isQuiet =
+          this.#idleCheck === undefined || (await unlessAborted(this.#idleCheck.isQuiet(consumer), interrupt));
+        if (isQuiet === undefined) return "interrupt";
+        if (isQuiet) {
+          err(`no records received for ${idleMs} ms`);
+          return "idle";
+        }
+        waitMs = RECHECK_MS;
+      }
     }
-    if (last !== undefined) this.#consumer.consumed(last);
-    return undefined;
+    return "end";
+  }
+
+  #startConsumer(bounds: Pick<ConsumerOptions, "starts" | "ends">): Consumer {
+    const report = errorReporter(this.#io.host, this.#io.err);
+    const consumer = new Consumer(this.#client, {
+      ...this.#request.consumer,
+      ...bounds,
+      commitsPositions: true,
+      onRetriableError: (error) => {
+        if (!this.#isClosed) report(new Error(this.#explain(error, " yet")));
+      },
+    });
+    this.#printer.onWritten = (last) => consumer.consumed(last);
+    this.#consumer = consumer;
+    return consumer;
+  }
+
+  #explain(error: Error, when: "" | " yet"): string {
+    const isNetworkError = /^E(?!RR_)/.test(errorCode(error) ?? "");
+    if (!isNetworkError || this.#client.brokerIds.length > 0) return error.message;
+    return `no broker reachable at ${this.#request.bootstrap.map(formatAddress).join(", ")}${when}: ${error.message}`;
   }
 }

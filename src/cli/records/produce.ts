@@ -11,6 +11,7 @@ import { waitReporter } from "../connection/wait-reporter.ts";
 import { asUtf8, splitLines } from "../io/lines.ts";
 import { endTransaction } from "./produce-transaction.ts";
 import { parseLine, type LineRecord, type LineRules } from "./record-line.ts";
+import { SendTally } from "./send-tally.ts";
 import { unlessAborted, untilAborted, type ToolIo } from "../io/tool-io.ts";
 
 export interface ProduceRequest {
@@ -19,8 +20,12 @@ export interface ProduceRequest {
   readonly clientId: string;
   readonly topic: string;
   readonly rules: LineRules;
-  /** Converts each line's record, or throws ERR_LINE. The input is then text in any Unicode encoding, and blank lines are skipped. */
+  /** Replaces `parseLine`. */
+  readonly parse?: (line: Buffer, number: number) => LineRecord;
+  /** Converts each line's record, or throws ERR_LINE. */
   readonly encode?: ((record: LineRecord, number: number) => Promise<LineRecord>) | undefined;
+  /** The input is text in any Unicode encoding, and blank lines are skipped. */
+  readonly isText?: boolean;
   /** Wait for each record's acknowledgement before sending the next, and stop at the first failure. */
   readonly sync: boolean;
   /** `metadataTimeoutMs` also limits the wait for the first broker to respond. */
@@ -64,11 +69,13 @@ export async function produce(request: ProduceRequest, io: ToolIo): Promise<Prod
     );
     if (reached === undefined) return { ended: "interrupt", failed: 0 };
     const settings = { ...options, onRetriableError: errorReporter(host, err) };
+    const tally = new SendTally(request.topic, io);
     if (transaction === undefined) {
       const producer = new Producer(client, settings);
-      const sent = await sendLines(producer, request, io);
+      const ended = await sendLines(producer, request, tally, io);
       await producer.close();
-      return { ended: interrupt.aborted ? "interrupt" : sent.ended, failed: sent.failed };
+      tally.summarize();
+      return { ended: interrupt.aborted ? "interrupt" : ended, failed: tally.failed };
     }
     const producer = new TransactionalProducer(client, { ...settings, ...transaction });
     const begun = await unlessAborted(
@@ -79,71 +86,73 @@ export async function produce(request: ProduceRequest, io: ToolIo): Promise<Prod
       interrupt,
     );
     if (begun === undefined) return { ended: "interrupt", failed: 0 };
-    const sent = await sendLines(producer, request, io).catch(async (error: unknown) => {
+    const ended = await sendLines(producer, request, tally, io).catch(async (error: unknown) => {
       await endTransaction(producer, false, io);
       throw error;
     });
-    const committed = await endTransaction(producer, sent.ended === "input", io);
-    return { ended: committed ? "input" : interrupt.aborted ? "interrupt" : "failure", failed: sent.failed };
+    const committed = await endTransaction(producer, ended === "input", io);
+    return { ended: committed ? "input" : interrupt.aborted ? "interrupt" : "failure", failed: tally.failed };
   } finally {
     await client.close();
   }
 }
 
-/** Resolves when it stops reading. The result's `failed` goes on counting until all records have completed. */
+/** Resolves when it stops reading. The tally goes on counting until all records have completed. */
 async function sendLines(
   producer: Pick<Producer, "send" | "bufferFull" | "drained"> & { readonly hasGivenUp?: boolean },
-  { topic, rules, encode, sync, transaction }: ProduceRequest,
+  { topic, rules, parse, encode, isText = false, sync, transaction }: ProduceRequest,
+  tally: SendTally,
   io: ToolIo,
-): Promise<ProduceOutcome> {
+): Promise<"input" | "failure"> {
   const { interrupt, err } = io;
-  const outcome: { ended: ProduceOutcome["ended"]; failed: number } = { ended: "input", failed: 0 };
   const doomed = new AbortController();
   const givenUp = new AbortController();
   const stop = AbortSignal.any([interrupt, doomed.signal, givenUp.signal]);
-  const fail = (record: LineRecord, thrown: unknown): void => {
-    outcome.failed++;
+  const fail = (record: LineRecord, line: number, thrown: unknown): void => {
     // In a transaction, all later records fail because of the first.
     if (doomed.signal.aborted || errorCode(thrown) === "ERR_TRANSACTION_ABORTED") return;
-    err(failureLine(topic, record, toError(thrown)));
+    tally.fail(record, line, toError(thrown));
     if (transaction !== undefined) doomed.abort();
-    if (producer.hasGivenUp === true && !givenUp.signal.aborted) givenUp.abort();
+    if (givenUp.signal.aborted) return;
+    const lacksPartition = record.partition !== undefined && errorCode(thrown) === "UNKNOWN_TOPIC_OR_PARTITION";
+    if (lacksPartition)
+      err(
+        `${topic} has no partition ${record.partition}: add it, choose another --partition, or use --json --repartition`,
+      );
+    if (lacksPartition || producer.hasGivenUp === true) givenUp.abort();
   };
   const prompt = async (): Promise<void> => {
     if (io.interactive) await io.output.write(PROMPT);
   };
-  let number = 0;
+  let lineCount = 0;
   await prompt();
   const input = untilAborted(io.input, stop);
-  for await (const line of splitLines(encode === undefined ? input : asUtf8(input))) {
+  for await (const line of splitLines(isText ? asUtf8(input) : input)) {
     if (stop.aborted) break;
-    if (number === 0) warnOfWideText(line, err);
+    const number = ++lineCount;
+    if (number === 1) warnOfWideText(line, err);
     let record: LineRecord;
     try {
-      number++;
-      if (encode !== undefined && isBlank(line, rules)) continue;
-      record = parseLine(line, number, rules);
+      if (isText && isBlank(line, rules)) continue;
+      record = parse?.(line, number) ?? parseLine(line, number, rules);
       if (encode !== undefined) record = await encode(record, number);
     } catch (error) {
       if (errorCode(error) !== "ERR_LINE" && errorCode(error) !== "ERR_SCHEMA") throw error;
       err(toError(error).message);
-      outcome.ended = "failure";
-      break;
+      return "failure";
     }
     const toSend: RecordToSend = { topic, ...record };
+    tally.sent++;
     const sent = producer.send(toSend).then(
       () => true,
-      (error: unknown) => fail(record, error),
+      (error: unknown) => fail(record, number, error),
     );
-    if (sync && (await sent) !== true) {
-      outcome.ended = "failure";
-      break;
-    }
+    if (sync && (await sent) !== true) return "failure";
     if (producer.bufferFull) await producer.drained();
     await prompt();
   }
-  if (givenUp.signal.aborted && !sync) err("gave up: the rest of the input was not sent");
-  return outcome;
+  if (givenUp.signal.aborted) err("gave up: the rest of the input was not sent");
+  return "input";
 }
 
 function isBlank(line: Buffer, { nullMarker }: LineRules): boolean {
@@ -154,9 +163,4 @@ function warnOfWideText(firstLine: Buffer, err: ToolIo["err"]): void {
   const { wide, markBytes } = textLayout(firstLine);
   if (wide !== undefined && markBytes > 0)
     err(`the input seems to be ${wide}, whose lines can't be told apart byte by byte: convert it with iconv -t UTF-8`);
-}
-
-function failureLine(topic: string, { key, value }: LineRecord, error: Error): string {
-  const size = (bytes: Buffer | null): string => (bytes === null ? "null" : `${bytes.length} bytes`);
-  return `Error when sending message to topic ${topic} with key: ${size(key)}, value: ${size(value)} with error: ${error.message}`;
 }

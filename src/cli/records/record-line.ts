@@ -1,3 +1,4 @@
+import type { Long } from "../../lib/bytes/long.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { decodeText } from "../../lib/text/text-file.ts";
 
@@ -31,6 +32,8 @@ export interface LineRecord {
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
+  readonly partition?: number | undefined;
+  readonly timestamp?: Long;
 }
 
 /**

@@ -16,7 +16,7 @@ import {
   type PartitionProblem,
   type Scan,
   type ScanOptions,
-} from "./record-scan.ts";
+} from "../../admin/record-scan.ts";
 
 /** Browsing, following and writing a topic's records, without joining a group. */
 

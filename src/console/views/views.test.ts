@@ -8,7 +8,7 @@ import { TransactionalProducer } from "../../kafka/client/transactional-producer
 import { groupPage } from "./group-pages.ts";
 import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "./groups.ts";
 import { csvLines, jsonLines, PREVIEW, recordView } from "./record-formats.ts";
-import { scanRanges, type OffsetRange } from "./record-scan.ts";
+import { scanRanges, type OffsetRange } from "../../admin/record-scan.ts";
 import { allRecords, browseRecords, produceRecord, readRecord, tailRecords, type RecordQuery } from "./records.ts";
 import { purgeTopic, topicUsages, topicView } from "./topics.ts";
 import { abortConfirmed, transactionsView } from "./transactions.ts";

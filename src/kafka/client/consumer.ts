@@ -61,6 +61,12 @@ export interface ConsumerOptions {
   readonly metadataMaxAgeMs: number;
   /** Whether metadata requests may auto-create topics. */
   readonly createTopics?: boolean;
+  /** Start offsets by `topic-partition`. A group ignores them. */
+  readonly starts?: ReadonlyMap<string, number>;
+  /** The offsets before which to stop, by `topic-partition`. Other partitions return no records. */
+  readonly ends?: ReadonlyMap<string, number>;
+  /** Also commits the position of each partition whose records are all `consumed`, even if it had none, as Java does. */
+  readonly commitsPositions?: boolean;
   /** Decodes one partition's fetched bytes. Defaults to `readFetched`. */
   readonly read?: typeof readFetched;
   /** Called for errors that are retried. */
@@ -80,10 +86,16 @@ interface PartitionState extends TopicPartition {
   failingSinceMs: number | undefined;
   fetching: boolean;
   buffered: readonly ConsumedRecord[];
+  /** The leader has sent all its records below this offset; -1 before the first fetch. */
+  fetchedTo: number;
+  /** The offset of the last record that `poll` returned, until it is consumed. */
+  unconsumed: number | undefined;
+  /** The position that was last made ready to commit. */
+  marked: Long | undefined;
 }
 
 interface Consumed extends TopicPartition {
-  readonly offset: number;
+  readonly offset: Long;
   readonly leaderEpoch: number;
 }
 
@@ -153,6 +165,38 @@ export class Consumer {
     return [...this.#partitions.values()].map(({ topic, partition }) => ({ topic, partition }));
   }
 
+  /** Whether it knows its partitions. A member of a group may have none. */
+  get isAssigned(): boolean {
+    return this.#member === undefined ? this.#partitions.size > 0 : this.#assignment !== undefined;
+  }
+
+  /** Whether `poll` has returned all records before `ends`. */
+  get isAtEnd(): boolean {
+    const { ends } = this.#options;
+    if (ends === undefined || !this.isAssigned) return false;
+    const lacksPartitions = this.#member === undefined && this.#partitions.size < ends.size;
+    if (lacksPartitions) return false;
+    return [...this.#partitions.values()].every((state) => this.hasReached(state));
+  }
+
+  /** Whether auto-commit has offsets left to commit. After `close`, that means that it failed. */
+  get isCommitDue(): boolean {
+    const { source } = this.#options;
+    const autoCommits = source.kind === "group" && source.autoCommitMs !== undefined;
+    return autoCommits && this.#consumed.size > 0;
+  }
+
+  /** Whether `poll` has returned all of the partition's records before this offset, by default the one in `ends`. */
+  hasReached(at: TopicPartition, offset: number = this.#endOf(at)): boolean {
+    const state = this.#partitions.get(`${at.topic}-${at.partition}`);
+    return state?.buffered.length === 0 && state.fetchedTo >= offset;
+  }
+
+  #endOf({ topic, partition }: TopicPartition): number {
+    const { ends } = this.#options;
+    return ends === undefined ? Infinity : (ends.get(`${topic}-${partition}`) ?? 0);
+  }
+
   /**
    * For `TransactionalProducer.sendOffsets`; undefined without an assignment. Read it right after the transaction's
    * first poll, so that the coordinator refuses the offsets if the group has rebalanced since.
@@ -178,7 +222,7 @@ export class Consumer {
   }
 
   /**
-   * Returns the next records of one partition as soon as there are any, or none after `timeoutMs`. After a
+   * Returns the next records of one partition as soon as there are any, or none at `ends` or after `timeoutMs`. After a
    * non-retriable error (a protocol error code's name, or ERR_NO_OFFSET), this and every later call reject with it.
    */
   async poll(timeoutMs: number): Promise<readonly ConsumedRecord[]> {
@@ -197,7 +241,7 @@ export class Consumer {
           return records;
         }
         const leftMs = untilMs - clock.monotonicMs();
-        if (leftMs <= 0) return [];
+        if (leftMs <= 0 || this.isAtEnd) return [];
         await this.#sleeper.sleep(Math.min(leftMs, CHECK_INTERVAL_MS));
       }
     } finally {
@@ -209,8 +253,25 @@ export class Consumer {
   /** Marks the record, and all earlier ones in its partition, as processed and ready to commit. */
   consumed({ topic, partition, offset, leaderEpoch }: ConsumedRecord): void {
     const name = `${topic}-${partition}`;
+    const state = this.#partitions.get(name);
     // Ignore a partition that has been revoked since: it belongs to another member now.
-    if (this.#partitions.has(name)) this.#consumed.set(name, { topic, partition, offset: offset + 1, leaderEpoch });
+    if (state === undefined) return;
+    this.#consumed.set(name, { topic, partition, offset: offset + 1, leaderEpoch });
+    if (state.unconsumed !== offset) return;
+    state.unconsumed = undefined;
+    this.#markPosition(state);
+  }
+
+  #markPosition(state: PartitionState): void {
+    if (this.#options.commitsPositions !== true || this.#closed) return;
+    const { topic, partition, position, leaderEpoch } = state;
+    const name = `${topic}-${partition}`;
+    const isRevoked = this.#partitions.get(name) !== state;
+    const hasRecordsLeft = state.buffered.length > 0 || state.unconsumed !== undefined;
+    if (isRevoked || hasRecordsLeft) return;
+    if (position === undefined || position === state.marked) return;
+    state.marked = position;
+    this.#consumed.set(name, { topic, partition, offset: position, leaderEpoch });
   }
 
   /** Commits the consumed offsets; does nothing without a group. Rejects like GroupMember.commit. */
@@ -388,7 +449,8 @@ export class Consumer {
 
   #assign({ topic, partition }: TopicPartition, start: PartitionState["start"]): void {
     // Here a number is an offset, not a timestamp, so it needs no lookup.
-    const position = typeof start === "number" ? start : undefined;
+    const offset = typeof start === "number" ? start : undefined;
+    const position = start === "committed" ? undefined : (this.#options.starts?.get(`${topic}-${partition}`) ?? offset);
     this.#partitions.set(`${topic}-${partition}`, {
       topic,
       partition,
@@ -399,6 +461,9 @@ export class Consumer {
       failingSinceMs: undefined,
       fetching: false,
       buffered: [],
+      fetchedTo: -1,
+      unconsumed: undefined,
+      marked: undefined,
     });
   }
 
@@ -472,6 +537,7 @@ export class Consumer {
     for (const [index, { code, offset }] of ends.entries()) {
       const { state } = must(places[index], "partition state");
       if (code === ErrorCode.NONE) [state.position, state.leaderEpoch] = [offset, -1];
+      this.#markPosition(state);
     }
     const failed = ends.find(({ code }) => code !== ErrorCode.NONE);
     if (failed !== undefined)
@@ -486,6 +552,7 @@ export class Consumer {
     const perLeader = new Map<number, PartitionState[]>();
     const full = new Set<number>();
     for (const state of this.#partitions.values()) {
+      if (state.fetchedTo >= this.#endOf(state)) continue;
       const leader = this.#client.partition(state)?.leader ?? -1;
       if (state.buffered.length > 0) full.add(leader);
       else if (state.position !== undefined && !state.fetching && !state.leaderStale) {
@@ -532,6 +599,7 @@ export class Consumer {
       if (response.errorCode !== ErrorCode.NONE)
         throw brokerError(`failed to fetch from broker ${leader}`, response.errorCode);
       const results = readFetch(query, response);
+      const isEmpty = results.every((result) => result?.bytes.length === 0);
       for (const [index, { state, position }] of requested.entries()) {
         const result = results[index];
         // Skip partitions that were revoked or repositioned during the fetch.
@@ -540,7 +608,7 @@ export class Consumer {
           this.#partitions.get(`${state.topic}-${state.partition}`) === state &&
           state.position === position
         )
-          this.#receive(state, position, result);
+          this.#receive(state, position, result, isEmpty);
       }
     } catch (error) {
       this.#markLeadersStale(states);
@@ -550,7 +618,7 @@ export class Consumer {
     }
   }
 
-  #receive(state: PartitionState, position: Long, result: FetchedPartition): void {
+  #receive(state: PartitionState, position: Long, result: FetchedPartition, isResponseEmpty: boolean): void {
     const name = `${state.topic}-${state.partition}`;
     const { errorCode: code, divergingEpoch } = result;
     if (code === ErrorCode.OFFSET_OUT_OF_RANGE) {
@@ -577,14 +645,30 @@ export class Consumer {
         divergingEpoch.epoch,
       ];
     } else {
-      const { records, next, leaderEpoch, problem } = (this.#options.read ?? readFetched)(result);
-      state.failingSinceMs = undefined;
+      this.#buffer(state, result, isResponseEmpty);
+    }
+  }
+
+  #buffer(state: PartitionState, result: FetchedPartition, isResponseEmpty: boolean): void {
+    const { read = readFetched, readCommitted } = this.#options;
+    const { records, next, leaderEpoch, problem } = read(result);
+    if (problem !== undefined && records.length === 0)
+      throw new OperationalError("CORRUPT_MESSAGE", `${state.topic}-${state.partition}: ${problem}`);
+    const end = this.#endOf(state);
+    if (next <= end) {
+      state.buffered = records;
       state.position = next;
       state.leaderEpoch = leaderEpoch ?? state.leaderEpoch;
-      state.buffered = records;
-      if (problem !== undefined && records.length === 0)
-        throw new OperationalError("CORRUPT_MESSAGE", `${name}: ${problem}`);
+    } else {
+      state.buffered = records.filter(({ offset }) => offset < end);
+      state.position = Math.max(result.from, end);
+      state.leaderEpoch = -1;
     }
+    // Compaction can remove a log's last records. An empty response shows that, since a first batch always fits.
+    const logEnd = readCommitted ? result.lastStableOffset : result.highWatermark;
+    state.fetchedTo = isResponseEmpty ? Math.max(next, logEnd) : next;
+    state.failingSinceMs = undefined;
+    this.#markPosition(state);
   }
 
   /** Takes one partition's buffered records and moves that partition to the back of the queue. */
@@ -593,6 +677,7 @@ export class Consumer {
       if (state.buffered.length === 0) continue;
       const { buffered } = state;
       state.buffered = [];
+      state.unconsumed = buffered.at(-1)?.offset;
       this.#partitions.delete(name);
       this.#partitions.set(name, state);
       return buffered;

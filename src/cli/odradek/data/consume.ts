@@ -1,4 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
+import { parseFilters } from "../../../admin/record-filter.ts";
 import type { ConsumedRecord, ConsumerSource } from "../../../kafka/client/consumer.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { printable } from "../../../lib/text/printable.ts";
@@ -8,11 +9,15 @@ import { securityOf } from "../../connection/client-security.ts";
 import { addRegistryAddressOptions, registryOf, type RegistryOptions } from "../../connection/registry-address.ts";
 import { recordDecoder } from "../../records/schema-records.ts";
 import { consume } from "../../records/consume.ts";
+import type { Selection } from "../../records/offset-ranges.ts";
+import { jsonLine, jsonPart } from "../../records/record-json.ts";
+import { RecordSearch } from "../../records/record-search.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat } from "../../print/records.ts";
 import { interruptExitCode, type ToolIo, type ToolRun } from "../../io/tool-io.ts";
 import { addBootstrapOptions } from "../bootstrap-options.ts";
 import { ExitCode } from "../../io/command-io.ts";
-import { milliseconds } from "./produce.ts";
+import { duration, timeOrAgo } from "../../options/quantities.ts";
+import { collect, positive } from "../cluster-command.ts";
 
 export interface ConsumeOptions extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa"> {
   readonly raw?: boolean;
@@ -20,6 +25,12 @@ export interface ConsumeOptions extends BootstrapOptions, Pick<RegistryOptions, 
   readonly fromBeginning?: boolean;
   readonly partition?: number;
   readonly offset?: number;
+  readonly last?: number;
+  readonly follow?: boolean;
+  readonly since?: number;
+  readonly until?: number;
+  readonly toEnd?: boolean;
+  readonly filter?: readonly string[];
   readonly isolation?: "read_uncommitted" | "read_committed";
   readonly max?: number;
   readonly timeout?: number;
@@ -33,12 +44,16 @@ export type Field = (typeof FIELDS)[number];
 
 /**
  * Prints records as they arrive. Without a group it reads all partitions and leaves no state in the cluster. Exits with
- * 1 only on failure: reaching --timeout is a normal end.
+ * 1 only on failure: reaching --timeout is a normal end if there was nothing more to read.
  */
 export async function consumeCommand(topics: readonly string[], options: ConsumeOptions, io: ToolIo): Promise<number> {
+  const selection = selectionOf(topics, options);
   const registry = options.raw === true ? undefined : await registryOf(options, io.host.disk);
   const decoder = registry && recordDecoder(registry, io.host);
-  const { ended, count } = await consume(
+  const search = searchOf(options, decoder);
+  const { stopsAtEnd, since, last } = selection;
+  const hasRange = stopsAtEnd || (since ?? last) !== undefined;
+  const { ended, count, hasCommitFailed } = await consume(
     {
       bootstrap: await bootstrapOf(options),
       security: await securityOf(options, io),
@@ -46,30 +61,56 @@ export async function consumeCommand(topics: readonly string[], options: Consume
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       consumer: {
         source: sourceOf(topics, options),
-        reset: options.fromBeginning === true ? "earliest" : "latest",
+        reset: options.fromBeginning === true || hasRange ? "earliest" : "latest",
         readCommitted: options.isolation === "read_committed",
         fetchBytesMin: 1,
         fetchBytesMax: 52_428_800,
-        fetchWaitMs: 500,
+        fetchWaitMs: stopsAtEnd ? 10 : 500,
         partitionBytesMax: 1_048_576,
         metadataMaxAgeMs: 60_000,
       },
       recordsMax: options.max ?? Infinity,
-      idleMs: options.timeout,
+      idleMs: options.timeout ?? (stopsAtEnd ? REQUEST_TIMEOUT_MS : undefined),
+      selection,
+      matches: search && ((record) => search.matches(record)),
       prepare: decoder && ((records) => decoder.decode(records)),
       format: options.json === true ? (record) => jsonLine(record, decoder) : formatter(options, decoder),
       skipErrors: false,
     },
     io,
   );
+  if (search?.problem !== undefined) io.err(`some records were not searched: ${search.problem}`);
   if (ended === "interrupt") {
     io.err(`${count} ${count === 1 ? "record" : "records"}`);
     return interruptExitCode(io.interrupt);
   }
-  return ended === "failure" ? ExitCode.failed : ExitCode.ok;
+  const isIncomplete = ended === "failure" || search?.problem !== undefined;
+  return isIncomplete || hasCommitFailed ? ExitCode.failed : ExitCode.ok;
 }
 
 const REQUEST_TIMEOUT_MS = 30_000;
+
+function selectionOf(topics: readonly string[], options: ConsumeOptions): Selection {
+  const { group, partition, offset, since, until, last, toEnd = false, follow = false } = options;
+  if (group !== undefined && (since ?? last) !== undefined)
+    throw new UsageError(
+      "--last and --since can't be used with --group, which starts at its committed offsets. Move those with odradek groups reset",
+    );
+  const isEmpty = (since ?? -Infinity) >= (until ?? Infinity);
+  if (isEmpty) throw new UsageError("--since must be earlier than --until");
+  const hasEnd = toEnd || (until ?? last) !== undefined;
+  return { topics, partition, offset, since, until, last, stopsAtEnd: hasEnd && !follow };
+}
+
+function searchOf(
+  { filter = [], since, raw = false, group }: ConsumeOptions,
+  decoder: RecordDecoder | undefined,
+): RecordSearch | undefined {
+  if (filter.length === 0 && since === undefined) return undefined;
+  // A group that went on would commit a record that might match.
+  const onUndecoded = group === undefined ? "report" : "stop";
+  return new RecordSearch({ filters: parseFilters(filter), since, decoder, onUndecoded: raw ? "ignore" : onUndecoded });
+}
 
 function sourceOf(
   topics: readonly string[],
@@ -116,43 +157,19 @@ function formatter(
   return (record) => formatRecord(record, format);
 }
 
-/** Returns valid UTF-8 as a string, and other bytes as `{ base64 }`. */
-function jsonBytes(bytes: Buffer | null): string | null | { readonly base64: string } {
-  if (bytes === null) return null;
-  const text = bytes.toString("utf8");
-  return Buffer.from(text).equals(bytes) ? text : { base64: bytes.toString("base64") };
-}
-
-/** The JSON text of a key or value. Decoded JSON is put in as it is, so that its numbers keep their digits. */
-function jsonPart(bytes: Buffer | null, decoder: RecordDecoder | undefined): string {
-  const decoded = decoder?.get(bytes);
-  if (decoded === undefined) return JSON.stringify(jsonBytes(bytes));
-  const { schemaId } = decoded;
-  if ("json" in decoded) return `{"schemaId":${schemaId},"json":${printable(decoded.json)}}`;
-  const named = typeof schemaId === "string" ? { schemaGuid: schemaId } : { schemaId };
-  return printable(JSON.stringify({ base64: bytes?.toString("base64"), ...named, error: decoded.problem }));
-}
-
-function jsonLine(
-  { topic, partition, offset, timestamp, timestampType, key, value, headers }: ConsumedRecord,
-  decoder: RecordDecoder | undefined,
-): Buffer {
-  const place = JSON.stringify({ topic, partition, offset });
-  const content = [
-    `"timestampType":${JSON.stringify(timestampType)}`,
-    `"key":${jsonPart(key, decoder)}`,
-    `"value":${jsonPart(value, decoder)}`,
-    `"headers":${JSON.stringify(headers.map((header) => ({ key: header.key, value: jsonBytes(header.value) })))}`,
-  ].join(",");
-  // JSON.stringify cannot write a timestamp that is a bigint.
-  return Buffer.from(`${place.slice(0, -1)},"timestamp":${timestamp < 0 ? null : timestamp},${content}}\n`);
-}
-
 export function wholeNumber(text: string): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value))
     throw new InvalidArgumentError("expected a non-negative integer.");
   return value;
+}
+
+/** Other tools have one option for all starts and ends. */
+function startOffset(text: string): number {
+  if (/^\d+$/.test(text)) return wholeNumber(text);
+  throw new InvalidArgumentError(
+    "expected a non-negative integer. See also --from-beginning, --last, --since, --until and --to-end.",
+  );
 }
 
 function fields(text: string): Field[] {
@@ -163,24 +180,53 @@ function fields(text: string): Field[] {
   });
 }
 
+const FILTER_HELP = `
+Filters:
+  key=alice                 the whole key; also value=TEXT and header.NAME=TEXT
+  'value~timeout'           contains this text; != and !~ are the opposites
+  value.user.name=Ann       a field of a JSON, Avro or Protobuf value or key
+  'value.items[0].qty>=10'  compares numbers; also <, <= and >
+  value=null                null or missing`;
+
 /** `run` provides the command's streams and exits the process with its exit code. */
 export function addConsume(program: Command, directory: string, run: (command: ToolRun) => Promise<void>): void {
-  const command = program.command("consume <topics...>").description("print records as they arrive; Ctrl-C stops it");
+  const command = program
+    .command("consume <topics...>")
+    .description("print new records until Ctrl-C, or the last ones, or a range");
   addRegistryAddressOptions(addBootstrapOptions(command, directory))
     .option("--raw", "do not decode records with the schema registry")
-    .option("--group <id>", "join this consumer group and commit the offsets of printed records")
+    .option("-g, --group <id>", "join this consumer group, and commit what was printed or filtered out")
     .option("--from-beginning", "start at the earliest offset, unless the group has a committed one")
-    .option("--partition <n>", "read only this partition", wholeNumber)
-    .option("--offset <n>", "start at this offset (requires --partition)", wholeNumber)
+    .option("-p, --partition <n>", "read only this partition", wholeNumber)
+    .option("-o, --offset <n>", "start at this offset (requires --partition)", startOffset)
+    .addOption(
+      new Option("--last <n>", "print the newest n records of all partitions together, and exit")
+        .argParser(positive)
+        .conflicts(["fromBeginning", "offset"]),
+    )
+    .addOption(new Option("--follow", "after --last, keep printing new records").conflicts(["toEnd", "until"]))
+    .addOption(
+      new Option("--since <time>", "start this long ago (10m), or at this time (2026-11-22T14:05Z)")
+        .argParser(timeOrAgo)
+        .conflicts(["fromBeginning", "offset"]),
+    )
+    .option("-e, --to-end", "exit at the current end; without another start, read from the beginning")
+    .option("--until <time>", "like --to-end, but stop before this time", timeOrAgo)
+    .option("--filter <condition>", "print only records that match (see below); repeat it to require several", collect)
     .addOption(
       new Option("--isolation <level>", "read_committed skips aborted records and waits for open transactions")
         .choices(["read_uncommitted", "read_committed"])
         .default("read_uncommitted"),
     )
-    .option("--max <n>", "exit after this many records", wholeNumber)
-    .option("--timeout <ms>", "exit if no record arrives for this long", milliseconds)
+    .option("-n, --max <n>", "exit after printing this many records", wholeNumber)
+    .option(
+      "--timeout <duration>",
+      "exit if no record arrives for this long; fail if the topic cannot be read",
+      duration,
+    )
     .option("--print <fields>", `comma-separated fields to print: ${FIELDS.join(",")}`, fields, ["value"] as Field[])
     .option("--separator <text>", "separator between printed fields", "\t")
-    .option("--json", "print one JSON object per record")
+    .option("--json", "print one JSON object per record, which produce --json can read")
+    .addHelpText("after", FILTER_HELP)
     .action((topics: string[], options: ConsumeOptions) => run((io) => consumeCommand(topics, options, io)));
 }

@@ -1,18 +1,26 @@
-import { InvalidArgumentError, Option, type Command } from "commander";
+import { Option, type Command } from "commander";
 import { UsageError } from "../../../lib/error.ts";
 import { bootstrapOf, type BootstrapOptions } from "../../connection/bootstrap.ts";
-import { securityOf } from "../../connection/client-security.ts";
+import { readCommandConfig, securityOf } from "../../connection/client-security.ts";
 import { addRegistryAddressOptions, requireRegistry, type RegistryOptions } from "../../connection/registry-address.ts";
 import { lineEncoder, type Subjects } from "../../records/schema-records.ts";
-import { positive } from "../cluster-command.ts";
+import { duration } from "../../options/quantities.ts";
+import { collect, positive } from "../cluster-command.ts";
+import { wholeNumber } from "./consume.ts";
 import { CODECS, produce, type ProduceRequest } from "../../records/produce.ts";
-import { DEFAULT_LINE_RULES, type LineRules } from "../../records/record-line.ts";
+import { parseJsonLine } from "../../records/record-json.ts";
+import { DEFAULT_LINE_RULES, parseLine, type LineRecord, type LineRules } from "../../records/record-line.ts";
 import { interruptExitCode, type ToolIo, type ToolRun } from "../../io/tool-io.ts";
 import { addBootstrapOptions } from "../bootstrap-options.ts";
 import { ExitCode } from "../../io/command-io.ts";
 
 export interface ProduceOptions extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa">, Subjects {
   readonly timeout: number;
+  readonly json?: boolean;
+  readonly partition?: number;
+  readonly repartition?: boolean;
+  readonly key?: string;
+  readonly header?: readonly string[];
   readonly keySeparator?: string;
   readonly headers?: boolean;
   readonly null?: string;
@@ -31,14 +39,18 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
   const rules = lineRules(options);
   const acks = ACKS[options.acks] ?? -1;
   const transaction = transactionOf(options);
+  const parse = parserOf(rules, options);
+  const encode = await encoderOf(topic, options, io);
   const { ended, failed } = await produce(
     {
       bootstrap: await bootstrapOf(options),
-      security: await securityOf(options, io),
+      security: await securityOf(options, io, [SIZE_KEY]),
       clientId: "odradek-produce",
       topic,
       rules,
-      encode: await encoderOf(topic, options, io),
+      parse,
+      encode,
+      isText: options.json === true || encode !== undefined,
       sync,
       transaction,
       producer: {
@@ -47,7 +59,7 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
         lingerMs: sync || io.interactive ? 0 : LINGER_MS,
         batchBytes: 131_072,
         bufferBytes: 33_554_432,
-        recordBytesMax: 1_048_576,
+        recordBytesMax: await recordBytesMaxOf(options, io),
         retries: Infinity,
         giveUpAfterMs: timeout,
         retryBackoffMs: RETRY_MS,
@@ -63,12 +75,42 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
   return ended === "failure" || failed > 0 ? ExitCode.failed : ExitCode.ok;
 }
 
+/** Unless the client's file has a limit, the topic decides. With --acks 0, nobody would learn of its refusal. */
+async function recordBytesMaxOf({ commandConfig = "", acks }: ProduceOptions, { host }: ToolIo): Promise<number> {
+  const config = commandConfig === "" ? undefined : await readCommandConfig(host, commandConfig);
+  return config?.number(SIZE_KEY) ?? (acks === "0" ? UNACKNOWLEDGED_BYTES_MAX : RECORD_BYTES_MAX);
+}
+
+function parserOf(rules: LineRules, options: ProduceOptions): (line: Buffer, number: number) => LineRecord {
+  const { json = false, repartition = false, partition, key, header = [] } = options;
+  if (repartition && !json) throw new UsageError("--repartition requires --json");
+  const encoded = { key: options.keySubject !== undefined, value: options.subject !== undefined };
+  const fixedKey = key === undefined ? undefined : Buffer.from(key);
+  const addedHeaders = header.map(parseHeader);
+  return (line, number) => {
+    const record = json ? parseJsonLine(line, number, encoded) : parseLine(line, number, rules);
+    return {
+      ...record,
+      key: fixedKey ?? record.key,
+      headers: [...record.headers, ...addedHeaders],
+      partition: repartition ? undefined : (partition ?? record.partition),
+    };
+  };
+}
+
+function parseHeader(text: string): LineRecord["headers"][number] {
+  const at = text.search(/[:=]/);
+  if (at < 1) throw new UsageError(`--header ${text}: expected NAME:VALUE or NAME=VALUE`);
+  return { key: text.slice(0, at), value: Buffer.from(text.slice(at + 1)) };
+}
+
 async function encoderOf(topic: string, options: ProduceOptions, { host }: ToolIo): Promise<ProduceRequest["encode"]> {
-  const { subject, keySubject, schemaVersion, message, keySeparator } = options;
+  const { subject, keySubject, schemaVersion, message, keySeparator, key, json } = options;
   if (subject === undefined && (schemaVersion ?? message) !== undefined)
     throw new UsageError("--schema-version and --message require --subject");
-  if (keySubject !== undefined && keySeparator === undefined)
-    throw new UsageError("--key-subject requires --key-separator");
+  const hasKeys = [keySeparator, key, json].some((option) => option !== undefined);
+  if (keySubject !== undefined && !hasKeys)
+    throw new UsageError("--key-subject requires --key-separator, --key or --json");
   if ((subject ?? keySubject) === undefined) return undefined;
   return lineEncoder(await requireRegistry(options, host.disk), topic, options);
 }
@@ -105,6 +147,10 @@ export function lineRules({
   return { ...DEFAULT_LINE_RULES, ...(keySeparator !== undefined && { key: true, keySeparator }), headers, nullMarker };
 }
 
+const SIZE_KEY = "max.request.size";
+/** Just below the default of socket.request.max.bytes, above which a broker closes the connection without an error. */
+const RECORD_BYTES_MAX = 104_000_000;
+const UNACKNOWLEDGED_BYTES_MAX = 1_048_576;
 const LINGER_MS = 20;
 const RETRY_MS = 250;
 const TRANSACTION_TIMEOUT_MS = 60_000;
@@ -112,26 +158,29 @@ const TRANSACTION_TIMEOUT_MS = 60_000;
 const TRANSACTION_TIMEOUT_MS_MAX = 0x7fff_ffff;
 const ID_BYTES_MAX = 0x7fff;
 
-export function milliseconds(text: string): number {
-  const value = Number(text);
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < 1)
-    throw new InvalidArgumentError("expected a positive integer number of milliseconds.");
-  return value;
-}
-
 /** `run` provides the command's streams and exits the process with its exit code. */
 export function addProduce(program: Command, directory: string, run: (command: ToolRun) => Promise<void>): void {
   const command = program.command("produce <topic>").description("send each line of standard input as a record");
   addRegistryAddressOptions(addBootstrapOptions(command, directory))
+    .option("-p, --partition <n>", "write to this partition (default: chosen by the key)", wholeNumber)
+    .addOption(new Option("-k, --key <text>", "the key of every record").conflicts("keySeparator"))
+    .option("-H, --header <name:value>", "add this header to every record; repeatable", collect)
+    .addOption(
+      new Option(
+        "--json",
+        "each line is a record from consume --json --raw; keeps its partition and timestamp",
+      ).conflicts(["keySeparator", "headers", "null"]),
+    )
+    .addOption(new Option("--repartition", "with --json, choose partitions by the key instead").conflicts("partition"))
     .option("--subject <subject>", "each value is JSON, to be encoded with this subject's schema")
     .option("--schema-version <n>", "the version of --subject (default: the latest)", positive)
     .option("--message <name>", "the Protobuf message of --subject (default: the first)")
     .option("--key-subject <subject>", "each key is JSON, to be encoded with this subject's latest schema")
-    .option("--timeout <ms>", "how long to wait for the cluster", milliseconds, 30_000)
+    .option("--timeout <duration>", "how long to wait for the cluster", duration, 30_000)
     .option("--key-separator <text>", "split each line into key and value at the first occurrence of this text")
     .option("--headers", "each line starts with headers (a:1,b:2) followed by a tab")
-    .option("--null <text>", "text that represents a null key, value or header value, or no headers")
-    .addOption(new Option("--compression <codec>", "compression codec").choices([...CODECS.keys()]).default("none"))
+    .option("--null <text>", "text that represents a null key, value (a tombstone) or header value, or no headers")
+    .addOption(new Option("-z, --compression <codec>", "compression codec").choices([...CODECS.keys()]).default("none"))
     .addOption(
       new Option("--acks <acks>", "acknowledgements required for each record")
         .choices(Object.keys(ACKS))
@@ -140,9 +189,9 @@ export function addProduce(program: Command, directory: string, run: (command: T
     .option("--sync", "send one record at a time and stop at the first failure")
     .option("--transactional-id <id>", "send all input in one transaction, which an error or a signal aborts")
     .option(
-      "--transaction-timeout <ms>",
+      "--transaction-timeout <duration>",
       `how long the transaction may stay open (default: ${TRANSACTION_TIMEOUT_MS})`,
-      milliseconds,
+      duration,
     )
     .action((topic: string, options: ProduceOptions) => run((io) => produceCommand(topic, options, io)));
 }

@@ -1,7 +1,7 @@
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { useEffect, useState, type ReactNode } from "react";
 import type { Payload, RecordView } from "../../../views/record-formats.ts";
-import type { OffsetRange, PartitionProblem } from "../../../views/record-scan.ts";
+import type { OffsetRange, PartitionProblem } from "../../../../admin/record-scan.ts";
 import type { RecordFilter } from "../../../views/records.ts";
 import {
   Badge,

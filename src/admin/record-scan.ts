@@ -1,7 +1,8 @@
-import { fetchOnce, type FetchResult } from "../../kafka/client/fetch-once.ts";
-import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
-import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { must } from "../../lib/assert.ts";
+import { fetchOnce, type FetchResult } from "../kafka/client/fetch-once.ts";
+import type { ConsumedRecord } from "../kafka/client/fetched-batches.ts";
+import type { KafkaClient } from "../kafka/client/kafka-client.ts";
+import { must } from "../lib/assert.ts";
+import { OperationalError, relayed } from "../lib/error.ts";
 
 /** Reads ranges of a topic's partitions, forwards or backwards, and merges their records by timestamp. */
 
@@ -12,19 +13,30 @@ export interface OffsetRange {
   readonly to: number;
 }
 
+export interface TopicRange extends OffsetRange {
+  readonly topic: string;
+}
+
 export interface PartitionProblem {
   readonly partition: number;
   readonly problem: string;
 }
 
-export interface ScanOptions {
-  readonly topic: string;
+interface ReadOptions {
   readonly backward: boolean;
   readonly readCommitted: boolean;
   /** Runs before `matches` sees these records. */
   readonly prepare?: ((records: readonly ConsumedRecord[]) => Promise<void>) | undefined;
   readonly matches: (record: ConsumedRecord) => boolean;
   readonly recordsMax: number;
+}
+
+export interface MergeOptions extends ReadOptions {
+  readonly retryTimeoutMs: number;
+}
+
+export interface ScanOptions extends ReadOptions {
+  readonly topic: string;
   /** A scan stops after the round of fetches in which it passes one of these, once it has made progress. */
   readonly bytesMax: number;
   readonly durationMsMax: number;
@@ -54,11 +66,11 @@ export async function scanRanges(
   ranges: readonly OffsetRange[],
   options: ScanOptions,
 ): Promise<Scan> {
-  const { topic, readCommitted, recordsMax, bytesMax, durationMsMax } = options;
+  const { topic, recordsMax, bytesMax, durationMsMax } = options;
   const { clock } = client.host;
   const untilMs = clock.monotonicMs() + durationMsMax;
   const wanted = ranges.filter(({ from, to }) => from < to);
-  const lanes = wanted.map((range) => new Lane(range, wanted.length, options));
+  const lanes = wanted.map((range) => new Lane({ ...range, topic }, wanted.length, options));
   const records: ConsumedRecord[] = [];
   let bytes = 0;
   for (;;) {
@@ -66,22 +78,66 @@ export async function scanRanges(
     merge(lanes, records, recordsMax, spent);
     const hungry = lanes.filter((lane) => lane.hungry);
     if (spent || records.length >= recordsMax || hungry.length === 0) break;
-    const results = await fetchOnce(
-      client,
-      hungry.map((lane) => ({ topic, partition: lane.partition, offset: lane.fetchOffset, bytesMax: lane.bytesMax })),
-      { readCommitted, responseBytesMax: RESPONSE_BYTES_MAX },
-    );
-    for (const [index, result] of results.entries()) {
-      await options.prepare?.(result.records);
-      must(hungry[index], "lane").receive(result);
-      bytes += Math.max(result.bytes, decodedBytes(result.records));
-    }
+    bytes += await feed(client, hungry, options);
   }
   return {
     records,
     rest: lanes.map((lane) => lane.rest()).filter(({ from, to }) => from < to),
     problems: lanes.flatMap(({ partition, problem }) => (problem === undefined ? [] : [{ partition, problem }])),
   };
+}
+
+/** Like `scanRanges`, but yields the records after each round of fetches, and rejects if a partition stays unreadable. */
+export async function* mergedRecords(
+  client: KafkaClient,
+  ranges: readonly TopicRange[],
+  options: MergeOptions,
+): AsyncGenerator<readonly ConsumedRecord[], void> {
+  const wanted = ranges.filter(({ from, to }) => from < to);
+  const lanes = wanted.map((range) => new Lane(range, wanted.length, options));
+  for (let left = options.recordsMax; left > 0;) {
+    if (!lanes.some((lane) => lane.hungry)) return;
+    await feedWithRetries(client, lanes, options);
+    const records: ConsumedRecord[] = [];
+    merge(lanes, records, left, false);
+    left -= records.length;
+    yield records;
+  }
+}
+
+async function feedWithRetries(client: KafkaClient, lanes: readonly Lane[], options: MergeOptions): Promise<void> {
+  await client.retry({ again: () => false, retryTimeoutMs: options.retryTimeoutMs }, async () => {
+    const retried = lanes.filter(({ problem }) => problem !== undefined);
+    if (retried.length > 0) await client.metadata([...new Set(retried.map(({ topic }) => topic))]);
+    for (const lane of retried) lane.problem = undefined;
+    const hungry = lanes.filter((lane) => lane.hungry);
+    await feed(client, hungry, options);
+    const failed = hungry.find(({ problem }) => problem !== undefined);
+    if (failed === undefined) return;
+    const { topic, partition, problem } = failed;
+    const code = problem === "TOPIC_AUTHORIZATION_FAILED" ? relayed(problem) : "BROKER_NOT_AVAILABLE";
+    throw new OperationalError(code, `cannot read ${topic}-${partition}: ${problem}`);
+  });
+}
+
+/** Fetches once for each lane, and returns the number of bytes read. */
+async function feed(
+  client: KafkaClient,
+  lanes: readonly Lane[],
+  { readCommitted, prepare }: ReadOptions,
+): Promise<number> {
+  const results = await fetchOnce(
+    client,
+    lanes.map(({ topic, partition, fetchOffset, bytesMax }) => ({ topic, partition, offset: fetchOffset, bytesMax })),
+    { readCommitted, responseBytesMax: RESPONSE_BYTES_MAX },
+  );
+  let bytes = 0;
+  for (const [index, result] of results.entries()) {
+    await prepare?.(result.records);
+    must(lanes[index], "lane").receive(result);
+    bytes += Math.max(result.bytes, decodedBytes(result.records));
+  }
+  return bytes;
 }
 
 function decodedBytes(records: readonly ConsumedRecord[]): number {
@@ -101,11 +157,12 @@ function merge(lanes: readonly Lane[], records: ConsumedRecord[], recordsMax: nu
 
 /** One partition's part of a scan. */
 class Lane {
+  readonly topic: string;
   readonly partition: number;
   bytesMax: number;
   problem: string | undefined;
   advanced = false;
-  readonly #options: ScanOptions;
+  readonly #options: ReadOptions;
   /** The range that has not been read. */
   #from: number;
   #to: number;
@@ -116,7 +173,8 @@ class Lane {
   /** Kafka only reads forwards, so a backward scan fetches windows of this many offsets. */
   #window: number;
 
-  constructor({ partition, from, to }: OffsetRange, laneCount: number, options: ScanOptions) {
+  constructor({ topic, partition, from, to }: TopicRange, laneCount: number, options: ReadOptions) {
+    this.topic = topic;
     this.partition = partition;
     this.#from = from;
     this.#to = to;
@@ -170,6 +228,8 @@ class Lane {
       const covered = reached >= this.#to;
       this.#window = covered ? Math.max(this.#window, fits) : fits;
       if (!covered) return;
+      // Compaction can leave a gap of any length at the end.
+      if (exhausted) this.#window *= 2;
     }
     const read = records.filter((record) => record.offset < this.#to);
     if (!backward) read.reverse();

@@ -1,0 +1,114 @@
+import { isUtf8 } from "node:buffer";
+import type { ConsumedRecord } from "../../kafka/client/consumer.ts";
+import { toLong, type Long } from "../../lib/bytes/long.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { printable } from "../../lib/text/printable.ts";
+import { digitsOf, excerpt, isObject, parseJson, printJson, type Json } from "../../schemas/exact-json.ts";
+import type { RecordDecoder } from "../../schemas/record-decoder.ts";
+import type { LineRecord } from "./record-line.ts";
+
+/** A record as one line of JSON, which `consume --json` prints and `produce --json` reads. */
+
+/** Returns valid UTF-8 as a string, and other bytes as `{ base64 }`. */
+function jsonBytes(bytes: Buffer | null): string | null | { readonly base64: string } {
+  if (bytes === null) return null;
+  const text = bytes.toString("utf8");
+  return Buffer.from(text).equals(bytes) ? text : { base64: bytes.toString("base64") };
+}
+
+/** The JSON text of a key or value. Decoded JSON is put in as it is, so that its numbers keep their digits. */
+export function jsonPart(bytes: Buffer | null, decoder: RecordDecoder | undefined): string {
+  const decoded = decoder?.get(bytes);
+  if (decoded === undefined) return JSON.stringify(jsonBytes(bytes));
+  const { schemaId } = decoded;
+  if ("json" in decoded) return `{"schemaId":${schemaId},"json":${printable(decoded.json)}}`;
+  const named = typeof schemaId === "string" ? { schemaGuid: schemaId } : { schemaId };
+  return printable(JSON.stringify({ base64: bytes?.toString("base64"), ...named, error: decoded.problem }));
+}
+
+export function jsonLine(
+  { topic, partition, offset, timestamp, timestampType, key, value, headers }: ConsumedRecord,
+  decoder: RecordDecoder | undefined,
+): Buffer {
+  const place = JSON.stringify({ topic, partition, offset });
+  const content = [
+    `"timestampType":${JSON.stringify(timestampType)}`,
+    `"key":${jsonPart(key, decoder)}`,
+    `"value":${jsonPart(value, decoder)}`,
+    `"headers":${JSON.stringify(headers.map((header) => ({ key: header.key, value: jsonBytes(header.value) })))}`,
+  ].join(",");
+  // JSON.stringify cannot write a timestamp that is a bigint.
+  return Buffer.from(`${place.slice(0, -1)},"timestamp":${timestamp < 0 ? null : timestamp},${content}}\n`);
+}
+
+const READ_FIELDS = ["key", "value", "headers", "timestamp", "partition"];
+const KNOWN_FIELDS = new Set([...READ_FIELDS, "topic", "offset", "timestampType"]);
+const NO_TIMESTAMP = -1;
+
+type Fail = (problem: string) => OperationalError;
+
+/** Parses line `number`, or throws ERR_LINE. A decoded key or value is accepted only if it will be `encoded` again. */
+export function parseJsonLine(
+  line: Buffer,
+  number: number,
+  encoded: { readonly key: boolean; readonly value: boolean },
+): LineRecord {
+  const fail: Fail = (problem) => new OperationalError("ERR_LINE", `line ${number}: ${problem}`);
+  if (!isUtf8(line)) throw fail("the text is not UTF-8. Convert it with iconv -t UTF-8");
+  const fields = parseJson(line.toString(), (place, problem) => fail(`${place}: ${problem}`));
+  if (!isObject(fields) || !("value" in fields))
+    throw fail('expected a record such as {"key":"k","value":"v"}. To send each line as a value, leave out --json');
+  const unknown = Object.keys(fields).find((name) => !KNOWN_FIELDS.has(name));
+  if (unknown !== undefined) throw fail(`unknown field ${excerpt(unknown)}: expected ${READ_FIELDS.join(", ")}`);
+
+  const partOf = (name: "key" | "value"): Buffer | null => {
+    const part = fields[name] ?? null;
+    const decoded = isObject(part) ? part["json"] : undefined;
+    if (decoded === undefined) return bytesOf(part, `the ${name}`, fail);
+    if (encoded[name]) return Buffer.from(printJson(decoded));
+    const option = name === "key" ? "--key-subject" : "--subject";
+    throw fail(`the ${name} was decoded. Add --raw to consume to copy its bytes, or ${option} here to encode it again`);
+  };
+  const { headers, timestamp, partition } = fields;
+  return {
+    key: partOf("key"),
+    value: partOf("value"),
+    headers: headersOf(headers ?? [], fail),
+    ...(partition !== undefined && { partition: Number(longOf(partition, "the partition", fail)) }),
+    ...(timestamp !== undefined && {
+      timestamp: timestamp === null ? NO_TIMESTAMP : longOf(timestamp, "the timestamp", fail),
+    }),
+  };
+}
+
+function bytesOf(part: Json, what: string, fail: Fail): Buffer | null {
+  if (part === null) return null;
+  if (typeof part === "string") return Buffer.from(part);
+  const base64 = isObject(part) ? part["base64"] : undefined;
+  if (typeof base64 !== "string")
+    throw fail(`${what} must be a string, null or {"base64":"..."}, not ${excerpt(part)}`);
+  const bytes = Buffer.from(base64, "base64");
+  // Node skips the characters that it does not understand.
+  if (bytes.toString("base64") !== base64) throw fail(`${what} has invalid base64: ${excerpt(base64)}`);
+  return bytes;
+}
+
+function headersOf(headers: Json, fail: Fail): LineRecord["headers"] {
+  const expected = 'the headers must be a list such as [{"key":"k","value":"v"}]';
+  if (!Array.isArray(headers)) throw fail(expected);
+  return headers.map((header) => {
+    if (!isObject(header)) throw fail(expected);
+    // The console's download says "name".
+    const { name, key = name, value } = header;
+    if (typeof key !== "string" || value === undefined) throw fail(expected);
+    return { key, value: bytesOf(value, `the header ${excerpt(key)}`, fail) };
+  });
+}
+
+/** The console's download has a string for a number above 2^53. */
+function longOf(value: Json, what: string, fail: Fail): Long {
+  const digits = typeof value === "string" ? value : (digitsOf(value) ?? "");
+  const isLong = /^\d{1,19}$/.test(digits) && BigInt(digits) < 2n ** 63n;
+  if (!isLong) throw fail(`${what} must be a non-negative 64-bit integer, not ${excerpt(value)}`);
+  return toLong(BigInt(digits));
+}

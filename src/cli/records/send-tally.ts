@@ -1,0 +1,41 @@
+import { errorCode } from "../../lib/error.ts";
+import type { ToolIo } from "../io/tool-io.ts";
+import type { LineRecord } from "./record-line.ts";
+
+/** Counts a producer's records. It prints the first failure of each kind, or every failure for someone who types. */
+export class SendTally {
+  readonly #topic: string;
+  readonly #io: ToolIo;
+  readonly #countByCode = new Map<string, number>();
+  #firstFailedLine = Infinity;
+  sent = 0;
+  failed = 0;
+
+  constructor(topic: string, io: ToolIo) {
+    this.#topic = topic;
+    this.#io = io;
+  }
+
+  fail({ key, value }: LineRecord, line: number, error: Error): void {
+    const code = errorCode(error) ?? error.name;
+    const before = this.#countByCode.get(code) ?? 0;
+    this.#countByCode.set(code, before + 1);
+    this.#firstFailedLine = Math.min(this.#firstFailedLine, line);
+    this.failed++;
+    if (before > 0 && !this.#io.interactive) return;
+    const record = `key: ${sizeOf(key)}, value: ${sizeOf(value)}`;
+    this.#io.err(`Error when sending message to topic ${this.#topic} with ${record} with error: ${error.message}`);
+  }
+
+  summarize(): void {
+    if (this.failed <= 1) return;
+    const causes = [...this.#countByCode].map(([code, count]) => `${count} with ${code}`).join(", ");
+    this.#io.err(
+      `${this.failed} of ${this.sent} records failed, the first on line ${this.#firstFailedLine}: ${causes}`,
+    );
+  }
+}
+
+function sizeOf(bytes: Buffer | null): string {
+  return bytes === null ? "null" : `${bytes.length} bytes`;
+}
