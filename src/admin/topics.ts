@@ -19,6 +19,7 @@ import {
   isUnderReplicated,
   type PartitionReplicas,
 } from "./health/predicates.ts";
+import { brokerError } from "../kafka/client/kafka-client.ts";
 
 /** The logic of the topic commands. Source: core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
 
@@ -130,7 +131,7 @@ export async function createTopic(
     throw new OperationalError("INVALID_PARTITIONS", `the number of partitions must be at least 1, got ${partitions}`);
   const outcome = await admin.createTopic(topic);
   if (ifNotExists && outcome.code === ErrorCode.TOPIC_ALREADY_EXISTS) return false;
-  throwIfFailed(outcome);
+  throwIfFailed({ ...outcome, message: outcome.message ?? brokerError(`topic ${topic.name}`, outcome.code).message });
   return true;
 }
 

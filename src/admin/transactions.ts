@@ -51,9 +51,9 @@ export function listTransactions({ transactions }: Admin, { open = false } = {})
   return transactions.list(open ? { states: OPEN_STATES } : {});
 }
 
-/** Undefined if the id does not exist. Unlike a bare lookup, this never creates __transaction_state. */
+/** Undefined if the id does not exist. It avoids the lookup where it can tell that this would create __transaction_state. */
 export async function describeTransaction(admin: Admin, id: string): Promise<DescribedTransaction | undefined> {
-  if (id === "" || (await statePartitions(admin)).length === 0) return undefined;
+  if (id === "" || (await lacksStateTopic(admin))) return undefined;
   const found = await admin.transactions.describe(id);
   return found === undefined ? undefined : { ...found, partitions: found.partitions.toSorted(comparePartitions) };
 }
@@ -162,6 +162,14 @@ async function statePartitions({ client }: Admin): Promise<TopicPartition[]> {
   const { topics } = await client.metadata(null);
   const partitions = topics.find(({ name }) => name === TRANSACTION_STATE_TOPIC)?.partitions ?? [];
   return partitions.map(({ partitionIndex }) => ({ topic: TRANSACTION_STATE_TOPIC, partition: partitionIndex }));
+}
+
+/** A topic is also missing from the list if this user may not describe it. */
+async function lacksStateTopic(admin: Admin): Promise<boolean> {
+  if ((await statePartitions(admin)).length > 0) return false;
+  const resource = { type: "topic", name: TRANSACTION_STATE_TOPIC } as const;
+  const [described] = await admin.cluster.describeConfigs([resource], { synonyms: false });
+  return described?.code !== ErrorCode.TOPIC_AUTHORIZATION_FAILED;
 }
 
 export async function findHanging(admin: Admin, scope: PartitionScope): Promise<OpenTransaction[]> {

@@ -11,7 +11,7 @@ import { absolutePath, realPath } from "../host/real/system.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../kafka/config/load.ts";
 import { formatAddress, type Address } from "../lib/network/address.ts";
 import { must } from "../lib/assert.ts";
-import { errorCode, ignoreCodes, OperationalError, toError, UsageError } from "../lib/error.ts";
+import { errorCode, ignoreCodes, OperationalError, plainMessage, toError, UsageError } from "../lib/error.ts";
 import { decodeProperties, placeOf, quoteProperty, type Properties } from "../lib/java/properties.ts";
 import { decodeText } from "../lib/text/text-file.ts";
 import { loadMemberConfig } from "../zookeeper/config/load.ts";
@@ -226,7 +226,7 @@ async function readText(path: string): Promise<string | undefined> {
     return decodeText(await realDisk.readFile(path));
   } catch (error) {
     if (errorCode(error) === "ENOENT" || errorCode(error) === "ENOTDIR") return undefined;
-    throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${path} cannot be read: ${toError(error).message}`, {
+    throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${path} cannot be read: ${plainMessage(toError(error))}`, {
       cause: error,
     });
   }

@@ -3,7 +3,7 @@ import type { FileLock } from "../host/disk.ts";
 import { realDisk } from "../host/real/disk.ts";
 import { absolutePath, realPath } from "../host/real/system.ts";
 import { resolveVariables } from "../lib/config/providers.ts";
-import { errorCode, ignoreCodes, isOperational, OperationalError, toError } from "../lib/error.ts";
+import { errorCode, ignoreCodes, isOperational, OperationalError, plainMessage, toError } from "../lib/error.ts";
 import { pushAll } from "../lib/collections/lists.ts";
 import { decodeProperties, placeOf, quoteProperty, type Properties, type Property } from "../lib/java/properties.ts";
 
@@ -15,7 +15,7 @@ import { decodeProperties, placeOf, quoteProperty, type Properties, type Propert
  */
 export async function freshen(nodeDirectory: string): Promise<string[]> {
   const directory = await realPath(nodeDirectory).catch((error: unknown) => {
-    throw new OperationalError("ERR_FRESH", `${nodeDirectory} cannot be read: ${toError(error).message}`, {
+    throw new OperationalError("ERR_FRESH", `${nodeDirectory} cannot be read: ${plainMessage(toError(error))}`, {
       cause: error,
     });
   });
@@ -72,7 +72,9 @@ async function readProperties(path: string): Promise<Properties | undefined> {
     );
   } catch (error) {
     if (errorCode(error) === "ENOENT" || errorCode(error) === "ENOTDIR") return undefined;
-    throw new OperationalError("ERR_FRESH", `${path} cannot be read: ${toError(error).message}`, { cause: error });
+    throw new OperationalError("ERR_FRESH", `${path} cannot be read: ${plainMessage(toError(error))}`, {
+      cause: error,
+    });
   }
 }
 

@@ -249,7 +249,8 @@ export class RegistryClient {
       ca,
       timeoutMs: this.#timeoutMs,
     }).catch((error: unknown) => {
-      throw new RegistryError(undefined, `cannot reach the schema registry at ${url}: ${toError(error).message}`);
+      const problem = `cannot reach the schema registry at ${url}: ${toError(error).message}`;
+      throw new RegistryError(undefined, `${problem}. Check the URL, and that the registry is running`);
     });
     const { status } = response;
     const json = jsonOf(response.body);

@@ -39,7 +39,8 @@ test("a registry that is down is asked once, and again after a while", async () 
     () => (++requests === 1 ? Promise.reject(new Error("refused")) : Promise.resolve(LONG)),
     () => nowMs,
   );
-  const problem = "cannot reach the schema registry at http://registry: refused";
+  const problem =
+    "cannot reach the schema registry at http://registry: refused. Check the URL, and that the registry is running";
   expect(await decode(record(1, 2), record(2, 2))).toMatchObject([{ problem }, { problem }]);
   nowMs += 5000;
   expect(await decode(record(1, 2), record(1, 4))).toMatchObject([{ json: "1" }, { json: "2" }]);

@@ -62,7 +62,10 @@ async function findSuspended(
   const topics = names.size === 0 ? all : all.filter(({ name }) => names.has(name));
   const existing = new Set(topics.map(({ name }) => name));
   const absent = [...names].filter((name) => !existing.has(name));
-  const problems = absent.map((name) => ({ name, error: "it does not exist, or this user may not describe it" }));
+  const problems = absent.map((name) => ({
+    name,
+    error: "it does not exist, or this user may not describe it: see odradek topics list",
+  }));
   const [results, brokers] = await Promise.all([describeRetention(admin.cluster, topics), brokerConfigs(admin)]);
   const suspended: Suspended[] = [];
   for (const [index, topic] of topics.entries()) {

@@ -74,7 +74,7 @@ async function partitionsOf({ client, cluster }: Admin, only: string | undefined
   );
   for (const { name, errorCode } of topics) {
     if (errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && only !== undefined)
-      throw new OperationalError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${only} does not exist; see odradek topics list`);
+      throw new OperationalError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${only} does not exist`);
     if (errorCode !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${name}`, errorCode);
   }
   const resources = topics.flatMap(({ name }) => (name === null ? [] : { type: "topic" as const, name }));

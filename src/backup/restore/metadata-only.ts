@@ -75,7 +75,15 @@ function reportUnread(transfer: Transfer, version: BackupMetadata["manifest"]): 
 async function restoreConfigs(transfer: Transfer, copies: readonly TopicCopy[]): Promise<number> {
   const { admin } = transfer;
   const listed = new Map((await admin.cluster.topics({ internal: true })).map((topic) => [topic.name, topic]));
-  const absent = copies.map(({ name }) => name).filter((name) => !listed.has(name));
+  const unlisted = copies.map(({ name }) => name).filter((name) => !listed.has(name));
+  // The list also lacks the topics that this user may not describe.
+  const lookedUp = unlisted.length === 0 ? [] : (await admin.client.metadata(unlisted)).topics;
+  const denied = new Set(
+    lookedUp.filter((topic) => topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED).map(({ name }) => name ?? ""),
+  );
+  if (denied.size > 0)
+    transfer.problems.push(`This user may not describe topic ${someOf([...denied])}. Restore as a super user.`);
+  const absent = unlisted.filter((name) => !denied.has(name));
   if (absent.length > 0) {
     const line = `The cluster has no topic ${someOf(absent)}. Restore each with --topic and without --metadata-only.`;
     if (transfer.options.topics === undefined) transfer.notice(line);

@@ -12,6 +12,7 @@ import { isOperational, toError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { withServers, type SiteOptions } from "./session.ts";
+import { joined } from "../../lib/text/printable.ts";
 
 /** `init --adopt`: reads the servers over ssh, and changes nothing there. */
 
@@ -54,7 +55,8 @@ async function discoverAll({ spec, fleet, host }: Site): Promise<FoundServer[]> 
     }),
   );
   const failures = outcomes.filter((outcome) => typeof outcome === "string");
-  if (failures.length > 0) throw refusal(["nothing was written, because of these servers:", ...failures].join("\n  "));
+  if (failures.length > 0)
+    throw refusal(joined(["nothing was written, because of these servers:", ...failures], "\n  "));
   return outcomes.filter((outcome) => typeof outcome !== "string");
 }
 

@@ -1,10 +1,11 @@
 import process from "node:process";
 import { CommanderError } from "commander";
 import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/process/exit.ts";
-import { errorCode, errorText, toError } from "../../lib/error.ts";
+import { toError } from "../../lib/error.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { withLogsFile } from "../odradek/servers/deploy-commands.ts";
 import { io, program } from "../odradek/program.ts";
+import { reportFailure } from "../io/advice.ts";
 
 /** The odradek command: runs a local cluster, and administers any cluster. */
 
@@ -16,9 +17,7 @@ program
       // Commander has already printed the message.
       process.exitCode = thrown.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
     } else {
-      const error = toError(thrown);
-      io.err(errorText(error));
-      process.exitCode = errorCode(error) === "ERR_USAGE" ? ExitCode.usage : ExitCode.failed;
+      process.exitCode = reportFailure(io, toError(thrown));
     }
   })
   .finally(exitIfLookingUp);

@@ -6,6 +6,8 @@ import { GroupAdmin } from "../../kafka/client/group-admin.ts";
 import { errorCode } from "../../lib/error.ts";
 import { addGroups } from "./data/groups.ts";
 import { addTopics } from "./data/topics.ts";
+import { buildBatch } from "../../kafka/records/build.ts";
+import { produceTo } from "../../kafka/replication/produce.ts";
 
 /** Runs `odradek topics …` and `odradek groups …` from their command lines. */
 async function setUp(count = 2) {
@@ -59,7 +61,7 @@ test("creates, lists, describes, alters and deletes topics, and exits with 1 for
     1,
     "Topic: t\tPartitionCount: 1\tReplicationFactor: 2\tConfigs: retention.ms=1000\n" +
       "\tTopic: t\tPartition: 0\tLeader: 1\tReplicas: 1,2\tIsr: 1,2\tStartOffset: 0\tEndOffset: 0\tSize: 0 B\n",
-    "topic none does not exist\n",
+    "topic none does not exist: see odradek topics list\n",
   ]);
   const [described] = JSON.parse((await odradek("topics describe t.a --json"))[1]) as unknown[];
   expect(described).toMatchObject({
@@ -83,12 +85,20 @@ test("creates, lists, describes, alters and deletes topics, and exits with 1 for
     length: 5,
   });
   expect((await odradek("topics alter t --unset retention.ms"))[0]).toBe("INVALID_CONFIG");
-  expect(await odradek("topics alter none --partitions 3")).toEqual([1, "", "topic none does not exist\n"]);
-  expect(await odradek("topics delete t none")).toEqual([1, "deleted topic t\n", "topic none does not exist\n"]);
+  expect(await odradek("topics alter none --partitions 3")).toEqual([
+    1,
+    "",
+    "topic none does not exist: see odradek topics list\n",
+  ]);
+  expect(await odradek("topics delete t none")).toEqual([
+    1,
+    "deleted topic t\n",
+    "topic none does not exist: see odradek topics list\n",
+  ]);
   await brokers.world.run({ forMs: 1000 });
   expect(await odradek("topics delete none --if-exists")).toEqual([0, "", ""]);
   // Without --regex, a name is not a pattern.
-  expect(await odradek("topics delete t.*")).toEqual([1, "", "topic t.* does not exist\n"]);
+  expect(await odradek("topics delete t.*")).toEqual([1, "", "topic t.* does not exist: see odradek topics list\n"]);
   expect(await odradek("topics delete t.* --regex")).toEqual([0, "deleted topic t.a\n", ""]);
   await odradek("topics create _schemas");
   await brokers.world.run({ forMs: 1000 });
@@ -113,7 +123,7 @@ test("lists, describes, resets and deletes groups, and exits with 1 for a missin
       "CONSUMER-ID     HOST            CLIENT-ID\n" +
       "g               t               0          3               0               -3              " +
       "-               -               -\n",
-    "group g has no members\ngroup none does not exist\n",
+    "group g has no members\ngroup none does not exist\nTo see the groups: odradek groups list\n",
   ]);
   expect(JSON.parse((await odradek("groups describe g --json"))[1])).toEqual([
     {
@@ -145,7 +155,11 @@ test("lists, describes, resets and deletes groups, and exits with 1 for a missin
     '[{"topic":"t","partition":0}]\n',
     "",
   ]);
-  expect(await odradek("groups delete none")).toEqual([1, "", "group none can't be deleted: GROUP_ID_NOT_FOUND\n"]);
+  expect(await odradek("groups delete none")).toEqual([
+    1,
+    "",
+    "group none can't be deleted: GROUP_ID_NOT_FOUND\nTo see the groups: odradek groups list\n",
+  ]);
 });
 
 test("rejects invalid usage before sending any request", async () => {
@@ -178,6 +192,29 @@ test("rejects invalid usage before sending any request", async () => {
   }
 });
 
+test("resets a group to an ordinary time, or to some time ago", async () => {
+  const { brokers, host, odradek } = await setUp(1);
+  await odradek("topics create t --partitions 1");
+  const second = Math.floor(host.clock.wallMs() / 1000) * 1000 - 3_600_000;
+  const producer = { acks: 1, timeoutMs: 1000, origin: "client" } as const;
+  const batch = buildBatch([0, 100, 3_500_000].map((ms) => ({ key: null, value: null, timestamp: second + ms })));
+  await brokers.world.run({ forMs: 1000 });
+  const produced = produceTo(brokers.broker(1).partitions[0], batch, producer, () => 1, brokers.node(1).host.timers);
+  await brokers.world.settle(Promise.resolve(produced));
+  const time = new Date(second).toISOString().slice(0, 19);
+  for (const [option, offset] of [
+    [`--to-datetime ${time}+00:00`, 0],
+    [`--to-datetime ${time}.5`, 1],
+    [`--to-datetime ${time}.500`, 2],
+    ["--to-datetime 1969-12-31T23:59:59.999", 0],
+    ["--by-duration 10m", 2],
+    ["--by-duration PT2H", 0],
+  ]) {
+    const [, json] = await odradek(`groups reset g --topic t ${option} --json`);
+    expect([option, JSON.parse(json).offsets[0].offset]).toEqual([option, offset]);
+  }
+});
+
 test("prints every digit of a 64-bit committed offset in JSON", async () => {
   const { brokers, odradek } = await setUp(1);
   await odradek("topics create t --partitions 1");
@@ -200,7 +237,7 @@ test("deletes groups by pattern only with --regex, and nothing in a dry run", as
   expect(await odradek("groups delete job.* none --dry-run")).toEqual([
     1,
     "would delete group job.*\n",
-    "group none can't be deleted: GROUP_ID_NOT_FOUND\nwould delete 1 of 2 groups\n",
+    "group none can't be deleted: GROUP_ID_NOT_FOUND\nTo see the groups: odradek groups list\nwould delete 1 of 2 groups\n",
   ]);
   expect(await odradek("groups delete job.*")).toEqual([0, "deleted group job.*\n", ""]);
   const line = "groups delete --regex job-[0-9]{1,2}";
@@ -216,11 +253,12 @@ test("deletes groups by pattern only with --regex, and nothing in a dry run", as
   expect(await odradek("groups list")).toEqual([0, "job-333\nmy-job-1\n", ""]);
 });
 
-test("deleting by pattern fails if some groups cannot be listed", async () => {
+test("listing and deleting by pattern fail if some groups cannot be listed", async () => {
   const { brokers, odradek } = await setUp();
   expect((await odradek("topics create __consumer_offsets --partitions 2 --replication-factor 1"))[0]).toBe(0);
   await brokers.stop(2);
   await brokers.world.run({ forMs: 1000 });
   const [code, , error] = await odradek("groups delete --regex job-.*");
   expect([code, error]).toEqual([1, expect.stringContaining("more groups may match, in 1 partition")]);
+  expect(await odradek("groups list")).toEqual([1, "", expect.stringContaining("more groups, in 1 partition")]);
 });

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync } from "node:fs";
+import { existsSync, mkdirSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, isAbsolute } from "node:path";
 import process from "node:process";
@@ -68,7 +68,8 @@ export function profileNamed(name: string): Profile {
 
 export function existingProfile(name: string): Profile {
   const profile = profileNamed(name);
-  if (existsSync(profile.file)) return profile;
+  // Unlike existsSync, this throws if the permission is denied.
+  if (statSync(profile.file, { throwIfNoEntry: false }) !== undefined) return profile;
   throw new OperationalError("ERR_PROFILE", `profile ${name} does not exist: odradek profile list shows those that do`);
 }
 

@@ -33,6 +33,8 @@ export interface ConsumeOutcome {
   readonly ended: ConsumeEnd;
   readonly count: number;
   readonly hasCommitFailed: boolean;
+  /** The code of the error that ended the run. */
+  readonly failureCode: string | undefined;
 }
 
 const POLL_MS = 10_000;
@@ -87,11 +89,13 @@ class ConsumeRun {
   async run(): Promise<ConsumeOutcome> {
     const { host, err } = this.#io;
     let ended: ConsumeEnd;
+    let failureCode: string | undefined;
     try {
       ended = this.#printer.isFull ? "max" : await this.#read();
     } catch (error) {
       if (!isOperational(error)) throw error;
       err(this.#explain(toError(error), ""));
+      failureCode = this.#isUnreachable(error) ? "ERR_UNREACHABLE" : errorCode(error);
       ended = "failure";
     } finally {
       if (this.#consumer !== undefined) await within(host.timers, CLOSE_MS_MAX, this.#consumer.close());
@@ -100,7 +104,7 @@ class ConsumeRun {
     }
     const hasCommitFailed = this.#consumer?.isCommitDue ?? false;
     if (hasCommitFailed) err("the group's last offsets were not committed, so its next run may print records again");
-    return { ended, count: this.#printer.count, hasCommitFailed };
+    return { ended, count: this.#printer.count, hasCommitFailed, failureCode };
   }
 
   async #read(): Promise<ConsumeEnd> {
@@ -180,9 +184,13 @@ class ConsumeRun {
     return consumer;
   }
 
-  #explain(error: Error, when: "" | " yet"): string {
+  #isUnreachable(error: unknown): boolean {
     const isNetworkError = /^E(?!RR_)/.test(errorCode(error) ?? "");
-    if (!isNetworkError || this.#client.brokerIds.length > 0) return error.message;
+    return isNetworkError && this.#client.brokerIds.length === 0;
+  }
+
+  #explain(error: Error, when: "" | " yet"): string {
+    if (!this.#isUnreachable(error)) return error.message;
     return `no broker reachable at ${this.#request.bootstrap.map(formatAddress).join(", ")}${when}: ${error.message}`;
   }
 }

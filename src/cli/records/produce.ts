@@ -38,6 +38,8 @@ export interface ProduceOutcome {
   readonly ended: "input" | "interrupt" | "failure";
   /** Records that were not acknowledged. */
   readonly failed: number;
+  /** Why they were not. */
+  readonly errorCodes?: readonly string[];
 }
 
 /** The values of --compression. */
@@ -75,7 +77,7 @@ export async function produce(request: ProduceRequest, io: ToolIo): Promise<Prod
       const ended = await sendLines(producer, request, tally, io);
       await producer.close();
       tally.summarize();
-      return { ended: interrupt.aborted ? "interrupt" : ended, failed: tally.failed };
+      return { ended: interrupt.aborted ? "interrupt" : ended, failed: tally.failed, errorCodes: tally.errorCodes };
     }
     const producer = new TransactionalProducer(client, { ...settings, ...transaction });
     const begun = await unlessAborted(
@@ -91,7 +93,11 @@ export async function produce(request: ProduceRequest, io: ToolIo): Promise<Prod
       throw error;
     });
     const committed = await endTransaction(producer, ended === "input", io);
-    return { ended: committed ? "input" : interrupt.aborted ? "interrupt" : "failure", failed: tally.failed };
+    return {
+      ended: committed ? "input" : interrupt.aborted ? "interrupt" : "failure",
+      failed: tally.failed,
+      errorCodes: tally.errorCodes,
+    };
   } finally {
     await client.close();
   }

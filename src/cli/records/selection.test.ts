@@ -88,7 +88,8 @@ const sorted = (values) => values.toSorted((a, b) => a - b);
 const timed = (from, to) =>
   numbers(from, to).map((n) => ({ value: n, timestamp: n * 1000, partition: n % 3 === 0 ? 1 : 0 }));
 const second = (n) => new Date(n * 1000).toISOString();
-const failure = (cause) => ({ code: 1, stderr: expect.stringMatching(new RegExp(`(?:${cause}).*\\n$`)) });
+const ADVICE = "(?:(?:To see|Check the address|Log in as).*\\n)?";
+const failure = (cause) => ({ code: 1, stderr: expect.stringMatching(new RegExp(`(?:${cause}).*\\n${ADVICE}$`)) });
 
 test("selects the last records, a range of times, and matches, across partitions and topics", async () => {
   const { create, put, lines } = await setUp(2);
@@ -253,7 +254,9 @@ test.each(["--to-end", "--last 400"])("%s outlasts a restart, and fails if the b
   const { code, stdout } = await odradek(`consume t ${mode}`, { beforeWrite: restart });
   expect([code, stdout.trim().split(/\s+/)]).toEqual([0, numbers(0, 400)]);
   const kill = () => brokers.runningIds.length > 0 && brokers.kill(1);
-  expect(await odradek(`consume t ${mode} --timeout 2s`, { beforeWrite: kill })).toMatchObject(failure("connection refused"));
+  expect(await odradek(`consume t ${mode} --timeout 2s`, { beforeWrite: kill })).toMatchObject(
+    failure("connection refused"),
+  );
 });
 
 test("a pipe copies records exactly", async () => {

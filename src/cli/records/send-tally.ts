@@ -16,6 +16,10 @@ export class SendTally {
     this.#io = io;
   }
 
+  get errorCodes(): string[] {
+    return [...this.#countByCode.keys()];
+  }
+
   fail({ key, value }: LineRecord, line: number, error: Error): void {
     const code = errorCode(error) ?? error.name;
     const before = this.#countByCode.get(code) ?? 0;

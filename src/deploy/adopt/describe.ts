@@ -14,6 +14,7 @@ import type { Launch } from "../survey/launch.ts";
 import { serverLinesOf } from "../survey/setup.ts";
 import { originalOf } from "./by-hand.ts";
 import type { Original } from "./original.ts";
+import type { Printable } from "../../lib/text/printable.ts";
 
 /** Describes existing servers in the terms of a cluster file, or says why no cluster file can. It does no I/O. */
 
@@ -49,7 +50,7 @@ export interface Description {
   readonly ports: Readonly<Record<"kafka" | "zookeeper" | "quorum" | "election", number>>;
 }
 
-export function refusal(message: string): OperationalError {
+export function refusal(message: Printable): OperationalError {
   return new OperationalError("ERR_DEPLOY", message);
 }
 

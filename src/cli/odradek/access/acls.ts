@@ -56,7 +56,7 @@ export async function removeCommand(options: AclsOptions, io: AdminIo): Promise<
     return options.yes === true ? admin.remove(filters) : listAcls(admin, filters);
   });
   print(acls, options, io);
-  if (acls.length === 0) io.err("no ACL matches");
+  if (acls.length === 0) io.err("no ACL matches: see odradek acls list");
   else if (options.yes !== true) io.err("nothing was changed: add --yes to remove these ACLs");
   return acls.length > 0 && options.yes === true ? ExitCode.ok : ExitCode.failed;
 }

@@ -59,7 +59,7 @@ export async function removeCommand(keys: readonly string[], options: QuotasOpti
     return [{ entity, values: Object.fromEntries(set) }];
   });
   print(removed, options, io);
-  if (removed.length === 0) io.err("no such quota is set");
+  if (removed.length === 0) io.err("no such quota is set: see odradek quotas list");
   return removed.length === 0 ? ExitCode.failed : ExitCode.ok;
 }
 

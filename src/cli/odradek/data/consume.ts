@@ -18,6 +18,7 @@ import { addBootstrapOptions } from "../bootstrap-options.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { duration, timeOrAgo } from "../../options/quantities.ts";
 import { collect, positive } from "../cluster-command.ts";
+import { printAdvice } from "../../io/advice.ts";
 
 export interface ConsumeOptions extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa"> {
   readonly raw?: boolean;
@@ -53,7 +54,7 @@ export async function consumeCommand(topics: readonly string[], options: Consume
   const search = searchOf(options, decoder);
   const { stopsAtEnd, since, last } = selection;
   const hasRange = stopsAtEnd || (since ?? last) !== undefined;
-  const { ended, count, hasCommitFailed } = await consume(
+  const { ended, count, hasCommitFailed, failureCode } = await consume(
     {
       bootstrap: await bootstrapOf(options),
       security: await securityOf(options, io),
@@ -84,6 +85,7 @@ export async function consumeCommand(topics: readonly string[], options: Consume
     io.err(`${count} ${count === 1 ? "record" : "records"}`);
     return interruptExitCode(io.interrupt);
   }
+  printAdvice(io, [failureCode]);
   const isIncomplete = ended === "failure" || search?.problem !== undefined;
   return isIncomplete || hasCommitFailed ? ExitCode.failed : ExitCode.ok;
 }

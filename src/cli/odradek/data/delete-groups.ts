@@ -17,6 +17,7 @@ import { printText, type AdminIo } from "../../connection/admin-session.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { deletedOffsetRows } from "../../print/groups.ts";
 import { withCluster, type ClusterOptions } from "../cluster-command.ts";
+import { printAdvice } from "../../io/advice.ts";
 
 export interface DeleteGroupsOptions extends ClusterOptions {
   readonly regex?: boolean;
@@ -48,6 +49,8 @@ export async function deleteNamedGroups(
     if (error !== undefined) io.err(`group ${group} can't be deleted: ${error}`);
     else if (!json) io.out(`${verb} group ${group}`);
   }
+  const errors = results.map(({ error }) => error);
+  printAdvice(io, errors);
   if (unlisted > 0)
     io.err(
       `more groups may match, in ${counted(unlisted, "partition")} of __consumer_offsets without a leader: ` +
@@ -86,5 +89,8 @@ async function deleteGroupOffsets(
   if (options.json === true) io.out(JSON.stringify(rows));
   else printText(io.out, deletedOffsetRows(rows));
   if (error !== undefined) io.err(`offsets of group ${group} can't be deleted: ${error}`);
+  for (const row of rows.filter(({ partition }) => partition === undefined))
+    io.err(`offsets in topic ${row.topic} can't be deleted: ${row.error}`);
+  printAdvice(io, [error, ...rows.map((row) => row.error)]);
   return error !== undefined || rows.some((row) => row.error !== undefined) ? ExitCode.failed : ExitCode.ok;
 }

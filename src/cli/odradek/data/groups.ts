@@ -6,6 +6,7 @@ import {
   groupStateRows,
   listGroups,
   resetGroup,
+  unlistedPartitions,
   type ResetScope,
 } from "../../../admin/groups.ts";
 import { warningText, type ResetScenario } from "../../../admin/reset-plan.ts";
@@ -22,16 +23,21 @@ import { ExitCode } from "../../io/command-io.ts";
 import { TIME_EXAMPLES } from "../../options/quantities.ts";
 import { parseDuration } from "../../../lib/text/duration.ts";
 import { parseTimeOrAgo } from "../../../lib/text/time.ts";
+import { printAdvice } from "../../io/advice.ts";
+import { counted } from "../../../lib/text/wording.ts";
 
 export interface ListGroupsOptions extends ClusterOptions {
   readonly state?: boolean;
   readonly type?: boolean;
 }
 
-/** Prints consumer group ids, one per line, optionally with their states. */
+/** Prints consumer group ids, one per line, optionally with their states. Exits with 1 if some may be missing. */
 export async function listNamedGroups(options: ListGroupsOptions, io: AdminIo): Promise<number> {
   const states = options.state === true || options.json === true;
-  const listed = await withCluster(options, io, (admin) => listGroups(admin, states ? { states: [] } : {}));
+  const { listed, unlisted } = await withCluster(options, io, async (admin) => ({
+    listed: await listGroups(admin, states ? { states: [] } : {}),
+    unlisted: await unlistedPartitions(admin),
+  }));
   const rows = listed.map(({ groupId: group, state, type }) => ({
     group,
     state,
@@ -41,7 +47,12 @@ export async function listNamedGroups(options: ListGroupsOptions, io: AdminIo): 
   else if (options.type === true) printText(io.out, groupTypes(listed, { withState: states }));
   else if (states) printText(io.out, groupStates(rows));
   else for (const { group } of rows) io.out(group);
-  return ExitCode.ok;
+  if (unlisted === 0) return ExitCode.ok;
+  io.err(
+    `there may be more groups, in ${counted(unlisted, "partition")} of __consumer_offsets without a leader: ` +
+      "run this again when odradek status passes",
+  );
+  return ExitCode.failed;
 }
 
 export interface DescribeGroupsOptions extends ClusterOptions {
@@ -94,7 +105,9 @@ export async function describeGroups(
       else if (state === "Empty" && options.json !== true) io.err(`group ${group} has no members`);
       else if (state !== "Stable" && options.json !== true) io.err(`group ${group} is rebalancing`);
     }
-    return existing.length < states.length ? ExitCode.failed : ExitCode.ok;
+    if (existing.length === states.length) return ExitCode.ok;
+    printAdvice(io, ["GROUP_ID_NOT_FOUND"]);
+    return ExitCode.failed;
   });
 }
 
@@ -133,6 +146,11 @@ export async function resetNamedGroup(group: string, options: ResetGroupOptions,
         }),
       );
     else printText(io.out, resetRows(rows));
+    if (rows.length === 0) {
+      io.err(`group ${group} has no committed offsets to reset: check its name, or name a topic with --topic`);
+      printAdvice(io, ["GROUP_ID_NOT_FOUND"]);
+      return ExitCode.failed;
+    }
     if (!execute) io.err("dry run: add --execute to commit these offsets");
     return ExitCode.ok;
   }

@@ -13,6 +13,7 @@ import { DEFAULT_LINE_RULES, parseLine, type LineRecord, type LineRules } from "
 import { interruptExitCode, type ToolIo, type ToolRun } from "../../io/tool-io.ts";
 import { addBootstrapOptions } from "../bootstrap-options.ts";
 import { ExitCode } from "../../io/command-io.ts";
+import { printAdvice } from "../../io/advice.ts";
 
 export interface ProduceOptions extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa">, Subjects {
   readonly timeout: number;
@@ -41,7 +42,11 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
   const transaction = transactionOf(options);
   const parse = parserOf(rules, options);
   const encode = await encoderOf(topic, options, io);
-  const { ended, failed } = await produce(
+  const {
+    ended,
+    failed,
+    errorCodes = [],
+  } = await produce(
     {
       bootstrap: await bootstrapOf(options),
       security: await securityOf(options, io, [SIZE_KEY]),
@@ -71,6 +76,7 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
     },
     io,
   );
+  printAdvice(io, errorCodes);
   if (ended === "interrupt") return interruptExitCode(io.interrupt);
   return ended === "failure" || failed > 0 ? ExitCode.failed : ExitCode.ok;
 }

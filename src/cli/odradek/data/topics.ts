@@ -286,7 +286,7 @@ function reportAbsent(absent: readonly AbsentTopic[], { err }: AdminIo): boolean
     err(
       isDenied
         ? `not authorized to describe topic ${name}: this user needs an ACL that allows Describe on it`
-        : `topic ${name} does not exist`,
+        : `topic ${name} does not exist: see odradek topics list`,
     );
   return absent.length > 0;
 }

@@ -55,7 +55,7 @@ test("shows who holds back the last stable offset, and aborts through the coordi
   expect(await run((io) => describeCommand(["x", "nobody"], OPTIONS, io))).toEqual({
     code: 1,
     out: [expect.any(String), expect.stringMatching(/^x 1 \d+ 0 Ongoing \d+ 600000 t-0,u-0$/)],
-    err: "transactional ID nobody does not exist\n",
+    err: "transactional ID nobody does not exist\nTo see the transactional IDs: odradek transactions list\n",
   });
   expect((await run((io) => describeCommand([], AT, io))).out[1]).toBe(`t 0 0 1 0 ${id} 0 x Ongoing`);
   expect(await run((io) => findHangingCommand(OPTIONS, io))).toMatchObject({ code: 0, out: [] });

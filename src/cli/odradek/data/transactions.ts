@@ -25,6 +25,7 @@ import {
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { wholeNumber } from "./consume.ts";
 import { ExitCode } from "../../io/command-io.ts";
+import { printAdvice } from "../../io/advice.ts";
 
 export interface TransactionsOptions extends ClusterOptions {
   readonly open?: boolean;
@@ -74,7 +75,9 @@ export async function describeCommand(
   print(found, (rows) => describedLines(rows, io.host.clock.wallMs()), options, io);
   for (const [index, id] of ids.entries())
     if (described[index] === undefined) io.err(`transactional ID ${id} does not exist`);
-  return found.length < ids.length ? ExitCode.failed : ExitCode.ok;
+  if (found.length === ids.length) return ExitCode.ok;
+  printAdvice(io, ["TRANSACTIONAL_ID_NOT_FOUND"]);
+  return ExitCode.failed;
 }
 
 /** Exits with 1 if a transaction hangs. */
