@@ -32,6 +32,10 @@ test("a node is killed, its leaders move, and it comes back", async () => {
   await expectFailoverInTimeline(page, victim);
   await timeline.getByText(/became the controller/).waitFor();
   await verdict("Degraded");
+  await verdict(
+    `Broker ${victim} is down. ZooKeeper member ${victim} is not serving. ` +
+      "42 partitions are under-replicated. Every partition still has a leader.",
+  );
   await node(victim).getByRole("img", { name: "Leads 0 of its 42 partitions" }).waitFor();
   expect(await page.locator(".squares [data-role=leader]").count()).toBe(42);
   await page.locator(".findings").getByText(`Broker ${victim} is down.`).waitFor();

@@ -1,13 +1,13 @@
 import { isUtf8 } from "node:buffer";
-import { isDeepStrictEqual } from "node:util";
 import type { Host } from "../../host/host.ts";
 import { sendHttp } from "../../host/real/http/http-request.ts";
 import { boundedThread } from "../../host/real/threads.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { ignoreNotFound, RegistryClient, type RegistryAddress } from "../../schemas/client.ts";
+import { RegistryClient, type RegistryAddress } from "../../schemas/client.ts";
 import { framed, RecordDecoder } from "../../schemas/record-decoder.ts";
 import { SchemaWorker } from "../../schemas/worker.ts";
+import { writerSource } from "../../schemas/writer-source.ts";
 import type { LineRecord } from "./record-line.ts";
 
 export function recordDecoder(address: RegistryAddress, { clock }: Host): RecordDecoder {
@@ -33,21 +33,7 @@ export async function lineEncoder(
   async function encoder(part: "key" | "value", name: string | undefined, version: number | "latest", type?: string) {
     if (name === undefined) return (bytes: Buffer | null) => Promise.resolve(bytes);
     const schema = await client.version(name, version);
-    const source = await client.sourceOf(schema);
-    // A record has only the id, and each context has ids of its own.
-    const expected = `${topic}-${part}`;
-    const read = await client.byId(schema.id, expected).catch(ignoreNotFound);
-    if (read === undefined || !isDeepStrictEqual(await client.sourceOf(read), source)) {
-      const [prefix = "", context] = /^:(\.[^:]+):/.exec(schema.subject) ?? [];
-      throw new OperationalError(
-        "ERR_SCHEMA_REGISTRY",
-        `consumers of ${topic} would take the id ${schema.id} of ${schema.subject} for a schema of another context. ` +
-          `Register the schema under ${prefix}${expected} too` +
-          (context === undefined
-            ? ""
-            : `, or give producers and consumers a registry URL that ends in /contexts/${context}`),
-      );
-    }
+    const source = await writerSource(client, schema, topic, part);
     return async (bytes: Buffer | null, number: number): Promise<Buffer | null> => {
       if (bytes === null) return null;
       const [result] = isUtf8(bytes)

@@ -9,7 +9,7 @@ import { lagOf, parseSrvr } from "./members.ts";
 import { ClusterMonitor } from "./monitor.ts";
 import { loadOf, nodesOf, representatives, skewOf } from "./nodes.ts";
 import { RebalanceJobs } from "./rebalance-jobs.ts";
-import { healthOf } from "./sample.ts";
+import { causesOf, healthOf } from "./sample.ts";
 
 async function watched(settings = []) {
   const cluster = await movingCluster(3, settings);
@@ -40,6 +40,9 @@ test("follows traffic, a failover, the loss of every broker, and their return", 
   const first = await level("healthy");
   expect(first.sample.members).toMatchObject([{ role: "standalone", id: expect.any(Number) }]);
   expect(first.sample.controller).toBe(1);
+  expect(causesOf(first.sample)).toEqual([]);
+  expect(causesOf({ ...first.sample, fullBrokers: [2] })).toEqual([{ kind: "fullDisk", brokers: [2] }]);
+  expect(causesOf({ ...first.sample, controller: null })).toEqual([{ kind: "noController" }]);
 
   await create("busy", "2:3");
   await until(({ storage }) => storage.get(2).offsets.has("busy-0"));
@@ -53,8 +56,12 @@ test("follows traffic, a failover, the loss of every broker, and their return", 
   expect(loadOf(busy, 2)).toMatchObject({ replicas: 4, leaders: 2, outOfSync: 0 });
 
   brokers.kill(1);
-  await level("unavailable");
+  expect(causesOf((await level("unavailable")).sample)).toContainEqual({ kind: "unreachable", brokers: [1] });
   const { timeline, sample } = await level("degraded");
+  expect(causesOf(sample)).toEqual([
+    { kind: "down", brokers: [1] },
+    { kind: "underReplicated", count: 3 },
+  ]);
   expect(timeline.toReversed()).toMatchObject([
     { kind: "broker", broker: 1, state: "unreachable" },
     { kind: "broker", broker: 1, state: "down" },

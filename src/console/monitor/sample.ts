@@ -6,7 +6,7 @@ import {
   type PartitionReplicas,
 } from "../../admin/health/predicates.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import type { Address } from "../../lib/network/address.ts";
+import { formatAddress, type Address } from "../../lib/network/address.ts";
 import type { MemberMode } from "../../zookeeper/client/four-letter-word.ts";
 
 /** The state of a cluster at one moment. */
@@ -89,4 +89,31 @@ export function healthOf({ brokers, members, partitions, controller, fullBrokers
     underReplicated: partitions.filter(isUnderReplicated).length,
     offline: partitions.filter(isOffline).length,
   };
+}
+
+/** One reason why a cluster is not healthy. */
+export type HealthCause =
+  | { readonly kind: Exclude<BrokerState, "up"> | "fullDisk"; readonly brokers: readonly number[] }
+  /** A member is named by its address until its id is known. */
+  | { readonly kind: "members"; readonly members: readonly string[] }
+  | { readonly kind: "noController" }
+  | { readonly kind: "underReplicated"; readonly count: number };
+
+/** Empty while no broker responds, because the rest of the sample is then out of date. */
+export function causesOf({ brokers, members, partitions, controller, fullBrokers = [] }: ClusterSample): HealthCause[] {
+  if (!brokers.some(responds)) return [];
+  const causes: HealthCause[] = [];
+  for (const kind of ["down", "unreachable", "joining"] as const) {
+    const ids = brokers.filter(({ state }) => state === kind).map(({ id }) => id);
+    if (ids.length > 0) causes.push({ kind, brokers: ids });
+  }
+  if (fullBrokers.length > 0) causes.push({ kind: "fullDisk", brokers: fullBrokers });
+  const notServing = members
+    .filter(({ stats }) => stats === null)
+    .map(({ id, address }) => String(id ?? formatAddress(address)));
+  if (notServing.length > 0) causes.push({ kind: "members", members: notServing });
+  if (controller === null) causes.push({ kind: "noController" });
+  const count = partitions.filter(isUnderReplicated).length;
+  if (count > 0) causes.push({ kind: "underReplicated", count });
+  return causes;
 }

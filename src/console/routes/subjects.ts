@@ -1,10 +1,11 @@
 import { z } from "zod";
-import { SCHEMA_LIMITS, SCHEMA_TYPES } from "../../schemas/types.ts";
+import { COMPATIBILITY_LEVELS, SCHEMA_LIMITS, SCHEMA_TYPES } from "../../schemas/types.ts";
 import { NO_INPUT, route, type Routes } from "../server/route.ts";
 import { registryClient } from "../views/schemas.ts";
 
 const subject = z.string().min(1).max(1000);
 const version = z.int32().min(1);
+const deletion = z.object({ subject, permanent: z.boolean().default(false) });
 const candidate = z.object({
   subject,
   schemaType: z.enum(SCHEMA_TYPES),
@@ -51,5 +52,41 @@ export const subjectRoutes = {
     handle: async ({ subject: name, ...schema }, context) => ({
       id: await registryClient(context).register(name, schema),
     }),
+  }),
+  "DELETE /subject": route({
+    changes: true,
+    summary: "Deletes a subject, and returns its versions. Its records can still be decoded unless `permanent` is set.",
+    input: deletion,
+    handle: async (input, context) => ({
+      versions: await registryClient(context).deleteSubject(input.subject, { permanent: input.permanent }),
+    }),
+  }),
+  "DELETE /subject/versions/:version": route({
+    changes: true,
+    summary: "Deletes one version of a subject. Its records can still be decoded unless `permanent` is set.",
+    input: deletion.extend({ version }),
+    handle: async ({ permanent, ...input }, context) => ({
+      version: await registryClient(context).deleteVersion(input.subject, input.version, { permanent }),
+    }),
+  }),
+  "GET /compatibility": route({
+    changes: false,
+    summary: "A subject's compatibility level, and whether it is inherited. Without a subject, the registry's level.",
+    input: z.object({ subject: subject.optional() }),
+    handle: async ({ subject: name }, context) => {
+      const client = registryClient(context);
+      const own = await (name === undefined ? client.level() : client.ownLevel(name));
+      return { level: own ?? (await client.level(name)), inherited: own === undefined };
+    },
+  }),
+  "PUT /compatibility": route({
+    changes: true,
+    summary: "Sets the level of a subject, or else of the registry. A level of null restores the default.",
+    input: z.object({ subject: subject.optional(), level: z.enum(COMPATIBILITY_LEVELS).nullable() }),
+    handle: async ({ subject: name, level }, context) => {
+      const client = registryClient(context);
+      await (level === null ? client.unsetLevel(name) : client.setLevel(name, level));
+      return {};
+    },
   }),
 } satisfies Routes;

@@ -4,8 +4,11 @@ import { RegistryError } from "../../schemas/client.ts";
 
 /** The body of every response that is not a success, and the data of a stream's `error` event. */
 export interface ErrorBody {
-  readonly error: { readonly code: string; readonly message: string };
+  readonly error: { readonly code: string; readonly message: string; readonly fields?: FieldProblems };
 }
+
+/** What is wrong with each field of a request's input. */
+export type FieldProblems = Readonly<Record<string, string>>;
 
 /** An error with an HTTP status of its own. Other errors get theirs from their code. */
 export class HttpError extends OperationalError {
@@ -17,12 +20,24 @@ export class HttpError extends OperationalError {
   }
 }
 
+/** Lets a form show each problem beside its field. */
+export class FieldsError extends HttpError {
+  readonly fields: FieldProblems;
+
+  constructor(code: OperationalCode, fields: FieldProblems) {
+    const problems = Object.entries(fields).map(([name, problem]) => `${name}: ${problem}`);
+    super(422, code, problems.join("; "));
+    this.fields = fields;
+  }
+}
+
 /** Kafka's error names and Odradek's codes. The first match counts. */
 const STATUSES: readonly (readonly [RegExp, number])[] = [
   [/^UNKNOWN_TOPIC|NOT_FOUND$|^ERR_NO_USER$/, 404],
   [/AUTHORIZATION_FAILED$|_DISABLED$/, 403],
   [/_EXISTS$|^NON_EMPTY_GROUP$|IN_PROGRESS$|^GROUP_SUBSCRIBED/, 409],
   [/TOO_LARGE$/, 413],
+  [/^ERR_SCHEMA$/, 422],
   [/^ERR_USAGE$|^EINVAL$|^INVALID_|^POLICY_VIOLATION$|^UNACCEPTABLE_|OUT_OF_RANGE$/, 400],
 ];
 
@@ -34,5 +49,6 @@ export function describeError(thrown: unknown): { readonly status: number; reado
   const isPassedOn = error instanceof RegistryError && [403, 404, 409, 413, 422].includes(error.status ?? 0);
   const status =
     error instanceof HttpError || isPassedOn ? error.status : STATUSES.find(([codes]) => codes.test(code))?.[1];
-  return { status: status ?? 502, body: { error: { code, message: plainMessage(error) } } };
+  const details = error instanceof FieldsError ? { fields: error.fields } : {};
+  return { status: status ?? 502, body: { error: { code, message: plainMessage(error), ...details } } };
 }

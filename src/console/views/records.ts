@@ -8,32 +8,22 @@ import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
-import type { RecordDecoder } from "../../schemas/record-decoder.ts";
+import { matcherOf, type RecordCriteria } from "./record-matcher.ts";
 import {
   offsetCount,
   scanRanges,
   type OffsetRange,
   type PartitionProblem,
   type Scan,
-  type ScanOptions,
 } from "../../admin/record-scan.ts";
 
 /** Browsing, following and writing a topic's records, without joining a group. */
 
-export interface RecordFilter {
-  /** Matched anywhere and in any case. A header is matched as `name=value`. */
-  readonly text: string;
-  readonly field: "any" | "key" | "value" | "header";
-}
-
-export interface RecordSelection {
+export interface RecordSelection extends RecordCriteria {
   readonly topic: string;
   /** Defaults to all partitions. */
   readonly partition?: number | undefined;
-  readonly filter?: RecordFilter | undefined;
   readonly readCommitted: boolean;
-  /** With one, the filter sees the JSON of the keys and values that it can decode. */
-  readonly decoder?: RecordDecoder | undefined;
 }
 
 /** "newest" reads backwards, and the others forwards. A time is in milliseconds since the epoch. */
@@ -53,6 +43,8 @@ export interface RecordPage extends Scan {
   /** How many offsets this page has dealt with, and how many are left. */
   readonly scanned: number;
   readonly remaining: number;
+  /** Set if the field filters met data that could not be decoded, and says why. */
+  readonly undecoded?: string | undefined;
 }
 
 export const PAGE_BYTES_MAX = 64 << 20;
@@ -69,11 +61,12 @@ export async function browseRecords(admin: Admin, query: RecordQuery): Promise<R
   const { topic, readCommitted, start, limit, rest } = query;
   const { ranges: logs, problems } = await logRanges(admin, query);
   const ranges = rest === undefined ? await startAt(admin.client, query, logs, problems) : within(logs, rest);
+  const { undecoded, ...matcher } = matcherOf(query);
   const scan = await scanRanges(admin.client, ranges, {
     topic,
     readCommitted,
     backward: start.kind === "newest",
-    ...matcherOf(query),
+    ...matcher,
     recordsMax: limit,
     bytesMax: PAGE_BYTES_MAX,
     durationMsMax: PAGE_MS_MAX,
@@ -86,6 +79,7 @@ export async function browseRecords(admin: Admin, query: RecordQuery): Promise<R
     problems: [...problems, ...scan.problems],
     scanned: offsetCount(ranges) - offsetCount(scan.rest),
     remaining: offsetCount(left),
+    undecoded: undecoded(),
   };
 }
 
@@ -126,6 +120,8 @@ export interface TailStep {
   /** How many offsets were added since the last step, and how many of them were not read. */
   readonly arrived: number;
   readonly skipped: number;
+  /** Set if the field filters met data that could not be decoded, and says why. */
+  readonly undecoded?: string | undefined;
   readonly problems: readonly PartitionProblem[];
 }
 
@@ -135,7 +131,7 @@ export interface TailStep {
  */
 export async function* tailRecords(admin: Admin, selection: RecordSelection): AsyncGenerator<TailStep, never> {
   const { topic, readCommitted } = selection;
-  const matcher = matcherOf(selection);
+  const { undecoded, ...matcher } = matcherOf(selection);
   const first = await logRanges(admin, selection);
   const seen = new Map(first.ranges.map(({ partition, to }) => [partition, to]));
   for (const { partition } of first.problems) seen.set(partition, Infinity);
@@ -162,6 +158,7 @@ export async function* tailRecords(admin: Admin, selection: RecordSelection): As
       records: scan.records,
       arrived: offsetCount(done),
       skipped: offsetCount(done.map((range) => ({ ...range, to: unread.get(range.partition) ?? range.from }))),
+      undecoded: undecoded(),
       problems: [...problems, ...scan.problems],
     };
   }
@@ -189,24 +186,6 @@ export async function produceRecord(admin: Admin, record: RecordToSend): Promise
   } finally {
     await producer.close();
   }
-}
-
-function matcherOf({ filter, decoder }: RecordSelection): Pick<ScanOptions, "prepare" | "matches"> {
-  if (filter === undefined || filter.text === "") return { matches: () => true };
-  const pattern = new RegExp(filter.text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "iu");
-  const has = (bytes: Buffer | null): boolean => {
-    const decoded = decoder?.get(bytes);
-    return bytes !== null && pattern.test(decoded !== undefined && "json" in decoded ? decoded.json : bytes.toString());
-  };
-  const looksAt = (field: RecordFilter["field"]): boolean => filter.field === "any" || filter.field === field;
-  const matches = ({ key, value, headers }: ConsumedRecord): boolean =>
-    (looksAt("key") && has(key)) ||
-    (looksAt("value") && has(value)) ||
-    (looksAt("header") && headers.some((header) => pattern.test(`${header.key}=${header.value?.toString() ?? ""}`)));
-  return {
-    matches,
-    prepare: filter.field === "header" ? undefined : decoder && ((records) => decoder.decode(records)),
-  };
 }
 
 async function logRanges(

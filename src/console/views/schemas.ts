@@ -11,10 +11,15 @@ export function registryClient({ registry }: ConsoleContext): RegistryClient {
   throw new HttpError(404, "ERR_SCHEMA_REGISTRY", "this console has no schema registry: start it with --registry");
 }
 
+/** For `context.shared`. */
+export function schemaWorker(context: ConsoleContext): SchemaWorker {
+  const worker = new SchemaWorker(boundedThread);
+  context.closed.addEventListener("abort", () => worker.close());
+  return worker;
+}
+
 /** For `context.shared`. Undefined without a registry. */
 export function recordDecoder(context: ConsoleContext): RecordDecoder | undefined {
   if (context.registry === undefined) return undefined;
-  const worker = new SchemaWorker(boundedThread);
-  context.closed.addEventListener("abort", () => worker.close());
-  return new RecordDecoder(registryClient(context), worker, context.host.clock);
+  return new RecordDecoder(registryClient(context), context.shared(schemaWorker), context.host.clock);
 }

@@ -3,7 +3,7 @@ import { formatAddress } from "../../../lib/network/address.ts";
 import { epochOf, lagOf } from "../../monitor/members.ts";
 import type { Observation } from "../../monitor/monitor.ts";
 import { bytesOf, loadOf, nodesOf, representatives, skewOf } from "../../monitor/nodes.ts";
-import { healthOf, type MemberSample } from "../../monitor/sample.ts";
+import { causesOf, healthOf, type MemberSample } from "../../monitor/sample.ts";
 import type { LocalNode } from "../../server/node-control.ts";
 
 /** Turns the monitor's observation into the routes' JSON. */
@@ -56,6 +56,7 @@ export function overviewOf(observed: Observation, locals: readonly LocalNode[]) 
     atMs: sample.atMs,
     clusterId: sample.clusterId,
     health: level,
+    causes: causesOf(sample),
     topics: new Set(sample.partitions.map(({ topic }) => topic)).size,
     partitions: sample.partitions.length,
     underReplicated,

@@ -1,7 +1,9 @@
 import { Readable } from "node:stream";
 import { z } from "zod";
+import { parseFilters } from "../../../admin/record-filter.ts";
 import type { ConsoleContext } from "../../server/context.ts";
 import { download, route, stream } from "../../server/route.ts";
+import { encodeParts, rawBytes, topicSchemas } from "../../views/record-encoding.ts";
 import {
   CSV_HEADER,
   csvLines,
@@ -21,7 +23,7 @@ import {
   type RecordQuery,
   type RecordSelection,
 } from "../../views/records.ts";
-import { recordDecoder } from "../../views/schemas.ts";
+import { recordDecoder, registryClient } from "../../views/schemas.ts";
 import { offset, partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
 
 const selection = z.object({
@@ -29,6 +31,7 @@ const selection = z.object({
   partition: partitionNumber.optional(),
   filter: z.string().max(1000).default(""),
   field: z.enum(["any", "key", "value", "header"]).default("any"),
+  where: z.array(z.string()).readonly().default([]),
   readCommitted: z.boolean().default(false),
 });
 const query = selection.extend({
@@ -40,22 +43,32 @@ const range = z.object({ partition: partitionNumber, from: offset, to: offset })
 const data = z
   .union([z.string().max(PRODUCE_BYTES_MAX), z.object({ base64: z.base64().max(2 * PRODUCE_BYTES_MAX) })])
   .nullable();
+const dataOrJson = data.or(
+  z.strictObject({
+    json: z.string().max(PRODUCE_BYTES_MAX),
+    version: z.int32().min(1).optional(),
+    message: z.string().max(1000).optional(),
+  }),
+);
 
 function selectionOf(
-  { topic, partition, filter: text, field, readCommitted }: z.output<typeof selection>,
+  { topic, partition, filter: text, field, where, readCommitted }: z.output<typeof selection>,
   context: ConsoleContext,
 ): RecordSelection {
-  return { topic, partition, filter: { text, field }, readCommitted, decoder: context.shared(recordDecoder) };
+  return {
+    topic,
+    partition,
+    filter: { text, field },
+    where: parseFilters(where),
+    readCommitted,
+    decoder: context.shared(recordDecoder),
+  };
 }
 
 function queryOf(input: z.output<typeof query> & { readonly limit: number }, context: ConsoleContext): RecordQuery {
   const { from: kind, at, limit } = input;
   const start = kind === "offset" ? { kind, offset: at } : kind === "time" ? { kind, time: at } : { kind };
   return { ...selectionOf(input, context), start, limit };
-}
-
-function bytesOf(value: z.output<typeof data>): Buffer | null {
-  return value === null ? null : typeof value === "string" ? Buffer.from(value) : Buffer.from(value.base64, "base64");
 }
 
 export const recordRoutes = {
@@ -115,26 +128,32 @@ export const recordRoutes = {
       return { filename: `${input.topic}.${input.format}`, body: chunks() };
     },
   }),
+  "GET /topics/:topic/schemas": route({
+    changes: false,
+    summary: "The latest versions of the subjects TOPIC-key and TOPIC-value. Each is null if it does not exist.",
+    input: z.object({ topic: topicName }),
+    handle: ({ topic }, context) => topicSchemas(registryClient(context), topic),
+  }),
   "POST /topics/:topic/records": route({
     changes: true,
-    summary: "Writes one record of up to 1 MiB. Data is text, `{ base64 }` or null.",
+    summary:
+      "Writes one record of up to 1 MiB. Data is text, `{ base64 }` or null. The key and value may also be `{ json }`.",
     input: z.object({
       topic: topicName,
       partition: partitionNumber.optional(),
-      key: data.default(null),
-      value: data,
+      key: dataOrJson.default(null),
+      value: dataOrJson,
       headers: z
         .array(z.object({ name: z.string().max(32_767), value: data }))
         .max(1000)
         .default([]),
     }),
-    handle: ({ topic, partition, key, value, headers }, { admin }) =>
-      produceRecord(admin, {
+    handle: async ({ topic, partition, key, value, headers }, context) =>
+      produceRecord(context.admin, {
         topic,
         partition,
-        key: bytesOf(key),
-        value: bytesOf(value),
-        headers: headers.map((header) => ({ key: header.name, value: bytesOf(header.value) })),
+        ...(await encodeParts(context, topic, { key, value })),
+        headers: headers.map((header) => ({ key: header.name, value: rawBytes(header.value) })),
       }),
   }),
 };

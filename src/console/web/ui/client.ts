@@ -1,5 +1,5 @@
 import type { routes } from "../../routes/index.ts";
-import type { ErrorBody } from "../../server/errors.ts";
+import type { ErrorBody, FieldProblems } from "../../server/errors.ts";
 import { withStorage } from "./storage.ts";
 
 type Api = typeof routes;
@@ -9,10 +9,12 @@ export type OutputOf<Key extends keyof Api> = NonNullable<Api[Key]["types"]>["ou
 
 export class ApiError extends Error {
   readonly code: string;
+  readonly fields: FieldProblems | undefined;
 
-  constructor({ code, message }: ErrorBody["error"]) {
+  constructor({ code, message, fields }: ErrorBody["error"]) {
     super(message);
     this.code = code;
+    this.fields = fields;
   }
 }
 

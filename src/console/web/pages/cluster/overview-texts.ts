@@ -1,6 +1,8 @@
 import { messages, plural } from "../../ui/index.ts";
 
 const brokers = (ids: readonly number[]): string => `${ids.length === 1 ? "broker" : "brokers"} ${ids.join(", ")}`;
+const namedAre = (noun: string, ids: readonly (number | string)[]): string =>
+  ids.length === 1 ? `${noun} ${ids.join()} is` : `${noun}s ${ids.join(", ")} are`;
 
 export const useOverviewText = messages({
   en: {
@@ -8,10 +10,20 @@ export const useOverviewText = messages({
     health: { healthy: "Healthy", degraded: "Degraded", unavailable: "Partly unavailable", unreachable: "Unreachable" },
     summary: {
       healthy: "Every partition has a leader, and every replica is in sync.",
-      degraded: "Every partition has a leader, but the cluster has less redundancy than it should, or a full disk.",
+      degraded: "Every partition still has a leader.",
       unavailable: "Some partitions cannot be read or written until they have a leader that responds.",
       unreachable: "No broker responds. The console keeps trying.",
     },
+    causes: {
+      down: (ids: readonly number[]) => `${namedAre("Broker", ids)} down.`,
+      unreachable: (ids: readonly number[]) => `${namedAre("Broker", ids)} not responding.`,
+      joining: (ids: readonly number[]) => `${namedAre("Broker", ids)} joining the cluster.`,
+      fullDisk: (ids: readonly number[]) => `A disk is full on ${brokers(ids)}.`,
+      members: (ids: readonly string[]) => `${namedAre("ZooKeeper member", ids)} not serving.`,
+      noController: "The cluster has no controller.",
+      underReplicated: (count: number) => `${plural(count, "partition is", "partitions are")} under-replicated.`,
+    },
+    sentences: (all: readonly string[]) => all.join(" "),
     brokersUp: "Brokers up",
     topics: "Topics",
     partitions: "Partitions",
@@ -92,10 +104,20 @@ export const useOverviewText = messages({
     health: { healthy: "健康", degraded: "已降级", unavailable: "部分不可用", unreachable: "无法连接" },
     summary: {
       healthy: "每个分区都有 leader，所有副本都已同步。",
-      degraded: "每个分区都有 leader，但集群的冗余不足，或有磁盘已满。",
+      degraded: "每个分区仍有 leader。",
       unavailable: "部分分区在拥有可响应的 leader 之前无法读写。",
       unreachable: "没有 broker 响应。控制台会持续重试。",
     },
+    causes: {
+      down: (ids) => `Broker ${ids.join("、")} 已停止。`,
+      unreachable: (ids) => `Broker ${ids.join("、")} 无响应。`,
+      joining: (ids) => `Broker ${ids.join("、")} 正在加入集群。`,
+      fullDisk: (ids) => `Broker ${ids.join("、")} 的磁盘已满。`,
+      members: (ids) => `ZooKeeper 成员 ${ids.join("、")} 未提供服务。`,
+      noController: "集群没有控制器。",
+      underReplicated: (count) => `${count} 个分区的副本不足。`,
+    },
+    sentences: (all) => all.join(""),
     brokersUp: "运行中的 broker",
     topics: "主题",
     partitions: "分区",

@@ -65,6 +65,13 @@ function Panels({ overview }: Props): ReactNode {
   );
 }
 
+function causeText(cause: Overview["causes"][number], t: ReturnType<typeof useOverviewText>): string {
+  if (cause.kind === "noController") return t.causes.noController;
+  if (cause.kind === "members") return t.causes.members(cause.members);
+  if (cause.kind === "underReplicated") return t.causes.underReplicated(cause.count);
+  return t.causes[cause.kind](cause.brokers);
+}
+
 function Verdict({ overview }: Props): ReactNode {
   const [t, format] = [useOverviewText(), useFormat()];
   const { health, underReplicated, offline } = overview;
@@ -84,7 +91,7 @@ function Verdict({ overview }: Props): ReactNode {
           <Pulse tone={HEALTH_TONES[health]} />
           {t.health[health]}
         </strong>
-        <p>{t.summary[health]}</p>
+        <p>{t.sentences([...overview.causes.map((cause) => causeText(cause, t)), t.summary[health]])}</p>
       </div>
       <dl>
         {figures.map(([label, value, tone]) => (

@@ -2,7 +2,7 @@ import { useInfiniteQuery } from "@tanstack/react-query";
 import { useEffect, useState, type ReactNode } from "react";
 import type { Payload, RecordView } from "../../../views/record-formats.ts";
 import type { OffsetRange, PartitionProblem } from "../../../../admin/record-scan.ts";
-import type { RecordFilter } from "../../../views/records.ts";
+import type { TextFilter } from "../../../views/record-matcher.ts";
 import {
   Badge,
   Button,
@@ -25,7 +25,8 @@ export interface Selection {
   readonly topic: string;
   readonly partition?: number;
   readonly filter: string;
-  readonly field: RecordFilter["field"];
+  readonly field: TextFilter["field"];
+  readonly where: readonly string[];
   readonly readCommitted: boolean;
 }
 
@@ -82,6 +83,7 @@ export function BrowsedRecords({
   });
   const records = query.data?.pages.flatMap((page) => page.records) ?? [];
   const last = query.data?.pages.at(-1);
+  const isUnfiltered = input.filter === "" && input.where.length === 0;
   const status =
     last &&
     t.records.status(
@@ -95,7 +97,7 @@ export function BrowsedRecords({
         <span role="status">{status}</span>
         {query.hasNextPage && (
           <Button small disabled={query.isFetching} onClick={() => void query.fetchNextPage()}>
-            {input.filter === "" ? t.records.more : t.records.scanMore}
+            {isUnfiltered ? t.records.more : t.records.scanMore}
           </Button>
         )}
         <Button small onClick={onRefresh}>
@@ -103,6 +105,7 @@ export function BrowsedRecords({
         </Button>
       </div>
       <Problems problems={last?.problems ?? []} />
+      <Undecoded problem={query.data?.pages.find((page) => page.undecoded !== undefined)?.undecoded} />
       {last === undefined ? (
         query.error === null ? (
           <Loading />
@@ -116,7 +119,7 @@ export function BrowsedRecords({
           empty={
             query.hasNextPage ? (
               <Empty title={t.records.noneYet}>{t.records.noneYetHint}</Empty>
-            ) : input.filter === "" ? (
+            ) : isUnfiltered ? (
               <Empty title={t.records.none}>{t.records.noneHint}</Empty>
             ) : (
               <Empty title={t.common.noMatch}>{t.common.noMatchHint}</Empty>
@@ -145,6 +148,7 @@ function Tail({ selection, ...list }: ListProps): ReactNode {
     records: RecordView[];
     arrived: number;
     skipped: number;
+    undecoded: string | undefined;
     problems: readonly PartitionProblem[];
   }>();
   const { state, error } = useStream("GET /topics/:topic/records/tail", selection, (step) =>
@@ -153,6 +157,7 @@ function Tail({ selection, ...list }: ListProps): ReactNode {
       arrived: (before?.arrived ?? 0) + step.arrived,
       skipped: (before?.skipped ?? 0) + step.skipped,
       problems: step.problems,
+      undecoded: step.undecoded,
     })),
   );
   return (
@@ -174,6 +179,7 @@ function Tail({ selection, ...list }: ListProps): ReactNode {
           <ErrorText error={error} />
         </Notice>
       )}
+      <Undecoded problem={tail?.undecoded} />
       <Problems problems={tail?.problems ?? []} />
       <RecordTable
         {...list}
@@ -182,6 +188,11 @@ function Tail({ selection, ...list }: ListProps): ReactNode {
       />
     </Card>
   );
+}
+
+function Undecoded({ problem }: { readonly problem: string | undefined }): ReactNode {
+  const t = useText();
+  return problem !== undefined && <Notice tone="warn">{t.records.undecoded(problem)}</Notice>;
 }
 
 function Problems({ problems }: { readonly problems: readonly PartitionProblem[] }): ReactNode {
@@ -209,7 +220,7 @@ function RecordTable({
       rowHeight={34}
       selectedKey={open}
       onOpen={(record) => onOpen(idOf(record))}
-      maxHeight="max(320px, 100vh - 290px)"
+      maxHeight="max(320px, 100vh - 365px)"
       empty={empty}
       columns={[
         ...(narrow
@@ -233,13 +244,13 @@ function RecordTable({
         {
           id: "key",
           header: t.records.key,
-          width: "minmax(8.5rem, 1fr)",
+          width: "minmax(7rem, 1fr)",
           cell: ({ key }) => <Inline payload={key} />,
         },
         {
           id: "value",
           header: t.records.value,
-          width: "minmax(10rem, 4fr)",
+          width: "minmax(9rem, 4fr)",
           cell: ({ value }) => <Inline payload={value} />,
         },
         ...(narrow

@@ -1,6 +1,7 @@
 import { useState, type ReactNode } from "react";
 import { RecordDetail } from "./record-detail.tsx";
-import { DownloadRecords, ProduceRecord } from "./record-dialogs.tsx";
+import { DownloadRecords } from "./download-dialog.tsx";
+import { ProduceRecord } from "./produce-dialog.tsx";
 import { BrowsedRecords, TailedRecords, type Selection, type Start } from "./record-lists.tsx";
 import {
   Button,
@@ -15,6 +16,7 @@ import {
   SearchInput,
   Select,
   Table,
+  TextArea,
   links,
   setParams,
   toast,
@@ -25,6 +27,7 @@ import { Check, includes, localTime, recordsPath } from "./parts.tsx";
 import { useText } from "./texts.ts";
 
 const FIELDS = ["any", "key", "value", "header"] as const;
+const WHERE_ROWS_MAX = 5;
 const STARTS = ["newest", "oldest", "offset", "time"] as const;
 
 export function RecordsPage(): ReactNode {
@@ -90,6 +93,7 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
   const [at, setAt] = useParam("at");
   const [filter, setFilter] = useParam("filter");
   const [fieldParam, setField] = useParam("in");
+  const [where, setWhere] = useParam("where");
   const [committed, setCommitted] = useParam("committed");
   const [live, setLive] = useParam("live");
   const [open, setOpen] = useParam("record");
@@ -97,10 +101,12 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
   const [generation, setGeneration] = useState(0);
   const from = STARTS.find((one) => one === fromParam) ?? "newest";
   const field = FIELDS.find((one) => one === fieldParam) ?? "any";
+  const whereLines = where.split("\n");
   const selection: Selection = {
     topic,
     filter,
     field,
+    where: whereLines.filter((line) => line.trim() !== ""),
     readCommitted: committed !== "",
     ...(partition !== "" && { partition: Number(partition) }),
   };
@@ -183,6 +189,15 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
         </Field>
         <Check label={t.records.committed} value={committed} onChange={setCommitted} />
       </div>
+      <Field label={t.records.where} hint={where === "" ? undefined : t.records.whereHint}>
+        <TextArea
+          className="data-where"
+          rows={Math.min(whereLines.length, WHERE_ROWS_MAX)}
+          placeholder="value.status=paid"
+          value={where}
+          onChange={(event) => setWhere(event.target.value)}
+        />
+      </Field>
       <div className="data-split" onKeyDown={(event) => event.key === "Escape" && setOpen("")}>
         {live === "" ? (
           <BrowsedRecords

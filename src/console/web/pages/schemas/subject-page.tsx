@@ -15,6 +15,8 @@ import {
   useApi,
   useParam,
 } from "../../ui/index.ts";
+import { Compatibility } from "./compatibility.tsx";
+import { DeleteDialog } from "./delete-dialog.tsx";
 import { RegisterDialog } from "./register-dialog.tsx";
 import { FORMAT_NAMES, SchemaText } from "./schema-text.tsx";
 import { useText } from "./texts.ts";
@@ -24,6 +26,8 @@ export function SubjectPage({ subject }: { readonly subject: string }): ReactNod
   const [version] = useParam("version");
   const [compared, setCompared] = useParam("compare");
   const [registering, setRegistering] = useState(false);
+  // The version is fixed when the dialog opens, because the latest one may change behind it.
+  const [deleting, setDeleting] = useState<{ readonly version?: number }>();
   const query = useApi("GET /subject", { subject, ...(version !== "" && { version: Number(version) }) });
   const other = useApi("GET /subject", { subject, version: Number(compared) }, { enabled: compared !== "" });
   const shown = query.data;
@@ -32,18 +36,16 @@ export function SubjectPage({ subject }: { readonly subject: string }): ReactNod
     <Page
       title={subject}
       crumbs={[{ label: t.title, href: "/schemas" }]}
-      status={
-        shown && (
-          <>
-            <Badge tone="info">{FORMAT_NAMES[shown.schemaType]}</Badge>
-            <Badge>{shown.compatibility}</Badge>
-          </>
-        )
-      }
+      status={shown && <Badge tone="info">{FORMAT_NAMES[shown.schemaType]}</Badge>}
       actions={
-        <Button variant="primary" disabled={shown === undefined} onClick={() => setRegistering(true)}>
-          {t.newVersion}
-        </Button>
+        <>
+          <Button changes disabled={shown === undefined} onClick={() => setDeleting({})}>
+            {t.deleteSubject}
+          </Button>
+          <Button variant="primary" disabled={shown === undefined} onClick={() => setRegistering(true)}>
+            {t.newVersion}
+          </Button>
+        </>
       }
     >
       <Loaded query={query}>
@@ -61,6 +63,7 @@ export function SubjectPage({ subject }: { readonly subject: string }): ReactNod
                   {options}
                 </Select>
               </Field>
+              <Compatibility subject={subject} />
             </div>
             <Card
               flush
@@ -69,7 +72,14 @@ export function SubjectPage({ subject }: { readonly subject: string }): ReactNod
                   ? t.versionTitle(schema.version, schema.id)
                   : t.changes(other.data.version, schema.version)
               }
-              actions={<CopyButton text={schema.schema} />}
+              actions={
+                <>
+                  <CopyButton text={schema.schema} />
+                  <Button small changes onClick={() => setDeleting({ version: schema.version })}>
+                    {t.deleteVersion}
+                  </Button>
+                </>
+              }
             >
               <SchemaText schema={schema} before={other.data} />
             </Card>
@@ -84,6 +94,14 @@ export function SubjectPage({ subject }: { readonly subject: string }): ReactNod
                   ])}
                 />
               </Card>
+            )}
+            {deleting && (
+              <DeleteDialog
+                subject={subject}
+                version={deleting.version}
+                versionCount={schema.versions.length}
+                onClose={() => setDeleting(undefined)}
+              />
             )}
             {registering && <RegisterDialog base={schema} onClose={() => setRegistering(false)} />}
           </>

@@ -14,6 +14,7 @@ import {
   useParam,
 } from "../../ui/index.ts";
 import { includes } from "../data/parts.tsx";
+import { Compatibility } from "./compatibility.tsx";
 import { RegisterDialog } from "./register-dialog.tsx";
 import { FORMAT_NAMES } from "./schema-text.tsx";
 import { useText } from "./texts.ts";
@@ -42,6 +43,7 @@ export function SubjectsPage(): ReactNode {
     >
       <div className="data-bar">
         <SearchInput label={t.search} value={search} onChange={setSearch} />
+        {list.isSuccess && <Compatibility />}
       </div>
       <Card flush>
         <Loaded query={list}>

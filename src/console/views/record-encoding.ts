@@ -1,0 +1,75 @@
+import { must } from "../../lib/assert.ts";
+import { ignoreNotFound, type RegistryClient, type SubjectVersion } from "../../schemas/client.ts";
+import type { Converted } from "../../schemas/jobs.ts";
+import { framed } from "../../schemas/record-decoder.ts";
+import { writerSource } from "../../schemas/writer-source.ts";
+import type { ConsoleContext } from "../server/context.ts";
+import { FieldsError } from "../server/errors.ts";
+import { registryClient, schemaWorker } from "./schemas.ts";
+
+/** Turns what a user enters as a record's key and value into bytes. */
+
+export type Part = "key" | "value";
+type RawData = string | { readonly base64: string } | null;
+
+interface JsonData {
+  /** JSON as text, so that large numbers keep their digits. */
+  readonly json: string;
+  readonly version?: number | undefined;
+  /** A Protobuf message, by default the file's first. */
+  readonly message?: string | undefined;
+}
+
+export type EnteredData = RawData | JsonData;
+
+/** The latest schemas of a topic. Null means that the registry has no such subject; any other failure rejects. */
+export async function topicSchemas(
+  client: RegistryClient,
+  topic: string,
+): Promise<Record<Part, SubjectVersion | null>> {
+  const latest = async (part: Part): Promise<SubjectVersion | null> =>
+    (await client.version(`${topic}-${part}`, "latest").catch(ignoreNotFound)) ?? null;
+  const [key, value] = await Promise.all([latest("key"), latest("value")]);
+  // A wrong URL also gives 404, but only a registry lists subjects.
+  if (key === null && value === null) await client.subjects();
+  return { key, value };
+}
+
+export function rawBytes(data: RawData): Buffer | null {
+  if (data === null) return null;
+  return typeof data === "string" ? Buffer.from(data) : Buffer.from(data.base64, "base64");
+}
+
+/** Rejects with a FieldsError if the key, the value or both do not fit their schemas. */
+export async function encodeParts(
+  context: ConsoleContext,
+  topic: string,
+  data: Record<Part, EnteredData>,
+): Promise<Record<Part, Buffer | null>> {
+  const key = await encodePart(context, topic, "key", data.key);
+  const value = await encodePart(context, topic, "value", data.value);
+  if ("value" in key && "value" in value) return { key: key.value, value: value.value };
+  throw new FieldsError("ERR_SCHEMA_DATA", {
+    ...("problem" in key && { key: key.problem }),
+    ...("problem" in value && { value: value.problem }),
+  });
+}
+
+function isJson(data: EnteredData): data is JsonData {
+  return data instanceof Object && "json" in data;
+}
+
+async function encodePart(
+  context: ConsoleContext,
+  topic: string,
+  part: Part,
+  data: EnteredData,
+): Promise<Converted<Buffer | null>> {
+  if (!isJson(data)) return { value: rawBytes(data) };
+  const client = registryClient(context);
+  const schema = await client.version(`${topic}-${part}`, data.version ?? "latest");
+  const source = await writerSource(client, schema, topic, part);
+  const [result] = await context.shared(schemaWorker).encode(source, [data.json], data.message);
+  const encoded = must(result, "result");
+  return "value" in encoded ? { value: framed(schema.id, encoded.value) } : encoded;
+}

@@ -1,0 +1,61 @@
+import { matchesFilters, type RecordFilter } from "../../admin/record-filter.ts";
+import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import type { RecordDecoder } from "../../schemas/record-decoder.ts";
+
+export interface TextFilter {
+  /** Matched anywhere and in any case. A header is matched as `name=value`. */
+  readonly text: string;
+  readonly field: "any" | "key" | "value" | "header";
+}
+
+export interface RecordCriteria {
+  readonly filter?: TextFilter | undefined;
+  /** The filters of `odradek consume`. */
+  readonly where?: readonly RecordFilter[] | undefined;
+  /** With one, the filters see the JSON of the keys and values that it can decode. */
+  readonly decoder?: RecordDecoder | undefined;
+}
+
+interface RecordMatcher {
+  readonly prepare: (records: readonly ConsumedRecord[]) => Promise<void>;
+  readonly matches: (record: ConsumedRecord) => boolean;
+  /** Why a key or value that `where` looks at could not be decoded. The filters cannot see its fields. */
+  readonly undecoded: () => string | undefined;
+}
+
+export function matcherOf({ filter = { text: "", field: "any" }, where = [], decoder }: RecordCriteria): RecordMatcher {
+  const filteredParts = where.flatMap(({ target }) => (target.part === "header" ? [] : target.part));
+  const searchesData = filter.text !== "" && filter.field !== "header";
+  const hasText = textMatcher(filter, decoder);
+  let undecoded: string | undefined;
+  return {
+    async prepare(records) {
+      if (searchesData || filteredParts.length > 0) await decoder?.decode(records);
+    },
+    matches(record) {
+      for (const part of filteredParts) {
+        const decoded = decoder?.get(record[part]);
+        if (decoded !== undefined && "problem" in decoded) undecoded = decoded.problem;
+      }
+      return hasText(record) && matchesFilters(where, record, decoder);
+    },
+    undecoded: () => undecoded,
+  };
+}
+
+function textMatcher({ text, field }: TextFilter, decoder: RecordDecoder | undefined): RecordMatcher["matches"] {
+  if (text === "") return () => true;
+  const pattern = new RegExp(text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "iu");
+  const has = (bytes: Buffer | null): boolean => {
+    if (bytes === null) return false;
+    const decoded = decoder?.get(bytes);
+    return pattern.test(decoded !== undefined && "json" in decoded ? decoded.json : bytes.toString());
+  };
+  const places = field === "any" ? (["key", "value", "header"] as const) : [field];
+  return (record) =>
+    places.some((place) =>
+      place === "header"
+        ? record.headers.some(({ key, value }) => pattern.test(`${key}=${value?.toString() ?? ""}`))
+        : has(record[place]),
+    );
+}
