@@ -15,7 +15,11 @@ const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.mi
 const SCREENSHOTS = process.env["SCREENSHOTS"];
 
 export function launchBrowser(): Promise<Browser> {
-  return chromium.launch({ executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium" });
+  return chromium.launch({
+    executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium",
+    // Scrollbars take room from the tables.
+    ignoreDefaultArgs: ["--hide-scrollbars"],
+  });
 }
 
 /** Opens a page for the current test, which fails if a script throws or the content security policy is violated. */
@@ -23,7 +27,7 @@ export async function openPage(browser: Browser, url: string, locale = "en-US"):
   const context = await browser.newContext({
     baseURL: url,
     locale,
-    viewport: { width: 1440, height: 900 },
+    viewport: { width: 1366, height: 768 },
     reducedMotion: "reduce",
   });
   context.setDefaultTimeout(20_000);
@@ -93,7 +97,7 @@ export function useConsole(flags: readonly string[] = []): ConsoleUnderTest {
   return subject;
 }
 
-/** Fails if axe-core finds a serious or critical problem in what the page shows now. */
+/** Fails if axe-core finds a serious or critical problem in what the page shows now, or if a table is clipped. */
 export async function expectAccessible(page: Page): Promise<void> {
   await page.evaluate(AXE);
   const { violations } = await page.evaluate<AxeResults>('axe.run({ resultTypes: ["violations"], preload: false })');
@@ -101,6 +105,24 @@ export async function expectAccessible(page: Page): Promise<void> {
   expect(
     serious.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html}: ${failureSummary}`)),
   ).toEqual([]);
+  await expectTablesFit(page);
+}
+
+/** In both languages. A cell may shorten a long value, but a table and its headers must be whole. */
+async function expectTablesFit(page: Page): Promise<void> {
+  const parts = page.locator("[role=table], [role=columnheader]");
+  if ((await parts.count()) === 0) return;
+  for (let language = 0; language < 2; language++) {
+    const clipped = await parts.evaluateAll((all) =>
+      all
+        .filter((part) => part.scrollWidth > part.clientWidth)
+        .map(
+          (part) => `${part.ariaLabel ?? part.textContent} needs ${part.scrollWidth} px, and has ${part.clientWidth}`,
+        ),
+    );
+    expect.soft(clipped).toEqual([]);
+    await switchThemeAndLanguage(page);
+  }
 }
 
 /** A new controller announces the live brokers before the new leaders, so a sample may see the partitions offline. */

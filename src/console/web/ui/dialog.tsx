@@ -32,6 +32,11 @@ export function Dialog({ title, onClose, wide, submit, children }: DialogProps):
     // Closing returns the focus to where it was.
     return () => dialog?.close();
   }, []);
+  // In a tall form, the error would be out of sight.
+  useLayoutEffect(() => {
+    if (error !== undefined)
+      ref.current?.querySelector(".dialog-body > :last-child")?.scrollIntoView({ block: "nearest" });
+  }, [error]);
   const run = async (): Promise<void> => {
     if (submit === undefined || submit.disabled === true || busy) return;
     setBusy(true);

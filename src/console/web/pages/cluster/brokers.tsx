@@ -3,7 +3,7 @@ import { maxOf } from "../../../../lib/collections/lists.ts";
 import { Card, Empty, Loaded, Page, Table, threadColor, useAction, useApi, useFormat } from "../../ui/index.ts";
 import { useBrokersText } from "./brokers-texts.ts";
 import { useClusterText } from "./cluster-texts.ts";
-import { AskingButton, BrokerBadges, BrokerLink, LIVE, SLOW, Track, type Broker } from "./parts.tsx";
+import { AddressAndBuild, AskingButton, BrokerBadges, BrokerLink, LIVE, SLOW, Track, type Broker } from "./parts.tsx";
 import { Rebalance } from "./rebalance.tsx";
 
 /** Skew from this size on is marked. */
@@ -64,7 +64,7 @@ function BrokerTable({ brokers }: { readonly brokers: readonly Broker[] }): Reac
   const share = (header: string, of: keyof Broker["skew"]) => ({
     id: of,
     header,
-    width: "minmax(150px, 1fr)",
+    width: of === "bytes" ? "minmax(140px, 1fr)" : "minmax(110px, 1fr)",
     cell: (broker: Broker) => <Share broker={broker} all={brokers} of={of} />,
   });
   return (
@@ -75,7 +75,7 @@ function BrokerTable({ brokers }: { readonly brokers: readonly Broker[] }): Reac
         rowHeight={52}
         rowKey={({ id }) => String(id)}
         columns={[
-          { id: "brokerColumn", header: t.brokerColumn, cell: ({ id }) => <BrokerLink id={id} /> },
+          { id: "brokerColumn", header: t.brokerColumn, width: 110, cell: ({ id }) => <BrokerLink id={id} /> },
           {
             width: 200,
             id: "state",
@@ -87,10 +87,10 @@ function BrokerTable({ brokers }: { readonly brokers: readonly Broker[] }): Reac
             ),
           },
           {
-            width: "minmax(170px, 1fr)",
+            width: "minmax(170px, 2fr)",
             id: "address",
-            header: words.address,
-            cell: ({ address }) => <code>{address ?? "–"}</code>,
+            header: words.addressAndBuild,
+            cell: (broker) => <AddressAndBuild address={broker.address ?? "–"} build={<Build broker={broker} />} />,
           },
           ...(brokers.some(({ rack }) => rack !== null)
             ? [{ id: "rack", header: t.rack, cell: ({ rack }: Broker) => rack }]
@@ -98,8 +98,13 @@ function BrokerTable({ brokers }: { readonly brokers: readonly Broker[] }): Reac
           share(words.leaders, "leaders"),
           share(words.replicas, "replicas"),
           share(words.size, "bytes"),
-          { id: "outOfSync", header: t.outOfSync, align: "right", cell: ({ outOfSync }) => format.number(outOfSync) },
-          { id: "build", header: t.build, width: 140, cell: (broker) => <Build broker={broker} /> },
+          {
+            id: "outOfSync",
+            header: t.outOfSync,
+            width: 96,
+            align: "right",
+            cell: ({ outOfSync }) => format.number(outOfSync),
+          },
         ]}
       />
     </Card>

@@ -51,6 +51,22 @@ export function BrokerBadges({ broker }: { readonly broker: Broker }): ReactNode
   );
 }
 
+/** Two lines in one cell, which leaves room for long host names. */
+export function AddressAndBuild({
+  address,
+  build,
+}: {
+  readonly address: string;
+  readonly build: ReactNode;
+}): ReactNode {
+  return (
+    <div className="two-lines">
+      <code title={address}>{address}</code>
+      <small className="muted">{build}</small>
+    </div>
+  );
+}
+
 /** A bar, filled to `fraction`. It repeats a figure beside it, so it is hidden from screen readers. */
 export function Track({ fraction, color }: { readonly fraction: number; readonly color: string }): ReactNode {
   return (

@@ -14,7 +14,7 @@ import {
   useParam,
 } from "../../ui/index.ts";
 import { useClusterText } from "./cluster-texts.ts";
-import { LIVE, Pulse, RoleBadge, SLOW, type Member } from "./parts.tsx";
+import { AddressAndBuild, LIVE, Pulse, RoleBadge, SLOW, type Member } from "./parts.tsx";
 import { ZnodeDetail } from "./znode-detail.tsx";
 import { pathsTo, ZnodeTree } from "./znode-tree.tsx";
 import { useZooKeeperText } from "./zookeeper-texts.ts";
@@ -44,9 +44,14 @@ function Members({ members }: { readonly members: readonly Member[] }): ReactNod
   const stat = (header: string, show: (stats: NonNullable<Member["stats"]>) => ReactNode) => ({
     id: header,
     header,
+    width: "minmax(85px, 1fr)",
     align: "right" as const,
     cell: ({ stats }: Member) => (stats === null ? "–" : show(stats)),
   });
+  const buildOf = ({ stats }: Member): ReactNode => {
+    if (stats === null) return "–";
+    return stats.build === null ? t.noBuild : <code title={stats.build}>{stats.build}</code>;
+  };
   const lagOf = ({ lag }: Member): ReactNode =>
     lag === null ? (
       "–"
@@ -61,6 +66,7 @@ function Members({ members }: { readonly members: readonly Member[] }): ReactNod
       <Table
         label={t.members}
         rows={members}
+        rowHeight={52}
         rowKey={({ address }) => address}
         columns={[
           {
@@ -68,23 +74,19 @@ function Members({ members }: { readonly members: readonly Member[] }): ReactNod
             header: t.memberColumn,
             cell: ({ id }) => <strong>{id === null ? "–" : words.member(id)}</strong>,
           },
-          { id: "role", header: t.role, cell: ({ role }) => <RoleBadge role={role} /> },
+          { id: "role", header: t.role, width: 135, cell: ({ role }) => <RoleBadge role={role} /> },
           {
-            width: "minmax(160px, 1fr)",
+            width: "minmax(170px, 2fr)",
             id: "address",
-            header: words.address,
-            cell: ({ address }) => <code>{address}</code>,
+            header: words.addressAndBuild,
+            cell: (member) => <AddressAndBuild address={member.address} build={buildOf(member)} />,
           },
           { id: "lag", header: t.lag, cell: lagOf },
           { ...stat("Zxid", ({ zxid }) => <code>{zxid}</code>), width: 140 },
           stat(t.znodes, ({ znodes }) => format.number(znodes)),
-          stat(t.connections, ({ connections }) => format.number(connections)),
+          { ...stat(t.connections, ({ connections }) => format.number(connections)), width: 105 },
           stat(t.latency, ({ latencyMs }) => `${format.number(latencyMs)} ms`),
           stat(t.version, ({ version }) => version),
-          {
-            ...stat(t.build, ({ build }) => (build === null ? t.noBuild : <code title={build}>{build}</code>)),
-            width: 140,
-          },
         ]}
       />
     </Card>
