@@ -13,7 +13,6 @@ export const PARTITIONS = 3;
 /** A broker's ZooKeeper session expires after 18 s, and a follower leaves the ISR after up to 45 s. */
 export const FAILOVER_MS_MAX = 90_000;
 const POLL_MS = 300;
-const LEAVE_MS_MAX = 15_000;
 
 interface Metadata {
   readonly brokers: readonly unknown[];
@@ -174,8 +173,7 @@ export class GroupConsumer {
 
   /** Leaves the group to a new member, which counts what this one has received. */
   async handOver(...successor: ConstructorParameters<typeof GroupConsumer>): Promise<GroupConsumer> {
-    // After a full stop of the brokers, kcat can hang while it leaves the group.
-    await Promise.race([this.#process.stop("SIGTERM"), sleep(LEAVE_MS_MAX, undefined, { ref: false })]);
+    // On SIGTERM, kcat commits the record that it is polling without printing it, and after a full stop it can hang.
     await this.kill();
     const next = new GroupConsumer(...successor);
     for (const line of this.#received) next.#received.add(line);
@@ -189,7 +187,10 @@ export class GroupConsumer {
       if (!this.#process.running) throw new Error(`the consumer has exited:\n${this.#process.output.slice(-2000)}`);
       return records.every((record) => this.#received.has(`got ${record}`));
     };
-    await eventually("the group receives every acknowledged record", isReached, FAILOVER_MS_MAX);
+    await eventually("the group receives every acknowledged record", isReached, FAILOVER_MS_MAX).catch((cause) => {
+      const missing = records.filter((record) => !this.#received.has(`got ${record}`));
+      throw new Error(`the group lacks ${missing.length} records, first: ${missing.slice(0, 5).join("; ")}`, { cause });
+    });
   }
 
   async kill(): Promise<void> {
