@@ -25,7 +25,13 @@ const SLOW_TESTS = /^test\/(install|containers)\//;
 
 /** The tests import clients and helpers from their release's source. That is outside the checkout, so nothing builds it. */
 const configFor = (source: string): string => String.raw`export default {
-  resolve: { alias: [{ find: /^(\.\.\/)+src(?=\/)/, replacement: ${JSON.stringify(source)} }] },
+  resolve: {
+    alias: [
+      { find: /^(\.\.\/)+src(?=\/)/, replacement: ${JSON.stringify(source)} },
+      // The test of the image's variables runs beside today's source, where this helper has moved.
+      { find: "../lib/jaas.ts", replacement: "../lib/java/jaas.ts" },
+    ],
+  },
   test: { hookTimeout: 600_000 },
 };`;
 
