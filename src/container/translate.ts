@@ -79,7 +79,7 @@ const ONLY_JAVA = /^(KAFKA|ZOO|ZOOKEEPER)_\w*(JMX|LOG4J|JVM|HEAP|GC_LOG)|^(JMX_P
 /** The servers and commands read these themselves. */
 const PASSED_ON = new RegExp(
   "^(KAFKA_OPTS|JVMFLAGS|ODRADEK_(LOG_(LEVEL|FORMAT)|CONSOLE_TOKEN|COMMAND_CONFIG|JAVA_OPTIONS|" +
-    "REDIRECTS|MEMORY|NOHUP|DETAILED_EXIT_CODES|" +
+    "PROFILE|REDIRECTS|MEMORY|NOHUP|DETAILED_EXIT_CODES|" +
     "DISPOSABLE_DIRECTORY|REGISTRY_(URL|LOGIN)|SUDO_PASSWORD))$",
 );
 /** Kubernetes cannot shorten a grace period that has begun, so a long wait would hold drains and repairs. */

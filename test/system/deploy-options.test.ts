@@ -24,9 +24,17 @@ const COMMANDS = rowsUnder("Command").map(([usage = "", meaning = ""]) => ({
   name: /^`odradek ([a-z]+)/.exec(usage)?.[1] ?? usage,
   own: flagsIn(`${usage} ${meaning}`),
 }));
+
+/** A cell lists the commands, or says "All" and lists the exceptions. */
+function commandsIn(cell: string): string[] {
+  const named = Array.from(cell.matchAll(/`(\w+)`/g), (match) => match[1]);
+  if (!cell.startsWith("All")) return named;
+  return COMMANDS.map(({ name }) => name).filter((name) => !named.includes(name));
+}
+
 const OPTIONS = rowsUnder("Option").map(([flags = "", commands = ""]) => ({
   flags: flagsIn(flags),
-  commands: commands === "All" ? COMMANDS.map(({ name }) => name) : commands.replaceAll("`", "").split(", "),
+  commands: commandsIn(commands),
 }));
 
 test("each option in deploy.md names its commands", () => {
@@ -39,6 +47,6 @@ test.each(COMMANDS)("odradek $name takes the options that deploy.md lists for it
   const { stdout } = await run(process.execPath, [join(packageRoot, "bin/odradek"), name, "--help"]);
   const taken = flagsIn(stdout.match(/^ {2}-\S+( --\S+)?/gm)?.join(" ") ?? "");
   const listed = [...own, ...OPTIONS.filter(({ commands }) => commands.includes(name)).flatMap(({ flags }) => flags)];
-  expect(listed).toContain("--json");
+  expect(listed.includes("--json")).toBe(taken.includes("--json"));
   expect(listed.filter((flag) => !taken.includes(flag))).toEqual([]);
 });

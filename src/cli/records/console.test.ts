@@ -177,7 +177,7 @@ test("consumes one partition from an offset, and reports a missing partition", a
   expect(await consume(["one"], { partition: 7, offset: 1, fromBeginning: false })).toEqual({
     code: 1,
     printed: "",
-    stderr: [missing, "partition 7 of topic one does not exist"],
+    stderr: [missing, "partition 7 of topic one does not exist", expect.stringContaining("odradek topics describe")],
   });
 });
 
