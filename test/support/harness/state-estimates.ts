@@ -256,7 +256,8 @@ const STATES: Record<string, () => State> = {
 };
 
 function liveBytes(): number {
-  must(globalThis.gc, "--expose-gc")();
+  // One collection can leave garbage of the build behind, which would then count as part of the state.
+  for (let round = 0; round < 3; round++) must(globalThis.gc, "--expose-gc")();
   return getHeapStatistics().used_heap_size;
 }
 
