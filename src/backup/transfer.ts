@@ -1,4 +1,5 @@
 import type { Admin } from "../admin/admin.ts";
+import type { Host } from "../host/host.ts";
 import { sleep } from "../host/wait.ts";
 import type { Step } from "../kafka/znodes/requests.ts";
 
@@ -30,6 +31,12 @@ export interface TransferOptions {
   /** A restore has dealt with `done` of its groups. */
   readonly onGroups?: (done: number, groups: number) => void;
   readonly onNotice?: (line: string) => void;
+}
+
+/** What reading a backup needs. It involves no cluster. */
+export interface BackupReader {
+  readonly host: Host;
+  notice(line: string): void;
 }
 
 /** Partitions that are copied at once. Each lane has its own connections and a few buffers. */
@@ -67,7 +74,7 @@ export class Meter {
 }
 
 /** One run of a backup or restore: its clients, its throttle, and what it has to tell the user. */
-export class Transfer {
+export class Transfer implements BackupReader {
   readonly admin: Admin;
   readonly options: TransferOptions;
   readonly notices: string[] = [];
@@ -81,6 +88,10 @@ export class Transfer {
   constructor(admin: Admin, options: TransferOptions) {
     this.admin = admin;
     this.options = options;
+  }
+
+  get host(): Host {
+    return this.admin.client.host;
   }
 
   get requestBytes(): number {

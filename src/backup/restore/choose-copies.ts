@@ -4,11 +4,11 @@ import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { counted } from "../../lib/text/wording.ts";
 import { ignoreDamage, partitionDirectory, type Manifest, type TopicCopy } from "../format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX, readLastBatch, readRecordFile } from "../format/record-files.ts";
-import type { Transfer, TransferOptions } from "../transfer.ts";
+import type { BackupReader, TransferOptions } from "../transfer.ts";
 
 /** Of each topic, the copy that was current at the time to restore. Names the copies that the user may have meant. */
 export async function chooseCopies(
-  transfer: Transfer,
+  reader: BackupReader,
   manifest: Manifest,
   { topics, directory, untilMs = Number.MAX_VALUE }: TransferOptions & { readonly untilMs?: number | undefined },
 ): Promise<TopicCopy[]> {
@@ -21,7 +21,7 @@ export async function chooseCopies(
     for (const [index, copy] of copies.entries()) {
       const { name, retiredMs } = copy;
       const next = copies[index + 1];
-      const endMs = await endOf(transfer.admin.client.host, directory, copy, next);
+      const endMs = await endOf(reader.host, directory, copy, next);
       if (next !== undefined && endMs <= untilMs) {
         const records = copy.partitions.flatMap(({ files }) => files).reduce((sum, file) => sum + file.records, 0);
         if (records > 0)
@@ -33,14 +33,14 @@ export async function chooseCopies(
       const isRestored = topics !== undefined || endMs > untilMs;
       if (isRestored) chosen.push(copy);
       if (retiredMs !== undefined)
-        transfer.notice(
+        reader.notice(
           isRestored
             ? `Topic ${name} is restored as it was before the backup of ${timeText(retiredMs)} found it deleted or changed.`
             : `Topic ${name} is left out: it had been deleted by ${timeText(retiredMs)}. --topic ${name} restores it.`,
         );
       break;
     }
-    if (hint !== undefined) transfer.notice(hint);
+    if (hint !== undefined) reader.notice(hint);
   }
   return chosen;
 }

@@ -8,7 +8,7 @@ import { readCredentials, type GroupOffset, type Manifest, type TopicCopy } from
 import { metadataAt, versionTimes, type BackupMetadata } from "../format/metadata.ts";
 import { possibleLosses } from "../losses.ts";
 import { wasDescribed } from "../topic-configs.ts";
-import type { Transfer, TransferOptions } from "../transfer.ts";
+import type { BackupReader, TransferOptions } from "../transfer.ts";
 import type { StoredAccess } from "./access.ts";
 import { chooseCopies } from "./choose-copies.ts";
 import { PartitionPlan } from "./partition-plan.ts";
@@ -44,15 +44,15 @@ export interface RestorePlan {
 
 /** Reads and verifies everything that will be restored. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE. */
 export async function planRestore(
-  transfer: Transfer,
+  reader: BackupReader,
   manifest: Manifest,
   options: RestoreOptions,
 ): Promise<RestorePlan> {
-  const { host } = transfer.admin.client;
+  const { host } = reader;
   if (options.topics?.length === 0) return { topics: [], access: { manifest, credentials: [] } };
-  const earlier = await earlierMetadata(transfer, manifest, options);
+  const earlier = await earlierMetadata(reader, manifest, options);
   const earlierTopics = new Map(earlier?.manifest.topics.filter(wasDescribed).map((topic) => [topic.number, topic]));
-  const copies = (await chooseCopies(transfer, manifest, options)).map((copy) => {
+  const copies = (await chooseCopies(reader, manifest, options)).map((copy) => {
     const { configs, inherited } = earlierTopics.get(copy.number) ?? copy;
     return { ...copy, configs, inherited };
   });
@@ -68,14 +68,14 @@ export async function planRestore(
     options.topics === undefined && earlier === undefined
       ? await readCredentials(host.disk, options.directory, manifest).catch(noteDamage(problems))
       : [];
-  judge(transfer, problems, options);
-  for (const line of possibleLosses(manifest, copies)) transfer.notice(line);
+  judge(reader, problems, options);
+  for (const line of possibleLosses(manifest, copies)) reader.notice(line);
   const topics = [...plans.values()];
   const late = topics.flatMap(({ copy, partitions }) =>
     partitions.flatMap(({ hasLateRecords }, index) => (hasLateRecords ? `${copy.name}-${index}` : [])),
   );
   if (late.length > 0)
-    transfer.notice(
+    reader.notice(
       `The timestamps of ${someOf(late)} are out of order. A partition ends before its first record after --until, ` +
         "so some older records behind that one are left out.",
     );
@@ -84,15 +84,15 @@ export async function planRestore(
 
 /** Undefined if `--until` selects the newest version. Records can be older than the first run, whose version then counts. */
 async function earlierMetadata(
-  transfer: Transfer,
+  reader: BackupReader,
   manifest: Manifest,
   { directory, untilMs = Infinity }: RestoreOptions,
 ): Promise<BackupMetadata | undefined> {
-  const { disk } = transfer.admin.client.host;
+  const { disk } = reader.host;
   const times = await versionTimes(disk, directory, manifest);
   const sinceMs = times.findLast((ms) => ms <= untilMs) ?? must(times[0], "the first version");
   if (sinceMs === times.at(-1)) return undefined;
-  transfer.notice(
+  reader.notice(
     `Configs, users, ACLs and quotas are restored in their version of ${new Date(sinceMs).toISOString()}. ` +
       "A restore with --metadata-only adds the later ones.",
   );
@@ -118,7 +118,7 @@ function planOf(manifest: Manifest, copy: TopicCopy, options: RestoreOptions): T
   };
 }
 
-function judge(transfer: Transfer, problems: readonly FileProblem[], { allowIncomplete }: RestoreOptions): void {
+function judge(reader: BackupReader, problems: readonly FileProblem[], { allowIncomplete }: RestoreOptions): void {
   const refuse = (code: "ERR_BACKUP_DAMAGED" | "ERR_BACKUP_INCOMPLETE", summary: string): never => {
     throw new OperationalError(code, joined([summary, ...problems.map(problemLine)], "\n  "));
   };
@@ -133,5 +133,5 @@ function judge(transfer: Transfer, problems: readonly FileProblem[], { allowInco
       "nothing was restored, because the last backup did not finish. Run it again, or restore what it holds with " +
         "--allow-incomplete:",
     );
-  for (const problem of problems) transfer.notice(problemLine(problem));
+  for (const problem of problems) reader.notice(problemLine(problem));
 }

@@ -16,6 +16,7 @@ import { addTopics } from "./data/topics.ts";
 import { addTransactions } from "./data/transactions.ts";
 import { addVerify } from "./health/verify.ts";
 import { addBackup } from "./maintenance/backup.ts";
+import { addRestore } from "./maintenance/restore.ts";
 import { addRebalance } from "./maintenance/rebalance.ts";
 import { addRetention } from "./maintenance/retention.ts";
 import { addSetAside } from "./maintenance/set-aside.ts";
@@ -36,6 +37,7 @@ test("failure-table.ts has a case or a reason for every command and condition", 
 const CLIENTS = [
   addAcls,
   addBackup,
+  addRestore,
   addConsume,
   addGroups,
   addProduce,

@@ -8,6 +8,7 @@ import type { AdminIo } from "../connection/admin-session.ts";
 import { installationDirectory } from "../../node/installed/files.ts";
 import { addAcls } from "./access/acls.ts";
 import { addBackup } from "./maintenance/backup.ts";
+import { addRestore } from "./maintenance/restore.ts";
 import { positive } from "./cluster-command.ts";
 import { addClusterNotices } from "./cluster-notice.ts";
 import { addCompletion } from "./completion.ts";
@@ -204,6 +205,7 @@ program
 program.commandsGroup("Move, back up and recover data:");
 addRebalance(program, DEFAULT_DIRECTORY, administering);
 addBackup(program, DEFAULT_DIRECTORY, administering);
+addRestore(program, DEFAULT_DIRECTORY, administering);
 addRecover(program, DEFAULT_DIRECTORY, administering);
 addRetention(program, DEFAULT_DIRECTORY, administering);
 addSetAside(program, DEFAULT_DIRECTORY, administering);
