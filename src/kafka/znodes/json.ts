@@ -62,6 +62,13 @@ export class ZnodeObject {
     return value;
   }
 
+  positiveLong(key: string): number {
+    const value = this.#get(key);
+    const isLong = typeof value === "number" && Number.isSafeInteger(value);
+    if (!isLong || value < 1) throw this.bad(key, "a positive integer");
+    return value;
+  }
+
   ints(key: string): number[] {
     const value = this.#get(key);
     if (!Array.isArray(value) || !value.every(isInt32)) throw this.bad(key, "a list of 32-bit integers");
@@ -72,6 +79,13 @@ export class ZnodeObject {
     const value = this.#get(key);
     if (typeof value !== "string") throw this.bad(key, "a string");
     return value;
+  }
+
+  /** An ISO 8601 time, as milliseconds since the epoch. */
+  time(key: string): number {
+    const ms = Date.parse(this.text(key));
+    if (Number.isNaN(ms)) throw this.bad(key, "a time");
+    return ms;
   }
 
   texts(key: string): string[] {

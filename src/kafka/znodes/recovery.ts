@@ -1,5 +1,5 @@
 import { must } from "../../lib/assert.ts";
-import { decodeJson, encodeJson, type ZnodeObject } from "./json.ts";
+import { decodeJson, encodeJson } from "./json.ts";
 import { paths } from "./paths.ts";
 import { expectCode, getData, sendAfterSync, ZkCode, type Step } from "./requests.ts";
 
@@ -33,8 +33,8 @@ export function decodeRecovery(data: Buffer | null): RecoveryRecord {
   const json = decodeJson(paths.recovery, data);
   const givenUp = json.object("given_up");
   return {
-    recoveredMs: timeIn(json, "recovered_at"),
-    settingsMs: timeIn(json, "settings_as_of"),
+    recoveredMs: json.time("recovered_at"),
+    settingsMs: json.time("settings_as_of"),
     givenUp: Object.fromEntries(givenUp.keys().map((id) => [id, givenUp.int(id)])),
   };
 }
@@ -45,10 +45,4 @@ export function* readRecovery(): Step<RecoveryRecord | undefined> {
   const [reply] = yield* sendAfterSync([read]);
   const { code, data } = expectCode(read, must(reply, "reply"), ZkCode.NO_NODE);
   return code === ZkCode.NO_NODE ? undefined : decodeRecovery(data);
-}
-
-function timeIn(json: ZnodeObject, key: string): number {
-  const ms = Date.parse(json.text(key));
-  if (Number.isNaN(ms)) throw json.bad(key, "a time");
-  return ms;
 }
