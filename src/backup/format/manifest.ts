@@ -25,6 +25,8 @@ export const VERSIONS = "metadata";
 
 const FORMAT = "odradek-backup";
 const VERSION = 1;
+/** Of a manifest that pruning has changed. Releases up to 0.6.0 would miscount its records, so they must refuse it. */
+const PRUNED_VERSION = 2;
 /** The longest string that V8 holds. A file is written and read as one string, so this limits both. */
 const JSON_CHARS_MAX = 2 ** 29 - 24;
 const JSON_BYTES_MAX = 3 * JSON_CHARS_MAX;
@@ -36,7 +38,14 @@ const count = z.int().check(z.minimum(0));
 const settings = z.record(z.string(), z.string());
 const entityName = z.exactOptional(z.nullable(z.string()));
 
-const recordFile = z.object({ offset: count, bytes: count, records: count, crc32c: count });
+const recordFile = z.object({
+  offset: count,
+  bytes: count,
+  records: count,
+  crc32c: count,
+  /** For how long the source has had none of the file's records, as pruning counts time. */
+  goneForMs: z.optional(count),
+});
 
 const partitionCopy = z.object({
   /** The source's offset at which the next run goes on. */
@@ -54,6 +63,10 @@ const partitionCopy = z.object({
   mayLackTombstones: z.optional(z.boolean()),
   /** Whether the run that retired the copy found its last record gone. Missing up to 0.6.0. */
   wasTruncated: z.optional(z.boolean()),
+  /** The source's log start offset at the last run that could read it. Missing up to 0.6.0. */
+  sourceStart: z.optional(count),
+  /** How many records pruning has removed. They came before those in `files`. */
+  prunedRecords: z.optional(count),
 });
 
 export interface GroupOffset {
@@ -90,6 +103,8 @@ const topicCopy = z.object({
   seenMs: count,
   /** When a run found that the topic was deleted, recreated or truncated. */
   retiredMs: z.optional(count),
+  /** When pruning removed all files of this retired copy. The entry stays, because copies are found by their number. */
+  prunedMs: z.optional(count),
   replicationFactor: count,
   configs: settings,
   /** Some of the values that the topic had from its brokers. */
@@ -115,6 +130,8 @@ const manifestSchema = z.object({
   id: z.string(),
   clusterId: z.nullable(z.string()),
   startedMs: count,
+  /** When the last complete run began. Missing if there was none, and up to 0.6.0. */
+  completeMs: z.optional(count),
   /** What the runs failed to read, other than records: the problems of all `reports`. */
   problems: z.array(z.string()),
   /** Missing before 0.6.0. */
@@ -141,7 +158,9 @@ const versionSchema = z.extend(z.pick(manifestSchema, { problems: true, users: t
   /** When the last run that saw this version began. */
   lastMs: count,
   readMs: readTimes,
-  topics: z.array(z.extend(z.omit(topicCopy, { retiredMs: true, groups: true }), { partitions: count })),
+  topics: z.array(
+    z.extend(z.omit(topicCopy, { retiredMs: true, prunedMs: true, groups: true }), { partitions: count }),
+  ),
   credentials: usersSchema,
 });
 
@@ -242,8 +261,13 @@ export function encodeJson(content: JsonContent): Buffer {
     if (!(error instanceof RangeError)) throw error;
     throw refusal("it would exceed 512 MiB. Back up into a new directory, or into several with --topic");
   }
-  encoded.write(header(contentChecksum(encoded)));
+  encoded.write(header(contentChecksum(encoded), formatVersionOf(content)));
   return encoded;
+}
+
+function formatVersionOf(content: JsonContent): number {
+  const partitions = "id" in content ? content.topics.flatMap((topic) => topic.partitions) : [];
+  return partitions.some(({ prunedRecords }) => prunedRecords !== undefined) ? PRUNED_VERSION : VERSION;
 }
 
 export function writeJson(disk: Disk, root: string, name: string, encoded: Buffer): Promise<void> {
@@ -263,10 +287,10 @@ async function readJson<T>(disk: Disk, path: string, schema: z.ZodMiniType<T>): 
   }
   const { data: sealed } = envelope.safeParse(json);
   if (sealed === undefined) throw new DamagedFile(path, "the file was not written by odradek backup");
-  if (sealed.version !== VERSION)
+  if (sealed.version !== VERSION && sealed.version !== PRUNED_VERSION)
     throw new OperationalError(
       "ERR_BACKUP",
-      `${path} has format version ${sealed.version}, and this program reads version ${VERSION}. Use a newer Odradek`,
+      `${path} has format version ${sealed.version}, and this program reads up to ${PRUNED_VERSION}. Use a newer Odradek`,
     );
   // The second form accepts a file that an editor has reformatted.
   if (sealed.sha256 !== contentChecksum(bytes) && sealed.sha256 !== sha256(JSON.stringify(sealed.content ?? null)))
@@ -285,8 +309,8 @@ function textOf(bytes: Buffer): string {
   return text;
 }
 
-function header(checksum: string): string {
-  return `{"format":"${FORMAT}","version":${VERSION},"sha256":"${checksum}","content":`;
+function header(checksum: string, version = VERSION): string {
+  return `{"format":"${FORMAT}","version":${version},"sha256":"${checksum}","content":`;
 }
 
 function contentChecksum(file: Buffer): string {

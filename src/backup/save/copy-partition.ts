@@ -163,6 +163,7 @@ export class Copier {
 
 /** Moves on to the partition's start, and notes which offsets the backup has missed. */
 export function skipDeleted(transfer: Transfer, { topic, partition, copy }: SourcePartition, start: number): void {
+  copy.sourceStart = Math.max(0, start);
   if (start <= copy.next) return;
   const missed = { offsets: start - copy.next, first: copy.next, last: start - 1 };
   transfer.notice(missedLine(topic, partition, missed));
