@@ -279,3 +279,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not report the lag of all its groups"
           runbook: docs/operate/alerts.md#odradekgrouplagincomplete
+  - name: odradek-backups
+    rules:
+      - alert: OdradekBackupOverdue
+        expr: time() - max by (cluster) (odradek_backup_deadline_timestamp_seconds{job=~"odradek.*", copy="local"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backup is overdue by {{ $value | humanizeDuration }}"
+          runbook: docs/operate/alerts.md#odradekbackupoverdue
+      - alert: OdradekRemoteBackupOverdue
+        expr: time() - max by (cluster) (odradek_backup_deadline_timestamp_seconds{job=~"odradek.*", copy="remote"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The remote copy of the backup is overdue by {{ $value | humanizeDuration }}"
+          runbook: docs/operate/alerts.md#odradekremotebackupoverdue

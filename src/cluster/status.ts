@@ -1,6 +1,8 @@
+import type { BackupAges } from "../admin/health/backup-age.ts";
 import { isFull } from "../admin/health/facts.ts";
 import { healthLevel, isOffline, isUnderReplicated, partitionsWhere } from "../admin/health/predicates.ts";
 import { BrokerProbes } from "../admin/health/survey-brokers.ts";
+import { readZnodes } from "../admin/health/survey-zookeeper.ts";
 import { takeSnapshot, type ClusterSnapshot } from "../admin/health/snapshot.ts";
 import type { Host } from "../host/host.ts";
 import { KafkaClient } from "../kafka/client/kafka-client.ts";
@@ -31,6 +33,8 @@ export interface ClusterStatus {
   readonly offline: readonly string[] | undefined;
   /** The topics that wait for `retention confirm`, if there are any. */
   readonly retentionSuspended: readonly string[] | undefined;
+  /** Only if the cluster expects scheduled backups. */
+  readonly backup: BackupAges | undefined;
 }
 
 export interface ReachableNode {
@@ -71,7 +75,11 @@ export async function clusterStatus(
       build: member?.kind === "serving" ? member.build : undefined,
     };
   });
-  const states = await Promise.all(asked);
+  const servingMembers = nodes.filter((_, at) => members[at]?.kind === "serving").map(({ zookeeper }) => zookeeper);
+  const [states, znodes] = await Promise.all([
+    Promise.all(asked),
+    readZnodes(host, servingMembers, { chroot: "", timeoutMs, security: zookeeperSecurity }),
+  ]);
   const serving = nodes.find((_, at) => states[at]?.broker);
   const level = healthLevel({
     services: states.flatMap(({ member, broker }) => [member !== undefined, broker]),
@@ -85,6 +93,7 @@ export async function clusterStatus(
     underReplicated: cluster && partitionsWhere(cluster.topics, isUnderReplicated),
     offline: cluster && partitionsWhere(cluster.topics, isOffline),
     retentionSuspended: serving && (await probes.suspendedTopics(serving.kafka, cluster?.topics ?? [])),
+    backup: znodes?.backup,
   };
 }
 

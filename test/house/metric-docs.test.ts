@@ -1,9 +1,12 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { withZooKeeper } from "../../src/cli/kafka/with-zookeeper.ts";
 import { CallbackTimes } from "../../src/host/real/process/callbacks.ts";
 import { diskFamilies } from "../../src/host/real/files/disk-metrics.ts";
 import { loopFamilies } from "../../src/host/real/process/process-metrics.ts";
 import { createTopics } from "../../src/kafka/protocol/messages/create-topics.ts";
+import { reportBackups } from "../../src/kafka/znodes/backup.ts";
+import { ZooKeeperSession } from "../../src/kafka/znodes/zookeeper-session.ts";
 import { prepareMetrics, type Family } from "../../src/lib/metrics.ts";
 import { parseProperties } from "../../src/lib/java/properties.ts";
 import { serveMetrics } from "../../src/node/metrics-endpoint.ts";
@@ -61,6 +64,10 @@ test.runIf(HAS_PROC)("docs/reference/metrics.md lists every metric (npm run docs
   await world.settle(client.send(1, createTopics, () => ({ topics, timeoutMs: 10_000, validateOnly: false })));
   await world.settle(appendRecords(client, "t", [2]));
   await world.settle(commitOffsets(client, "g", "t", [1]));
+  const backup = reportBackups({ nowMs: 0, maxAgeMs: 1, hasRemote: false, completeMs: { local: 0 } });
+  await world.settle(
+    withZooKeeper("zookeeper:2181", 5000, clientNode.host, (zk) => new ZooKeeperSession(zk).run(backup)),
+  );
   const broker = cluster.broker(1).families;
   const disks = diskFamilies(clientNode.host, ["/"]);
   await world.settle(prepareMetrics([...broker, ...disks]));

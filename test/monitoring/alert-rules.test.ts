@@ -60,6 +60,24 @@ const lagReport = (omitted: number, unknown: number | string): Series => ({
 });
 const event = (metric: string): Case => ({ minute: 3, fires: { [metric]: "0 0 0 1" }, quiet: [{ [metric]: 0 }] });
 
+/** The deadline passes just before minute 10. */
+function overdue(copy: string, otherCopy: string): Case {
+  const deadline = (instance: string, of = copy) =>
+    `odradek_backup_deadline_timestamp_seconds{copy="${of}",instance="${instance}"}`;
+  return {
+    minute: 15,
+    // One of the brokers stops in between.
+    fires: { [deadline("a")]: "599x11 stale", [deadline("b")]: 599 },
+    quiet: [
+      { [deadline("a")]: DAY_S, [deadline("a", otherCopy)]: 599 },
+      // A broker that is cut off from ZooKeeper has missed the last run.
+      { [deadline("a")]: 599, [deadline("b")]: DAY_S },
+      // The operator stops the monitoring.
+      { [deadline("a")]: "599x13 stale" },
+    ],
+  };
+}
+
 const CASES: Readonly<Record<string, Case>> = {
   NodeDown: { minute: 2, fires: { up: 0 }, quiet: [{ up: 1 }, { up: "0 0 1" }, { 'up{job="other"}': 0 }] },
   NodeNotReady: { minute: 10, fires: { odradek_ready: 0 }, quiet: [{ odradek_ready: 1 }, { odradek_ready: "0x9 1" }] },
@@ -114,6 +132,8 @@ const CASES: Readonly<Record<string, Case>> = {
     ],
   },
   GroupLagIncomplete: { minute: 30, fires: lagReport(1, 0), quiet: [lagReport(0, 0), lagReport(0, "3x20 0x10")] },
+  BackupOverdue: overdue("local", "remote"),
+  RemoteBackupOverdue: overdue("remote", "local"),
 };
 
 /** Whether the alert fires, by minute. */

@@ -1,6 +1,7 @@
 import type { CheckResult, Finding } from "../finding.ts";
 import { isRunning } from "../health/facts.ts";
 import { checkAddresses } from "./check-addresses.ts";
+import { checkBackups, expectsBackups } from "./check-backups.ts";
 import { checkCluster, checkPartitions } from "./check-cluster.ts";
 import { checkIds } from "./check-ids.ts";
 import { checkDisks, checkFiles, checkLimits, checkUnits } from "./check-machine.ts";
@@ -84,9 +85,13 @@ const CHECKS: readonly Check[] = [
   },
 ];
 
+/** A cluster without scheduled backups does not have this check, not even as a skipped one. */
+const BACKUP_CHECK: Check = { name: "backups", title: "Backups", skip: () => undefined, run: checkBackups };
+
 /** Judges the facts, without any I/O. */
 export function diagnose(facts: Facts): CheckResult[] {
-  return CHECKS.map(({ name, title, skip, run }) => {
+  const checks = expectsBackups(facts) ? [...CHECKS, BACKUP_CHECK] : CHECKS;
+  return checks.map(({ name, title, skip, run }) => {
     const skipped = skip(facts);
     // The nodes of a local cluster share a machine, and so some of their findings.
     const distinct = new Map((skipped === undefined ? run(facts) : []).map((finding) => [finding.message, finding]));

@@ -1,6 +1,7 @@
 import { pushAll } from "../../lib/collections/lists.ts";
 import { servicesOf, type Facts } from "./facts.ts";
 import type { CheckResult, Finding, Severity } from "../finding.ts";
+import { backupAgeLines } from "../health/backup-age.ts";
 import { buildLines, serviceBuilds } from "../health/builds.ts";
 import { isRunning, isUp } from "../health/facts.ts";
 import { counted } from "../../lib/text/wording.ts";
@@ -24,6 +25,10 @@ export function reportLines(facts: Facts, checks: readonly CheckResult[]): strin
     pushAll(
       lines,
       buildLines(serviceBuilds(facts.cluster)).map((line, index) => labelled(index === 0 ? "Builds" : "", line)),
+    );
+    pushAll(
+      lines,
+      backupAgeLines(facts.cluster.backup).map((line, index) => labelled(index === 0 ? "Backups" : "", line)),
     );
   }
   if (lines.length > 0) lines.push("");

@@ -4,6 +4,7 @@ import type { PartitionDescription } from "../../kafka/client/cluster-admin.ts";
 import type { HealthReport } from "../../kafka/znodes/health.ts";
 import type { Address } from "../../lib/network/address.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
+import type { BackupAges } from "./backup-age.ts";
 import { healthLevel } from "./predicates.ts";
 import type { Quorum } from "./quorum.ts";
 
@@ -16,6 +17,9 @@ export interface ClusterFacts {
   readonly registry: { readonly clusterId: string | undefined } | undefined;
   /** What the brokers report in ZooKeeper about their disks and each other. */
   readonly reports?: readonly HealthReport[] | undefined;
+  /** Only if the cluster expects scheduled backups. It has no bearing on the cluster's health. */
+  readonly backup?: BackupAges | undefined;
+  readonly isBackupZnodeMalformed?: boolean | undefined;
   /** The addresses that the survey began with. */
   readonly bootstrap: readonly PortFacts[];
   /** Those that are registered or hold a replica, by ascending id. */

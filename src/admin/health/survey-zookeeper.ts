@@ -1,4 +1,5 @@
 import type { Host } from "../../host/host.ts";
+import { decodeBackupRecord } from "../../kafka/znodes/backup.ts";
 import { decodeBrokerRegistration, type BrokerRegistration } from "../../kafka/znodes/broker.ts";
 import { decodeClusterId } from "../../kafka/znodes/cluster.ts";
 import { decodeObservations, type HealthReport } from "../../kafka/znodes/health.ts";
@@ -8,12 +9,15 @@ import { errorCode } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ErrorCode } from "../../zookeeper/client/vocabulary.ts";
+import { backupAges, type BackupAges } from "./backup-age.ts";
 import type { ServerLine } from "./facts.ts";
 
 export interface Znodes {
   readonly clusterId: string | undefined;
   readonly brokers: readonly BrokerRegistration[];
   readonly reports: readonly HealthReport[];
+  readonly backup: BackupAges | undefined;
+  readonly isBackupZnodeMalformed: boolean;
   /** Empty for a standalone member. */
   readonly servers: readonly ServerLine[];
 }
@@ -53,19 +57,28 @@ export async function readZnodes(
     const reports = (await Promise.all(reads)).filter((report) => report !== undefined);
     return reports.filter(({ id, epoch }) => !reports.some((other) => other.id === id && other.epoch > epoch));
   };
+  const readBackup = async (): Promise<Pick<Znodes, "backup" | "isBackupZnodeMalformed">> => {
+    const node = await client.getData(chroot + paths.backup);
+    const record = node.ok ? decodeBackupRecord(node.value.data) : undefined;
+    return {
+      backup: record && backupAges(record, host.clock.wallMs()),
+      isBackupZnodeMalformed: node.ok && record === undefined,
+    };
+  };
   try {
     client.start();
     const listed = await client.getChildren(chroot + paths.brokerIds);
     if (!listed.ok && listed.code !== ErrorCode.noNode) return undefined;
     const ids = listed.ok ? listed.value.children.filter((name) => /^\d+$/.test(name)).map(Number) : [];
-    const [clusterId, servers = [], brokers, reports] = await Promise.all([
+    const [clusterId, servers = [], brokers, reports, ofBackup] = await Promise.all([
       read(chroot + paths.clusterId, decodeClusterId),
       read("/zookeeper/config", (data) => serverLines(data?.toString() ?? "")),
       Promise.all(ids.map((id) => read(chroot + paths.broker(id), (data) => decodeBrokerRegistration(id, data)))),
       readReports(ids),
+      readBackup(),
     ]);
     if (client.state !== "connected") return undefined;
-    return { clusterId, servers, reports, brokers: brokers.filter((broker) => broker !== undefined) };
+    return { clusterId, servers, reports, ...ofBackup, brokers: brokers.filter((broker) => broker !== undefined) };
   } finally {
     limit.cancel();
     await client.close();

@@ -95,6 +95,8 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     registry: znodes && { clusterId: znodes.clusterId },
     bootstrap: bootstrap.map((response) => portOf(response, metadata ?? znodes)),
     reports: znodes?.reports,
+    backup: znodes?.backup,
+    isBackupZnodeMalformed: znodes?.isBackupZnodeMalformed,
     brokers: brokers.map((broker) => ({ ...broker, presumed: presumed.get(broker.id) })),
     clusterId: metadata?.clusterId ?? znodes?.clusterId,
     controllerId: controllerId === undefined || controllerId < 0 ? undefined : controllerId,

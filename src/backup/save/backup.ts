@@ -2,6 +2,7 @@ import type { Admin } from "../../admin/admin.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { someOf } from "../../lib/text/wording.ts";
+import type { AgeReport } from "../age-report.ts";
 import { contentsOf, type Contents } from "../check.ts";
 import {
   encodeJson,
@@ -25,6 +26,10 @@ import { surveyTopics } from "./topics.ts";
 import { keepReplacedVersion, loadStoredVersion } from "./versions.ts";
 import { warnOfHidden } from "./visibility.ts";
 
+interface BackupOptions extends TransferOptions {
+  readonly ageReport?: AgeReport | undefined;
+}
+
 export interface BackupResult {
   /** What this run added. */
   readonly copied: { readonly records: number; readonly bytes: number };
@@ -37,12 +42,13 @@ export interface BackupResult {
  * Adds to the backup what the cluster has committed since the last run. What the cluster does not deliver becomes a
  * problem, and the rest is still copied. Rejects if the directory cannot be used or written.
  */
-export async function backUp(admin: Admin, options: TransferOptions): Promise<BackupResult> {
+export async function backUp(admin: Admin, options: BackupOptions): Promise<BackupResult> {
   const transfer = new Transfer(admin, options);
   const { clusterId } = await admin.cluster.cluster();
   const store = await Store.open(admin.client.host, options.directory, clusterId);
   try {
     const copied = await copyCluster(transfer, store);
+    if (transfer.problems.length === 0) await options.ageReport?.complete("local", store.manifest.startedMs);
     return { copied, contents: contentsOf(store.manifest), notices: transfer.notices, problems: transfer.problems };
   } finally {
     await store.close();

@@ -6,11 +6,12 @@ import { absolutePath } from "../../host/real/system.ts";
 import { counted, sizeText } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
-import { conclude, contentsText, metadataText, transfer, withProgress, type TransferArguments } from "./transfer.ts";
+import { beginAgeReport, type MonitoringArguments } from "./monitoring.ts";
+import { conclude, contentsText, metadataText, transfer, withProgress } from "./transfer.ts";
 
 /** `odradek backup`, once its cluster is known. */
 
-export interface BackupArguments extends TransferArguments {
+export interface BackupArguments extends MonitoringArguments {
   readonly check?: boolean;
   readonly versions?: boolean;
 }
@@ -21,9 +22,11 @@ export async function backup(
   options: BackupArguments,
   io: AdminIo,
 ): Promise<number> {
-  const result = await transfer(path, target, options, io, backUp);
+  const ageReport = await beginAgeReport(target, options, io);
+  const result = await transfer(path, target, options, io, (admin, common) => backUp(admin, { ...common, ageReport }));
   const { copied, contents } = result;
-  return conclude(result, options, io, [
+  const problems = [...result.problems, ...(ageReport?.problems ?? [])];
+  return conclude({ ...result, problems }, options, io, [
     `Copied ${counted(copied.records, "new record")} (${sizeText(copied.bytes)}).`,
     `${absolutePath(path)} holds ${contentsText(contents)}.`,
     ...(result.problems.length > 0 ? ["The backup is incomplete. Run it again when the above is fixed."] : []),

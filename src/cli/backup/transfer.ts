@@ -7,7 +7,7 @@ import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import { UsageError } from "../../lib/error.ts";
 import { counted, sizeText } from "../../lib/text/wording.ts";
-import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
+import { withAdmin, type AdminIo, type SessionOptions } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { withZooKeeper } from "../kafka/with-zookeeper.ts";
 import type { ClusterOptions } from "../odradek/cluster-command.ts";
@@ -29,8 +29,14 @@ export function transfer<T>(
   io: AdminIo,
   work: (admin: Admin, common: TransferOptions) => Promise<T>,
 ): Promise<T> {
-  const { timeout } = options;
-  const session = {
+  const session = sessionOf(target, options);
+  return withProgress(path, options, io, (common) =>
+    withAdmin(io, session, (admin) => work(admin, { ...common, zookeeper: zookeeperOf(target, options, io) })),
+  );
+}
+
+export function sessionOf(target: ClusterTarget, { timeout }: TransferArguments): SessionOptions {
+  return {
     bootstrap: target.bootstrap,
     security: target.security,
     clientId: "odradek-backup",
@@ -38,12 +44,9 @@ export function transfer<T>(
     totalTimeoutMs: timeout,
     poolResponses: true,
   };
-  return withProgress(path, options, io, (common) =>
-    withAdmin(io, session, (admin) => work(admin, { ...common, zookeeper: zookeeperOf(target, options, io) })),
-  );
 }
 
-function zookeeperOf(
+export function zookeeperOf(
   target: ClusterTarget,
   options: TransferArguments,
   { host }: AdminIo,

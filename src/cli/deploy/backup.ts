@@ -1,6 +1,7 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { backup as backUpCluster, type BackupArguments } from "../backup/backup.ts";
 import { restore as restoreCluster, type RestoreArguments } from "../backup/restore.ts";
+import { stopMonitoring } from "../backup/monitoring.ts";
 import type { TransferArguments } from "../backup/transfer.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { withSiteCluster } from "./inspect.ts";
@@ -11,6 +12,10 @@ type WithFile<Arguments> = Arguments & { readonly file: string };
 
 export function backup(path: string, options: WithFile<BackupArguments>, io: AdminIo): Promise<number> {
   return onSite(options, io, (target, siteIo) => backUpCluster(path, target, options, siteIo));
+}
+
+export function stopMonitoringBackups(options: WithFile<TransferArguments>, io: AdminIo): Promise<number> {
+  return onSite(options, io, (target, siteIo) => stopMonitoring(target, options, siteIo));
 }
 
 export function restore(path: string, options: WithFile<RestoreArguments>, io: AdminIo): Promise<number> {

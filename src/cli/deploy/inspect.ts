@@ -94,6 +94,7 @@ export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
           files: [site.spec.file],
           findings: findingsOf(checks),
           skipped,
+          backup: cluster?.backup,
           ...security?.report.json,
         }),
       );

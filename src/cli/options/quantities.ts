@@ -16,6 +16,13 @@ export function duration(text: string): number {
   return ms;
 }
 
+/** For a long duration, where a bare number would hardly be meant as milliseconds. */
+export function durationWithUnit(text: string): number {
+  const ms = parseDuration(text);
+  if (ms === undefined || ms < 1) throw new InvalidArgumentError("expected a duration with a unit, such as 3h or 30d.");
+  return ms;
+}
+
 /** Milliseconds since the epoch. For a command that must get the same time when it is run again. */
 export function fixedTime(text: string): number {
   const ms = parseTime(text);

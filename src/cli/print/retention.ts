@@ -1,7 +1,7 @@
 import { compacts, deletesNow, type Forecast } from "../../admin/retention/forecast.ts";
 import type { Configs } from "../../admin/retention/settings.ts";
 import { hasLostConfigs, resumeRetention, suspendedKeys } from "../../kafka/protocol/suspended-retention.ts";
-import { counted, sizeText, someOf } from "../../lib/text/wording.ts";
+import { counted, durationText, sizeText, someOf } from "../../lib/text/wording.ts";
 
 /** The plan of `retention confirm`. */
 export function retentionPlanLines(topics: readonly Forecast[]): string[] {
@@ -53,18 +53,6 @@ function effects(topic: Forecast): string[] {
   if (hasLostConfigs(own) && keepsAll)
     lines.push("Its configs were lost. It keeps all records until you set its retention or cleanup.policy.");
   return lines;
-}
-
-const TIME_UNITS = [
-  ["day", 86_400_000],
-  ["hour", 3_600_000],
-  ["minute", 60_000],
-  ["second", 1000],
-] as const;
-
-function durationText(ms: number): string {
-  const [unit, unitMs] = TIME_UNITS.find(([, length]) => ms >= length) ?? ["millisecond", 1];
-  return counted(Number((ms / unitMs).toFixed(1)), unit);
 }
 
 /** For `status`. */

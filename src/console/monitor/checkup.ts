@@ -1,5 +1,6 @@
 import { diagnose } from "../../admin/doctor/diagnose.ts";
 import type { Finding } from "../../admin/finding.ts";
+import type { BackupAges } from "../../admin/health/backup-age.ts";
 import { isUp, type MemberFacts } from "../../admin/health/facts.ts";
 import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
@@ -13,6 +14,7 @@ export interface CheckupResult {
   readonly findings: readonly Finding[];
   /** Those of the target, or else those that the brokers name. */
   readonly members: readonly MemberFacts[];
+  readonly backup: BackupAges | undefined;
 }
 
 const TIMEOUT_MS = 2500;
@@ -55,7 +57,7 @@ export class Checkup {
     const findings = diagnose({ nodes: [], cluster: { ...cluster, topics: topics ?? cluster.topics } })
       .flatMap((check) => check.findings)
       .toSorted((a, b) => a.severity.localeCompare(b.severity));
-    const result = { atMs: this.#host.clock.wallMs(), findings, members: cluster.members };
+    const result = { atMs: this.#host.clock.wallMs(), findings, members: cluster.members, backup: cluster.backup };
     this.#last = { state, result };
     return result;
   }

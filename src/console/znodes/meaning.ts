@@ -35,6 +35,7 @@ const PATTERNS = [
   ["broker-probe", "/brokers/probe-:broker-:name"],
   ["broker-generations", "/brokers/generations"],
   ["broker-generations", "/brokers/generations/:broker"],
+  ["backup", "/brokers/backup"],
   ["broker-sequence", "/brokers/seqid"],
   ["topics", "/brokers/topics"],
   ["topic", "/brokers/topics/:topic"],

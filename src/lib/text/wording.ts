@@ -8,6 +8,18 @@ export function sizeText(bytes: number): string {
   return bytes < 1024 ** 3 ? `${Math.floor(bytes / 1024 ** 2)} MiB` : `${(bytes / 1024 ** 3).toFixed(1)} GiB`;
 }
 
+const TIME_UNITS = [
+  ["day", 86_400_000],
+  ["hour", 3_600_000],
+  ["minute", 60_000],
+  ["second", 1000],
+] as const;
+
+export function durationText(ms: number): string {
+  const [unit, unitMs] = TIME_UNITS.find(([, length]) => ms >= length) ?? ["millisecond", 1];
+  return counted(Number((ms / unitMs).toFixed(1)), unit);
+}
+
 const NAMES_SHOWN_MAX = 5;
 
 export function someOf(names: readonly (string | number)[]): string {

@@ -29,7 +29,7 @@ export async function doctor(options: DoctorOptions, io: AdminIo): Promise<numbe
       reason === undefined ? [] : { check: name, reason },
     );
     const builds = facts.cluster === undefined ? [] : serviceBuilds(facts.cluster);
-    io.out(JSON.stringify({ ok, files, builds, findings, skipped }));
+    io.out(JSON.stringify({ ok, files, builds, findings, skipped, backup: facts.cluster?.backup }));
   } else for (const line of reportLines(facts, checks)) io.out(line);
   return ok ? ExitCode.ok : ExitCode.failed;
 }

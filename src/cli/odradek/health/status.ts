@@ -1,4 +1,5 @@
 import { checkHealthReports, checkUnregistered } from "../../../admin/doctor/check-broker-faults.ts";
+import { backupAgeLines } from "../../../admin/health/backup-age.ts";
 import {
   isFull,
   isUp,
@@ -101,6 +102,7 @@ export async function surveyedStatus(
         registries,
         ...partitionLists,
         retentionSuspended,
+        backup: cluster.backup,
         causes: causes.length === 0 ? undefined : causes,
         ...more?.json,
       }),
@@ -140,6 +142,7 @@ export async function surveyedStatus(
       for (const line of fittedTable(["SERVICE", "ID", "ADDRESS", "STATE", "BUILD"], rows)) io.out(line);
     for (const line of [...causes, ...partitionLines({ underReplicated, offline }), ...(more?.lines ?? [])])
       io.out(line);
+    for (const line of backupAgeLines(cluster.backup)) io.out(line);
     for (const line of suspensionReminder(retentionSuspended)) io.out(line);
   }
   if (!healthy) for (const line of hints(cluster)) io.err(line);
@@ -184,7 +187,7 @@ async function localStatus(directory: string, options: StatusOptions, io: AdminI
   return told.healthy ? ExitCode.ok : ExitCode.failed;
 }
 
-function lines({ nodes, underReplicated, offline, retentionSuspended }: ClusterStatus): string[] {
+function lines({ nodes, underReplicated, offline, retentionSuspended, backup }: ClusterStatus): string[] {
   const rows = nodes.map(({ id, pid, member, broker, controller, build, fullDirectories }) => [
     String(id),
     pid === undefined ? "-" : String(pid),
@@ -195,6 +198,7 @@ function lines({ nodes, underReplicated, offline, retentionSuspended }: ClusterS
   return [
     ...fittedTable(["NODE", "PROCESS", "ZOOKEEPER", "BROKER", "BUILD"], rows),
     ...partitionLines({ underReplicated, offline }),
+    ...backupAgeLines(backup),
     ...suspensionReminder(retentionSuspended),
   ];
 }

@@ -1,14 +1,25 @@
 import { Option, type Command } from "commander";
+import { UsageError } from "../../../lib/error.ts";
 import { installationDirectory } from "../../../node/installed/files.ts";
 import { backup, check, versions, type BackupArguments } from "../../backup/backup.ts";
+import { stopMonitoring } from "../../backup/monitoring.ts";
+import type { AdminIo } from "../../connection/admin-session.ts";
+import { durationWithUnit } from "../../options/quantities.ts";
 import { NO_PROFILE } from "../../profiles/store.ts";
 import type { RunAdmin } from "../cluster-command.ts";
 import { withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
 import { clusterOf, transferCommand } from "./transfer-command.ts";
 
+const WITHOUT_A_RUN = ["check", "versions", "list", "download"];
+
 export function addBackup(program: Command, directory: string, run: RunAdmin): void {
-  transferCommand(program, "backup", "copy a running cluster into a directory, or add what is new to it", directory)
+  transferCommand(
+    program,
+    "backup [directory]",
+    "copy a running cluster into a directory, or add what is new to it",
+    directory,
+  )
     .addOption(
       new Option("--check", "only verify the directory's files; needs no cluster")
         .implies({ profile: NO_PROFILE })
@@ -19,9 +30,30 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
         .implies({ profile: NO_PROFILE })
         .conflicts(["file", "throttle", "check", "topic"]),
     )
-    .action((path: string, _options, command: Command) =>
+    .addOption(
+      new Option(
+        "--max-age <duration>",
+        "for a scheduled backup: have the cluster warn if the last one is older, such as 3h",
+      )
+        .argParser(durationWithUnit)
+        .conflicts([...WITHOUT_A_RUN, "topic"]),
+    )
+    .addOption(
+      new Option("--stop-monitoring", "only end the warnings of --max-age; needs no directory").conflicts([
+        ...WITHOUT_A_RUN,
+        "topic",
+        "throttle",
+        "maxAge",
+        "keep",
+        "remote",
+        "rcloneConfig",
+      ]),
+    )
+    .action((path: string | undefined, _options, command: Command) =>
       run(async (io) => {
         const options = subjectOptions<BackupArguments>(command, installationDirectory());
+        if (options.stopMonitoring === true) return runStopMonitoring(path, options, io);
+        if (path === undefined) throw new UsageError("missing required argument 'directory'");
         const { file } = options;
         if (file !== undefined) return withDeployer((deployer) => deployer.backup(path, { ...options, file }, io));
         if (options.check === true) return check(path, options, io);
@@ -29,4 +61,11 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
         return backup(path, await clusterOf(options, io), options, io);
       }),
     );
+}
+
+async function runStopMonitoring(path: string | undefined, options: BackupArguments, io: AdminIo): Promise<number> {
+  if (path !== undefined) throw new UsageError("--stop-monitoring takes no directory, because it makes no backup");
+  const { file } = options;
+  if (file !== undefined) return withDeployer((deployer) => deployer.stopMonitoringBackups({ ...options, file }, io));
+  return stopMonitoring(await clusterOf(options, io), options, io);
 }

@@ -12,7 +12,7 @@ const RECORD_OPTIONS = ["keepRecords", "allowIncomplete", "newestOffsets", "thro
 export function addRestore(program: Command, directory: string, run: RunAdmin): void {
   transferCommand(
     program,
-    "restore",
+    "restore <directory>",
     "fill a cluster from a backup, refill lost partitions, or finish a restore that stopped",
     directory,
   )

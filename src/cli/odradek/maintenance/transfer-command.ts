@@ -11,8 +11,8 @@ import { rate } from "./moves.ts";
 import { subjectOf } from "../subject.ts";
 
 /** Adds `backup` or `restore`, with the options that both have. */
-export function transferCommand(program: Command, name: string, description: string, directory: string): Command {
-  return addFileOptions(clusterCommand(program, `${name} <directory>`, description, directory))
+export function transferCommand(program: Command, usage: string, description: string, directory: string): Command {
+  return addFileOptions(clusterCommand(program, usage, description, directory))
     .option("--topic <name>", "only this topic, and the groups' offsets in it; may be repeated", collect)
     .option("--throttle <rate>", "bytes per second, such as 500K or 1G (default: no limit)", rate)
     .option("--zookeeper <host:port,.../chroot>", "the cluster's ZooKeeper, which holds the users' passwords");

@@ -14,15 +14,15 @@ export const overviewRoutes = {
       overviewOf(await context.shared(services).monitor.observe(), (await context.nodes?.list()) ?? []),
   }),
   "GET /findings": route({
-    summary: "What odradek doctor finds in the running cluster.",
+    summary: "What odradek doctor finds in the running cluster, and the age of its scheduled backups.",
     changes: false,
     input: NO_INPUT,
     handle: async (_input, context) => {
       const { monitor, checkup } = context.shared(services);
-      const { atMs, findings, members } = await checkup.resultFor((await monitor.observe()).sample);
+      const { atMs, findings, members, backup } = await checkup.resultFor((await monitor.observe()).sample);
       // The doctor finds the members that --zookeeper leaves out.
       monitor.useMembers(members.map(({ address }) => address));
-      return { atMs, findings };
+      return { atMs, findings, backup };
     },
   }),
   "POST /nodes/:id/:action": route({

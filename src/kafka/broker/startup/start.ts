@@ -19,6 +19,7 @@ import type { Authorizer } from "../../network/authorizer.ts";
 import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { NO_FAULTS } from "../../znodes/demotion-policy.ts";
+import { backupFamilies } from "../backup-metrics.ts";
 import { healthTiming } from "../health/timing.ts";
 import { Advertiser } from "../lifecycle/advertiser.ts";
 import type { ListenerSet } from "../lifecycle/listener-set.ts";
@@ -249,6 +250,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     replication.families,
     quotas.families,
     groupLag,
+    backupFamilies(host.timers, zookeeper),
     single(
       "gauge",
       "odradek_unsent_response_bytes",

@@ -11,6 +11,7 @@ import {
   useSession,
   type Tone,
 } from "../../ui/index.ts";
+import { Backups } from "./backups.tsx";
 import { Findings } from "./findings.tsx";
 import { NodePicture } from "./node-picture.tsx";
 import { useOverviewText } from "./overview-texts.ts";
@@ -44,6 +45,7 @@ function Panels({ overview }: Props): ReactNode {
   return (
     <div className="stack">
       <Verdict overview={overview} />
+      <Backups />
       <section aria-label={t.nodes}>
         {nodes.length === 0 ? <Empty title={t.noNodes}>{t.noNodesHint}</Empty> : <NodePicture overview={overview} />}
       </section>

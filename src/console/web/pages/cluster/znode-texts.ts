@@ -50,6 +50,10 @@ const en = {
     "Each broker keeps one counter here and in its log directories. " +
       "If they differ at a start, the side with the lower one was restored from an older copy.",
   ],
+  backup: [
+    "Age of the backup",
+    "Scheduled backups record here when their last complete run began, and how old it may become.",
+  ],
   "broker-sequence": [
     "Broker id counter",
     "A broker without a broker.id writes here, and derives its id from the znode's new version.",
@@ -171,6 +175,7 @@ const zh: ZnodeTexts = {
     "Broker 代数",
     "每个 broker 在这里和自己的日志目录中保存同一个计数器。如果启动时两者不同，说明较小的一方是从旧副本恢复的。",
   ],
+  backup: ["备份时间", "定时备份在这里记录上一次完整备份的开始时间，以及允许的最长间隔。"],
   "broker-sequence": [
     "Broker ID 计数器",
     "没有 broker.id 的 broker 会写入这里，并根据 znode 的新版本号得到自己的 ID。",
