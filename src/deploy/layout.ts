@@ -56,6 +56,22 @@ export function registryHome({ paths }: ClusterSpec): string {
   return `${paths.install}/.registry`;
 }
 
+export const BACKUP_UNIT = "odradek-backup";
+export const BACKUP_TIMER = `${BACKUP_UNIT}.timer`;
+export const BACKUP_SERVICE_PATH = `/etc/systemd/system/${BACKUP_UNIT}.service`;
+export const BACKUP_TIMER_PATH = `/etc/systemd/system/${BACKUP_TIMER}`;
+/** Tells deploy's service from one that an operator has given the same name. */
+export const BACKUP_UNIT_MARK = "# Written by odradek deploy, from the section backup of the cluster file.";
+
+/** As `registryHome`, for the backup timer's copy of Odradek. */
+export function backupHome({ paths }: ClusterSpec): string {
+  return `${paths.install}/.backup-programs`;
+}
+
+export function rcloneConfigPath({ paths }: ClusterSpec): string {
+  return `${paths.install}/config/backup-rclone.conf`;
+}
+
 export const COMMAND_LINK = "/usr/local/bin/odradek";
 
 export interface Workplace {

@@ -6,6 +6,7 @@ import { absolutePath } from "../../host/real/system.ts";
 import { counted, sizeText } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
+import { withClusterId } from "./cluster-folder.ts";
 import { beginAgeReport, type MonitoringArguments } from "./monitoring.ts";
 import { conclude, contentsText, metadataText, transfer, withProgress } from "./transfer.ts";
 
@@ -17,12 +18,13 @@ export interface BackupArguments extends MonitoringArguments {
 }
 
 export async function backup(
-  path: string,
+  pattern: string,
   target: ClusterTarget,
   options: BackupArguments,
   io: AdminIo,
 ): Promise<number> {
   const ageReport = await beginAgeReport(target, options, io);
+  const path = await withClusterId(pattern, target, options.timeout, io);
   const result = await transfer(path, target, options, io, (admin, common) => backUp(admin, { ...common, ageReport }));
   const { copied, contents } = result;
   const problems = [...result.problems, ...(ageReport?.problems ?? [])];

@@ -2,6 +2,9 @@ import { randomBytes } from "node:crypto";
 import { withKeptSettings } from "../../deploy/adopt/keep.ts";
 import { withBrokerLogin } from "../../deploy/adopt/login.ts";
 import { readerOf, withNamedFiles } from "../../deploy/adopt/named-files.ts";
+import { planBackupTimer } from "../../deploy/backup-timer/plan.ts";
+import { checkBackupHost } from "../../deploy/backup-timer/preflight.ts";
+import { surveyBackupHost } from "../../deploy/backup-timer/survey.ts";
 import { checkUpgrade, pointOfNoReturn } from "../../deploy/kraft/preflight.ts";
 import { withKraft } from "../../deploy/kraft/stages.ts";
 import { readUnitTemplates } from "../../deploy/node-files/units.ts";
@@ -10,7 +13,7 @@ import { withSafeMinIsr } from "../../deploy/plan/replicas.ts";
 import { withMemoryShares } from "../../deploy/plan/shared-hosts.ts";
 import { preflight } from "../../deploy/preflight/preflight.ts";
 import type { FetchOptions } from "../../deploy/downloads/fetch.ts";
-import { sourceOf } from "../../deploy/roll/source.ts";
+import { sourceOf, type Source } from "../../deploy/roll/source.ts";
 import { withRegistries } from "../../deploy/schema-registry/plan.ts";
 import type { Survey } from "../../deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
@@ -64,17 +67,36 @@ export async function prepareDeploy(
   const isRead = survey.servers.every(({ facts, failure }) => facts !== undefined || failure?.kind === "skipped");
   const release = isRead ? source.offer?.release : undefined;
   const upgrade = release && checkUpgrade(site.spec, survey, release, site.rotation !== undefined);
+  // Trouble with the backups must not hold up a recovery, so that leaves the timer to the next deploy.
+  const backupHost = survey.isRecovered === true ? undefined : await surveyBackupHost(site, survey);
+  const backups = backupHost && {
+    name: "backup-timer",
+    title: "Backup timer",
+    skipped: undefined,
+    findings: checkBackupHost(spec, backupHost, release),
+  };
   return {
     site,
     security,
     survey,
     source,
-    checks: [...preflight(target, survey, source, findings, upgrade), ...(isAdopted ? [adoption] : [])],
+    checks: [
+      ...preflight(target, survey, source, findings, upgrade),
+      ...(isAdopted ? [adoption] : []),
+      ...(backups ? [backups] : []),
+    ],
     irreversible: pointOfNoReturn(spec, survey),
     plan: () => {
       const steps = planDeploy({ ...target, release: must(source.offer, "release").release }, survey);
-      const fingerprint = source.registry?.offer?.release.fingerprint;
-      return withRegistries(steps, { spec: stages?.at(-1)?.spec ?? target.spec, units, fingerprint }, survey);
+      const final = { spec: stages?.at(-1)?.spec ?? target.spec, units };
+      return [
+        ...withRegistries(steps, { ...final, fingerprint: fingerprintOf(source.registry) }, survey),
+        ...planBackupTimer({ ...final, fingerprint: fingerprintOf(source.backup) }, survey, backupHost),
+      ];
     },
   };
+}
+
+function fingerprintOf(source: Source | undefined): string | undefined {
+  return source?.offer?.release.fingerprint;
 }

@@ -1,11 +1,16 @@
+import { expectNoBackups } from "../../deploy/backup-timer/expectation.ts";
+import { placesWithTimer } from "../../deploy/backup-timer/plan.ts";
+import { removeTimerScript } from "../../deploy/backup-timer/scripts.ts";
 import { CONTROLLER } from "../../deploy/cluster-file/spec.ts";
 import { planDestroy, type Removal } from "../../deploy/plan/destroy.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import type { Script } from "../../deploy/remote/script.ts";
 import { all, changeServer } from "../../deploy/roll/execute.ts";
 import { retireScript, uninstallScript } from "../../deploy/roll/scripts.ts";
+import { asFound } from "../../deploy/security/stages.ts";
 import { vaultDirectory } from "../../deploy/security/vault.ts";
-import { surveySite } from "../../deploy/survey/survey.ts";
+import { isServing, type Survey } from "../../deploy/survey/facts.ts";
+import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { counted } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { requireConsent } from "../io/consent.ts";
@@ -25,7 +30,8 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
   const deletesData = options.data === true;
   return withSite(options, io, async (site) => {
     const { spec } = site;
-    const { removals, findings } = planDestroy(spec, await surveySite(site, { locks: options.plan !== true }));
+    const survey = await surveySite(site, { locks: options.plan !== true });
+    const { removals, findings } = planDestroy(spec, survey);
     const checks = [{ name: "servers", title: "Servers", skipped: undefined, findings }];
     const result = (ok: boolean): number => {
       const nodes = removals.map(({ place: { id, address }, data }) => ({ id, address, data }));
@@ -48,11 +54,14 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
       say(`${placeText(place)}: stop the services, remove their units and the programs in ${spec.paths.install}`);
       if (data.length > 0) say(`  ${deletesData ? "DELETE" : "keep"} the settings and ${data.join(", ")}`);
     }
+    for (const place of placesWithTimer(survey))
+      say(`${placeText(place)}: remove the backup timer, and keep the backups`);
     if (options.plan === true) return result(true);
     const what = `the cluster on ${counted(removals.length, "server")}`;
     await requireConsent(deletesData ? `Destroy ${what}, and delete all of its data?` : `Destroy ${what}?`, options);
     const onAll = (action: string, script: (removal: Removal) => Script): Promise<void> =>
       all(removals.map((removal) => changeServer(site, removal.place, action, script(removal))));
+    await endBackups(site, survey, say);
     // A broker needs ZooKeeper or the controllers to stop cleanly.
     await onAll("stopping the broker", ({ further }) => retireScript(spec, ...further, "kafka"));
     await onAll("stopping the controller", () => retireScript(spec, CONTROLLER));
@@ -65,4 +74,14 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
       );
     return result(true);
   });
+}
+
+async function endBackups(site: Site, survey: Survey, say: (line: string) => void): Promise<void> {
+  const places = placesWithTimer(survey);
+  if (places.length === 0) return;
+  await all(
+    places.map((place) => changeServer(site, place, "removing the backup timer", removeTimerScript(site.spec))),
+  );
+  const hasQuorum = survey.servers.some(({ place }) => isServing(survey.cluster, place));
+  if (hasQuorum) await expectNoBackups(asFound(site, survey.servers), say);
 }

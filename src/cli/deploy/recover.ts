@@ -2,13 +2,14 @@ import { Readable } from "node:stream";
 import { isDeepStrictEqual } from "node:util";
 import type { CheckResult } from "../../admin/finding.ts";
 import { brokersOf, FURTHER_BROKERS, hostOfBroker, numberOf } from "../../deploy/cluster-file/brokers.ts";
-import { myIdOf, type Service } from "../../deploy/cluster-file/spec.ts";
+import { myIdOf, type ClusterSpec, type Service } from "../../deploy/cluster-file/spec.ts";
 import { ALL_SERVICES, SERVICES, settingsPath, STEP_SECONDS_MAX } from "../../deploy/layout.ts";
-import { placeText } from "../../deploy/remote/fleet.ts";
+import { accessProblem, loginAdvice } from "../../deploy/preflight/servers.ts";
+import { placeText, type Place } from "../../deploy/remote/fleet.ts";
 import { all, changeServer, Executor } from "../../deploy/roll/execute.ts";
 import { haltScript, recoverInput, recoverScript } from "../../deploy/roll/scripts.ts";
 import { serviceEnvironment } from "../../deploy/survey/environment.ts";
-import { hasData, servicesOn, unitOf, type Survey, type Visit } from "../../deploy/survey/facts.ts";
+import { hasData, servicesOn, unitOf, type Failure, type Survey, type Visit } from "../../deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
@@ -123,14 +124,22 @@ function requireNoProblem(checks: readonly CheckResult[], excused?: string): voi
     );
 }
 
+/** A server that has responded is not lost, and --lost would give up its data. */
+function unreadableText(spec: ClusterSpec, place: Place, failure: Failure): string {
+  const hasResponded = failure.kind !== "ssh" || loginAdvice(spec, place, failure) !== undefined;
+  if (hasResponded) {
+    const { message, fix } = accessProblem(spec, place, failure, false);
+    return `${message} ${fix}`;
+  }
+  return `${failure.detail}. Bring it back. If it is lost for good, add its id to --lost`;
+}
+
 /** Those that have been set up. The others that can be reached are empty. */
 function reportingServers({ spec }: Site, { servers }: Survey, lost: readonly number[]): Visit[] {
   return servers.filter(({ place, facts, failure }) => {
     if (failure?.kind === "locked") throw refusal(`another run is working on ${placeText(place)}. Wait until it ends`);
     if (failure !== undefined && !lost.includes(place.id))
-      throw refusal(
-        `${placeText(place)} can't be read: ${failure.detail || failure.kind}. Bring it back. If it is lost for good, add its id to --lost`,
-      );
+      throw refusal(`${placeText(place)} can't be read: ${unreadableText(spec, place, failure)}`);
     if (facts === undefined) return false;
     const isSetUp =
       facts.release !== undefined && SERVICES.some((service) => facts.files.has(settingsPath(spec, service)));
@@ -158,6 +167,14 @@ function requireAllServers({ spec }: Site, { servers, departed }: Survey, lost: 
   if (alive.length > 0)
     throw refusal(`${names(alive)} still has data. Put it back in ${spec.file} until the cluster has recovered`);
   const silent = departed.filter(({ place, facts }) => facts === undefined && !lost.includes(place.id));
+  for (const { place, failure } of silent) {
+    const advice = failure && loginAdvice(spec, place, failure);
+    if (advice !== undefined)
+      throw refusal(
+        `ssh can't log in to ${placeText(place)}, which may have the newest data. ${advice} ` +
+          "Add its id to --lost only if another machine now has its address",
+      );
+  }
   if (silent.length > 0)
     throw refusal(
       `${names(silent)} can't be reached, and may have the newest data. If it is lost for good, add its id to --lost`,

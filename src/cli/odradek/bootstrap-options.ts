@@ -31,7 +31,7 @@ export function addBootstrapOptions(command: Command, directory: string): Comman
 /** Without --bootstrap, the default credentials are a local cluster's admin's, or else those of a node's own broker. */
 async function useNodeBroker(command: Command): Promise<void> {
   const options = subjectOptions(command, installationDirectory());
-  if ((options.bootstrap ?? options.bootstrapServer) !== undefined) return;
+  if ((options.bootstrap ?? options.bootstrapServer ?? options.serverConfig) !== undefined) return;
   const host = realHost({ logLevel: "silent" });
   const subject = await subjectInDirectory(options, host);
   if (

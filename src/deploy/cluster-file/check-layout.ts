@@ -8,7 +8,7 @@ import { myIdOf, type ClusterSpec } from "./spec.ts";
 
 /** What the two engines' tarballs put in the installation. An upgrade or a change of engine replaces these. */
 const PROGRAM_FOLDERS =
-  /^\/(?:\.registry|bin|config|dist|docs|libs|licenses|node_modules|runtime|site-docs|systemd)(?:\/|$)/;
+  /^\/(?:\.backup-programs|\.registry|bin|config|dist|docs|libs|licenses|node_modules|runtime|site-docs|systemd)(?:\/|$)/;
 
 /** Adds the problems that involve several keys of the file. */
 export function checkLayout(spec: ClusterSpec, source: YamlSource): void {

@@ -5,6 +5,7 @@ import { errorCode, OperationalError, plainMessage, toError } from "../../lib/er
 import { pushAll } from "../../lib/collections/lists.ts";
 import { mergeProperties, type Properties } from "../../lib/java/properties.ts";
 import { decodeText } from "../../lib/text/text-file.ts";
+import { readBackup } from "./backup.ts";
 import { checkEnvironment } from "./check-environment.ts";
 import { checkLayout } from "./check-layout.ts";
 import { checkSettings } from "./check-settings.ts";
@@ -86,7 +87,9 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
   source.throwIfInvalid();
   checkSharedHosts(spec, source);
   source.throwIfInvalid();
-  return { ...spec, warnings };
+  if (content.backup === undefined) return { ...spec, warnings };
+  const backup = readBackup({ ...content.backup, rcloneConfig: local(content.backup.rcloneConfig) }, spec, source);
+  return { ...spec, backup, warnings };
 }
 
 export function expandHome(path: string): string {

@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
 import { posix } from "node:path";
 import { z } from "zod";
+import { parseDuration } from "../../lib/text/duration.ts";
 import { METADATA_VERSIONS } from "../kraft/versions.ts";
 import { BROKERS_MAX } from "./brokers.ts";
 import { ENGINES } from "./spec.ts";
@@ -140,6 +141,25 @@ const hostEntry = z.preprocess(
   }),
 );
 
+const duration = text("a duration such as 12h or 30d", (value) => (parseDuration(value) ?? 0) > 0);
+
+const backup = section({
+  host: oneLine("the id or the address of one of the hosts"),
+  directory: serverPath,
+  schedule: matching(
+    'a time in the syntax of systemd, such as hourly or "*:0/15"',
+    /^[\w*][\w*:,./~+ -]{0,199}$/,
+  ).optional(),
+  keep: duration.optional(),
+  maxAge: duration.optional(),
+  // rclone also takes options and keys before the colon, which every user of the server could then read.
+  remote: matching(
+    "the name of a remote in rcloneConfig and a path, such as offsite:kafka",
+    /^\w[\w .+@-]{0,99}:[^\p{C}\p{Zl}\p{Zp}]{0,500}$/u,
+  ).optional(),
+  rcloneConfig: oneLine("the path of rclone's config file").optional(),
+});
+
 const A_LIST_OF_HOSTS = `expected a list of 1 to ${HOSTS_MAX} servers, each on a line such as "- address: 10.0.0.1"`;
 
 export const clusterFileSchema = section({
@@ -154,6 +174,7 @@ export const clusterFileSchema = section({
   }).optional(),
   security: flag.optional(),
   registry: flag.optional(),
+  backup: backup.optional(),
   engine: z.enum(ENGINES, { error: `expected ${ENGINES.join(" or ")}` }).optional(),
   tarball: oneLine("the path of a .tgz file").optional(),
   kraft: flag.optional(),

@@ -21,6 +21,7 @@ export interface ClusterSpec {
   readonly logins?: Logins | undefined;
   /** Undefined for a cluster that uses ZooKeeper. */
   readonly kraft?: KraftSpec | undefined;
+  readonly backup?: BackupSpec;
   /** The services run as this user and the group of the same name. */
   readonly user: string;
   readonly ssh: SshSpec;
@@ -38,6 +39,19 @@ export interface ClusterSpec {
   readonly environment: Readonly<Record<BaseService, ReadonlyMap<string, string>>>;
   /** About settings that are accepted but may not do what is meant. Each begins with its file and line. */
   readonly warnings: readonly string[];
+}
+
+export interface BackupSpec {
+  readonly hostId: number;
+  /** On that host. It holds a folder for each cluster that has been backed up into it. */
+  readonly directory: string;
+  /** In the syntax of systemd's OnCalendar. */
+  readonly schedule: string;
+  /** A duration as it was written, as is `maxAge`. Undefined keeps everything. */
+  readonly keep: string | undefined;
+  readonly maxAge: string;
+  /** `configFile` is an absolute path on the operator's machine. */
+  readonly remote: { readonly path: string; readonly configFile: string } | undefined;
 }
 
 export const SECURING_STAGES = ["plain", "listening", "moved", "protected", "closed"] as const;

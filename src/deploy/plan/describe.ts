@@ -4,7 +4,7 @@ import { controllerId } from "../kraft/settings.ts";
 import type { Change } from "../node-files/changes.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
 import type { Release, Visit } from "../survey/facts.ts";
-import type { QuorumAction, ReplicaChange, Step, Update } from "./steps.ts";
+import type { FileUpdate, QuorumAction, ReplicaChange, Step, Update } from "./steps.ts";
 
 /** A plan for people and for programs. Neither has a file's content, which may hold secrets. */
 
@@ -94,6 +94,12 @@ export function stepTitle(step: Step): string | undefined {
       return `Start or restart the schema registry on ${step.instances.map(({ place }) => placeText(place)).join(", ")}`;
     case "remove-registry":
       return `Stop and remove the schema registry on ${step.places.map(placeText).join(", ")}, and keep the schemas`;
+    case "stage-backup":
+      return `Upload the backup's programs to ${step.places.map(placeText).join(", ")}`;
+    case "backup":
+      return `Set up the backup timer on ${placeText(step.place)}`;
+    case "remove-backup":
+      return `Remove the backup timer from ${step.places.map(placeText).join(", ")}, and keep the backups`;
     case "protect":
       return "Set the ACLs of the existing znodes";
     case "begin":
@@ -117,6 +123,21 @@ function changeText({ key, from, to }: Change): string {
   return to === undefined ? `- ${key}=${from}` : `~ ${key}: ${from} -> ${to}`;
 }
 
+function fileLines({ file, changes }: FileUpdate): string[] {
+  if (changes === undefined) return [`create ${file.path}`];
+  if (changes.length === 0) return [`rewrite ${file.path} with the same settings`];
+  return [`change ${file.path}`, ...changes.map((change) => `  ${changeText(change)}`)];
+}
+
+function fileJson({ file, changes }: FileUpdate): object {
+  return { path: file.path, changes: changes?.map(({ key, from = null, to = null }) => ({ key, from, to })) ?? null };
+}
+
+function detailLines(step: Step): string[] {
+  if (step.kind === "backup") return step.files.flatMap(fileLines);
+  return "updates" in step ? step.updates.flatMap(updateLines) : [];
+}
+
 function updateLines(update: Update): string[] {
   const { place, release, files, resumes } = update;
   const from = release?.from && releaseText(release.from);
@@ -126,14 +147,7 @@ function updateLines(update: Update): string[] {
     ...(to === undefined
       ? []
       : [from === undefined ? `install ${to}` : `replace ${from} with ${from === to ? "another copy" : to}`]),
-    ...files.flatMap(({ file, changes }) =>
-      changes === undefined
-        ? `create ${file.path}`
-        : [
-            changes.length === 0 ? `rewrite ${file.path} with the same settings` : `change ${file.path}`,
-            ...changes.map((change) => `  ${changeText(change)}`),
-          ],
-    ),
+    ...files.flatMap(fileLines),
     actionText(update),
   ];
   return [placeText(place), ...details.map((line) => `  ${line}`)];
@@ -148,7 +162,7 @@ export function planLines(steps: readonly Step[]): string[] {
   return steps.flatMap((step) => [
     ...stageHeading(step),
     ...(titled.includes(step) ? [`${titled.indexOf(step) + 1}. ${stepTitle(step)}`] : []),
-    ...("updates" in step ? step.updates.flatMap(updateLines).map((line) => `     ${line}`) : []),
+    ...detailLines(step).map((line) => `     ${line}`),
   ]);
 }
 
@@ -158,10 +172,7 @@ export function planJson(steps: readonly Step[]): object[] {
     id: place.id,
     address: place.address,
     release: release === undefined ? null : { from: releaseJson(release.from), to: releaseJson(release.to) },
-    files: files.map(({ file, changes }) => ({
-      path: file.path,
-      changes: changes?.map(({ key, from = null, to = null }) => ({ key, from, to })) ?? null,
-    })),
+    files: files.map(fileJson),
     enable,
     start,
     interrupts: gate !== undefined,
@@ -176,8 +187,8 @@ export function planJson(steps: readonly Step[]): object[] {
     if (kind === "quorum") return [{ kind, action: step.action.name, title: stepTitle(step) }];
     if (kind === "replicate" || kind === "abandon") return [step];
     if (kind === "drain") return [{ kind, brokers: step.brokers }];
-    if (kind === "stage" || kind === "stage-registry" || kind === "remove-registry")
-      return [{ kind, nodes: step.places.map(placeJson) }];
+    if (kind === "backup") return [{ kind, nodes: [{ ...placeJson(step.place), files: step.files.map(fileJson) }] }];
+    if ("places" in step) return [{ kind, nodes: step.places.map(placeJson) }];
     if (kind === "registry" || kind === "registry-unit")
       return [{ kind, nodes: step.instances.map(({ place }) => placeJson(place)) }];
     if (kind !== "retire") return [{ kind, nodes: step.updates.map(updateJson) }];

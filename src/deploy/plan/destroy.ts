@@ -31,7 +31,7 @@ export function planDestroy(spec: ClusterSpec, survey: Survey): { removals: Remo
         .map(({ path }) => path),
     })),
     findings: [
-      ...checkAccess(spec, survey.servers),
+      ...checkAccess(spec, survey.servers, { canSkip: false }),
       ...servers.flatMap(({ node, facts }) => on(node, checkOwnership(spec, facts))),
       ...checkClusterIds(servers),
     ],

@@ -4,6 +4,7 @@ import type { ConfigTable } from "../../lib/config/key.ts";
 import { jaasPathIn } from "../../lib/java/jaas-file.ts";
 import { systemProperties, type Environment } from "../../lib/java/java-options.ts";
 import { decodeProperties, formatProperties, type Properties } from "../../lib/java/properties.ts";
+import { parseDuration } from "../../lib/text/duration.ts";
 import { hidden, mentionsSecret } from "../../lib/text/secrets.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { NODE_IDENTITY_FILE } from "../../node/security/settings.ts";
@@ -51,7 +52,15 @@ export function risksOf(steps: readonly Step[], { servers }: Survey): Risk[] {
   return [...all.filter(({ kind }) => kind === "data"), ...all.filter(({ kind }) => kind === "access")];
 }
 
+function pruningRisks({ place, formerKeep, keep }: Step & { readonly kind: "backup" }): Risk[] {
+  const msOf = (duration = ""): number => parseDuration(duration) ?? Infinity;
+  if (keep === undefined || msOf(keep) >= msOf(formerKeep)) return [];
+  const effect = "Backups drop the records that have been gone from the cluster for longer.";
+  return [{ kind: "data", subject: "backup.keep", from: formerKeep ?? null, to: keep, effect, nodes: [place.id] }];
+}
+
 function stepRisks(step: Step): Risk[] {
+  if (step.kind === "backup") return pruningRisks(step);
   const noValues = { from: null, to: null };
   if (step.kind === "protect")
     return [

@@ -122,6 +122,18 @@ export type Step =
   /** Installs and starts schema registries, one at a time. */
   | { readonly kind: "registry"; readonly instances: readonly RegistryInstance[] }
   | { readonly kind: "remove-registry"; readonly places: readonly Place[] }
+  /** Uploads and unpacks Odradek for the backups of Apache's brokers. */
+  | { readonly kind: "stage-backup"; readonly places: readonly Place[] }
+  /** Writes all files of the backup timer, and starts it. */
+  | {
+      readonly kind: "backup";
+      readonly place: Place;
+      readonly files: readonly FileUpdate[];
+      readonly formerKeep: string | undefined;
+      readonly keep: string | undefined;
+    }
+  /** With `endsBackups`, no other host takes over, and the cluster stops warning of old backups. */
+  | { readonly kind: "remove-backup"; readonly places: readonly Place[]; readonly endsBackups: boolean }
   /** Sets the ACLs of all znodes. */
   | { readonly kind: "protect" }
   | { readonly kind: "check"; readonly gate: Gate };

@@ -29,25 +29,41 @@ export function servicesOf({ isMember, isController, brokers }: HostSpec): reado
   return [...SERVICES.filter((service) => runs[service]), ...furtherBrokers(brokers)];
 }
 
-export function checkAccess(spec: ClusterSpec, visits: readonly Visit[]): Finding[] {
+/** `canSkip` says whether the command has the option --skip. */
+export function checkAccess(spec: ClusterSpec, visits: readonly Visit[], { canSkip } = { canSkip: true }): Finding[] {
   return visits.flatMap(({ place, failure }) =>
-    failure && failure.kind !== "skipped" ? on(place, [accessProblem(spec, place, failure)]) : [],
+    failure && failure.kind !== "skipped" ? on(place, [accessProblem(spec, place, failure, canSkip)]) : [],
   );
 }
 
-function accessProblem({ file }: ClusterSpec, { id, sshHost }: Place, { kind, detail }: Failure): Finding {
+/** What to do if the server responded, but ssh refused its key or ours. Undefined for any other failure. */
+export function loginAdvice({ file }: ClusterSpec, { sshHost }: Place, { kind, detail }: Failure): string | undefined {
+  if (kind !== "ssh") return undefined;
+  if (/host key/i.test(detail))
+    return (
+      `Compare the server's host key, and accept it with "ssh ${shellWord(sshHost)}". ` +
+      `To accept the keys of new servers unseen, give "--ssh-option StrictHostKeyChecking=accept-new".`
+    );
+  if (/Permission denied|Too many authentication failures/.test(detail))
+    return `Correct the user and key under ssh in ${file}. A key with a passphrase must be in the ssh agent.`;
+  return undefined;
+}
+
+function unreachableAdvice({ file }: ClusterSpec, { id }: Place, canSkip: boolean): string {
+  const otherwise = canSkip
+    ? `To go on without it, add --skip ${id}. If it is lost, give the node a new server's address in ${file}.`
+    : `If it is lost, remove it from hosts in ${file}.`;
+  return `Check that the server is up and that its address is right. ${otherwise}`;
+}
+
+export function accessProblem(spec: ClusterSpec, place: Place, failure: Failure, canSkip: boolean): Finding {
+  const { kind, detail } = failure;
   switch (kind) {
     case "ssh":
       return problem(
         "ssh",
-        `ssh to ${sshHost} failed: ${detail}`,
-        /host key/i.test(detail)
-          ? `Compare the server's host key, and accept it with "ssh ${shellWord(sshHost)}". ` +
-              `To accept the keys of new servers unseen, give "--ssh-option StrictHostKeyChecking=accept-new".`
-          : /Permission denied/.test(detail)
-            ? `Correct the user and key under ssh in ${file}. A key with a passphrase must be in the ssh agent.`
-            : "Check that the server is up and that its address is right. To go on without it, " +
-              `add --skip ${id}. If it is lost, give the node a new server's address in ${file}.`,
+        `ssh to ${place.sshHost} failed: ${detail}`,
+        loginAdvice(spec, place, failure) ?? unreachableAdvice(spec, place, canSkip),
       );
     case "sudo":
       return problem(

@@ -3,10 +3,12 @@ import { sleep } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, ignoreOperational, OperationalError, toError } from "../../lib/error.ts";
 import { joined, multiline, type Printable } from "../../lib/text/printable.ts";
+import { expectBackups, expectNoBackups } from "../backup-timer/expectation.ts";
+import { installTimerScript, removeTimerScript, stopTimerScript } from "../backup-timer/scripts.ts";
 import { brokersAmong, type Broker } from "../cluster-file/brokers.ts";
 import { keepTopicIds } from "../engine/topic-ids.ts";
 import { attemptAction } from "../kraft/actions.ts";
-import { ALL_SERVICES, servicesWith, STEP_SECONDS_MAX } from "../layout.ts";
+import { ALL_SERVICES, backupHome, registryHome, servicesWith, STEP_SECONDS_MAX } from "../layout.ts";
 import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
 import { absence, nextInRoll, obstacle } from "../plan/gate.ts";
 import { isReversible, type Gate, type ReplicaStep, type Step, type Update } from "../plan/steps.ts";
@@ -27,7 +29,7 @@ import {
   registryScript,
   registryUnitScript,
   removeRegistryScript,
-  stageRegistryScript,
+  stageOwnReleaseScript,
   stageScript,
   undoScript,
   updateScript,
@@ -118,7 +120,7 @@ export class Executor {
       case "quorum":
         return this.#askControllers(step);
       case "stage-registry":
-        return this.#stage(step.places, this.#options.source?.registry, stageRegistryScript);
+        return this.#stageOwnRelease(step.places, this.#options.source?.registry, registryHome(spec));
       case "registry-unit":
         return all(
           step.instances.map(({ place, unit }) =>
@@ -142,11 +144,43 @@ export class Executor {
         return all(
           step.places.map((place) => this.#change(place, "removing the registry", removeRegistryScript(spec))),
         );
+      case "stage-backup":
+        return this.#stageOwnRelease(step.places, this.#options.source?.backup, backupHome(spec));
+      case "backup":
+        return this.#installTimer(step);
+      case "remove-backup":
+        return this.#removeTimers(step);
       case "protect":
         return closeZnodes(this.#site, this.#options.timeoutMs);
       case "check":
         return this.#pass(step.gate);
     }
+  }
+
+  /** ZooKeeper changes first, because only the timer tells the next run whether this step is done. */
+  async #installTimer({ place, files }: Step & { readonly kind: "backup" }): Promise<void> {
+    await expectBackups(this.#site, this.#options.say);
+    const fingerprint = this.#options.source?.backup?.offer?.release.fingerprint;
+    const contents = files.map(({ file }) => file);
+    await this.#change(
+      place,
+      "setting up the backup timer",
+      installTimerScript(this.#site.spec, contents, fingerprint),
+    );
+  }
+
+  async #removeTimers({ places, endsBackups }: Step & { readonly kind: "remove-backup" }): Promise<void> {
+    const { spec } = this.#site;
+    if (endsBackups) {
+      // A backup that still ran would make the cluster expect the next one.
+      await all(places.map((place) => this.#change(place, "stopping the backup timer", stopTimerScript(spec))));
+      await expectNoBackups(this.#site, this.#options.say);
+    }
+    await all(places.map((place) => this.#change(place, "removing the backup timer", removeTimerScript(spec))));
+  }
+
+  #stageOwnRelease(places: readonly Place[], source: Source | undefined, home: string): Promise<void> {
+    return this.#stage(places, source, (spec, release, top) => stageOwnReleaseScript(home, spec, release, top));
   }
 
   #stage(places: readonly Place[], given: Source | undefined, scriptOf: typeof stageScript): Promise<void> {

@@ -4,6 +4,7 @@ import { brokerServices, isFurther } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
 import {
   ALL_SERVICES,
+  backupHome,
   COMMAND_LINK,
   dataDirectories,
   FILE_BYTES_MAX,
@@ -29,7 +30,7 @@ import { isReversible, type Update } from "../plan/steps.ts";
 import type { Place } from "../remote/fleet.ts";
 import { bash, lines, type Script } from "../remote/script.ts";
 import { userPaths } from "../remote/user-paths.ts";
-import { keepRegistryRelease, REMOVE_REGISTRY, startRegistry, writeRegistryUnit } from "../schema-registry/scripts.ts";
+import { REMOVE_REGISTRY, startRegistry, writeRegistryUnit } from "../schema-registry/scripts.ts";
 import { isSameNode, type Release } from "../survey/facts.ts";
 import { rosterText } from "../survey/server.ts";
 
@@ -49,7 +50,7 @@ const TAKEN_AWAY = [RELEASE_FILE, ...PROGRAM_ENTRIES];
 const PUT_IN = TAKEN_AWAY.toReversed();
 
 /** It goes on if the connection is lost, and keeps its lock until then. */
-function step(spec: ClusterSpec, body: readonly (Script | false)[]): Script {
+export function step(spec: ClusterSpec, body: readonly (Script | false)[]): Script {
   const { root, staged, undo } = workplace(spec);
   return lines([
     bash`
@@ -72,13 +73,13 @@ function step(spec: ClusterSpec, body: readonly (Script | false)[]): Script {
 }
 
 /** An installation by hand often belongs to the services' user, who could then have made up the undo directory. */
-function claimInstallation(spec: ClusterSpec): Script {
+export function claimInstallation(spec: ClusterSpec): Script {
   return bash`
     for path in ${rootDirectories(spec)}; do claim "$path"; done
-    for path in "$work" "$registry"; do [ -z "$(writer "$path")" ] || rm -rf "$path"; done`;
+    for path in "$work" "$registry" ${backupHome(spec)}; do [ -z "$(writer "$path")" ] || rm -rf "$path"; done`;
 }
 
-const WORKPLACE = bash`mkdir -p "$install/config"; mkdir -p -m 700 "$work"`;
+export const WORKPLACE = bash`mkdir -p "$install/config"; mkdir -p -m 700 "$work"`;
 
 /** Reads the tarball from its standard input. gzip's checksum fails an incomplete upload. */
 const UNPACK = bash`
@@ -101,8 +102,8 @@ export function stageScript(spec: ClusterSpec, { engine, version, fingerprint }:
   ]);
 }
 
-/** The folder appears only once it is complete. */
-export function stageRegistryScript(spec: ClusterSpec, release: Release, top: string): Script {
+/** For `registryHome` or `backupHome`. The folder appears only once it is complete. */
+export function stageOwnReleaseScript(home: string, spec: ClusterSpec, release: Release, top: string): Script {
   const fingerprint = must(release.fingerprint, "fingerprint");
   return step(spec, [
     claimInstallation(spec),
@@ -110,10 +111,20 @@ export function stageRegistryScript(spec: ClusterSpec, release: Release, top: st
     UNPACK,
     bash`
       sync -f "$work"
-      mkdir -p -m 755 "$registry"
-      [ -d "$registry"/${fingerprint} ] || mv -T "$work/unpacking"/${top} "$registry"/${fingerprint}
+      mkdir -p -m 755 ${home}
+      [ -d ${home}/${fingerprint} ] || mv -T "$work/unpacking"/${top} ${home}/${fingerprint}
       rm -rf "$work/unpacking"`,
   ]);
+}
+
+/** Deletes the other releases in `home`. Each is moved away first, so that half of one is never taken for installed. */
+export function keepOwnRelease(home: string, fingerprint = ""): Script {
+  return bash`
+    for path in ${home}/*; do
+      [ -e "$path" ] && [ "$path" != ${home}/${fingerprint} ] || continue
+      rm -rf "$work/unpacking"; mv -T "$path" "$work/unpacking"; rm -rf "$work/unpacking"
+    done
+    rmdir ${home} 2>/dev/null || true`;
 }
 
 export function recordScript(spec: ClusterSpec, places: readonly Place[]): Script {
@@ -314,7 +325,7 @@ export function registryScript(spec: ClusterSpec, unit: string, own: Release | u
     claimInstallation(spec),
     WORKPLACE,
     startRegistry(unit, Math.ceil(timeoutMs / 1000)),
-    keepRegistryRelease(own?.fingerprint),
+    keepOwnRelease(registryHome(spec), own?.fingerprint),
   ]);
 }
 
@@ -324,7 +335,7 @@ export function removeRegistryScript(spec: ClusterSpec): Script {
     bash`systemctl daemon-reload`,
     claimInstallation(spec),
     WORKPLACE,
-    keepRegistryRelease(),
+    keepOwnRelease(registryHome(spec)),
   ]);
 }
 

@@ -9,11 +9,11 @@ import { engineFindings, type Offer } from "../preflight/release.ts";
 import { fetchPackages, registryAdvice, type FetchOptions } from "../downloads/fetch.ts";
 import type { Place } from "../remote/fleet.ts";
 import { runningRuntime } from "../runtime.ts";
-import { checkRegistryRelease, needsOwnRelease, withRegistryReleases } from "../schema-registry/release.ts";
 import { withScratch } from "../scratch.ts";
 import type { Survey } from "../survey/facts.ts";
 import { writeTarball } from "../tarball.ts";
 import { chooseRuntime, codeOf, type Supply } from "./own-package.ts";
+import { checkOwnRelease, withOwnReleases, type Companion } from "./own-release.ts";
 
 export interface Archive {
   readonly path: string;
@@ -31,7 +31,9 @@ export interface Source {
     use: (archive: Archive, places: readonly Place[]) => Promise<void>,
   ) => Promise<void>;
   /** The running package, for registries beside Apache's brokers. */
-  readonly registry?: Source;
+  readonly registry?: Source | undefined;
+  /** The same for the backup timer. */
+  readonly backup?: Source | undefined;
 }
 
 /** Without `downloads`, the result is only good for checks. */
@@ -43,10 +45,26 @@ export async function sourceOf(
 ): Promise<Source> {
   if (spec.tarball === undefined) return ownPackage(packageRoot, survey, downloads);
   const source = await namedTarball(spec, spec.tarball);
-  if (!needsOwnRelease(spec)) return source;
-  const servers = withRegistryReleases(codeOf(packageRoot), survey.servers);
-  const registry = await ownPackage(packageRoot, { ...survey, servers }, downloads);
-  return { ...source, findings: [...source.findings, ...checkRegistryRelease(spec, registry, servers)], registry };
+  if (spec.engine !== "apache") return source;
+
+  const sourceFor = async (companion: Companion): Promise<Source | undefined> => {
+    if (companion.servers.length === 0) return undefined;
+    const servers = withOwnReleases(codeOf(packageRoot), companion);
+    const own = await ownPackage(packageRoot, { ...survey, servers }, downloads);
+    return { ...own, findings: checkOwnRelease(companion, spec, own, servers) };
+  };
+  const registry = await sourceFor({
+    name: "the schema registry",
+    servers: spec.ports.registry === undefined ? [] : survey.servers,
+    releasesOn: (facts) => facts.registryReleases,
+  });
+  const backup = await sourceFor({
+    name: "the backups",
+    servers: survey.servers.filter(({ place }) => place.id === spec.backup?.hostId),
+    releasesOn: (facts) => facts.backupTimer?.releases,
+  });
+  const findings = [source, registry, backup].flatMap((one) => one?.findings ?? []);
+  return { ...source, findings, registry, backup };
 }
 
 async function namedTarball(spec: ClusterSpec, path: string): Promise<Source> {

@@ -3,16 +3,6 @@ import { bash, type Script } from "../remote/script.ts";
 
 /** Parts of the scripts in roll/scripts.ts, whose functions they use. */
 
-/** Deletes the other releases. Each is moved away first, so that half of one is never taken for installed. */
-export function keepRegistryRelease(fingerprint = ""): Script {
-  return bash`
-    for path in "$registry"/*; do
-      [ -e "$path" ] && [ "$path" != "$registry"/${fingerprint} ] || continue
-      rm -rf "$work/unpacking"; mv -T "$path" "$work/unpacking"; rm -rf "$work/unpacking"
-    done
-    rmdir "$registry" 2>/dev/null || true`;
-}
-
 export function writeRegistryUnit(unit: string): Script {
   return bash`
     printf %s ${unit} | put_file ${REGISTRY_UNIT_PATH} 644 root:root

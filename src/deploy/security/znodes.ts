@@ -22,7 +22,12 @@ export async function withEnsemble<T>(
 ): Promise<T> {
   const servers = membersOf(spec).map(({ address }) => formatAddress({ host: address, port: spec.ports.zookeeper }));
   const connect = servers.join(",") + spec.paths.chroot;
-  const client = new ZooKeeperClient(host, { connect, sessionTimeoutMs: SESSION_MS, security: access?.zookeeper });
+  const client = new ZooKeeperClient(host, {
+    connect,
+    sessionTimeoutMs: SESSION_MS,
+    security: access?.zookeeper,
+    ...(spec.security && { aclFor: secureAcl }),
+  });
   const limit = host.timers.after(timeoutMs, () => void client.abandon());
   try {
     client.start();

@@ -3,6 +3,7 @@ import type { PortFacts, TopicFacts } from "../../admin/health/facts.ts";
 import type { Quorum } from "../../admin/health/quorum.ts";
 import { maxOf } from "../../lib/collections/lists.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
+import type { InstalledTimer } from "../backup-timer/installed.ts";
 import { brokerAt, brokersAmong, isFurther, type Broker } from "../cluster-file/brokers.ts";
 import {
   CONTROLLER,
@@ -106,6 +107,7 @@ export interface ServerFacts {
   readonly registry?: { readonly unit: string; readonly isUp: boolean } | undefined;
   /** The fingerprints of the releases in `registryHome`. */
   readonly registryReleases?: readonly string[];
+  readonly backupTimer?: InstalledTimer | undefined;
   readonly setup: Setup;
   /** Those of the cluster file, those of the existing settings, and the installation directory. */
   readonly directories: readonly ServerDirectory[];

@@ -5,6 +5,7 @@ import type { Clock } from "../../host/clock.ts";
 import { isLoopback, type Address } from "../../lib/network/address.ts";
 import { BUILD_FILE, buildIn } from "../../lib/build.ts";
 import { isWrittenByDeploy } from "../adopt/original.ts";
+import { askForTimer, installedTimerOf } from "../backup-timer/installed.ts";
 import { nodeVersionIn } from "../bare-server.ts";
 import { FURTHER_BROKERS, furtherBrokers, isFurther, serviceOfBroker } from "../cluster-file/brokers.ts";
 import { isHost } from "../cluster-file/schema.ts";
@@ -45,6 +46,7 @@ import { setupOf } from "./setup.ts";
 
 /** Reads a server with nothing but the base system, and changes nothing. */
 
+export const SYSTEMD_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const ENTRIES_MAX = 20;
 const CONNECT_SECONDS_MAX = 3;
 /** What deploying needs beyond the survey. */
@@ -129,6 +131,7 @@ export async function surveyServer(
       ...paths.map((path, index) => bash`say ${`file${index}`} read_file ${path} ${FILE_BYTES_MAX}`),
       unsafePaths(spec, paths),
       showUnits(services),
+      askForTimer(spec),
       bash`say end date +%s%3N`,
     ]),
   );
@@ -198,6 +201,7 @@ export async function surveyServer(
     relocated,
     registry: registryUnit === undefined ? undefined : { unit: registryUnit, isUp: answers.has("registryUp") },
     registryReleases: text("registryReleases")?.match(/.+/g) ?? [],
+    backupTimer: installedTimerOf(answers),
     setup,
     directories: found,
     peers: reached,
@@ -315,7 +319,7 @@ function rosterOf(text: string): Place[] {
 
 /** Finds Java as Apache's scripts do under systemd, and runs it as the services' user, who may own it. */
 async function javaVersion(ssh: Ssh, spec: ClusterSpec): Promise<string | undefined> {
-  const path = spec.environment.kafka.get("PATH") ?? "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+  const path = spec.environment.kafka.get("PATH") ?? SYSTEMD_PATH;
   const answers = await ask(
     ssh,
     bash`
@@ -339,7 +343,11 @@ async function resolveHosts(ssh: Ssh, hosts: readonly string[]): Promise<Map<str
   return new Map(hosts.map((host) => [host, aliases(host)]));
 }
 
-async function surveyDirectories(ssh: Ssh, spec: ClusterSpec, paths: readonly string[]): Promise<ServerDirectory[]> {
+export async function surveyDirectories(
+  ssh: Ssh,
+  spec: ClusterSpec,
+  paths: readonly string[],
+): Promise<ServerDirectory[]> {
   const answers = await ask(
     ssh,
     bash`

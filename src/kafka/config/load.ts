@@ -57,6 +57,7 @@ const FOR_CONNECTING = new RegExp(
   String.raw`^(?:(?:advertised\.)?(?:listeners|host\.name|port)|(?:inter\.broker|control\.plane)\.listener\.name|` +
     String.raw`log\.dirs?)$|^(?:listener|security|sasl|(?:odradek\.)?ssl)\.|^config\.providers`,
 );
+const FOR_ZOOKEEPER = /^zookeeper\.(?:connect$|clientCnxnSocket$|ssl\.)/;
 
 /**
  * Loads only the settings that say how to connect to the broker. The file may then be one that Odradek's broker would
@@ -66,9 +67,13 @@ export function loadConnectionConfig(
   disk: Pick<Disk, "readFile">,
   path: string,
   environment: ProviderSources["environment"],
+  { withZooKeeper } = { withZooKeeper: false },
 ): Promise<LoadedBroker> {
-  const select = (all: Properties): Properties => new Map([...all].filter(([key]) => FOR_CONNECTING.test(key)));
-  return loadBrokerConfig(disk, path, ["--override", "zookeeper.connect=localhost"], environment, select);
+  const isWanted = (key: string): boolean => FOR_CONNECTING.test(key) || (withZooKeeper && FOR_ZOOKEEPER.test(key));
+  // A broker's config is not valid without this key.
+  const standIn = parseOverrides(["--override", "zookeeper.connect=localhost"]);
+  const select = (all: Properties): Properties => new Map([...standIn, ...[...all].filter(([key]) => isWanted(key))]);
+  return loadBrokerConfig(disk, path, [], environment, select);
 }
 
 /**

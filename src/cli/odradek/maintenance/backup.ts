@@ -49,6 +49,12 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
         "rcloneConfig",
       ]),
     )
+    .addOption(
+      new Option("--server-config <file>", "connect and log in as the broker with this server.properties").conflicts([
+        "dir",
+        "zookeeper",
+      ]),
+    )
     .action((path: string | undefined, _options, command: Command) =>
       run(async (io) => {
         const options = subjectOptions<BackupArguments>(command, installationDirectory());

@@ -3,6 +3,7 @@ import type { ClusterTarget } from "../../../admin/health/target.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { bootstrapOf } from "../../connection/bootstrap.ts";
 import { ensembleSecurityOf, securityOf } from "../../connection/client-security.ts";
+import { clusterOfBroker } from "../../backup/broker-login.ts";
 import type { TransferArguments } from "../../backup/transfer.ts";
 import { loadNode, localNodeFiles, nodePropertiesOf, targetOf } from "../../../node/installed/files.ts";
 import { clusterCommand, collect } from "../cluster-command.ts";
@@ -20,6 +21,7 @@ export function transferCommand(program: Command, usage: string, description: st
 
 /** The brokers, and the ensemble if --zookeeper or the nodes' own files name it. */
 export async function clusterOf(options: TransferArguments, io: AdminIo): Promise<ClusterTarget> {
+  if (options.serverConfig !== undefined) return clusterOfBroker(options.serverConfig, options, io);
   const { host } = io;
   const bootstrap = await bootstrapOf(options);
   const security = await securityOf(options, io);

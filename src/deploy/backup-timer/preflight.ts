@@ -1,0 +1,130 @@
+import { problem, warning, type Finding } from "../../admin/finding.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
+import { textLines } from "../../lib/text/text-file.ts";
+import { isOlder } from "../bare-server.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { BACKUP_SERVICE_PATH, BACKUP_UNIT, dataDirectories } from "../layout.ts";
+import { on, servicesOf } from "../preflight/servers.ts";
+import type { Release } from "../survey/facts.ts";
+import type { BackupHost } from "./survey.ts";
+
+const LAST_RELEASE_WITHOUT_TIMER = "0.6.0";
+
+/** Judges the section `backup`, without I/O. `release` is the one that the brokers are to run. */
+export function checkBackupHost(spec: ClusterSpec, host: BackupHost, release: Release | undefined): Finding[] {
+  return [
+    ...checkSchedule(spec, host),
+    ...checkRcloneConfig(spec, host),
+    ...checkTarball(spec, release),
+    ...checkKraft(spec),
+    ...on(host.node, [...checkUnit(host), ...checkRclone(host), ...checkDirectory(spec, host)]),
+  ];
+}
+
+function checkSchedule({ file }: ClusterSpec, { backup, calendar }: BackupHost): Finding[] {
+  const fix = `Correct backup.schedule in ${file}. Examples are hourly, daily, and "*:0/15" for every 15 minutes.`;
+  if (calendar === undefined)
+    return [problem("backup-schedule", `systemd does not accept the schedule "${backup.schedule}".`, fix)];
+  if (/Next elapse: never/.test(calendar))
+    return [problem("backup-schedule", `The schedule "${backup.schedule}" has no time in the future.`, fix)];
+  return [];
+}
+
+function checkRcloneConfig({ file }: ClusterSpec, { backup: { remote }, rcloneConfig }: BackupHost): Finding[] {
+  if (remote === undefined) return [];
+  const refuse = (fault: string, fix: string): Finding[] => [
+    problem("backup-remote", `${remote.configFile} ${fault}.`, fix),
+  ];
+  if (rcloneConfig.text === undefined)
+    return refuse(
+      `can't be read: ${rcloneConfig.error}`,
+      `Put the file there, or correct backup.rcloneConfig in ${file}.`,
+    );
+  const lines = textLines(rcloneConfig.text).map((line) => line.trim());
+  if (lines.includes("RCLONE_ENCRYPT_V0:"))
+    return refuse("has a password, which the timer can't enter", 'Remove the password with "rclone config".');
+  const [name] = remote.path.split(":");
+  if (!lines.includes(`[${name}]`))
+    return refuse(`defines no remote "${name}"`, `Add it with "rclone config", or correct backup.remote in ${file}.`);
+  return [];
+}
+
+function checkTarball({ file, tarball }: ClusterSpec, release: Release | undefined): Finding[] {
+  const isNamedOdradek = tarball !== undefined && release?.engine === "odradek";
+  if (!isNamedOdradek || isOlder(LAST_RELEASE_WITHOUT_TIMER, release.version)) return [];
+  const message = `The tarball has Odradek ${release.version}, whose backup command lacks the options that the timer needs.`;
+  return [problem("backup-release", message, `Name a newer tarball, or remove the section backup from ${file}.`)];
+}
+
+function checkKraft({ kraft }: ClusterSpec): Finding[] {
+  if (kraft === undefined) return [];
+  return [
+    warning(
+      "backup-kraft",
+      "Without ZooKeeper, backups lack the users' passwords, and odradek status does not know the last backup's age.",
+      `Keep the passwords elsewhere, and let your monitoring watch ${BACKUP_UNIT}.service.`,
+    ),
+  ];
+}
+
+function checkUnit({ facts: { backupTimer } }: BackupHost): Finding[] {
+  if (backupTimer?.isForeign === true)
+    return [
+      problem(
+        "foreign-unit",
+        `${BACKUP_SERVICE_PATH} was not written by deploy.`,
+        "Remove or rename it, and its timer.",
+      ),
+    ];
+  if (backupTimer?.hasLastRunFailed === true)
+    return [
+      warning(
+        "backup-failed",
+        "the last scheduled backup failed.",
+        "Read why on that server:",
+        `journalctl -u ${BACKUP_UNIT} -n 30`,
+      ),
+    ];
+  return [];
+}
+
+function checkRclone({ backup, hasRclone }: BackupHost): Finding[] {
+  if (backup.remote === undefined || hasRclone) return [];
+  const message = "the server lacks rclone, which copies the backups to backup.remote.";
+  return [problem("missing-tools", message, "Install the package rclone with its package manager.")];
+}
+
+function checkDirectory(spec: ClusterSpec, host: BackupHost): Finding[] {
+  const { path, missingMount, isTemporary } = host.directory;
+  if (missingMount !== undefined)
+    return [
+      problem(
+        "disk-not-mounted",
+        `${path} belongs on the disk at ${missingMount}, which is not mounted. Backups would fill another disk.`,
+        `If that disk is gone for good, change backup.directory in ${spec.file}. Otherwise mount it:`,
+        `systemctl start ${shellWord(missingMount)}`,
+      ),
+    ];
+  if (!host.isWritable && host.otherEntry !== undefined)
+    return [
+      problem(
+        "foreign-directory",
+        `${path} holds ${host.otherEntry}, so deploy does not give it to the user ${spec.user}.`,
+        `Set backup.directory in ${spec.file} to a new or empty directory.`,
+      ),
+    ];
+  const useOwnDisk = `Set backup.directory in ${spec.file} to a directory on a disk of its own.`;
+  if (isTemporary)
+    return [warning("backup-disk", `${path} is temporary, so the system may delete the backups.`, useOwnDisk)];
+  const neighbour = dataOnSameDisk(spec, host);
+  if (neighbour === undefined) return [];
+  const message = `${path} shares a disk with ${neighbour}. Backups can fill that disk, and are lost with it.`;
+  return [warning("backup-disk", message, useOwnDisk)];
+}
+
+function dataOnSameDisk(spec: ClusterSpec, { node, facts, directory }: BackupHost): string | undefined {
+  const device = directory.space?.device;
+  if (device === undefined) return undefined;
+  const dataPaths = servicesOf(node).flatMap((service) => dataDirectories(spec, service));
+  return facts.directories.findLast(({ path, space }) => dataPaths.includes(path) && space?.device === device)?.path;
+}
