@@ -30,9 +30,15 @@ export type Contents = Readonly<
   Record<"topics" | "partitions" | "records" | "bytes" | "groups" | "users" | "acls" | "quotas", number>
 >;
 
+export interface BackupSummary {
+  readonly clusterId: string | null;
+  readonly time: string;
+  readonly contents: Contents;
+}
+
 export interface CheckResult {
   /** Missing if the manifest is damaged. */
-  readonly backup?: { readonly clusterId: string | null; readonly time: string; readonly contents: Contents };
+  readonly backup?: BackupSummary;
   readonly problems: readonly FileProblem[];
   /** What the backup may lack, although its runs copied all that they could find. */
   readonly notices: readonly string[];
@@ -53,18 +59,14 @@ export async function checkBackup(host: Host, options: CheckOptions): Promise<Ch
     await readVersion(host.disk, options.directory, manifest, sinceMs).catch(noteDamage(problems));
   const copies = manifest.topics.filter(({ name }) => options.topics?.includes(name) ?? true);
   return {
-    backup: {
-      clusterId: manifest.clusterId,
-      time: new Date(manifest.startedMs).toISOString(),
-      contents: contentsOf(manifest),
-    },
+    backup: summaryOf(manifest),
     problems: [...problems, ...(await scanCopies(host, options, manifest, copies))],
     notices: [...possibleLosses(manifest, copies), ...copies.flatMap(retiredLine)],
   };
 }
 
-function retiredLine({ name, seenMs, retiredMs }: TopicCopy): string[] {
-  if (retiredMs === undefined) return [];
+function retiredLine({ name, seenMs, retiredMs, prunedMs }: TopicCopy): string[] {
+  if (retiredMs === undefined || prunedMs !== undefined) return [];
   const time = new Date(seenMs).toISOString();
   return [`Topic ${name} was deleted, recreated or truncated after ${time}. That copy lacks any later records.`];
 }
@@ -136,6 +138,21 @@ export function noteDamage(problems: FileProblem[]): (error: unknown) => undefin
 
 export function problemLine({ kind, file, problem }: FileProblem): string {
   return `${file} is ${kind}: ${problem}`;
+}
+
+/** Whether the current copies can be restored without `--allow-incomplete`. */
+export function isComplete({ topics, problems }: Manifest): boolean {
+  const current = topics.filter(({ retiredMs }) => retiredMs === undefined);
+  if (problems.length > 0 || heldGroupsLine(current).length > 0) return false;
+  return current.every(({ partitions }) => partitions.every(({ complete }) => complete));
+}
+
+export function summaryOf(manifest: Manifest): BackupSummary {
+  return {
+    clusterId: manifest.clusterId,
+    time: new Date(manifest.startedMs).toISOString(),
+    contents: contentsOf(manifest),
+  };
 }
 
 export function contentsOf({ topics, users, acls, quotas }: Manifest): Contents {

@@ -127,7 +127,8 @@ export const aclSchema = z.object({
 const readTimes = z.partialRecord(z.enum(["acls", "users", "passwords", "quotas"]), count);
 
 const manifestSchema = z.object({
-  id: z.string(),
+  /** It becomes a part of paths. */
+  id: z.string().check(z.regex(/^\w+$/)),
   clusterId: z.nullable(z.string()),
   startedMs: count,
   /** When the last complete run began. Missing if there was none, and up to 0.6.0. */
@@ -227,15 +228,27 @@ export async function requireManifest(disk: Disk, root: string): Promise<Manifes
 /** Throws a DamagedFile if the manifest names a copied user and the file is missing. */
 export async function readCredentials(disk: Disk, root: string, { users }: Manifest): Promise<UserCredentials[]> {
   if (!users.some(({ copied }) => copied)) return [];
-  const found = await readJson(disk, `${root}/${USERS}`, usersSchema);
-  if (found === undefined) throw new DamagedFile(`${root}/${USERS}`, "the file is missing");
-  return found;
+  return requireJson(disk, `${root}/${USERS}`, usersSchema);
 }
 
 /** Throws a DamagedFile. */
-export async function readVersionFile(disk: Disk, root: string, sinceMs: number): Promise<MetadataVersion> {
-  const path = `${root}/${VERSIONS}/${versionFileName(sinceMs)}`;
-  const found = await readJson(disk, path, versionSchema);
+export function readVersionFile(disk: Disk, root: string, sinceMs: number): Promise<MetadataVersion> {
+  return requireJson(disk, `${root}/${VERSIONS}/${versionFileName(sinceMs)}`, versionSchema);
+}
+
+/** Throws a DamagedFile. */
+export function readManifestFile(disk: Disk, path: string): Promise<Manifest> {
+  return requireJson(disk, path, manifestSchema);
+}
+
+/** The bytes of any of a backup's JSON files, if its checksum matches. Throws a DamagedFile. */
+export async function readVerifiedJson(disk: Disk, path: string): Promise<Buffer> {
+  await requireJson(disk, path, z.unknown());
+  return disk.readFile(path, JSON_BYTES_MAX);
+}
+
+async function requireJson<T>(disk: Disk, path: string, schema: z.ZodMiniType<T>): Promise<T> {
+  const found = await readJson(disk, path, schema);
   if (found === undefined) throw new DamagedFile(path, "the file is missing");
   return found;
 }

@@ -19,9 +19,13 @@ export const DECOMPRESSED_BYTES_MAX = 0x4000_0000;
  * Yields a file's batches, in chunks of whole batches with valid checksums. A chunk is a pooled buffer that is released
  * when the next one is requested. Throws a DamagedFile; for the checksum of the whole file, after the last chunk.
  */
-export async function* readRecordFile(host: Host, directory: string, entry: RecordFile): AsyncGenerator<Buffer> {
-  const path = recordFilePath(directory, entry);
-  await requireSize(host, directory, entry);
+export function readRecordFile(host: Host, directory: string, entry: RecordFile): AsyncGenerator<Buffer> {
+  return readRecordsAt(host, recordFilePath(directory, entry), entry);
+}
+
+/** Like `readRecordFile`, for a file of any name. */
+export async function* readRecordsAt(host: Host, path: string, entry: RecordFile): AsyncGenerator<Buffer> {
+  await requireSize(host, path, entry);
   const file = await host.disk.open(path, "read").catch(unreadable(path));
   try {
     let crc = 0;
@@ -52,8 +56,7 @@ export async function readLastBatch(host: Host, directory: string, copy: Partiti
 }
 
 /** A longer file is fine: an interrupted run leaves bytes that the manifest does not count. */
-export async function requireSize({ disk }: Host, directory: string, entry: RecordFile): Promise<void> {
-  const path = recordFilePath(directory, entry);
+export async function requireSize({ disk }: Host, path: string, entry: RecordFile): Promise<void> {
   const stat = await disk.stat(path).catch(unreadable(path));
   if (stat?.kind !== "file") throw new DamagedFile(path, "the file is missing");
   if (stat.size < entry.bytes) throw new DamagedFile(path, `the file has only ${stat.size} of ${entry.bytes} bytes`);

@@ -3,7 +3,7 @@ import { ignoreOperational } from "../../lib/error.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import type { AgeReport } from "../age-report.ts";
-import { contentsOf, type Contents } from "../check.ts";
+import { contentsOf, isComplete, type Contents } from "../check.ts";
 import {
   encodeJson,
   USERS,
@@ -15,24 +15,30 @@ import {
 import { newestVersion } from "../format/metadata.ts";
 import { whatIsGone } from "../history.ts";
 import { heldGroupsLine, tombstonesLine } from "../losses.ts";
+import { ageFiles } from "../prune/expiry.ts";
+import { prune, type Pruned } from "../prune/prune.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
 import { readAccess, updateAccess, type Access } from "./access.ts";
 import { readConfigs } from "./configs.ts";
 import { Copier, type Work } from "./copy-partition.ts";
 import { takeCut } from "./cut.ts";
 import { stageOffsets } from "./offsets.ts";
-import { Store } from "./store.ts";
+import { Store, type Upkeep } from "./store.ts";
 import { surveyTopics } from "./topics.ts";
 import { keepReplacedVersion, loadStoredVersion } from "./versions.ts";
 import { warnOfHidden } from "./visibility.ts";
 
-interface BackupOptions extends TransferOptions {
+interface BackupOptions extends TransferOptions, Upkeep {
   readonly ageReport?: AgeReport | undefined;
 }
 
 export interface BackupResult {
   /** What this run added. */
   readonly copied: { readonly records: number; readonly bytes: number };
+  /** Missing unless the run was complete and had `keepMs`. */
+  readonly pruned: Pruned | undefined;
+  /** When the last complete run began, which may be this one. */
+  readonly completeMs: number | undefined;
   readonly contents: Contents;
   readonly notices: readonly string[];
   readonly problems: readonly string[];
@@ -45,14 +51,33 @@ export interface BackupResult {
 export async function backUp(admin: Admin, options: BackupOptions): Promise<BackupResult> {
   const transfer = new Transfer(admin, options);
   const { clusterId } = await admin.cluster.cluster();
-  const store = await Store.open(admin.client.host, options.directory, clusterId);
+  const store = await Store.open(admin.client.host, options.directory, clusterId, options);
   try {
+    const { manifest } = store;
+    const { notices, problems } = transfer;
+    const { keepMs } = options;
+    const previousMs = manifest.startedMs;
     const copied = await copyCluster(transfer, store);
-    if (transfer.problems.length === 0) await options.ageReport?.complete("local", store.manifest.startedMs);
-    return { copied, contents: contentsOf(store.manifest), notices: transfer.notices, problems: transfer.problems };
+    const isRunComplete = problems.length === 0 && isComplete(manifest);
+    if (isRunComplete) {
+      manifest.completeMs = oldestVisitMs(manifest, options);
+      ageFiles(manifest, manifest.startedMs - previousMs, keepMs);
+    }
+    await store.checkpoint();
+    if (isRunComplete) await options.ageReport?.complete("local", manifest.startedMs);
+    const shouldPrune = isRunComplete && keepMs !== undefined;
+    const pruned = shouldPrune ? await prune(admin.client.host.disk, store, keepMs) : undefined;
+    return { copied, pruned, completeMs: manifest.completeMs, contents: contentsOf(manifest), notices, problems };
   } finally {
     await store.close();
   }
+}
+
+/** A run with `--topic` leaves the backup's other topics as old as they were. */
+function oldestVisitMs({ topics, startedMs }: Manifest, options: TransferOptions): number {
+  if (options.topics === undefined) return startedMs;
+  const current = topics.filter(({ retiredMs }) => retiredMs === undefined);
+  return current.reduce((oldestMs, { seenMs }) => Math.min(oldestMs, seenMs), startedMs);
 }
 
 async function copyCluster(transfer: Transfer, store: Store): Promise<BackupResult["copied"]> {
@@ -79,7 +104,6 @@ async function copyCluster(transfer: Transfer, store: Store): Promise<BackupResu
   const copied = work.length === 0 ? { records: 0, bytes: 0 } : await copyRecords(transfer, store, work);
   const incomplete = copies.flatMap(incompleteLines);
   if (isWhole && heldBack.length === 0 && incomplete.length === 0) acceptOffsets();
-  await store.checkpoint();
   for (const line of [...incomplete, ...heldGroupsLine(copies)]) transfer.problems.push(line);
   return copied;
 }

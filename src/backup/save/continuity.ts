@@ -3,7 +3,7 @@ import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
 import { someOf } from "../../lib/text/wording.ts";
-import { partitionDirectory, type TopicCopy } from "../format/manifest.ts";
+import { partitionDirectory, recordFilePath, type TopicCopy } from "../format/manifest.ts";
 import { requireSize } from "../format/record-files.ts";
 import { SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
@@ -51,7 +51,7 @@ export async function compareCopies(
     return bytes === undefined ? shorter : { message: "its leader's high watermark has not caught up yet" };
   };
   await transfer.inLanes(known, async ({ topic, source }, channel) => {
-    for (const file of source.copy.files) await requireSize(client.host, source.directory, file);
+    for (const file of source.copy.files) await requireSize(client.host, recordFilePath(source.directory, file), file);
     const found = await orFailure(compare(topic, source, channel));
     if (client.isRetriable(found)) retryTimeoutMs = Math.min(retryTimeoutMs, SHORT_TIMEOUT_MS);
     must(evidence.get(topic.name), "the topic's evidence")[source.partition] = found;
@@ -64,6 +64,7 @@ export async function compareCopies(
  * partition that could not be compared may have them.
  */
 export function isSameTopic(copy: TopicCopy, { id }: CutTopic, evidence: readonly Evidence[]): boolean | undefined {
+  if (copy.prunedMs !== undefined) return false;
   if (evidence.includes("different")) return false;
   if (evidence.includes("same")) return true;
   if (copy.topicId === null || id === ZERO_UUID ? copy.retiredMs === undefined : copy.topicId === id) return true;

@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import type { File, FileLock } from "../../host/disk.ts";
+import type { Disk, File, FileLock } from "../../host/disk.ts";
 import { makeDirectoryDurably } from "../../host/durable-directory.ts";
 import { syncFile } from "../../host/durable-file.ts";
 import type { Host } from "../../host/host.ts";
@@ -16,17 +16,34 @@ import {
   writeJson,
   type Manifest,
   type PartitionCopy,
+  type RecordFile,
 } from "../format/manifest.ts";
 import type { CommittedBatches } from "./committed-batches.ts";
 
-const LOCK = "backup.lock";
+export const LOCK = "backup.lock";
 /** What a directory without a manifest may hold: a file system's own entry, and what a first run writes before it. */
 const BEFORE_MANIFEST = new Set(["lost+found", LOCK, `${MANIFEST}.tmp`, USERS, `${USERS}.tmp`]);
 const FILE_BYTES = 128 * 1024 * 1024;
+/** A file that has grown is uploaded again, so this bounds what a run sends twice for each partition. */
+const REUPLOADED_BYTES_MAX = 1024 * 1024;
 const CHECKPOINT_INTERVAL_MS = 5000;
 /** A large manifest is stored less often, so that copying gets this many times as long as encoding it. */
 const COPYING_PER_ENCODING = 10;
 const SYNCS_AT_ONCE = 8;
+
+/** What happens to the files later, which decides when a partition begins a new one. */
+export interface Upkeep {
+  /** For how long records stay after the source has deleted them. Default: for ever. */
+  readonly keepMs?: number | undefined;
+  readonly isUploaded?: boolean;
+}
+
+/** Throws ERR_BACKUP if the directory is in use. */
+export async function lockBackup(disk: Disk, root: string): Promise<FileLock> {
+  const lock = await disk.lock(`${root}/${LOCK}`);
+  if (lock === undefined) throw refusal(`another backup is writing to ${root}. Wait for it to finish`);
+  return lock;
+}
 
 /**
  * A backup directory that is locked for writing. `manifest` counts only bytes that have been written, and a checkpoint
@@ -37,6 +54,7 @@ export class Store {
   readonly manifest: Manifest;
   readonly #host: Host;
   readonly #lock: FileLock;
+  readonly #upkeep: Upkeep;
   #unsyncedFiles = new Set<string>();
   #unsyncedDirectories = new Set<string>();
   /** Stays rejected after a failure, because a second fsync could hide the loss of the first. */
@@ -44,30 +62,30 @@ export class Store {
   #failure: { readonly error: unknown } | undefined;
   #dueMs = Infinity;
 
-  private constructor(host: Host, root: string, manifest: Manifest, lock: FileLock) {
+  private constructor(host: Host, root: string, manifest: Manifest, lock: FileLock, upkeep: Upkeep) {
     this.#host = host;
     this.root = root;
     this.manifest = manifest;
     this.#lock = lock;
+    this.#upkeep = upkeep;
   }
 
   /** Throws ERR_BACKUP if the directory is in use, or holds other files or another cluster's backup. */
-  static async open(host: Host, root: string, clusterId: string | null): Promise<Store> {
+  static async open(host: Host, root: string, clusterId: string | null, upkeep: Upkeep): Promise<Store> {
     const { disk } = host;
     await makeDirectoryDurably(disk, root);
     const names = (await disk.readDirectory(root)).map(({ name }) => name);
     const other = names.find((name) => !BEFORE_MANIFEST.has(name));
     if (other !== undefined && !names.includes(MANIFEST) && !names.includes(MANIFEST_COPY))
       throw refusal(`${root} holds ${other}, but no ${MANIFEST}. Choose a new or empty directory`);
-    const lock = await disk.lock(`${root}/${LOCK}`);
-    if (lock === undefined) throw refusal(`another backup is writing to ${root}. Wait for it to finish`);
+    const lock = await lockBackup(disk, root);
     try {
       const manifest = (await readManifest(disk, root)) ?? emptyManifest(host, clusterId);
       if (manifest.clusterId !== clusterId)
         throw refusal(
           `${root} is a backup of cluster ${manifest.clusterId}, and this is cluster ${clusterId}. Choose another directory`,
         );
-      return new Store(host, root, manifest, lock);
+      return new Store(host, root, manifest, lock, upkeep);
     } catch (error) {
       await lock.release();
       throw error;
@@ -75,7 +93,8 @@ export class Store {
   }
 
   writerFor(directory: string, copy: PartitionCopy): PartitionWriter {
-    return new PartitionWriter(this.#host, directory, copy, (path, isNew) => this.#written(path, isNew));
+    const current = fileToContinue(copy, this.#upkeep);
+    return new PartitionWriter(this.#host, directory, copy, current, (path, isNew) => this.#written(path, isNew));
   }
 
   checkpoint(): Promise<void> {
@@ -112,25 +131,46 @@ export class Store {
   }
 }
 
+/** The partition's last file, unless this run should begin a new one. */
+function fileToContinue(
+  { files, sourceStart = 0 }: PartitionCopy,
+  { keepMs, isUploaded = false }: Upkeep,
+): RecordFile | undefined {
+  const last = files.at(-1);
+  if (last === undefined) return undefined;
+  // Only whole files are pruned, so a slow topic's file must end once the source has begun to delete its records.
+  const awaitsPruning = keepMs !== undefined && last.offset < sourceStart;
+  const isCostlyToUpload = isUploaded && last.bytes >= REUPLOADED_BYTES_MAX;
+  return awaitsPruning || isCostlyToUpload ? undefined : last;
+}
+
 /** Appends to one partition's files. One call at a time. */
 export class PartitionWriter {
   readonly #host: Host;
   readonly #directory: string;
   readonly #copy: PartitionCopy;
   readonly #onWritten: (path: string, isNew: boolean) => void;
+  #current: RecordFile | undefined;
   #file: File | undefined;
 
-  constructor(host: Host, directory: string, copy: PartitionCopy, onWritten: (path: string, isNew: boolean) => void) {
+  constructor(
+    host: Host,
+    directory: string,
+    copy: PartitionCopy,
+    current: RecordFile | undefined,
+    onWritten: (path: string, isNew: boolean) => void,
+  ) {
     this.#host = host;
     this.#directory = directory;
     this.#copy = copy;
+    this.#current = current;
     this.#onWritten = onWritten;
   }
 
   async append({ chunks, bytes, records, last, next }: CommittedBatches): Promise<void> {
     const copy = this.#copy;
     if (last !== undefined) {
-      const current = copy.files.at(-1);
+      const current = this.#current;
       const isNew = current === undefined || current.bytes >= FILE_BYTES;
       // The name depends only on the manifest, so a file that an interrupted run began is used again.
       const entry = isNew ? { offset: (copy.last?.offset ?? -1) + 1, bytes: 0, records: 0, crc32c: 0 } : current;
@@ -143,7 +183,9 @@ export class PartitionWriter {
       entry.crc32c = crc;
       entry.bytes += bytes;
       entry.records += records;
+      entry.goneForMs = undefined;
       if (isNew) copy.files.push(entry);
+      this.#current = entry;
       copy.last = last;
     }
     copy.next = next;

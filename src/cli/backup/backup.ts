@@ -1,18 +1,21 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { checkBackup, problemLine } from "../../backup/check.ts";
 import { listVersions } from "../../backup/history.ts";
-import { backUp } from "../../backup/save/backup.ts";
+import type { Uploaded } from "../../backup/remote/upload.ts";
+import { backUp, type BackupResult } from "../../backup/save/backup.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { counted, sizeText } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { withClusterId } from "./cluster-folder.ts";
 import { beginAgeReport, type MonitoringArguments } from "./monitoring.ts";
-import { conclude, contentsText, metadataText, transfer, withProgress } from "./transfer.ts";
+import { remoteAt, upload, type RemoteArguments } from "./remote.ts";
+import { conclude, contentsText, metadataText, summaryText, transfer, withProgress } from "./transfer.ts";
 
 /** `odradek backup`, once its cluster is known. */
 
-export interface BackupArguments extends MonitoringArguments {
+export interface BackupArguments extends MonitoringArguments, RemoteArguments {
+  readonly keep?: number;
   readonly check?: boolean;
   readonly versions?: boolean;
 }
@@ -23,16 +26,25 @@ export async function backup(
   options: BackupArguments,
   io: AdminIo,
 ): Promise<number> {
+  const remote = options.remote === undefined ? undefined : remoteAt(options.remote, options);
   const ageReport = await beginAgeReport(target, options, io);
   const path = await withClusterId(pattern, target, options.timeout, io);
-  const result = await transfer(path, target, options, io, (admin, common) => backUp(admin, { ...common, ageReport }));
-  const { copied, contents } = result;
-  const problems = [...result.problems, ...(ageReport?.problems ?? [])];
-  return conclude({ ...result, problems }, options, io, [
-    `Copied ${counted(copied.records, "new record")} (${sizeText(copied.bytes)}).`,
-    `${absolutePath(path)} holds ${contentsText(contents)}.`,
-    ...(result.problems.length > 0 ? ["The backup is incomplete. Run it again when the above is fixed."] : []),
-  ]);
+  const upkeep = { ageReport, keepMs: options.keep, isUploaded: remote !== undefined };
+  const result = await transfer(path, target, options, io, (admin, common) => backUp(admin, { ...common, ...upkeep }));
+  const { uploaded, problems } = await upload(path, remote, options, io);
+  if (uploaded?.completeMs !== undefined) await ageReport?.complete("remote", uploaded.completeMs);
+  const outcome = { ...result, uploaded, problems: [...result.problems, ...problems, ...(ageReport?.problems ?? [])] };
+  return conclude(outcome, options, io, summaryLines(path, result, uploaded));
+}
+
+function summaryLines(path: string, result: BackupResult, uploaded: Uploaded | undefined): string[] {
+  const { copied, pruned, contents, problems } = result;
+  const lines = [`Copied ${counted(copied.records, "new record")} (${sizeText(copied.bytes)}).`];
+  if (pruned !== undefined) lines.push(`Pruned ${counted(pruned.records, "record")} (${sizeText(pruned.bytes)}).`);
+  lines.push(`${absolutePath(path)} holds ${contentsText(contents)}.`);
+  if (uploaded !== undefined) lines.push(`Uploaded ${sizeText(uploaded.bytes)} of records to ${uploaded.path}.`);
+  if (problems.length > 0) lines.push("The backup is incomplete. Run it again when the above is fixed.");
+  return lines;
 }
 
 export async function check(path: string, options: BackupArguments, io: AdminIo): Promise<number> {
@@ -42,8 +54,7 @@ export async function check(path: string, options: BackupArguments, io: AdminIo)
   const ok = problems.length === 0;
   if (options.json === true) io.out(JSON.stringify({ ok, ...result }));
   else {
-    if (found !== undefined)
-      io.out(`A backup of cluster ${found.clusterId} from ${found.time}: ${contentsText(found.contents)}.`);
+    if (found !== undefined) io.out(summaryText(found));
     for (const problem of problems) io.out(problemLine(problem));
     const state = notices.length === 0 ? "complete" : `complete except for ${counted(notices.length, "notice")}`;
     io.out(ok ? `The backup is ${state}, and its checksums match.` : `Found ${counted(problems.length, "problem")}.`);

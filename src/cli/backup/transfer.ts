@@ -1,6 +1,6 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import type { Contents } from "../../backup/check.ts";
+import type { BackupSummary, Contents } from "../../backup/check.ts";
 import type { Progress, TransferOptions, ZooKeeperAccess } from "../../backup/transfer.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
@@ -73,11 +73,11 @@ export async function withProgress<T>(
   io: AdminIo,
   work: (common: TransferOptions) => Promise<T>,
 ): Promise<T> {
-  if (path === "") throw new UsageError("the name of the backup's directory is empty");
-  const bar = new ProgressBar({ ...io, out: io.err, terminal: options.json === true ? undefined : io.terminal });
+  const directory = backupDirectory(path);
+  const bar = progressBar(options, io);
   try {
     return await work({
-      directory: absolutePath(path),
+      directory,
       topics: options.topic,
       bytesPerSecond: options.throttle,
       timeoutMs: options.timeout,
@@ -95,6 +95,15 @@ export async function withProgress<T>(
   } finally {
     bar.stop();
   }
+}
+
+export function backupDirectory(path: string): string {
+  if (path === "") throw new UsageError("the name of the backup's directory is empty");
+  return absolutePath(path);
+}
+
+export function progressBar({ json }: TransferArguments, io: AdminIo): ProgressBar {
+  return new ProgressBar({ ...io, out: io.err, terminal: json === true ? undefined : io.terminal });
 }
 
 export function conclude(
@@ -116,6 +125,10 @@ export function metadataText({
   quotas,
 }: Pick<Contents, "topics" | "users" | "acls" | "quotas">): string {
   return `${counted(topics, "topic")}, ${counted(users, "user")}, ${counted(acls, "ACL")} and ${counted(quotas, "quota")}`;
+}
+
+export function summaryText({ clusterId, time, contents }: BackupSummary): string {
+  return `A backup of cluster ${clusterId} from ${time}: ${contentsText(contents)}.`;
 }
 
 export function contentsText({ topics, records, bytes, groups, users, acls, quotas }: Contents): string {

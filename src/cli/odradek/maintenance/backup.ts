@@ -4,6 +4,7 @@ import { installationDirectory } from "../../../node/installed/files.ts";
 import { backup, check, versions, type BackupArguments } from "../../backup/backup.ts";
 import { stopMonitoring } from "../../backup/monitoring.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
+import { download } from "../../backup/remote.ts";
 import { durationWithUnit } from "../../options/quantities.ts";
 import { NO_PROFILE } from "../../profiles/store.ts";
 import type { RunAdmin } from "../cluster-command.ts";
@@ -11,7 +12,9 @@ import { withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
 import { clusterOf, transferCommand } from "./transfer-command.ts";
 
-const WITHOUT_A_RUN = ["check", "versions", "list", "download"];
+/** The options with which the command only reads the directory. */
+const READ_ONLY = ["check", "versions", "list"];
+const WITHOUT_A_RUN = [...READ_ONLY, "download"];
 
 export function addBackup(program: Command, directory: string, run: RunAdmin): void {
   transferCommand(
@@ -20,6 +23,18 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
     "copy a running cluster into a directory, or add what is new to it",
     directory,
   )
+    .addOption(
+      new Option("--keep <duration>", "prune records this long after the cluster deleted them, such as 30d")
+        .argParser(durationWithUnit)
+        .conflicts(READ_ONLY),
+    )
+    .addOption(new Option("--remote <name:path>", "also upload the backup with rclone").conflicts(READ_ONLY))
+    .addOption(
+      new Option("--download <name:path>", "only fetch a backup that --remote uploaded; needs no cluster")
+        .implies({ profile: NO_PROFILE })
+        .conflicts([...READ_ONLY, "file", "topic", "keep", "remote"]),
+    )
+    .option("--rclone-config <file>", "rclone's config file (default: where rclone looks for it)")
     .addOption(
       new Option("--check", "only verify the directory's files; needs no cluster")
         .implies({ profile: NO_PROFILE })
@@ -61,6 +76,10 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
         if (options.stopMonitoring === true) return runStopMonitoring(path, options, io);
         if (path === undefined) throw new UsageError("missing required argument 'directory'");
         const { file } = options;
+        const usesRclone = options.remote !== undefined || options.download !== undefined;
+        if (options.rcloneConfig !== undefined && !usesRclone)
+          throw new UsageError("--rclone-config needs --remote or --download");
+        if (options.download !== undefined) return download(path, options.download, options, io);
         if (file !== undefined) return withDeployer((deployer) => deployer.backup(path, { ...options, file }, io));
         if (options.check === true) return check(path, options, io);
         if (options.versions === true) return versions(path, options, io);

@@ -1,0 +1,80 @@
+import { isRetentionSuspended } from "../../kafka/protocol/suspended-retention.ts";
+import { assert } from "../../lib/assert.ts";
+import type { Manifest, PartitionCopy, RecordFile, TopicCopy } from "../format/manifest.ts";
+import { hasOwnConfigs } from "../topic-configs.ts";
+
+/**
+ * Decides which record files a backup gives up, without I/O. A file's time begins when a complete run finds that the
+ * source has none of its records. So neither a record's timestamp nor a mistaken deletion can shorten it.
+ */
+
+const DAY_MS = 86_400_000;
+
+/** Adds the time since the run before to the files that are gone from the source. Only for a complete run. */
+export function ageFiles(manifest: Manifest, elapsedMs: number, keepMs = 0): void {
+  // A long pause may be a clock that has jumped.
+  const stepMsMax = Math.max(DAY_MS, Math.ceil(keepMs / 4));
+  const stepMs = Math.min(Math.max(0, elapsedMs), stepMsMax);
+  for (const topic of manifest.topics) {
+    const canExpire = isPrunable(topic);
+    for (const partition of topic.partitions)
+      for (const [index, file] of partition.files.entries()) {
+        const isGone = topic.retiredMs !== undefined || isBeforeSourceStart(partition, index);
+        if (canExpire && isGone) file.goneForMs = file.goneForMs === undefined ? 0 : file.goneForMs + stepMs;
+        else file.goneForMs = undefined;
+      }
+  }
+}
+
+/** Takes the files that have been gone for `keepMs` out of the manifest, and returns them. */
+export function dropExpired(manifest: Manifest, keepMs: number): RecordFile[] {
+  // A cluster without records may have lost them all, and then the backup is all that is left.
+  if (!manifest.topics.some(hasLiveRecords)) return [];
+  const isExpired = ({ goneForMs }: RecordFile): boolean => goneForMs !== undefined && goneForMs >= keepMs;
+  return manifest.topics.flatMap((topic) => {
+    if (topic.retiredMs === undefined) return topic.partitions.flatMap((one) => dropFromStart(one, isExpired));
+    const files = topic.partitions.flatMap((partition) => partition.files);
+    const isWhollyExpired = files.length > 0 && files.every(isExpired);
+    if (!isWhollyExpired) return [];
+    topic.prunedMs = manifest.startedMs;
+    topic.groups = [];
+    topic.partitions = topic.partitions.map(withoutRecords);
+    return files;
+  });
+}
+
+/** Any file of a compacted topic may have a key's newest value. After a recovery, the policy may be wrong or unknown. */
+function isPrunable(topic: TopicCopy): boolean {
+  const policy = topic.configs["cleanup.policy"] ?? topic.inherited["cleanup.policy"];
+  const isPolicyCertain = hasOwnConfigs(topic) && !isRetentionSuspended(topic.configs);
+  return isPolicyCertain && policy === "delete";
+}
+
+function isBeforeSourceStart({ files, next, sourceStart = 0 }: PartitionCopy, index: number): boolean {
+  const end = files[index + 1]?.offset ?? next;
+  return end <= sourceStart;
+}
+
+function hasLiveRecords({ retiredMs, partitions }: TopicCopy): boolean {
+  if (retiredMs !== undefined) return false;
+  return partitions.some(({ last, sourceStart = 0 }) => last !== undefined && last.offset >= sourceStart);
+}
+
+/** The last file stays, because the next run recognizes the partition by its last record. */
+function dropFromStart(partition: PartitionCopy, isExpired: (file: RecordFile) => boolean): RecordFile[] {
+  const { files, prunedRecords = 0 } = partition;
+  const firstKept = files.findIndex((file) => file === files.at(-1) || !isExpired(file));
+  if (firstKept <= 0) return [];
+  assert(isBeforeSourceStart(partition, firstKept - 1), "the source has none of the pruned records");
+  const dropped = files.splice(0, firstKept);
+  partition.prunedRecords = prunedRecords + recordsIn(dropped);
+  return dropped;
+}
+
+function withoutRecords({ next, files, prunedRecords = 0 }: PartitionCopy): PartitionCopy {
+  return { next, complete: true, files: [], prunedRecords: prunedRecords + recordsIn(files) };
+}
+
+export function recordsIn(files: readonly RecordFile[]): number {
+  return files.reduce((sum, { records }) => sum + records, 0);
+}

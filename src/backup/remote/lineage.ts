@@ -1,0 +1,60 @@
+import type { Host } from "../../host/host.ts";
+import { extendCrc32c } from "../../kafka/records/crc.ts";
+import { partitionDirectory, type Manifest, type PartitionCopy, type RecordFile } from "../format/manifest.ts";
+import { readRecordFile } from "../format/record-files.ts";
+
+/**
+ * Names something that the remote copy has and the local backup lacks, although it has not pruned it. Times cannot
+ * tell that: a directory that was brought back from an old snapshot has the newer time after its next run.
+ */
+export async function findLacking(
+  host: Host,
+  root: string,
+  local: Manifest,
+  remote: Manifest,
+): Promise<string | undefined> {
+  for (const theirs of remote.topics) {
+    const ours = local.topics[theirs.number - 1];
+    if (ours?.name !== theirs.name) return `a copy of topic ${theirs.name}`;
+    for (const [index, partition] of theirs.partitions.entries()) {
+      const directory = partitionDirectory(root, ours, index);
+      if (!(await continues(host, directory, ours.partitions[index], partition)))
+        return `records of ${theirs.name}-${index}`;
+    }
+  }
+  const versions = new Set(local.versions);
+  if (remote.versions?.some((sinceMs) => !versions.has(sinceMs)) === true) return "a version of the metadata";
+  // A run that has just completed has the newest offsets, even if the clock was set back.
+  const isUpToDate = local.completeMs === local.startedMs;
+  const isOlder = (local.completeMs ?? 0) < (remote.completeMs ?? 0);
+  return isOlder && !isUpToDate ? "a later complete run" : undefined;
+}
+
+async function continues(
+  host: Host,
+  directory: string,
+  ours: PartitionCopy | undefined,
+  theirs: PartitionCopy,
+): Promise<boolean> {
+  if (ours === undefined || ours.next < theirs.next) return false;
+  const byOffset = new Map(ours.files.map((file) => [file.offset, file]));
+  const prunedEnd = ours.prunedRecords === undefined ? 0 : (ours.files[0]?.offset ?? ours.next);
+  for (const uploaded of theirs.files.filter(({ offset }) => offset >= prunedEnd)) {
+    const file = byOffset.get(uploaded.offset);
+    if (file === undefined || !(await startsWith(host, directory, file, uploaded))) return false;
+  }
+  return true;
+}
+
+/** Reads the file only if it has grown. Throws a DamagedFile. */
+async function startsWith(host: Host, directory: string, file: RecordFile, prefix: RecordFile): Promise<boolean> {
+  if (file.bytes <= prefix.bytes) return file.bytes === prefix.bytes && file.crc32c === prefix.crc32c;
+  let crc = 0;
+  let remaining = prefix.bytes;
+  for await (const chunk of readRecordFile(host, directory, file)) {
+    crc = extendCrc32c(crc, chunk.subarray(0, remaining));
+    remaining -= chunk.length;
+    if (remaining <= 0) break;
+  }
+  return crc === prefix.crc32c;
+}
