@@ -3,9 +3,9 @@ import { AgeReport } from "../../backup/age-report.ts";
 import { inCluster } from "../../backup/cluster-reads.ts";
 import { stopExpectingBackups } from "../../kafka/znodes/backup.ts";
 import { UsageError } from "../../lib/error.ts";
-import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
-import { sessionOf, zookeeperOf, type TransferArguments } from "./transfer.ts";
+import { askClusterId, zookeeperOf, type TransferArguments } from "./transfer.ts";
 
 export interface MonitoringArguments extends TransferArguments {
   readonly maxAge?: number;
@@ -40,9 +40,4 @@ export async function stopMonitoring(target: ClusterTarget, options: TransferArg
   else if (wasMonitored) io.out("The cluster no longer expects backups, until the next run with --max-age.");
   else io.out("The cluster expects no backups, so nothing was changed.");
   return ExitCode.ok;
-}
-
-async function askClusterId(target: ClusterTarget, options: TransferArguments, io: AdminIo): Promise<string | null> {
-  const { clusterId } = await withAdmin(io, sessionOf(target, options), (admin) => admin.cluster.cluster());
-  return clusterId;
 }

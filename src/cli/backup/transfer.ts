@@ -35,7 +35,16 @@ export function transfer<T>(
   );
 }
 
-export function sessionOf(target: ClusterTarget, { timeout }: TransferArguments): SessionOptions {
+export async function askClusterId(
+  target: ClusterTarget,
+  options: TransferArguments,
+  io: AdminIo,
+): Promise<string | null> {
+  const { clusterId } = await withAdmin(io, sessionOf(target, options), (admin) => admin.cluster.cluster());
+  return clusterId;
+}
+
+function sessionOf(target: ClusterTarget, { timeout }: TransferArguments): SessionOptions {
   return {
     bootstrap: target.bootstrap,
     security: target.security,
