@@ -17,6 +17,7 @@ const EXHAUSTIVE_IN_GATE = [
 /** Slow tests of limits and of rare procedures. None of them guards stored data. */
 const EXHAUSTIVE_IN_FULL = [
   "src/backup/limits.test.ts",
+  "src/backup/restore/repeat.test.ts",
   "src/deploy/security/stages.test.ts",
   "src/kafka/broker/request-bounds.test.ts",
   "src/schemas/worker.test.ts",

@@ -6,6 +6,7 @@ import { restore } from "../../src/backup/restore/restore.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { fetchPartition } from "../../src/kafka/client/fetch-partition.ts";
 import { readFetched } from "../../src/kafka/client/fetched-batches.ts";
+import { isEndsGroup } from "../../src/backup/restore-marks.ts";
 import type { PartitionOffset } from "../../src/kafka/client/group-offsets.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { must } from "../../src/lib/assert.ts";
@@ -148,7 +149,7 @@ async function restoreAndRead(admin: Admin, history: TransactionHistory): Promis
   return {
     problems: problems.map(problemLine),
     records,
-    groups: (await admin.groups.list()).map(({ groupId }) => groupId),
+    groups: (await admin.groups.list()).map(({ groupId }) => groupId).filter((group) => !isEndsGroup(group)),
     copiers: await admin.groups.offsets(COPIERS_GROUP),
     isCompacted: table?.overrides["cleanup.policy"]?.includes("compact") === true,
   };

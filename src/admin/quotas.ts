@@ -43,10 +43,15 @@ export async function quotaOf(client: KafkaClient, entity: QuotaEntity): Promise
 }
 
 /** Makes all changes or none, and keeps the entity's other quotas. */
-export async function alterQuotas(client: KafkaClient, entity: QuotaEntity, changes: QuotaChanges): Promise<void> {
+export async function alterQuotas(
+  client: KafkaClient,
+  entity: QuotaEntity,
+  changes: QuotaChanges,
+  { validateOnly = false }: { readonly validateOnly?: boolean } = {},
+): Promise<void> {
   checkQuotaChanges(entity, changes);
   const ops = [...changes].map(([key, value]) => ({ key, value: value ?? 0, remove: value === null }));
-  const request = { entries: [{ entity: entityToFields(entity), ops }], validateOnly: false };
+  const request = { entries: [{ entity: entityToFields(entity), ops }], validateOnly };
   const { response } = await onNewestBroker(client, (to, options) =>
     client.send(to, alterClientQuotas, () => request, options),
   );

@@ -172,7 +172,7 @@ test("--until chooses between a topic's copies by their records, and a restore n
   await remove(target, ["refilled"]);
   for (const topic of topics) {
     const { stderr } = await target.succeed(`restore /b --topic ${topic}`);
-    const advice = /with 2 records, is left out\. (--topic \S+ --until \S+)/.exec(stderr)?.[1];
+    const advice = /with 2 records, is left out\. (--topic \S+ --copy \S+)/.exec(stderr)?.[1];
     await remove(target, [topic]);
     await target.succeed(`restore /b ${advice}`);
     expect(await target.values(topic)).toBe("old older");

@@ -77,7 +77,7 @@ export function requireTopics(manifest: Pick<Manifest, "topics">, { directory, t
   if (unknown.length > 0)
     throw new OperationalError(
       "UNKNOWN_TOPIC_OR_PARTITION",
-      `--topic ${someOf(unknown)}: ${directory} has no such topic`,
+      `--topic ${someOf(unknown)}: ${directory} has no such topic. List its topics with odradek backup ${directory} --list`,
     );
 }
 

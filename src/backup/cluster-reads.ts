@@ -1,5 +1,13 @@
 import type { Admin } from "../admin/admin.ts";
+import { fetchPartition } from "../kafka/client/fetch-partition.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
+import {
+  addToSequence,
+  batchBaseOffset,
+  batchBaseSequence,
+  batchProducerId,
+  wholeBatchSize,
+} from "../kafka/records/batch.ts";
 import { findClusterId } from "../kafka/znodes/operations.ts";
 import type { Step } from "../kafka/znodes/requests.ts";
 import { must } from "../lib/assert.ts";
@@ -30,6 +38,26 @@ export async function readBounds(
     const first = must(starts[index], "the start offset");
     return { code: code || first.code, start: Math.min(first.offset, end), end };
   });
+}
+
+/**
+ * The producer ID of a partition's last batch, if its sequence number is its offset, as in every batch of a restore.
+ * "unknown" if the partition has no records.
+ */
+export async function readLastWriter(
+  { client }: Admin,
+  { topic, partition }: TopicPartition,
+  { start, end }: Bounds,
+  channel: string,
+): Promise<number | "other" | "unknown"> {
+  if (start === end) return "unknown";
+  const query = { topic, partition, offset: end - 1, bytesMax: 1, readCommitted: false, channel };
+  const { bytes } = await fetchPartition(client, query);
+  if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) return "unknown";
+  const isInPlace = batchBaseSequence(bytes, 0) === addToSequence(0, batchBaseOffset(bytes, 0));
+  const writer = isInPlace ? batchProducerId(bytes, 0) : "other";
+  client.host.buffers.release(bytes);
+  return writer;
 }
 
 export interface TopicSettings {

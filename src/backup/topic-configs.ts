@@ -1,4 +1,5 @@
 import { hasRestoreMark } from "../admin/retention/restore-ids.ts";
+import type { ConfigChange } from "../kafka/client/cluster-admin.ts";
 import {
   hasLostConfigs,
   isRetentionSuspended,
@@ -22,6 +23,8 @@ export function restorableConfigs(copy: Pick<TopicCopy, "configs" | "replication
   const own = Object.fromEntries(Object.entries(copy.configs).filter(([key]) => !NEVER_RESTORED.test(key)));
   if (replicas < copy.replicationFactor && Number(own["min.insync.replicas"]) > replicas)
     own["min.insync.replicas"] = String(replicas);
+  // Otherwise the restored topic would count as unfinished for ever.
+  if (hasRestoreMark(own)) own["retention.bytes"] = "-1";
   return own;
 }
 
@@ -51,6 +54,14 @@ export function mergeConfigs({ overrides, effective }: TopicSettings, stored: Co
   const merged = { ...present, ...Object.fromEntries(changes) };
   const deletesMore = changes.some(([key, value]) => mayDeleteMore(key, value, overrides[key] ?? effective[key]));
   return deletesMore || isRetentionSuspended(overrides) ? suspendRetention(merged) : merged;
+}
+
+export function changesBetween(present: Configs, wanted: Configs): ConfigChange[] {
+  const differing = Object.keys({ ...present, ...wanted }).filter((name) => present[name] !== wanted[name]);
+  return differing.map((name) => {
+    const value = wanted[name];
+    return value === undefined ? { kind: "delete", name } : { kind: "set", name, value };
+  });
 }
 
 function mayDeleteMore(key: string, value: string, present: string | undefined): boolean {

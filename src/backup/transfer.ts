@@ -1,6 +1,7 @@
 import type { Admin } from "../admin/admin.ts";
 import type { Host } from "../host/host.ts";
 import { sleep } from "../host/wait.ts";
+import { GROUP_METADATA_TOPIC } from "../kafka/protocol/internal-topics.ts";
 import type { Step } from "../kafka/znodes/requests.ts";
 
 export interface Progress {
@@ -26,6 +27,8 @@ export interface TransferOptions {
   readonly bytesPerSecond?: number | undefined;
   /** How long a partition may make no progress. */
   readonly timeoutMs: number;
+  /** A restore checks and reports as usual, but changes nothing. */
+  readonly dryRun?: boolean | undefined;
   readonly zookeeper?: ZooKeeperAccess | undefined;
   readonly onProgress?: (progress: Progress) => void;
   /** A restore has dealt with `done` of its groups. */
@@ -82,6 +85,7 @@ export class Transfer implements BackupReader {
   readonly problems: string[] = [];
   /** The notices of possible loss that a backup stores as text. */
   readonly warnings: string[] = [];
+  #hasOffsetsTopic: Promise<boolean> | undefined;
   #throttledUntilMs = -Infinity;
   #failure: { readonly error: unknown } | undefined;
 
@@ -94,9 +98,20 @@ export class Transfer implements BackupReader {
     return this.admin.client.host;
   }
 
+  get isDryRun(): boolean {
+    return this.options.dryRun === true;
+  }
+
   get requestBytes(): number {
     const { bytesPerSecond = Infinity } = this.options;
     return Math.min(REQUEST_BYTES_MAX, Math.ceil(bytesPerSecond / THROTTLED_REQUESTS_PER_SECOND));
+  }
+
+  /** Looking for a coordinator creates the offsets topic, which a dry run must not do. */
+  async mayAskCoordinators(): Promise<boolean> {
+    if (!this.isDryRun) return true;
+    this.#hasOffsetsTopic ??= hasOffsetsTopic(this.admin);
+    return this.#hasOffsetsTopic;
   }
 
   notice(line: string): void {
@@ -137,4 +152,10 @@ export class Transfer implements BackupReader {
     await Promise.all(Array.from({ length: LANES }, (_, index) => lane(`lane ${index}`)));
     if (this.#failure !== undefined) throw this.#failure.error;
   }
+}
+
+async function hasOffsetsTopic({ cluster, groups }: Admin): Promise<boolean> {
+  const isListed = (await cluster.topics({ internal: true })).some(({ name }) => name === GROUP_METADATA_TOPIC);
+  // ACLs may hide the topic from a user who sees its groups.
+  return isListed || (await groups.list()).length > 0;
 }

@@ -43,6 +43,10 @@ export class Comparison {
   hasOtherRestore = false;
   hasSurvivors = false;
   hasBegun = false;
+  /** The position of the first refilled record that the partition still has. */
+  firstRefilled = Infinity;
+  /** How many of the stored records the refill has left out before that one. */
+  skippedRecords = 0;
   /** The copy's records before `survivedEnd` that the partition has aborted, because it lost their commit. */
   abortedRecords = 0;
 
@@ -69,6 +73,11 @@ export class Comparison {
     } finally {
       await stored.close();
     }
+  }
+
+  /** Lets a refill that has not begun leave out the records before `position`. */
+  skipTo(position: number): void {
+    if (!this.hasBegun) this.position = Math.max(this.position, position);
   }
 
   /** Reads what has been written since the last call. */
@@ -109,7 +118,14 @@ export class Comparison {
     const nextSequence = addToSequence(batchBaseSequence(batch, 0), batchLastOffsetDelta(batch, 0) + 1);
     // Sequence numbers wrap around, so take the nearest position that has this one.
     const wraps = Math.max(0, Math.round((this.position - nextSequence) / SEQUENCES));
-    this.position = nextSequence + wraps * SEQUENCES;
+    const next = nextSequence + wraps * SEQUENCES;
+    if (!this.hasBegun) {
+      this.firstRefilled = next - batchLastOffsetDelta(batch, 0) - 1;
+      // Otherwise retention may have deleted the refill's first batches.
+      const isFirstBatch = this.hasSurvivors || this.survivedEnd === 0;
+      if (isFirstBatch) this.skippedRecords = Math.max(0, this.firstRefilled - this.position);
+    }
+    this.position = next;
     this.hasBegun = true;
   }
 
@@ -135,10 +151,21 @@ export class Comparison {
   }
 }
 
+/** The position in the copy of the first record at or behind an offset of the source. */
+export async function positionAt(transfer: Transfer, target: TargetPartition, offset: number): Promise<number> {
+  const stored = new StoredRecords(transfer, target);
+  try {
+    await stored.seek(offset);
+    return stored.position;
+  } finally {
+    await stored.close();
+  }
+}
+
 /** A cursor over a copy's records, which holds one decoded batch at a time. */
 class StoredRecords {
-  /** How many records lie before the cursor. */
-  position = 0;
+  /** How many records lie before the cursor, including pruned ones. */
+  position: number;
   readonly #target: TargetPartition;
   readonly #batches: AsyncGenerator<Buffer>;
   /** The rest of the current batch, the next record last. */
@@ -146,6 +173,7 @@ class StoredRecords {
 
   constructor(transfer: Transfer, target: TargetPartition) {
     this.#target = target;
+    this.position = target.firstSequence;
     this.#batches = storedBatches(transfer, target);
   }
 

@@ -2,7 +2,7 @@ import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import { must } from "../../lib/assert.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import type { GroupOffset } from "../format/manifest.ts";
-import { commitOffsets, committedOffsets } from "../restore/groups.ts";
+import { commitOffsets, committedOffsets } from "../restore/group-requests.ts";
 import { storedOffset, type RestoreOptions } from "../restore/plan.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
 import { nameOf } from "./comparison.ts";
@@ -31,7 +31,7 @@ export class RefillOffsets {
     const ids = new Set((await admin.groups.list()).map(({ groupId }) => groupId));
     for (const { groups } of topics.flatMap(({ copies }) => copies)) for (const { group } of groups) ids.add(group);
     await forEach([...ids], REQUESTS_AT_ONCE, async (group) => {
-      for (const { topic, partition, offset, metadata } of await committedOffsets(admin, group))
+      for (const { topic, partition, offset, metadata } of await committedOffsets(this.#transfer, group))
         this.#committed
           .get(nameOf({ topic, partition }))
           ?.set(group, { group, partition, offset: Number(offset), metadata: metadata ?? "" });
@@ -51,15 +51,35 @@ export class RefillOffsets {
       this.#stage(live, { ...one, offset: Math.min(one.offset, live.bounds.end) });
   }
 
+  /** --newest-offsets applies only to groups that have lost their offsets, and an earlier run may have restored those. */
+  reportHeldBack(live: LivePartition): void {
+    if (this.#options.newestOffsets !== true) return;
+    const { loss, intact } = live;
+    const stored = (loss?.copy ?? intact[0])?.groups ?? [];
+    const heldBack = stored.filter(({ partition, newer }) => partition === live.partition && newer !== undefined);
+    for (const { group, offset } of heldBack) {
+      const committed = this.#committed.get(nameOf(live))?.get(group);
+      if (committed === undefined) continue;
+      const original = loss === undefined ? undefined : untranslated(loss, committed);
+      if ((original ?? committed.offset) === offset)
+        this.#transfer.problems.push(
+          `--newest-offsets had no effect. Group ${group} already has its earlier offset for ${nameOf(live)}. ` +
+            "Move it with odradek groups reset.",
+        );
+    }
+  }
+
   /** The offsets that the refill must set. Names the groups that keep theirs. */
   findOutdated(live: LivePartition, loss: Loss): GroupOffset[] {
     const { hasBegun, end } = loss.comparison;
     const committed = [...(this.#committed.get(nameOf(live))?.values() ?? [])];
     const outdated = hasBegun ? [] : this.#missing(live, loss.copy.groups);
     for (const one of committed) {
-      const isMarked = one.metadata === translationMark(loss);
-      const isTranslated = isMarked || (hasBegun && one.offset > end);
-      if (isTranslated) {
+      const original = untranslated(loss, one);
+      const isTranslated = original !== undefined || one.offset > end;
+      // The earlier run wrote no record, and may have had other options.
+      if (original !== undefined && !hasBegun) outdated.push({ ...one, offset: original });
+      else if (hasBegun && isTranslated) {
         // The earlier run did not reckon with newer records.
         if (this.#options.append === true) outdated.push(one);
       } else if (one.offset > end) outdated.push(one);
@@ -81,7 +101,7 @@ export class RefillOffsets {
     const positionOf = new Map(positions.map(({ group, offset }) => [group, offset]));
     for (const one of outdated) {
       const offset = this.#translate(loss, one.offset, must(positionOf.get(one.group), "the group's position"));
-      this.#stage(live, offset === one.offset ? one : { ...one, offset, metadata: translationMark(loss) });
+      this.#stage(live, offset === one.offset ? one : { ...one, offset, metadata: translationMark(loss) + one.offset });
     }
   }
 
@@ -99,7 +119,7 @@ export class RefillOffsets {
     if (offset <= comparison.survivedEnd) return offset;
     // Newer records, which the group has not read, may lie anywhere among the refilled ones.
     if (this.#options.append === true) return comparison.survivedEnd;
-    return comparison.end + position - comparison.position;
+    return comparison.end + Math.max(0, position - comparison.position);
   }
 
   /** Of each group that has no offset in the partition, the first of the `stored` ones. */
@@ -122,7 +142,15 @@ export class RefillOffsets {
   }
 }
 
-/** The metadata of a translated offset, so that a repeated run does not translate it again. */
+/** The metadata of a translated offset is this and the original offset, so that no run translates the result again. */
 function translationMark({ target }: Loss): string {
-  return `odradek-refill-${target.producerId}`;
+  return `odradek-refill-${target.producerId}-`;
+}
+
+/** Undefined unless this refill has translated the offset. */
+function untranslated(loss: Loss, { metadata }: GroupOffset): number | undefined {
+  const mark = translationMark(loss);
+  if (!metadata.startsWith(mark)) return undefined;
+  const offset = Number(metadata.slice(mark.length));
+  return Number.isSafeInteger(offset) ? offset : undefined;
 }

@@ -3,14 +3,16 @@ import { batchRecordCount } from "../../kafka/records/batch.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { must } from "../../lib/assert.ts";
 import { counted } from "../../lib/text/wording.ts";
+import { copyOptions } from "../copies.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../format/record-files.ts";
 import { possibleLosses } from "../losses.ts";
+import { noticeDeleted } from "../restore/deleted-records.ts";
 import { PartitionPlan } from "../restore/partition-plan.ts";
 import type { RestoreOptions } from "../restore/plan.ts";
 import type { TargetTopic } from "../restore/target-topics.ts";
 import type { Transfer } from "../transfer.ts";
-import { nameOf, storedBatches } from "./comparison.ts";
+import { nameOf, positionAt, storedBatches } from "./comparison.ts";
 import { RefillOffsets } from "./offsets.ts";
 import type { LivePartition, LiveTopic, Loss } from "./survey.ts";
 
@@ -19,6 +21,7 @@ import type { LivePartition, LiveTopic, Loss } from "./survey.ts";
 export interface Refill extends Loss {
   /** Whether the old records may be written behind and between newer ones. */
   readonly mayReorder: boolean;
+  readonly selected: PartitionPlan;
 }
 
 export interface RefillPlan {
@@ -41,30 +44,72 @@ export async function planRefill(
     const sizes = new Map<number, PartitionPlan>();
     for (const live of topic.partitions) {
       const { loss, doubtful } = live;
-      if (loss !== undefined) reportAborted(transfer, loss);
+      plan.offsets.reportHeldBack(live);
       if (loss === undefined) {
         if (doubtful === undefined) transfer.notice(intactLine(live));
         else transfer.problems.push(doubtfulLine(live, doubtful));
         plan.offsets.stageIntact(topic, live);
-      } else if (wasRefilled(live, loss)) transfer.notice(`${nameOf(live)} has been refilled already.`);
-      else {
-        const obstacle =
-          (await obstacleOf(transfer, topic, live, loss, options)) ?? (await keyObstacleOf(transfer, topic, loss));
-        if (obstacle !== undefined) {
-          const lacking = counted(loss.target.records - loss.comparison.position, "record");
-          transfer.problems.push(`${nameOf(live)} lacks ${lacking} of the backup, and was not refilled: ${obstacle}.`);
-          continue;
-        }
-        sizes.set(live.partition, await verifyAndTranslate(transfer, plan.offsets, live, loss));
-        plan.refills.push({ ...loss, mayReorder: options.append === true && !isCompacted(topic) });
+      } else if (await prepareRefill(transfer, topic, live, loss, options)) {
+        const selected = await verifyAndTranslate(transfer, plan.offsets, live, loss, options);
+        sizes.set(live.partition, selected);
+        plan.refills.push({ ...loss, selected, mayReorder: options.append === true && !isCompacted(topic) });
       }
     }
     reportUnusedRecords(transfer, manifest, topic);
-    plan.topics.push(targetTopicOf(topic, sizes));
+    const target = targetTopicOf(topic, sizes);
+    noticeDeleted(transfer, target.plan.name, target.plan.partitions);
+    plan.topics.push(target);
   }
   for (const line of possibleLosses(manifest, [...new Set(plan.refills.map(({ copy }) => copy))]))
     transfer.notice(line);
   return plan;
+}
+
+/** Moves the comparison to the first record to write. Returns false, and tells the operator why, if none is written. */
+async function prepareRefill(
+  transfer: Transfer,
+  topic: LiveTopic,
+  live: LivePartition,
+  loss: Loss,
+  options: RestoreOptions,
+): Promise<boolean> {
+  const { target, comparison } = loss;
+  reportAborted(transfer, loss);
+  const skipsDeleted = options.skipDeleted === true;
+  const sourceStart = loss.copy.partitions[live.partition]?.sourceStart ?? 0;
+  const first = skipsDeleted ? await positionAt(transfer, target, sourceStart) : target.firstSequence;
+  const conflict = conflictWithEarlierRun(loss, first, skipsDeleted);
+  if (conflict !== undefined) {
+    transfer.problems.push(`${nameOf(live)} is left as it is, because ${conflict}.`);
+    return false;
+  }
+  if (wasRefilled(live, loss)) {
+    transfer.notice(`${nameOf(live)} has been refilled already.`);
+    return false;
+  }
+  comparison.skipTo(first);
+  const obstacle =
+    (await obstacleOf(transfer, topic, live, loss, options)) ?? (await keyObstacleOf(transfer, topic, loss));
+  if (obstacle === undefined) return true;
+  const lacking = counted(target.records - comparison.position, "record");
+  transfer.problems.push(`${nameOf(live)} lacks ${lacking} of the backup, and was not refilled: ${obstacle}.`);
+  return false;
+}
+
+/** A refill that has begun must go on without a gap, because its groups already have their offsets. */
+function conflictWithEarlierRun(
+  { target, copy, comparison }: Loss,
+  first: number,
+  skipsDeleted: boolean,
+): string | undefined {
+  if (!comparison.hasBegun) return undefined;
+  if (comparison.position < target.firstSequence)
+    return `the backup has pruned the next records of its refill. To read the rest, restore with ${copyOptions(copy)} --as NAME`;
+  if (skipsDeleted && comparison.firstRefilled < first)
+    return "its refill has already written records that the source had deleted. Leave out --skip-deleted";
+  if (!skipsDeleted && comparison.skippedRecords > 0)
+    return "its refill has left out the records that the source had deleted. Add --skip-deleted";
+  return undefined;
 }
 
 function intactLine(live: LivePartition): string {
@@ -73,11 +118,10 @@ function intactLine(live: LivePartition): string {
   return start === 0 ? line : `${line} Retention or a client has deleted its records before offset ${start}.`;
 }
 
-function doubtfulLine(live: LivePartition, { seenMs }: TopicCopy): string {
+function doubtfulLine(live: LivePartition, copy: TopicCopy): string {
   return (
     `${nameOf(live)} is left as it is, but a backup run found that it had lost records. It has been compacted since. ` +
-    "Unless you have refilled it already, restore the topic into another cluster with " +
-    `--until ${new Date(seenMs).toISOString()}, and copy the missing keys.`
+    `Unless you have refilled it already, restore with ${copyOptions(copy)} --as NAME, and copy the missing keys.`
   );
 }
 
@@ -85,8 +129,8 @@ function reportAborted({ problems }: Transfer, { target, copy, comparison }: Los
   if (comparison.abortedRecords === 0) return;
   problems.push(
     `${nameOf(target)} has aborted ${counted(comparison.abortedRecords, "record")} that the backup holds as committed. ` +
-      "A refill leaves these out, because later records have survived. To read them, restore the topic into another " +
-      `cluster with --until ${new Date(copy.seenMs).toISOString()}.`,
+      "A refill leaves these out, because later records have survived. To read them, restore with " +
+      `${copyOptions(copy)} --as NAME.`,
   );
 }
 
@@ -114,7 +158,7 @@ async function obstacleOf(
     if (isCompacted(topic))
       return (
         `${newer}, which compaction would replace with older values. ` +
-        "Restore the topic into another cluster, and copy the missing keys"
+        "Restore the topic under another name with --as, and copy the missing keys"
       );
     return append === true ? undefined : `${newer}. Add --append to write the old records behind the newer ones`;
   }
@@ -141,7 +185,7 @@ async function keyObstacleOf(transfer: Transfer, { settings }: LiveTopic, loss: 
 
 async function hasLostKeylessRecord(transfer: Transfer, { target, comparison }: Loss): Promise<boolean> {
   const reader = new RecordReader();
-  let batchPosition = 0;
+  let batchPosition = target.firstSequence;
   for await (const batch of storedBatches(transfer, target)) {
     reader.open(batch, 0, batch.length, DECOMPRESSED_BYTES_MAX);
     for (let position = batchPosition; reader.next(); position++)
@@ -166,13 +210,24 @@ async function verifyAndTranslate(
   offsets: RefillOffsets,
   live: LivePartition,
   loss: Loss,
+  { skipDeleted }: RestoreOptions,
 ): Promise<PartitionPlan> {
   const outdated = offsets.findOutdated(live, loss);
-  const plan = new PartitionPlan(outdated);
+  const {
+    complete,
+    next,
+    prunedRecords,
+    sourceStart = 0,
+  } = must(loss.copy.partitions[live.partition], "the partition's copy");
+  const lacksDeleted = loss.comparison.survivedEnd < sourceStart;
+  const plan = new PartitionPlan(outdated, Infinity, {
+    prunedRecords,
+    skipDeleted,
+    sourceStart: lacksDeleted ? sourceStart : 0,
+  });
   for await (const batch of storedBatches(transfer, loss.target)) plan.visit(batch, 0, batch.length);
   offsets.stageTranslated(live, loss, outdated, plan.groups);
   // That is usual, since runs fail while a partition is offline, and no later run can complete the copy.
-  const { complete, next } = must(loss.copy.partitions[live.partition], "the partition's copy");
   if (!complete)
     transfer.notice(
       `The last backup of ${nameOf(live)} did not finish, so it lacks any records from offset ${next} on.`,
@@ -189,15 +244,16 @@ function reportUnusedRecords(
   const { name } = description;
   const hasLoss = partitions.some(({ loss }) => loss !== undefined);
   const hasDeleted = partitions.some(({ bounds }) => bounds.start > 0);
-  const wasRecreated = manifest.topics.some((copy) => copy.name === name && !copies.includes(copy));
+  const namesakes = manifest.topics.filter((copy) => copy.name === name && copy.prunedMs === undefined);
+  const wasRecreated = namesakes.some((copy) => !copies.includes(copy));
   const hasOlderCopy = partitions.some(({ loss }) => loss !== undefined && loss.copy !== copies.at(-1));
-  const advice = "To read them, restore the topic into another cluster";
+  const advice = "To read them, restore the topic under another name with --as";
   if (!hasLoss && hasDeleted)
     transfer.problems.push(
       `No records of topic ${name} were restored: a refill does not bring back deleted records. ${advice}.`,
     );
   if (wasRecreated || hasOlderCopy) {
-    const line = `The records of an earlier copy of topic ${name} are left out. ${advice} with --until.`;
+    const line = `The records of an earlier copy of topic ${name} are left out. ${advice}, and choose the copy with --copy.`;
     if (hasLoss) transfer.notice(line);
     else transfer.problems.push(line);
   }
@@ -209,7 +265,13 @@ function targetTopicOf(topic: LiveTopic, sizes: ReadonlyMap<number, PartitionPla
   const partitions = Array.from({ length: count }, (_, index) => sizes.get(index) ?? new PartitionPlan([]));
   const replicationFactor = description.partitions[0]?.replicas.length ?? 1;
   return {
-    plan: { copy: must(copies[0], "the newest copy"), producerId: markId, partitions, isRefill: true },
+    plan: {
+      name: description.name,
+      copy: must(copies[0], "the newest copy"),
+      producerId: markId,
+      partitions,
+      isRefill: true,
+    },
     existing: { partitions: description.partitions.length, replicationFactor, settings },
     needsRecords: sizes.size > 0,
   };

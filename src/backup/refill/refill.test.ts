@@ -259,7 +259,7 @@ test("reports a loss that a backup run has seen, and that compaction has hidden 
   const result = await source.odradek(REFILL);
   expect(result).toMatchObject(failure("t-1 is left as it is, but a backup run found that it had lost records"));
   expect(result.stderr).toContain("t-0 has lost nothing");
-  await target.succeed(`${REFILL} ${/--until \S+Z/.exec(result.stderr)[0]}`);
+  await target.succeed(`${REFILL} ${/--copy \d+/.exec(result.stderr)[0]}`);
   expect(await target.values("t", 1)).toBe("c d e f");
 });
 

@@ -20,6 +20,7 @@ export async function refill(
     else ready.push(one);
   }
   if (ready.length === 0) return { records: 0, bytes: 0, groups };
+  if (transfer.isDryRun) return { ...preview(transfer, ready), groups };
 
   await locate(
     transfer,
@@ -42,6 +43,17 @@ export async function refill(
     else transfer.notice(`${line}.`);
   });
   return { records, bytes: meter.bytes, groups };
+}
+
+function preview(transfer: Transfer, refills: readonly Refill[]): Record<"records" | "bytes", number> {
+  const total = { records: 0, bytes: 0 };
+  for (const { target, comparison, selected } of refills) {
+    const records = target.records - comparison.position;
+    transfer.notice(`${nameOf(target)} would be refilled with ${counted(records, "record")}.`);
+    total.records += records;
+    total.bytes += selected.estimateBytes(records);
+  }
+  return total;
 }
 
 function isDisturbed({ comparison, mayReorder }: Refill): boolean {

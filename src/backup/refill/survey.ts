@@ -7,11 +7,14 @@ import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { batchProducerId, wholeBatchSize } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
 import { readBounds, readSettings, type Bounds, type TopicSettings } from "../cluster-reads.ts";
+import { endPositionOf } from "../copies.ts";
 import { partitionDirectory, type Manifest, type TopicCopy } from "../format/manifest.ts";
+import { markOf, producerIdOf, refillMarkOf } from "../restore-marks.ts";
 import type { TargetPartition } from "../restore/fill-partition.ts";
-import { committedOffsets } from "../restore/groups.ts";
-import { producerIdOf, type RestoreOptions } from "../restore/plan.ts";
-import { locate, markOf, targetOf } from "../restore/target-topics.ts";
+import { committedOffsets } from "../restore/group-requests.ts";
+import { decodeNumbering } from "../restore/placement.ts";
+import type { RestoreOptions } from "../restore/plan.ts";
+import { locate, targetOf, type Located } from "../restore/target-topics.ts";
 import { compareLastRecord, type Continuity } from "../save/copy-partition.ts";
 import type { Transfer } from "../transfer.ts";
 import { Comparison, nameOf } from "./comparison.ts";
@@ -65,7 +68,7 @@ export async function surveyLiveTopics(
     const { name } = description;
     const settings = must(allSettings.get(name), "the topic's configs");
     if (settings.code !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${name}`, settings.code);
-    const markId = restoreIdOf(`${manifest.id} refill ${name}`);
+    const markId = refillMarkOf(manifest, name);
     const isMarked = markOf({ producerId: markId }, settings) !== undefined;
     if (hasRestoreMark(settings.overrides) && !isMarked) continue;
     const survey = new TopicSurvey(transfer, manifest, description);
@@ -94,7 +97,7 @@ class TopicSurvey {
 
   /** `isMarked`: whether a refill of the topic has begun. */
   async findCopies(isMarked: boolean): Promise<TopicCopy[]> {
-    const named = this.#namesakes();
+    const named = this.#namesakes().filter(({ prunedMs }) => prunedMs === undefined);
     const copies: TopicCopy[] = [];
     for (const copy of named) if (await this.#isCopyOfTopic(copy)) copies.push(copy);
     const newest = named.find(hasRecords);
@@ -120,7 +123,7 @@ class TopicSurvey {
       const { start, end } = bounds;
       if (start === end) continue;
       const writer = await this.#writerAt(target.partition, start, channel);
-      if (this.#namesakes().some((one) => writer === producerIdOf(this.#manifest, one))) return false;
+      if (this.#namesakes().some((one) => this.#isRestoreOf(one, target.partition, writer))) return false;
       const comparison = new Comparison(this.#transfer, target);
       await comparison.begin({ ...bounds, end: Math.min(end, start + SAMPLE_OFFSETS) }, channel);
       if (comparison.hasSurvivors || comparison.hasBegun) return true;
@@ -135,14 +138,14 @@ class TopicSurvey {
     const names = new Set(empty.map(({ target }) => nameOf(target)));
     if (names.size === 0) return false;
     for (const { groupId } of await admin.groups.list()) {
-      const offsets = await committedOffsets(admin, groupId);
+      const offsets = await committedOffsets(this.#transfer, groupId);
       if (offsets.some((one) => one.offset > 0 && names.has(nameOf(one)))) return true;
     }
     return false;
   }
 
   /** The live partitions of which the copy has records. */
-  #locateCopied(copy: TopicCopy): ReturnType<typeof locate> {
+  #locateCopied(copy: TopicCopy): Promise<Located<TargetPartition>[]> {
     const copied = this.#topic.partitions.filter(({ index }) => copy.partitions[index]?.last !== undefined);
     const targets = copied.map(({ index }) => this.#targetOf(copy, index));
     return locate(this.#transfer, targets);
@@ -150,7 +153,7 @@ class TopicSurvey {
 
   #targetOf(copy: TopicCopy, partition: number): TargetPartition {
     const stored = must(copy.partitions[partition], "the partition's copy");
-    const records = stored.files.reduce((sum, file) => sum + file.records, 0);
+    const records = endPositionOf(stored);
     // A copy that has grown since an earlier refill needs new sequence numbers, and so a new producer.
     const producerId = restoreIdOf(`${this.#manifest.id} ${copy.number} refill ${records}`);
     return targetOf(this.#transfer, copy, { partition, producerId, records });
@@ -208,9 +211,15 @@ class TopicSurvey {
     const channel = "survey";
     for (const { index } of this.#topic.partitions) {
       if ((await this.#compareLast(copy, index, channel)) !== "same") continue;
-      return (await this.#writerOfLast(copy, index, channel)) !== producerIdOf(this.#manifest, copy);
+      return !this.#isRestoreOf(copy, index, await this.#writerOfLast(copy, index, channel));
     }
     return false;
+  }
+
+  #isRestoreOf(copy: TopicCopy, partition: number, writer: number | undefined): boolean {
+    const stored = copy.partitions[partition];
+    if (stored === undefined || writer === undefined) return false;
+    return decodeNumbering(producerIdOf(this.#manifest, copy), writer, endPositionOf(stored)) !== undefined;
   }
 
   async #compareLast(topic: TopicCopy, partition: number, channel: string): Promise<Continuity> {

@@ -76,17 +76,19 @@ async function restoreUsers(
     "The backup has no passwords for these users, so create them with odradek users create",
   );
   if (restorable.length === 0) return 0;
-  if (options.zookeeper !== undefined) return options.zookeeper.run(inCluster(clusterId, addUsers(restorable)));
+  if (options.zookeeper !== undefined) {
+    await options.zookeeper.run(inCluster(clusterId, addUsers(transfer.isDryRun ? [] : restorable)));
+    return restorable.length;
+  }
   tell(restorable, "Passwords can only be restored through ZooKeeper. Add --zookeeper, or create these users again");
   return 0;
 }
 
-function* addUsers(users: readonly UserCredentials[]): Step<number> {
+function* addUsers(users: readonly UserCredentials[]): Step<void> {
   for (const { name, credentials } of users)
     yield* changeConfig(userEntity(name), (current) =>
       [...current().keys()].some(isScram) ? undefined : new Map([...current(), ...Object.entries(credentials)]),
     );
-  return users.length;
 }
 
 async function restoreQuotas(
@@ -109,7 +111,7 @@ async function restoreQuotas(
     }
     if (changes.size === 0) continue;
     try {
-      await alterQuotas(client, entity, changes);
+      await alterQuotas(client, entity, changes, { validateOnly: transfer.isDryRun });
       restored++;
     } catch (error) {
       if (errorCode(error) !== "INVALID_REQUEST") throw error;
@@ -126,8 +128,9 @@ async function restoreAcls(transfer: Transfer, acls: readonly Acl[], { onLeftOut
     const listed = await listAcls(admin, [{}]);
     const existing = new Set(listed.map(aclKey));
     const missing = acls.filter((acl) => !existing.has(aclKey(acl)));
-    for (let at = 0; at < missing.length; at += ACLS_PER_REQUEST)
-      await admin.add(missing.slice(at, at + ACLS_PER_REQUEST));
+    if (!transfer.isDryRun)
+      for (let at = 0; at < missing.length; at += ACLS_PER_REQUEST)
+        await admin.add(missing.slice(at, at + ACLS_PER_REQUEST));
     // Only the operator knows whether resources that are newer than the backup still need them.
     if ([...listed, ...missing].some(isPlaceholder))
       transfer.notice(

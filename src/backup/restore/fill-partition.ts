@@ -3,25 +3,17 @@ import { buildProduce, produceVersions, readProduce } from "../../kafka/client/p
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { produce } from "../../kafka/protocol/messages/produce.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import {
-  addToSequence,
-  batchBaseOffset,
-  batchBaseSequence,
-  batchProducerId,
-  batchRecordCount,
-  wholeBatchSize,
-} from "../../kafka/records/batch.ts";
+import { batchRecordCount } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
-import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
-import { readBounds, type Bounds } from "../cluster-reads.ts";
+import { readBounds, readLastWriter, type Bounds } from "../cluster-reads.ts";
 import type { RecordFile } from "../format/manifest.ts";
 import { readRecordFile } from "../format/record-files.ts";
 import type { Meter, Transfer } from "../transfer.ts";
 import { Rebatcher } from "./rebatcher.ts";
 
 /**
- * Writes a partition's records exactly once, with no state but the partition itself. Every restore of a copy uses one
+ * Writes a partition's records exactly once, with no state but the partition itself. Every run derives the same
  * producer ID, and gives each record its target offset as sequence number. So the broker appends a batch only at the
  * right place, even if it comes from a run that was killed, and the partition's end says where to go on.
  */
@@ -30,10 +22,12 @@ export interface TargetPartition extends TopicPartition {
   readonly producerId: number;
   readonly directory: string;
   readonly files: readonly RecordFile[];
-  /** How many of the stored records the partition is to have. */
+  /** The sequence number of the first record in `files`. It is negative if the first ones are left out. */
+  readonly firstSequence: number;
+  /** The sequence number behind the last record to write. */
   readonly records: number;
   readonly mergedBytesMax: number;
-  /** A record's offset minus its position in the copy. It is 0 except in a refill. */
+  /** A record's offset minus its sequence number. It is 0 except in a refill. */
   readonly shift: number | "any";
 }
 
@@ -49,23 +43,20 @@ const MISPLACED = new Set<number>([
   ErrorCode.UNKNOWN_PRODUCER_ID,
 ]);
 
-/** Who wrote a partition's records. If the last batch is this restore's and in its place, so are all before it. */
-export async function writerOf(
-  client: KafkaClient,
-  { topic, partition, producerId }: TargetPartition,
-  { start, end }: Bounds,
+/** For a partition that has grown. If its last batch is this restore's and in its place, so are all before it. */
+export async function requireSoleWriter(
+  { admin }: Transfer,
+  target: TargetPartition,
+  bounds: Bounds,
   channel: string,
-): Promise<"restore" | "other" | "unknown"> {
-  if (end === 0) return "restore";
-  if (start === end) return "unknown";
-  const query = { topic, partition, offset: end - 1, bytesMax: 1, readCommitted: false, channel };
-  const { bytes } = await fetchPartition(client, query);
-  if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) return "unknown";
-  const isOurs =
-    batchProducerId(bytes, 0) === producerId &&
-    batchBaseSequence(bytes, 0) === addToSequence(0, batchBaseOffset(bytes, 0));
-  client.host.buffers.release(bytes);
-  return isOurs ? "restore" : "other";
+): Promise<void> {
+  const writer = await readLastWriter(admin, target, bounds, channel);
+  if (writer === target.producerId || writer === "unknown") return;
+  throw new OperationalError(
+    "ERR_RESTORE",
+    `another producer wrote to ${target.topic}-${target.partition} during the restore. To keep its records, restore the ` +
+      "topic under another name with --as. Otherwise stop the producer, delete the topic and restore again",
+  );
 }
 
 export async function fillPartition(
@@ -90,12 +81,9 @@ export async function fillPartition(
     await client.pause(RETRY_MS);
     const bounds = must((await readBounds(admin, [target], { readCommitted: false }))[0], "the partition's offsets");
     if (bounds.code !== ErrorCode.NONE) throw brokerError(`failed to find the end of ${name}`, bounds.code);
-    if ((await writerOf(client, target, bounds, channel)) === "other")
-      throw new OperationalError(
-        "ERR_RESTORE",
-        `another producer wrote to ${name} during the restore. Stop it, delete the topic and restore again`,
-      );
-    reached(bounds.end, 0);
+    if (bounds.end > from) await requireSoleWriter(transfer, target, bounds, channel);
+    // A new leader can report an end below records that it has. Those before `from` may have another numbering.
+    reached(Math.max(from, bounds.end), 0);
     if (clock.monotonicMs() - progressMs >= options.timeoutMs) throw failure;
     client.reportWait(failure, progressMs, options.timeoutMs);
   }
@@ -137,7 +125,7 @@ export async function sendRecords(
 
 async function* batchesOf(transfer: Transfer, target: TargetPartition, from: number): AsyncGenerator<Buffer> {
   const { producerId, directory, files, records: to } = target;
-  let position = 0;
+  let position = target.firstSequence;
   const remaining = files.toReversed();
   while (position + (remaining.at(-1)?.records ?? Infinity) <= from) position += remaining.pop()?.records ?? 0;
   const mergedBytesMax = Math.min(target.mergedBytesMax, transfer.requestBytes);

@@ -1,28 +1,41 @@
-import type { Admin } from "../../admin/admin.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
-import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
-import { errorCode, isOperational, toError } from "../../lib/error.ts";
+import { partitionName } from "../../admin/partitions.ts";
+import { must } from "../../lib/assert.ts";
+import { isOperational, toError } from "../../lib/error.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
-import type { TopicPlan } from "./plan.ts";
+import { commitOffsets, committedOffsets, hasMembers } from "./group-requests.ts";
+import { offsetOf } from "./placement.ts";
+import type { RestoreOptions } from "./plan.ts";
+import type { PlacedTopic } from "./target-topics.ts";
 
-const OFFSETS_PER_REQUEST = 2000;
+interface TranslatedOffset extends OffsetToCommit {
+  /** Whether an incomplete backup run held back an offset of the group in this partition. */
+  readonly wasHeldBack: boolean;
+}
 
-/** Commits each translated offset that the group does not have yet. Returns the number of groups that got one. */
-export async function restoreGroups(transfer: Transfer, topics: readonly TopicPlan[]): Promise<number> {
-  const byGroup = new Map<string, OffsetToCommit[]>();
-  for (const { copy, partitions } of topics) {
-    for (const { group, partition, offset, metadata } of partitions.flatMap(({ groups }) => groups)) {
+/** Commits the translated offsets that groups lack, or are to advance to. Returns the number of groups that got one. */
+export async function restoreGroups(
+  transfer: Transfer,
+  topics: readonly PlacedTopic[],
+  options: RestoreOptions,
+): Promise<number> {
+  const byGroup = new Map<string, TranslatedOffset[]>();
+  for (const { plan, placements } of topics) {
+    for (const { group, partition, offset: position, metadata, newer } of plan.partitions.flatMap(
+      ({ groups }) => groups,
+    )) {
       const offsets = byGroup.get(group) ?? [];
       byGroup.set(group, offsets);
-      offsets.push({ topic: copy.name, partition, offset, metadata });
+      const offset = offsetOf(must(placements[partition], "the partition's placement"), position);
+      offsets.push({ topic: plan.name, partition, offset, metadata, wasHeldBack: newer !== undefined });
     }
   }
   let [restored, done] = [0, 0];
   await forEach([...byGroup], REQUESTS_AT_ONCE, async ([group, offsets]) => {
     try {
-      if (await restoreGroup(transfer, group, offsets)) restored++;
+      if (await restoreGroup(transfer, group, offsets, options)) restored++;
     } catch (error) {
       if (!isOperational(error)) throw error;
       transfer.problems.push(`Group ${group} was not restored: ${toError(error).message}.`);
@@ -32,48 +45,42 @@ export async function restoreGroups(transfer: Transfer, topics: readonly TopicPl
   return restored;
 }
 
-async function restoreGroup(transfer: Transfer, group: string, offsets: readonly OffsetToCommit[]): Promise<boolean> {
-  const nameOf = ({ topic, partition }: OffsetToCommit): string => `${topic}-${partition}`;
-  const committed = await committedOffsets(transfer.admin, group);
-  const existing = new Map(committed.map((one) => [nameOf(one), one.offset]));
-  const kept = offsets.filter((one) => (existing.get(nameOf(one)) ?? one.offset) !== one.offset);
-  if (kept.length > 0)
-    transfer.notice(`Group ${group} already has other offsets for ${someOf(kept.map(nameOf))}, and keeps them.`);
-  const missing = offsets.filter((one) => !existing.has(nameOf(one)));
-  return missing.length > 0 && commitOffsets(transfer, group, missing);
-}
-
-export async function committedOffsets({ groups }: Admin, group: string): Promise<OffsetToCommit[]> {
-  const committed = await groups.offsets(group).catch((error: unknown) => {
-    if (errorCode(error) !== "GROUP_ID_NOT_FOUND") throw error;
-    return [];
-  });
-  return committed.filter(({ offset }) => offset >= 0);
-}
-
-/** Reports a problem and returns false if the coordinator refuses. */
-export async function commitOffsets(
+async function restoreGroup(
   transfer: Transfer,
   group: string,
-  offsets: readonly OffsetToCommit[],
+  offsets: readonly TranslatedOffset[],
+  options: RestoreOptions,
 ): Promise<boolean> {
-  const code = await commit(transfer.admin, group, offsets);
-  if (code === undefined) return true;
-  const hasMembers = code === ErrorCode.UNKNOWN_MEMBER_ID || code === ErrorCode.REBALANCE_IN_PROGRESS;
-  const reason = hasMembers ? "it has members. Stop its consumers" : `the broker returned ${errorName(code)}`;
-  transfer.problems.push(`Group ${group} was not restored: ${reason}.`);
-  return false;
+  const committed = await committedOffsets(transfer, group);
+  const existing = new Map(committed.map((one) => [partitionName(one), one.offset]));
+  const presentOf = (one: OffsetToCommit): OffsetToCommit["offset"] => existing.get(partitionName(one)) ?? one.offset;
+  const missing = offsets.filter((one) => !existing.has(partitionName(one)));
+  const behind = offsets.filter((one) => presentOf(one) < one.offset);
+  const ahead = offsets.filter((one) => presentOf(one) > one.offset);
+  if (ahead.length > 0) transfer.notice(keptLine(group, ahead));
+  const wanted = [...missing, ...(await selectToAdvance(transfer, group, behind, options))];
+  return wanted.length > 0 && commitOffsets(transfer, group, wanted);
 }
 
-/** Returns the first error code. A group's members committed their offsets apart, so together they may be too large. */
-async function commit(admin: Admin, group: string, offsets: readonly OffsetToCommit[]): Promise<number | undefined> {
-  if (offsets.length <= OFFSETS_PER_REQUEST) {
-    // The coordinator may not know a new topic yet.
-    const again = (codes: number[]): boolean => codes.includes(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-    const codes = await admin.client.retry({ again }, () => admin.groups.resetOffsets(group, offsets));
-    const code = codes.find((one) => one !== ErrorCode.NONE);
-    if (code !== ErrorCode.INVALID_COMMIT_OFFSET_SIZE || offsets.length === 1) return code;
+/** Tells the user why, if the group stays behind any of the backup's offsets. */
+async function selectToAdvance(
+  transfer: Transfer,
+  group: string,
+  behind: readonly TranslatedOffset[],
+  { advanceGroups, newestOffsets }: RestoreOptions,
+): Promise<readonly TranslatedOffset[]> {
+  if (behind.length === 0) return [];
+  if (advanceGroups === true) {
+    if (!(await hasMembers(transfer, group))) return behind;
+    transfer.notice(`Group ${group} has members, so it is not advanced.`);
+    return [];
   }
-  const half = offsets.length >> 1;
-  return (await commit(admin, group, offsets.slice(0, half))) ?? commit(admin, group, offsets.slice(half));
+  const isRequested = ({ wasHeldBack }: TranslatedOffset): boolean => wasHeldBack && newestOffsets === true;
+  const kept = behind.filter((one) => !isRequested(one));
+  if (kept.length > 0) transfer.notice(`${keptLine(group, kept)} To move it forwards, add --advance-groups.`);
+  return behind.filter(isRequested);
+}
+
+function keptLine(group: string, offsets: readonly OffsetToCommit[]): string {
+  return `Group ${group} already has other offsets for ${someOf(offsets.map(partitionName))}, and keeps them.`;
 }

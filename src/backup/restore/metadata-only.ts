@@ -1,5 +1,5 @@
 import { hasRestoreMark } from "../../admin/retention/restore-ids.ts";
-import { outcomeText, type ConfigChange } from "../../kafka/client/cluster-admin.ts";
+import { outcomeText } from "../../kafka/client/cluster-admin.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { isRetentionSuspended } from "../../kafka/protocol/suspended-retention.ts";
 import { must } from "../../lib/assert.ts";
@@ -11,7 +11,14 @@ import { requireTopics, type Contents } from "../check.ts";
 import { readSettings, type TopicSettings } from "../cluster-reads.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
 import { metadataAt, versionTimes, type BackupMetadata } from "../format/metadata.ts";
-import { chosenConfigs, hasOwnConfigs, mergeConfigs, restorableConfigs, type Configs } from "../topic-configs.ts";
+import {
+  changesBetween,
+  chosenConfigs,
+  hasOwnConfigs,
+  mergeConfigs,
+  restorableConfigs,
+  type Configs,
+} from "../topic-configs.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
 import { restoreAccess } from "./access.ts";
 import type { RestoreOptions } from "./plan.ts";
@@ -108,7 +115,9 @@ async function restoreConfigs(transfer: Transfer, copies: readonly TopicCopy[]):
     const changes = changesBetween(settings.overrides, merged);
     if (changes.length > 0) {
       // One request, so that a new cleanup.policy never applies without the suspension.
-      const outcome = await admin.cluster.alterConfigs({ type: "topic", name }, changes);
+      const outcome = await admin.cluster.alterConfigs({ type: "topic", name }, changes, {
+        validateOnly: transfer.isDryRun,
+      });
       if (outcome.code !== ErrorCode.NONE) return fail(outcomeText(outcome));
       changed++;
     }
@@ -124,14 +133,6 @@ function obstacleOf(copy: TopicCopy, { code, overrides }: TopicSettings): string
   if (hasRestoreMark(overrides)) return "a restore of its records is unfinished. Finish that first";
   if (!hasOwnConfigs(copy)) return "this version of the metadata lacks them. Choose another with --until";
   return undefined;
-}
-
-function changesBetween(present: Configs, wanted: Configs): ConfigChange[] {
-  const differing = Object.keys({ ...present, ...wanted }).filter((name) => present[name] !== wanted[name]);
-  return differing.map((name) => {
-    const value = wanted[name];
-    return value === undefined ? { kind: "delete", name } : { kind: "set", name, value };
-  });
 }
 
 function describeChanges(transfer: Transfer, topic: string, before: Configs, stored: Configs): void {

@@ -1,21 +1,26 @@
-import { restoreIdOf } from "../../admin/retention/restore-ids.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { noteDamage, problemLine, scanCopies, type FileProblem } from "../check.ts";
-import { readCredentials, type GroupOffset, type Manifest, type TopicCopy } from "../format/manifest.ts";
+import { MANIFEST, readCredentials, type GroupOffset, type Manifest, type TopicCopy } from "../format/manifest.ts";
 import { metadataAt, versionTimes, type BackupMetadata } from "../format/metadata.ts";
 import { possibleLosses } from "../losses.ts";
+import { isFragment, producerIdOf } from "../restore-marks.ts";
 import { wasDescribed } from "../topic-configs.ts";
 import type { BackupReader, TransferOptions } from "../transfer.ts";
 import type { StoredAccess } from "./access.ts";
-import { chooseCopies } from "./choose-copies.ts";
+import { chooseCopies, type CopySelection } from "./choose-copies.ts";
+import { noticeDeleted } from "./deleted-records.ts";
 import { PartitionPlan } from "./partition-plan.ts";
 
-export interface RestoreOptions extends TransferOptions {
-  /** Each partition ends before its first record with a later timestamp, and the metadata is that of this time. */
-  readonly untilMs?: number | undefined;
+export interface RestoreOptions extends TransferOptions, CopySelection {
+  /** Restores the only topic in `topics` under this name, without its groups and ACLs. */
+  readonly newName?: string | undefined;
+  /** Leaves out the records that retention or a client had deleted from the source. */
+  readonly skipDeleted?: boolean | undefined;
+  /** Moves groups without members forwards to the backup's offsets. */
+  readonly advanceGroups?: boolean | undefined;
   readonly allowIncomplete?: boolean | undefined;
   /** Takes the offsets that an incomplete run read, instead of those that its records are known to cover. */
   readonly newestOffsets?: boolean | undefined;
@@ -29,6 +34,8 @@ export interface RestoreOptions extends TransferOptions {
 }
 
 export interface TopicPlan {
+  /** The topic's name in the cluster. */
+  readonly name: string;
   readonly copy: TopicCopy;
   /** The same in every restore of this copy. */
   readonly producerId: number;
@@ -51,10 +58,12 @@ export async function planRestore(
   const { host } = reader;
   if (options.topics?.length === 0) return { topics: [], access: { manifest, credentials: [] } };
   const earlier = await earlierMetadata(reader, manifest, options);
-  const earlierTopics = new Map(earlier?.manifest.topics.filter(wasDescribed).map((topic) => [topic.number, topic]));
-  const copies = (await chooseCopies(reader, manifest, options)).map((copy) => {
+  const described = earlier?.manifest.topics.filter((topic) => wasDescribed(topic) && !isFragment(manifest, topic));
+  const earlierTopics = new Map(described?.map((topic) => [topic.number, topic]));
+  const chosen = await chooseCopies(reader, manifest, options);
+  const copies = chosen.map((copy) => {
     const { configs, inherited } = earlierTopics.get(copy.number) ?? copy;
-    return { ...copy, configs, inherited };
+    return { ...copy, configs, inherited, groups: options.newName === undefined ? copy.groups : [] };
   });
   const plans = new Map(copies.map((copy) => [copy, planOf(manifest, copy, options)]));
   const problems = await scanCopies(
@@ -68,9 +77,16 @@ export async function planRestore(
     options.topics === undefined && earlier === undefined
       ? await readCredentials(host.disk, options.directory, manifest).catch(noteDamage(problems))
       : [];
+  for (const { name, number } of chosen.filter((copy) => isFragment(manifest, copy)))
+    problems.push({
+      kind: "incomplete",
+      file: `${options.directory}/${MANIFEST}`,
+      problem: `copy ${number} of topic ${name} was taken during an unfinished restore, so it lacks records and the topic's own configs`,
+    });
   judge(reader, problems, options);
   for (const line of possibleLosses(manifest, copies)) reader.notice(line);
   const topics = [...plans.values()];
+  for (const { copy, partitions } of topics) noticeDeleted(reader, copy.name, partitions);
   const late = topics.flatMap(({ copy, partitions }) =>
     partitions.flatMap(({ hasLateRecords }, index) => (hasLateRecords ? `${copy.name}-${index}` : [])),
   );
@@ -79,7 +95,9 @@ export async function planRestore(
       `The timestamps of ${someOf(late)} are out of order. A partition ends before its first record after --until, ` +
         "so some older records behind that one are left out.",
     );
-  return { topics, access: earlier ?? { manifest, credentials: credentials ?? [] } };
+  if (options.newName === undefined) return { topics, access: earlier ?? { manifest, credentials: credentials ?? [] } };
+  reader.notice(`Topic ${options.newName} gets neither the original's ACLs nor its groups' offsets.`);
+  return { topics, access: { manifest: { users: [], acls: [], quotas: [] }, credentials: [] } };
 }
 
 /** Undefined if `--until` selects the newest version. Records can be older than the first run, whose version then counts. */
@@ -99,10 +117,6 @@ async function earlierMetadata(
   return metadataAt(disk, directory, manifest, sinceMs);
 }
 
-export function producerIdOf({ id }: Manifest, { number }: TopicCopy): number {
-  return restoreIdOf(`${id} ${number}`);
-}
-
 export function storedOffset(group: GroupOffset, { newestOffsets }: RestoreOptions): GroupOffset {
   return newestOffsets === true && group.newer !== undefined ? { ...group, offset: group.newer, metadata: "" } : group;
 }
@@ -110,11 +124,15 @@ export function storedOffset(group: GroupOffset, { newestOffsets }: RestoreOptio
 function planOf(manifest: Manifest, copy: TopicCopy, options: RestoreOptions): TopicPlan {
   const groups = copy.partitions.map((): GroupOffset[] => []);
   for (const group of copy.groups) groups[group.partition]?.push(storedOffset(group, options));
+  const { newName, untilMs, skipDeleted } = options;
   return {
+    name: newName ?? copy.name,
     copy,
     producerId: producerIdOf(manifest, copy),
     isRefill: false,
-    partitions: groups.map((ofOne) => new PartitionPlan(ofOne, options.untilMs)),
+    partitions: groups.map(
+      (ofOne, index) => new PartitionPlan(ofOne, untilMs, { ...copy.partitions[index], skipDeleted }),
+    ),
   };
 }
 

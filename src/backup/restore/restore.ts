@@ -1,4 +1,5 @@
 import type { Admin } from "../../admin/admin.ts";
+import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { requireTopics, type Contents } from "../check.ts";
@@ -8,12 +9,13 @@ import { refill } from "../refill/refill.ts";
 import { surveyLiveTopics, type LiveTopic } from "../refill/survey.ts";
 import { Meter, Transfer } from "../transfer.ts";
 import { restoreAccess } from "./access.ts";
-import { fillPartition } from "./fill-partition.ts";
+import { fillPartition, requireSoleWriter } from "./fill-partition.ts";
 import { restoreGroups } from "./groups.ts";
 import { restoreMetadata } from "./metadata-only.ts";
-import { planRestore, type RestoreOptions, type TopicPlan } from "./plan.ts";
-import { TargetConfigs } from "./target-configs.ts";
-import { findReplicasMax, locate, surveyTarget, targetsOf } from "./target-topics.ts";
+import { planRestore, type RestoreOptions } from "./plan.ts";
+import { RestoredEnds } from "./restored-ends.ts";
+import { keepsAllRecords, TargetConfigs } from "./target-configs.ts";
+import { findReplicasMax, locate, surveyTarget, targetsOf, type PlacedTopic } from "./target-topics.ts";
 
 export interface RestoreResult {
   /** The topics and partitions that were selected, and of the rest what this run added. */
@@ -37,21 +39,29 @@ export async function restore(admin: Admin, options: RestoreOptions): Promise<Re
 async function restoreTopics(transfer: Transfer, manifest: Manifest, options: RestoreOptions): Promise<Contents> {
   const { clusterId, brokers } = await transfer.admin.cluster.cluster();
   const isSource = clusterId === manifest.clusterId;
-  const mayRefill = isSource && options.untilMs === undefined;
+  const wantsWholeCopy = [options.untilMs, options.copy, options.newName].some((option) => option !== undefined);
+  const mayRefill = isSource && !wantsWholeCopy;
   const live = mayRefill ? await surveyLiveTopics(transfer, manifest, options) : [];
   const others = options.topics?.filter((name) => !live.some(({ description }) => description.name === name));
   requireRefillOptions(options, live, others ?? []);
   const plan = await planRestore(transfer, manifest, { ...options, topics: others });
-  const whole = await surveyTarget(transfer, plan.topics, isSource);
+  const ends = new RestoredEnds(transfer, manifest);
+  const whole = await surveyTarget(transfer, plan.topics, { isSource, ends });
+  if (options.keepRecords === true) reportExpired(transfer, whole);
   const refillPlan = await planRefill(transfer, manifest, live, options);
   const topics = [...whole, ...refillPlan.topics];
 
-  const configs = new TargetConfigs(transfer, options, manifest.id, await findReplicasMax(transfer, brokers, whole));
-  const { refilled, filled, groups } = await configs.withTemporary(topics, async () => ({
-    refilled: await refill(transfer, refillPlan),
-    filled: await fillTopics(transfer, plan.topics),
-    groups: await restoreGroups(transfer, plan.topics),
-  }));
+  const configs = new TargetConfigs(transfer, options, manifest, await findReplicasMax(transfer, brokers, whole));
+  const { refilled, filled, groups } = await configs.withTemporary(topics, async () => {
+    const added = {
+      refilled: await refill(transfer, refillPlan),
+      filled: transfer.isDryRun ? estimate(whole) : await fillTopics(transfer, whole),
+      groups: await restoreGroups(transfer, whole, options),
+    };
+    // Only another cluster can be a standby.
+    if (!isSource) await ends.save(whole.flatMap((topic) => targetsOf(transfer, topic)));
+    return added;
+  });
   // A live topic keeps its ACLs, which may be newer than the backup's.
   const access = await restoreAccess(transfer, plan.access, {
     clusterId,
@@ -69,10 +79,16 @@ async function restoreTopics(transfer: Transfer, manifest: Manifest, options: Re
 }
 
 function requireRefillOptions(
-  { partitions, append }: RestoreOptions,
+  { partitions, append, advanceGroups }: RestoreOptions,
   live: readonly LiveTopic[],
   others: readonly string[],
 ): void {
+  if (advanceGroups === true && live.length > 0)
+    throw new OperationalError(
+      "ERR_RESTORE",
+      `--advance-groups does not apply to ${someOf(live.map(({ description }) => description.name))}, which is the topic ` +
+        "that was backed up. Leave it out, or move a group with odradek groups reset",
+    );
   if (partitions === undefined && append !== true) return;
   if (others.length > 0)
     throw new OperationalError(
@@ -90,16 +106,51 @@ function requireRefillOptions(
   }
 }
 
+/** --keep-records comes too late for the records that retention has deleted since an earlier run. */
+function reportExpired({ problems }: Transfer, topics: readonly PlacedTopic[]): void {
+  for (const { plan, existing, placements } of topics) {
+    if (existing === undefined || keepsAllRecords(existing.settings)) continue;
+    const hasExpired = placements.some(
+      ({ found, skipped }, index) =>
+        found.start > 0 && found.start + skipped > must(plan.partitions[index], "the partition's plan").first,
+    );
+    if (hasExpired)
+      problems.push(
+        `Topic ${plan.name} has already deleted restored records, and --keep-records keeps only the others. ` +
+          "To get them all, restore it under another name with --as.",
+      );
+  }
+}
+
+/** What `fillTopics` would add. The bytes assume that a partition's records have one size. */
+function estimate(topics: readonly PlacedTopic[]): Pick<Contents, "records" | "bytes"> {
+  const total = { records: 0, bytes: 0 };
+  for (const { plan, placements } of topics) {
+    for (const [index, { found, end }] of placements.entries()) {
+      total.records += end - found.end;
+      total.bytes += must(plan.partitions[index], "the partition's plan").estimateBytes(end - found.end);
+    }
+  }
+  return total;
+}
+
 async function fillTopics(
   transfer: Transfer,
-  plans: readonly TopicPlan[],
+  topics: readonly PlacedTopic[],
 ): Promise<Pick<Contents, "records" | "bytes">> {
-  const targets = plans.flatMap((topic) => targetsOf(transfer, topic));
-  const work = (await locate(transfer, targets)).filter(({ target, bounds }) => bounds.end < target.records);
-  const records = work.reduce((sum, { target, bounds }) => sum + target.records - bounds.end, 0);
+  const targets = topics.flatMap((topic) => targetsOf(transfer, topic));
+  const located = await locate(transfer, targets);
+  const unfinished = located.filter(({ target }) => target.found.end < target.records);
+  // A producer that was waiting for the topic writes as soon as it exists.
+  const grown = unfinished.filter(({ target, bounds }) => bounds.end > target.found.end);
+  await transfer.inLanes(grown, ({ target, bounds }, channel) => requireSoleWriter(transfer, target, bounds, channel));
+  const work = unfinished
+    .map(({ target, bounds }) => ({ target, from: Math.max(bounds.end, target.found.end) }))
+    .filter(({ target, from }) => from < target.records);
+  const records = work.reduce((sum, { target, from }) => sum + target.records - from, 0);
   const meter = new Meter("copying", work.length, records, transfer.options.onProgress);
-  await transfer.inLanes(work, async ({ target, bounds }, channel) => {
-    await fillPartition(transfer, target, { from: bounds.end, channel, meter });
+  await transfer.inLanes(work, async ({ target, from }, channel) => {
+    await fillPartition(transfer, target, { from, channel, meter });
     meter.advance(0, 0, 1);
   });
   return { records, bytes: meter.bytes };

@@ -7,11 +7,13 @@ import { errorCode, OperationalError } from "../../lib/error.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { counted, sizeText, someOf } from "../../lib/text/wording.ts";
 import { readSettings, type TopicSettings } from "../cluster-reads.ts";
-import { restorableConfigs, type Configs } from "../topic-configs.ts";
+import type { Manifest } from "../format/manifest.ts";
+import { configsGroupOf, markOf } from "../restore-marks.ts";
+import { changesBetween, restorableConfigs, type Configs } from "../topic-configs.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
 import type { RestoreOptions, TopicPlan } from "./plan.ts";
 import { MERGED_BYTES_MAX } from "./rebatcher.ts";
-import { markOf, type TargetTopic } from "./target-topics.ts";
+import type { TargetTopic } from "./target-topics.ts";
 
 /**
  * While a topic is filled, it has configs under which the broker accepts every record and deletes none. Its own configs
@@ -26,6 +28,7 @@ const INT_MAX = 0x7fff_ffff;
 const SEGMENT_BYTES_DEFAULT = 1024 ** 3;
 /** Brokers apply a changed config a moment after they report it. */
 const APPLY_MS = 1000;
+const NO_LIMITS: Configs = { "retention.ms": "-1", "retention.bytes": "-1" };
 
 export class TargetConfigs {
   readonly #transfer: Transfer;
@@ -36,15 +39,19 @@ export class TargetConfigs {
   /** By the configs that were offered, the reason for each that the cluster refuses. */
   readonly #refused = new Map<string, Promise<Map<string, string>>>();
 
-  constructor(transfer: Transfer, options: RestoreOptions, backupId: string, replicasMax: number) {
+  constructor(transfer: Transfer, options: RestoreOptions, manifest: Manifest, replicasMax: number) {
     this.#transfer = transfer;
     this.#options = options;
-    this.#group = `odradek-restore-${backupId}`;
+    this.#group = configsGroupOf(manifest);
     this.#replicasMax = replicasMax;
   }
 
   /** Runs `fill` under the temporary configs. They stay if it fails, because the next run goes on from them. */
   async withTemporary<Result>(topics: readonly TargetTopic[], fill: () => Promise<Result>): Promise<Result> {
+    if (this.#transfer.isDryRun) {
+      await forEach(topics, REQUESTS_AT_ONCE, (topic) => this.#preview(topic));
+      return fill();
+    }
     try {
       await this.#prepare(topics);
       const result = await fill();
@@ -56,20 +63,56 @@ export class TargetConfigs {
     }
   }
 
+  /** Has the brokers validate the changes of a real run, and gives its warnings. */
+  async #preview({ plan, existing, needsRecords }: TargetTopic): Promise<void> {
+    const replicas = existing?.replicationFactor ?? this.#replicasOf(plan);
+    if (existing === undefined) await this.#create(plan);
+    else {
+      if (needsRecords) await this.#suspend(plan, existing.settings, replicas);
+      await this.#addPartitions(plan, existing.partitions);
+    }
+    const hasOwnConfigs = existing !== undefined && markOf(plan, existing.settings) === undefined;
+    // The source's defaults stand in for this cluster's, which only an existing topic shows.
+    const own = hasOwnConfigs
+      ? { ...existing.settings.overrides, ...existing.settings.effective }
+      : { ...plan.copy.inherited, ...restorableConfigs(plan.copy, replicas) };
+    if (hasOwnConfigs && !plan.isRefill) this.#compare(plan, own, replicas, false);
+    if (needsRecords) this.#warn(plan, this.#withOptions(own), replicas);
+  }
+
+  #withOptions(configs: Configs): Configs {
+    return this.#options.keepRecords === true ? { ...configs, ...NO_LIMITS } : configs;
+  }
+
+  async #addPartitions({ name, partitions }: TopicPlan, present: number): Promise<void> {
+    if (present >= partitions.length) return;
+    const { admin, isDryRun } = this.#transfer;
+    const outcome = await admin.cluster.createPartitions(
+      { topic: name, count: partitions.length },
+      { validateOnly: isDryRun },
+    );
+    requireDone(`add partitions to ${name}`, outcome);
+  }
+
   /** Creates the missing topics and partitions, and gives every topic that needs records the configs for a restore. */
   async #prepare(topics: readonly TargetTopic[]): Promise<void> {
-    const { cluster, client } = this.#transfer.admin;
+    const { client } = this.#transfer.admin;
     const unfinished = topics.filter(({ existing, needsRecords }) => existing === undefined || needsRecords);
     await forEach(topics, REQUESTS_AT_ONCE, async (topic) => {
       const { existing, plan, needsRecords } = topic;
       if (existing === undefined) return this.#create(plan);
       if (needsRecords) await this.#suspend(plan, existing.settings, existing.replicationFactor);
-      const wanted = { topic: plan.copy.name, count: plan.partitions.length };
-      if (existing.partitions < wanted.count)
-        requireDone(`add partitions to ${wanted.topic}`, await cluster.createPartitions(wanted));
+      else if (this.#options.keepRecords === true) await this.#removeLimits(plan, existing.settings);
+      await this.#addPartitions(plan, existing.partitions);
     });
     await this.#settled(unfinished, true);
     if (unfinished.some(({ existing }) => existing !== undefined)) await client.pause(APPLY_MS);
+  }
+
+  /** A topic with temporary configs loses its limits when it is finished. */
+  async #removeLimits(plan: TopicPlan, settings: TopicSettings): Promise<void> {
+    if (keepsAllRecords(settings) || markOf(plan, settings) !== undefined) return;
+    requireDone(`set the configs of ${plan.name}`, await this.#alter(plan.name, changesBetween({}, NO_LIMITS)));
   }
 
   /** Gives the topics their own configs, and warns of what those will do to the restored records. */
@@ -84,22 +127,23 @@ export class TargetConfigs {
     const hasSaved = marked.some(({ mark }) => mark === "existing");
     const saved = hasSaved ? await admin.groups.offsets(this.#group) : [];
     await forEach(marked, REQUESTS_AT_ONCE, async ({ plan, settings, mark, existing }) => {
-      const { name } = plan.copy;
+      const { name } = plan;
       const former = mark === "existing" ? savedConfigs(saved, name) : undefined;
       const replicas = existing?.replicationFactor ?? this.#replicasOf(plan);
-      const own: Configs = {
-        ...(former ?? fallbackConfigs(plan, replicas)),
-        ...(this.#options.keepRecords === true && { "retention.ms": "-1", "retention.bytes": "-1" }),
-      };
-      const keys = Object.keys(temporaryConfigs(plan, replicas, TIME_LIMITS)).filter(
-        (key) => key in settings.overrides,
-      );
+      const own = this.#withOptions(former ?? fallbackConfigs(plan, replicas));
+      const present = restorableConfigs({ configs: settings.overrides, replicationFactor: replicas }, replicas);
+      // The run that created the topic may have had another version of its configs.
+      const wasCreatedEarlier = mark === "created" && existing !== undefined;
+      const keys = wasCreatedEarlier
+        ? Object.keys({ ...present, ...own })
+        : Object.keys(temporaryConfigs(plan, replicas, TIME_LIMITS)).filter((key) => key in present);
       const changes = keys.map((key): ConfigChange => {
         const value = own[key];
         return value === undefined ? { kind: "delete", name: key } : { kind: "set", name: key, value };
       });
       let outcome = await this.#alter(name, changes);
-      if (outcome.code !== ErrorCode.NONE) outcome = await this.#alter(name, await this.#acceptable(name, changes));
+      if (outcome.code !== ErrorCode.NONE)
+        outcome = await this.#alter(name, await this.#acceptable(name, changes, present));
       requireDone(`set the configs of ${name}`, outcome);
     });
     const final = await this.#settled(marked, false);
@@ -107,11 +151,11 @@ export class TargetConfigs {
     const marks = new Map(marked.map(({ plan, mark }) => [plan, mark]));
     const suspended: string[] = [];
     for (const { plan, existing } of topics) {
-      const { name } = plan.copy;
+      const { name } = plan;
       const { effective, overrides } = must(final.get(name) ?? current.get(name), "the topic's configs");
       const replicas = existing?.replicationFactor ?? this.#replicasOf(plan);
       if (isRetentionSuspended(overrides)) suspended.push(name);
-      if (!plan.isRefill) this.#compare(plan, effective, replicas, marks.get(plan) === "created");
+      if (!plan.isRefill) this.#compare(plan, { ...overrides, ...effective }, replicas, marks.get(plan) === "created");
       if (marks.has(plan)) this.#warn(plan, effective, replicas);
     }
     noticeSuspended(this.#transfer, suspended);
@@ -122,7 +166,8 @@ export class TargetConfigs {
   }
 
   async #create(plan: TopicPlan): Promise<void> {
-    const { name, replicationFactor: before } = plan.copy;
+    const { name } = plan;
+    const before = plan.copy.replicationFactor;
     const replicationFactor = this.#replicasOf(plan);
     const own = restorableConfigs(plan.copy, replicationFactor);
     const refused = await this.#refusedOf(name, own);
@@ -142,13 +187,13 @@ export class TargetConfigs {
       ...Object.entries(temporaryConfigs(plan, replicationFactor, timeLimits)),
     ]);
     const topic = { name, partitions: plan.partitions.length, replicationFactor, configs };
-    const outcome = await this.#transfer.admin.cluster.createTopic(topic);
+    const outcome = await this.#transfer.admin.cluster.createTopic(topic, { validateOnly: this.#transfer.isDryRun });
     // An earlier request may have created it. `#settled` finds out whose it is.
     if (outcome.code !== ErrorCode.TOPIC_ALREADY_EXISTS) requireDone(`create topic ${name}`, outcome);
   }
 
   async #suspend(plan: TopicPlan, settings: TopicSettings, replicas: number): Promise<void> {
-    const { name } = plan.copy;
+    const { name } = plan;
     const timeLimits = TIME_LIMITS.filter((key) => key in settings.effective);
     const configs = temporaryConfigs(plan, replicas, timeLimits);
     // A live topic must go on accepting the batches of its own producers.
@@ -168,6 +213,7 @@ export class TargetConfigs {
   }
 
   async #save(topic: string, own: Configs): Promise<void> {
+    if (this.#transfer.isDryRun) return;
     const offset = { topic, partition: 0, offset: 0, metadata: JSON.stringify(own) };
     const [code = ErrorCode.NONE] = await this.#transfer.admin.groups.resetOffsets(this.#group, [offset]);
     requireDone(`save the configs of ${topic} in group ${this.#group}`, { code, message: null });
@@ -187,19 +233,22 @@ export class TargetConfigs {
   }
 
   #alter(name: string, changes: readonly ConfigChange[]): Promise<AdminOutcome> {
-    return this.#transfer.admin.cluster.alterConfigs({ type: "topic", name }, changes);
+    return this.#transfer.admin.cluster.alterConfigs({ type: "topic", name }, changes, {
+      validateOnly: this.#transfer.isDryRun,
+    });
   }
 
   /** Resets each config whose value the cluster refuses. The user was told when the topic was created. */
-  #acceptable(name: string, changes: readonly ConfigChange[]): Promise<ConfigChange[]> {
+  async #acceptable(name: string, changes: readonly ConfigChange[], present: Configs): Promise<ConfigChange[]> {
     const { cluster } = this.#transfer.admin;
-    return Promise.all(
+    const accepted = await Promise.all(
       changes.map(async (change): Promise<ConfigChange> => {
         const { code } = await cluster.alterConfigs({ type: "topic", name }, [change], { validateOnly: true });
         const isRefused = code === ErrorCode.INVALID_CONFIG || code === ErrorCode.INVALID_REQUEST;
         return isRefused ? { kind: "delete", name: change.name } : change;
       }),
     );
+    return accepted.filter((change) => change.kind !== "delete" || change.name in present);
   }
 
   /** Deletes the saved configs. The group goes with the last of them. */
@@ -257,7 +306,8 @@ export class TargetConfigs {
 
   /** Names the configs that differ from the source's. A topic that the restore created can differ only by defaults. */
   #compare(plan: TopicPlan, effective: Configs, replicas: number, isCreated: boolean): void {
-    const { name, inherited } = plan.copy;
+    const { name } = plan;
+    const { inherited } = plan.copy;
     const suspended = [...suspendedKeys(effective), ...suspendedKeys(plan.copy.configs)];
     const differing = Object.entries({ ...inherited, ...(!isCreated && restorableConfigs(plan.copy, replicas)) })
       .filter(([key]) => this.#options.keepRecords !== true || !key.startsWith("retention."))
@@ -272,22 +322,31 @@ export class TargetConfigs {
       );
   }
 
-  #warn({ copy, partitions, isRefill }: TopicPlan, effective: Configs, replicas: number): void {
-    const notice = (text: string): void => this.#transfer.notice(`Topic ${copy.name}: ${text}`);
+  #warn({ name, partitions, isRefill }: TopicPlan, effective: Configs, replicas: number): void {
+    const notice = (text: string): void => this.#transfer.notice(`Topic ${name}: ${text}`);
     const inSyncMin = Number(effective["min.insync.replicas"]);
     if (inSyncMin > replicas)
       notice(`min.insync.replicas=${inSyncMin} exceeds its ${replicas} replicas, so Apache's brokers refuse acks=all.`);
     if (effective["cleanup.policy"]?.includes("delete") !== true) return;
     const [ms, bytes] = [Number(effective["retention.ms"]), Number(effective["retention.bytes"])];
     const nowMs = this.#transfer.admin.client.host.clock.wallMs();
-    const advice = isRefill
-      ? "Raise it now to keep them."
-      : "Raise it now to keep them, or delete the topic and restore with --keep-records.";
+    const advice = retentionAdvice(isRefill, this.#transfer.isDryRun);
     if (ms >= 0 && partitions.some(({ oldestMs }) => nowMs - oldestMs > ms))
       notice(`retention.ms=${ms} will delete restored records that are older than that. ${advice}`);
     else if (bytes >= 0 && partitions.some((partition) => partition.bytes > bytes))
       notice(`retention.bytes=${bytes} will delete restored records beyond ${sizeText(bytes)} a partition. ${advice}`);
   }
+}
+
+export function keepsAllRecords({ overrides }: TopicSettings): boolean {
+  return Object.entries(NO_LIMITS).every(([key, value]) => overrides[key] === value);
+}
+
+function retentionAdvice(isRefill: boolean, isDryRun: boolean): string {
+  if (isDryRun) return "Add --keep-records to keep them.";
+  return isRefill
+    ? "Raise it now to keep them."
+    : "To keep them, raise it now, or restore again at once with --keep-records.";
 }
 
 function mayHaveTemporaryConfigs({ plan, existing, needsRecords }: TargetTopic): boolean {
@@ -342,7 +401,7 @@ function temporaryConfigs(plan: TopicPlan, replicas: number, timeLimits: readonl
 }
 
 function nameOf({ plan }: TargetTopic): string {
-  return plan.copy.name;
+  return plan.name;
 }
 
 function requireDone(what: string, { code, message }: AdminOutcome): void {

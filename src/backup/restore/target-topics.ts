@@ -1,15 +1,30 @@
 import { hasRestoreMark } from "../../admin/retention/restore-ids.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { partitionName } from "../../admin/partitions.ts";
+import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
-import { readBounds, readSettings, type Bounds, type TopicSettings } from "../cluster-reads.ts";
+import { counted } from "../../lib/text/wording.ts";
+import { readBounds, readLastWriter, readSettings, type Bounds, type TopicSettings } from "../cluster-reads.ts";
+import { endPositionOf } from "../copies.ts";
 import { partitionDirectory, type TopicCopy } from "../format/manifest.ts";
+import { markOf } from "../restore-marks.ts";
 import type { Transfer } from "../transfer.ts";
-import { writerOf, type TargetPartition } from "./fill-partition.ts";
+import type { TargetPartition } from "./fill-partition.ts";
+import {
+  conflictWith,
+  decodeNumbering,
+  encodeNumbering,
+  placeBehind,
+  placeFirst,
+  type Numbering,
+  type Placement,
+} from "./placement.ts";
 import type { TopicPlan } from "./plan.ts";
 import { MERGED_BYTES_MAX } from "./rebatcher.ts";
+import type { RestoredEnds } from "./restored-ends.ts";
 
 /** Finds what the target cluster has of the topics to restore, and refuses if any of it is not from this backup. */
 
@@ -21,90 +36,171 @@ export interface TargetTopic {
   readonly needsRecords: boolean;
 }
 
-export interface Placed {
-  readonly target: TargetPartition;
+/** A topic that is restored whole. */
+export interface PlacedTopic extends TargetTopic {
+  readonly placements: readonly Placement[];
+}
+
+export interface Located<Target> {
+  readonly target: Target;
   readonly bounds: Bounds;
 }
 
-/**
- * Whether a restore of this copy has begun and not finished. The mark is a `retention.bytes` of petabytes, which comes
- * and goes in one step with the other temporary configs. It also says whether the restore created the topic.
- */
-export function markOf(
-  { producerId }: Pick<TopicPlan, "producerId">,
-  { overrides }: TopicSettings,
-): "created" | "existing" | undefined {
-  return (["created", "existing"] as const)[Number(overrides["retention.bytes"]) - producerId];
+interface TargetCluster {
+  /** Whether the backup is of this cluster. */
+  readonly isSource: boolean;
+  readonly ends: RestoredEnds;
+}
+
+interface ExistingPartition extends TopicPartition {
+  readonly plan: TopicPlan;
+  readonly isMarked: boolean;
 }
 
 /** Changes nothing. Throws ERR_RESTORE, naming every topic that is in the way. */
 export async function surveyTarget(
   transfer: Transfer,
   plans: readonly TopicPlan[],
-  isSource: boolean,
-): Promise<TargetTopic[]> {
-  const { admin } = transfer;
-  const listed = new Map((await admin.cluster.topics({ internal: true })).map((topic) => [topic.name, topic]));
-  const names = plans.map(({ copy }) => copy.name).filter((name) => listed.has(name));
-  const allSettings = await readSettings(admin, names);
+  cluster: TargetCluster,
+): Promise<PlacedTopic[]> {
   const conflicts = new Map<string, string>();
-  const topics = plans.map((plan) => {
-    const { name } = plan.copy;
-    const [found, settings] = [listed.get(name), allSettings.get(name)];
-    if (found === undefined || settings === undefined) return { plan, existing: undefined, needsRecords: true };
-    if (settings.code !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${name}`, settings.code);
-    const partitions = found.partitions.length;
-    if (partitions > plan.partitions.length)
-      conflicts.set(name, `${name} has ${partitions} partitions, and ${plan.partitions.length} in the backup`);
+  const topics = await describeTopics(transfer, plans);
+  const placed = new Map<string, Placement>();
+  const present: ExistingPartition[] = [];
+  for (const { plan, existing } of topics) {
+    if (existing === undefined) continue;
+    const { name } = plan;
+    const isMarked = markOf(plan, existing.settings) !== undefined;
     // Its own configs are known only to that restore.
-    if (hasRestoreMark(settings.overrides) && markOf(plan, settings) === undefined)
+    if (hasRestoreMark(existing.settings.overrides) && !isMarked)
       conflicts.set(name, `${name} has the temporary configs of an unfinished restore of another backup or copy`);
-    const existing = { partitions, replicationFactor: found.partitions[0]?.replicas.length ?? 1, settings };
-    return { plan, existing, needsRecords: plan.partitions.slice(partitions).some(({ records }) => records > 0) };
+    else if (existing.partitions > plan.partitions.length)
+      conflicts.set(name, `${name} has ${existing.partitions} partitions, and ${plan.partitions.length} in the backup`);
+    else
+      for (let partition = 0; partition < existing.partitions; partition++)
+        present.push({ topic: name, partition, plan, isMarked });
+  }
+  const used = (await locate(transfer, present)).filter(({ bounds }) => bounds.end > 0);
+  await transfer.inLanes(used, async (located, channel) => {
+    const name = partitionName(located.target);
+    const result = await place(transfer, cluster, located, channel);
+    if (typeof result === "string") conflicts.set(located.target.topic, `${name} ${result}`);
+    else placed.set(name, result);
   });
-  const byName = new Map(topics.map((topic) => [topic.plan.copy.name, topic]));
-  const present = topics.flatMap(({ plan, existing }) => targetsOf(transfer, plan).slice(0, existing?.partitions ?? 0));
-  await transfer.inLanes(await locate(transfer, present), async ({ target, bounds }, channel) => {
-    const topic = must(byName.get(target.topic), "the partition's topic");
-    const name = `${target.topic}-${target.partition}`;
-    const isMarked = markOf(topic.plan, must(topic.existing, "the topic").settings) !== undefined;
-    const writer = await writerOf(admin.client, target, bounds, channel);
-    if (writer === "other") conflicts.set(target.topic, `${name} holds records that are not from this backup`);
-    else if (writer === "unknown" && !isMarked) {
-      if (isSource || bounds.end !== target.records) conflicts.set(target.topic, `${name} has held records before`);
-      else
-        transfer.notice(`${name} was restored before, and its records have been deleted since. It is left as it is.`);
-    } else if (bounds.end > target.records)
-      conflicts.set(
-        target.topic,
-        `${name} holds ${bounds.end} restored records, and only ${target.records} are selected`,
+  if (conflicts.size > 0) throw refusal([...conflicts.values()], cluster);
+  for (const [name, { missed }] of placed)
+    if (missed > 0)
+      transfer.problems.push(
+        `${name} goes on without ${counted(missed, "record")} that the backup has pruned since the last restore. ` +
+          "Restore more often, or raise the backup's --keep.",
       );
-    topic.needsRecords ||= bounds.end < target.records;
+  return topics.map(({ plan, existing }) => {
+    const placements = plan.partitions.map(
+      (one, partition) => placed.get(partitionName({ topic: plan.name, partition })) ?? placeFirst(one),
+    );
+    return { plan, existing, placements, needsRecords: placements.some(({ found, end }) => found.end < end) };
   });
-  if (conflicts.size === 0) return topics;
-  const advice = isSource
-    ? "To refill a topic's lost partitions, name it with --topic and leave out --until. For configs, users and ACLs, use " +
-      "--metadata-only. These topics can be restored whole only into another cluster, or after they are deleted:"
-    : "Delete these topics, or choose others with --topic:";
-  const summary = `nothing was restored, because a restore never overwrites. ${advice}`;
-  throw new OperationalError("ERR_RESTORE", joined([summary, ...[...conflicts.values()].toSorted()], "\n  "));
 }
 
-export function targetsOf(transfer: Transfer, { copy, partitions, producerId }: TopicPlan): TargetPartition[] {
-  return partitions.map(({ records }, partition) => targetOf(transfer, copy, { partition, producerId, records }));
+async function describeTopics(
+  { admin }: Transfer,
+  plans: readonly TopicPlan[],
+): Promise<Pick<TargetTopic, "plan" | "existing">[]> {
+  const listed = new Map((await admin.cluster.topics({ internal: true })).map((topic) => [topic.name, topic]));
+  const names = plans.map(({ name }) => name).filter((name) => listed.has(name));
+  const allSettings = await readSettings(admin, names);
+  return plans.map((plan) => {
+    const [found, settings] = [listed.get(plan.name), allSettings.get(plan.name)];
+    if (found === undefined || settings === undefined) return { plan, existing: undefined };
+    if (settings.code !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${plan.name}`, settings.code);
+    const replicationFactor = found.partitions[0]?.replicas.length ?? 1;
+    return { plan, existing: { partitions: found.partitions.length, replicationFactor, settings } };
+  });
 }
 
+/** For a partition that has had records. Returns the conflict if the restore cannot go on there. */
+async function place(
+  transfer: Transfer,
+  cluster: TargetCluster,
+  located: Located<ExistingPartition>,
+  channel: string,
+): Promise<Placement | string> {
+  const { target, bounds } = located;
+  const plan = must(target.plan.partitions[target.partition], "the partition's plan");
+  const isEmptied = bounds.start === bounds.end;
+  const earlier = await findNumbering(transfer, cluster, located, channel);
+  if (earlier === undefined)
+    return isEmptied ? "has held records before" : "holds records that are not from this backup, or from another copy";
+  const conflict = conflictWith(plan, earlier, bounds);
+  if (conflict !== undefined) return conflict;
+  if (isEmptied)
+    transfer.notice(
+      `${partitionName(target)} was restored before, and its records have been deleted since. It gets only newer ones.`,
+    );
+  return placeBehind(plan, earlier, bounds);
+}
+
+/** Undefined unless restores of this copy wrote the partition's records. */
+async function findNumbering(
+  { admin }: Transfer,
+  { isSource, ends }: TargetCluster,
+  { target, bounds }: Located<ExistingPartition>,
+  channel: string,
+): Promise<Numbering | undefined> {
+  const { plan, partition, isMarked } = target;
+  let writer = await readLastWriter(admin, target, bounds, channel);
+  if (writer === "unknown" && !isSource) writer = await ends.writerBefore(target, bounds.end);
+  if (writer === "other") return undefined;
+  const stored = must(plan.copy.partitions[partition], "the partition's copy");
+  if (writer !== "unknown") return decodeNumbering(plan.producerId, writer, endPositionOf(stored));
+  // Restores up to 0.6.0 stored no ends, and skipped no records.
+  const { prunedRecords, deletedRecords, end } = must(plan.partitions[partition], "the partition's plan");
+  const isComplete = !isSource && bounds.end === end;
+  const isUnambiguous = isMarked && prunedRecords + deletedRecords === 0;
+  return isComplete || isUnambiguous ? { skipped: 0, skipsDeleted: false } : undefined;
+}
+
+function refusal(conflicts: readonly string[], { isSource }: TargetCluster): OperationalError {
+  const alternatives = isSource
+    ? "To refill a topic's lost partitions, name it with --topic and leave out --until and --copy. For configs, users and " +
+      "ACLs, use --metadata-only."
+    : "To restore only other topics, name them with --topic.";
+  const summary =
+    `nothing was restored, because a restore never overwrites. ${alternatives} Restore each of these topics under an ` +
+    "unused name with --topic and --as, or delete it first if you need none of its records:";
+  return new OperationalError("ERR_RESTORE", joined([summary, ...conflicts.toSorted()], "\n  "));
+}
+
+export function targetsOf(
+  transfer: Transfer,
+  { plan, placements }: PlacedTopic,
+): (TargetPartition & Pick<Placement, "found">)[] {
+  return placements.map((placement, partition) => {
+    const producerId = encodeNumbering(plan.producerId, placement);
+    const target = targetOf(transfer, plan.copy, { partition, producerId, records: placement.end });
+    return {
+      ...target,
+      topic: plan.name,
+      firstSequence: target.firstSequence - placement.skipped,
+      found: placement.found,
+    };
+  });
+}
+
+/** Each record's sequence number is its position in the copy. */
 export function targetOf(
   { options }: Transfer,
   copy: TopicCopy,
   part: Pick<TargetPartition, "partition" | "producerId" | "records">,
 ): TargetPartition {
   const batchBytesMax = Number(copy.configs["max.message.bytes"] ?? copy.inherited["max.message.bytes"] ?? Infinity);
+  const { files, prunedRecords = 0 } = must(copy.partitions[part.partition], "the partition's copy");
   return {
     ...part,
     topic: copy.name,
     directory: partitionDirectory(options.directory, copy, part.partition),
-    files: must(copy.partitions[part.partition], "the partition's copy").files,
+    files,
+    firstSequence: prunedRecords,
     mergedBytesMax: Math.min(MERGED_BYTES_MAX, batchBytesMax / 2),
     shift: 0,
   };
@@ -123,13 +219,16 @@ export async function findReplicasMax(
   if (racks.has(null) || racks.size === brokers.length) return brokers.length;
   const needy = topics.find(({ plan, existing }) => existing === undefined && plan.copy.replicationFactor > racks.size);
   if (needy === undefined) return brokers.length;
-  const trial = { name: needy.plan.copy.name, partitions: 1, replicationFactor: racks.size + 1 };
+  const trial = { name: needy.plan.name, partitions: 1, replicationFactor: racks.size + 1 };
   const { code } = await admin.cluster.createTopic(trial, { validateOnly: true });
   return code === ErrorCode.INVALID_REPLICATION_FACTOR ? racks.size : brokers.length;
 }
 
 /** Waits for each partition's leader, and reads its offsets. */
-export async function locate({ admin }: Transfer, targets: readonly TargetPartition[]): Promise<Placed[]> {
+export async function locate<Target extends TopicPartition>(
+  { admin }: Transfer,
+  targets: readonly Target[],
+): Promise<Located<Target>[]> {
   return (await readBounds(admin, targets, { readCommitted: false })).map((bounds, index) => {
     const target = must(targets[index], "the partition");
     if (bounds.code === ErrorCode.NONE) return { target, bounds };

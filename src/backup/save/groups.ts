@@ -4,6 +4,7 @@ import { errorCode } from "../../lib/error.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import type { GroupOffset, Manifest } from "../format/manifest.ts";
+import { isEndsGroup } from "../restore-marks.ts";
 import { REQUESTS_AT_ONCE, SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
 import { listAllGroups, type Listing } from "./list-groups.ts";
@@ -40,7 +41,8 @@ export async function readGroupOffsets(
   const read = new Set<string>();
   const failures = new Map<string, Error>();
   let patienceMs = timeoutMs;
-  await forEach([...ids], REQUESTS_AT_ONCE, async (group) => {
+  const wanted = [...ids].filter((group) => !isEndsGroup(group));
+  await forEach(wanted, REQUESTS_AT_ONCE, async (group) => {
     const home = partitionForKey(group, partitions || PARTITIONS_DEFAULT);
     const coordinator = coordinators[home];
     if (coordinator instanceof Error) return void failures.set(group, coordinator);

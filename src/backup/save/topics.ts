@@ -7,6 +7,7 @@ import type { Manifest, TopicCopy } from "../format/manifest.ts";
 import { wasDescribed } from "../topic-configs.ts";
 import type { Transfer } from "../transfer.ts";
 import { readApart } from "./attempts.ts";
+import { findBeingRestored } from "./being-restored.ts";
 import type { TopicConfigs } from "./configs.ts";
 import { compareCopies, isSameTopic, sourceOf, type Evidence } from "./continuity.ts";
 import { skipDeleted, type Work } from "./copy-partition.ts";
@@ -36,11 +37,15 @@ export async function surveyTopics(
   const { startedMs } = manifest;
   const problemsBefore = problems.length;
   const latest = new Map(manifest.topics.map((copy) => [copy.name, copy]));
-  const allEvidence = await compareCopies(transfer, cut, latest);
+  const beingRestored = await findBeingRestored(transfer, manifest, cut.topics, configs);
+  for (const { name } of beingRestored)
+    transfer.notice(`Topic ${name} is left out until its restore has finished. The backup already has its records.`);
+  const topics = cut.topics.filter((topic) => !beingRestored.has(topic));
+  const allEvidence = await compareCopies(transfer, { ...cut, topics }, latest);
   if (options.topics === undefined) await retireDeleted(transfer, manifest, cut.topology);
   const copies: TopicCopy[] = [];
   const work: Work[] = [];
-  for (const topic of cut.topics) {
+  for (const topic of topics) {
     const { name, bounds } = topic;
     const earlier = latest.get(name);
     const evidence = must(allEvidence.get(name), "the topic's evidence");

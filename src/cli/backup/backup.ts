@@ -17,6 +17,7 @@ import { conclude, contentsText, metadataText, summaryText, transfer, withProgre
 export interface BackupArguments extends MonitoringArguments, RemoteArguments {
   readonly keep?: number;
   readonly check?: boolean;
+  readonly list?: boolean;
   readonly versions?: boolean;
 }
 

@@ -2,6 +2,7 @@ import { Option, type Command } from "commander";
 import { UsageError } from "../../../lib/error.ts";
 import { installationDirectory } from "../../../node/installed/files.ts";
 import { backup, check, versions, type BackupArguments } from "../../backup/backup.ts";
+import { list } from "../../backup/list.ts";
 import { stopMonitoring } from "../../backup/monitoring.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { download } from "../../backup/remote.ts";
@@ -39,6 +40,11 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
       new Option("--check", "only verify the directory's files; needs no cluster")
         .implies({ profile: NO_PROFILE })
         .conflicts(["file", "throttle"]),
+    )
+    .addOption(
+      new Option("--list", "only list the topics and their copies; needs no cluster")
+        .implies({ profile: NO_PROFILE })
+        .conflicts(["file", "throttle", "check", "versions"]),
     )
     .addOption(
       new Option("--versions", "only list the versions of the configs, users, ACLs and quotas")
@@ -82,6 +88,7 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
         if (options.download !== undefined) return download(path, options.download, options, io);
         if (file !== undefined) return withDeployer((deployer) => deployer.backup(path, { ...options, file }, io));
         if (options.check === true) return check(path, options, io);
+        if (options.list === true) return list(path, options, io);
         if (options.versions === true) return versions(path, options, io);
         return backup(path, await clusterOf(options, io), options, io);
       }),

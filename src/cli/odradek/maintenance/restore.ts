@@ -1,13 +1,26 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
+import { topicNameProblem } from "../../../kafka/controller/create-topics.ts";
+import { isInternalTopic } from "../../../kafka/protocol/internal-topics.ts";
 import { installationDirectory } from "../../../node/installed/files.ts";
-import { restore, type RestoreArguments } from "../../backup/restore.ts";
+import { checkRestoreArguments, restore, type RestoreArguments } from "../../backup/restore.ts";
 import { fixedTime } from "../../options/quantities.ts";
-import type { RunAdmin } from "../cluster-command.ts";
+import { positive, type RunAdmin } from "../cluster-command.ts";
 import { withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
 import { clusterOf, transferCommand } from "./transfer-command.ts";
 
-const RECORD_OPTIONS = ["keepRecords", "allowIncomplete", "newestOffsets", "throttle", "partition", "append"];
+const REFILL_OPTIONS = ["partition", "append"];
+const GROUP_OPTIONS = ["newestOffsets", "advanceGroups"];
+const RECORD_OPTIONS = [
+  "copy",
+  "as",
+  "skipDeleted",
+  "keepRecords",
+  "allowIncomplete",
+  "throttle",
+  ...REFILL_OPTIONS,
+  ...GROUP_OPTIONS,
+];
 
 export function addRestore(program: Command, directory: string, run: RunAdmin): void {
   transferCommand(
@@ -21,6 +34,19 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
       "leave out later records and metadata, e.g. 2026-11-22T14:05:00Z (default zone: UTC)",
       fixedTime,
     )
+    .addOption(
+      new Option("--copy <number>", "restore this copy of --topic, as backup --list numbers them")
+        .argParser(positive)
+        .conflicts(REFILL_OPTIONS),
+    )
+    .addOption(
+      new Option("--as <name>", "restore --topic under this name, without its groups and ACLs")
+        .argParser(topicName)
+        .conflicts([...REFILL_OPTIONS, ...GROUP_OPTIONS]),
+    )
+    .option("--dry-run", "check the backup and the cluster, and report what would be restored")
+    .option("--skip-deleted", "leave out the records that retention or a client had deleted from the source")
+    .option("--advance-groups", "move groups without members forwards to the backup's offsets")
     .option("--keep-records", "give the restored topics no retention limits")
     .option("--allow-incomplete", "restore what there is of a backup that did not finish")
     .option("--newest-offsets", "give groups their newest offsets, even if the backup lacks what they wrote")
@@ -38,11 +64,18 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
     .action((path: string, _options, command: Command) =>
       run(async (io) => {
         const options = subjectOptions<RestoreArguments>(command, installationDirectory());
+        checkRestoreArguments(options);
         const { file } = options;
         if (file !== undefined) return withDeployer((deployer) => deployer.restore(path, { ...options, file }, io));
         return restore(path, await clusterOf(options, io), options, io);
       }),
     );
+}
+
+function topicName(text: string): string {
+  const problem = isInternalTopic(text) ? "that is the name of an internal topic" : topicNameProblem(text);
+  if (problem !== undefined) throw new InvalidArgumentError(`${problem}.`);
+  return text;
 }
 
 function partitions(text: string, earlier: readonly number[] = []): number[] {

@@ -1,0 +1,18 @@
+import { counted, someOf } from "../../lib/text/wording.ts";
+import type { BackupReader } from "../transfer.ts";
+import type { PartitionPlan } from "./partition-plan.ts";
+
+/** Names the records that the backup has kept after the source deleted them. */
+export function noticeDeleted(reader: BackupReader, topic: string, partitions: readonly PartitionPlan[]): void {
+  const records = partitions.reduce((sum, { deletedRecords }) => sum + deletedRecords, 0);
+  if (records === 0) return;
+  const places = partitions.flatMap(({ deletedRecords, sourceStart }, index) =>
+    deletedRecords > 0 ? `${topic}-${index} before offset ${sourceStart}` : [],
+  );
+  const outcome = partitions.some(({ skipsDeleted }) => skipsDeleted)
+    ? "This run leaves them out."
+    : "They are restored too, unless you begin with --skip-deleted.";
+  reader.notice(
+    `Topic ${topic}: the backup has ${counted(records, "record")} that had been deleted from the source (${someOf(places)}). ${outcome}`,
+  );
+}
