@@ -26,7 +26,7 @@ const EXHAUSTIVE_IN_FULL = [
 const EXHAUSTIVE = [...EXHAUSTIVE_IN_GATE, ...EXHAUSTIVE_IN_FULL];
 const LONG_SIMULATIONS = [
   "sim/{nodes,cluster,groups,backups,ensemble}.test.ts",
-  "sim/{operator,recover,moves,registry,address,full-disk,windows,groups,outage}-scenarios.test.ts",
+  "sim/{operator,recover,moves,registry,address,full-disk,windows,groups,outage,keep-offsets}-scenarios.test.ts",
   "sim/{hostile-requests,missing-files-repair,zookeeper-outages}.test.ts",
 ];
 

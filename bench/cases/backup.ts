@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import process from "node:process";
+import { must } from "../../src/lib/assert.ts";
 import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { run, ServerProcess, temporaryDirectory } from "../../test/support/harness/processes.ts";
 import type { Case, Figure, Measured } from "../case.ts";
@@ -50,8 +51,8 @@ async function round(cluster: Contestant, directory: string): Promise<Measured> 
   const kcat = `kcat -q -b ${cluster.bootstrap} -t ${TOPIC}`;
   const shell = async (name: string, script: string, path: string): Promise<Measured> =>
     (await measure(name, "bash", ["-o", "pipefail", "-c", script, path]))[0];
-  const odradek = async (name: "backup" | "restore"): Promise<Measured> => {
-    const args = [join(packageRoot, "bin/odradek"), name, backup, "--bootstrap", cluster.bootstrap, "--json"];
+  const odradek = async (name: string, words = [name, "--bootstrap", cluster.bootstrap]): Promise<Measured> => {
+    const args = [join(packageRoot, "bin/odradek"), ...words, backup, "--json"];
     const [measured, output] = await measure(name, process.execPath, args);
     const records = Number(/"records":(\d+)/.exec(output)?.[1]);
     if (records !== blocks() * BLOCK_RECORDS) throw new Error(`${name} copied only ${records} records`);
@@ -69,8 +70,14 @@ async function round(cluster: Contestant, directory: string): Promise<Measured> 
   await deleteTopic(cluster, TOPIC);
   const restored = await odradek("restore");
   await deleteTopic(cluster, TOPIC);
+  await cluster.stop();
+  const node = dirname(must(cluster.logDirs[0], "the log directory"));
+  const kept = await odradek("keepOffsets", ["restore", "--keep-offsets", "--yes", "--dir", node]);
+  cluster.launch();
+  await cluster.serving();
+  await deleteTopic(cluster, TOPIC);
   rmSync(backup, { recursive: true });
-  return { ...produce, ...consume, ...saved, ...restored };
+  return { ...produce, ...consume, ...saved, ...restored, ...kept };
 }
 
 function figuresOf(name: string, peer: string): Figure[] {
@@ -82,6 +89,25 @@ function figuresOf(name: string, peer: string): Figure[] {
   ];
 }
 
+const KEEP_OFFSETS: readonly Figure[] = [
+  {
+    key: "keepOffsets",
+    title: "restore --keep-offsets",
+    unit: "MB/s",
+    better: "more",
+    goal: 1,
+    against: { key: "restore", title: "restore" },
+  },
+  {
+    key: "keepOffsetsMemory",
+    title: "restore --keep-offsets, peak memory",
+    unit: "MB",
+    better: "less",
+    limit: 200,
+    alone: true,
+  },
+];
+
 /** `odradek backup` beside kcat's consumer writing to a file, and `odradek restore` beside kcat's producer. */
 export const backupCase: Case = {
   id: "backup",
@@ -91,7 +117,7 @@ export const backupCase: Case = {
   cluster: {},
   peers: [],
   rounds: 1,
-  figures: [...figuresOf("backup", "consume"), ...figuresOf("restore", "produce")],
+  figures: [...figuresOf("backup", "consume"), ...figuresOf("restore", "produce"), ...KEEP_OFFSETS],
   run: (cluster) => {
     const directory = temporaryDirectory();
     return round(cluster, directory.path).finally(() => directory.remove());

@@ -93,11 +93,11 @@ print_file() {
 find_data() {
   local names=(./.lock) spared=(-false) mount
   if [[ $1 == member ]]; then
-    names=(./version-2?(.@(before|discarded|recovered)-*) ./discarded.tmp ./myid ./.lock)
+    names=(./version-2?(.@(before|after|discarded|recovered)-*) ./@(discarded|received).tmp ./myid ./.lock)
     names+=(./@(odradek-voters|.odradek-ballast)?(.tmp))
   elif [[ -e meta.properties ]]; then
     names=(./meta.properties?(.tmp) ./*-+([0-9])?(.*-@(delete|future|stray)) ./*-checkpoint?(.tmp) ./restored-in-place)
-    names+=(./.@(lock|kafka_cleanshutdown|generation|zookeeper-session|odradek-ballast)?(.tmp))
+    names+=(./restore-in-progress ./.@(lock|kafka_cleanshutdown|generation|zookeeper-session|odradek-ballast)?(.tmp))
   fi
   while read -r _ _ _ _ mount _; do
     printf -v mount %b "${mount//\\/\\0}"

@@ -17,6 +17,7 @@ import {
   parsePartitionDirectory,
   parseSegmentFile,
   RECOVERY_POINT_FILE,
+  RESTORE_DIRECTORY,
   segmentFileName,
 } from "../kafka/log/files/names.ts";
 import { decodeSideFile, STATE_FILE, type StoredState } from "../kafka/log/files/side-format.ts";
@@ -83,6 +84,7 @@ async function readLogs(disk: Disk, path: string): Promise<StoredLog[]> {
   const logs: StoredLog[] = [];
   for (const { name } of (await unlessMissing(disk.readDirectory(path))) ?? []) {
     const directory = `${path}/${name}`;
+    if (name === RESTORE_DIRECTORY) continue;
     if (isSetAsideDirectory(name) || isLaterKafkaDirectory(name)) continue;
     if ((await disk.stat(directory))?.kind !== "directory") continue;
     const { topic, partition, kind } = parsePartitionDirectory(name, path);
@@ -130,7 +132,7 @@ async function baseOffsets(disk: Disk, directory: string): Promise<number[]> {
 }
 
 /** `lastEpoch` is the checkpoint's, for a log that retention has emptied. */
-async function readLogEnd(disk: Disk, directory: string, lastEpoch = -1): Promise<LogEnd> {
+export async function readLogEnd(disk: Disk, directory: string, lastEpoch = -1): Promise<LogEnd> {
   const bases = await baseOffsets(disk, directory);
   for (const base of bases.toReversed()) {
     const end = await unlessMissing(readSegmentEnd(disk, directory, base));

@@ -3,7 +3,7 @@ import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import type { LogEnd } from "../kafka/replication/repair/peer.ts";
 import { compareEnds } from "../kafka/replication/repair/plan.ts";
 import { assign, decodeTopic, encodePartitionState, encodeTopic } from "../kafka/znodes/topic.ts";
-import type { Election, HostOf } from "./orders.ts";
+import type { Election, HostOf, PartitionReplicas } from "./orders.ts";
 
 /** Choosing a partition's leader, for a stopped cluster and for a running one. */
 
@@ -53,10 +53,10 @@ export function encodeElection({ leader, leaderEpoch }: Election, controllerEpoc
 }
 
 /** The topic's znode with these replicas. A reassignment goes on where they are unchanged. */
-export function withReplicas(topic: string, data: Buffer | null, elections: readonly Election[]): Buffer {
+export function withReplicas(topic: string, data: Buffer | null, assigned: readonly PartitionReplicas[]): Buffer {
   const { partitions: before, rest } = decodeTopic(topic, data);
   const partitions = new Map(before);
-  for (const { partition, replicas } of elections)
+  for (const { partition, replicas } of assigned)
     if (before.get(partition)?.replicas.join() !== replicas.join()) partitions.set(partition, assign(replicas));
   return encodeTopic({ partitions, rest });
 }

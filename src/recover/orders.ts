@@ -67,6 +67,8 @@ export interface NewMetadata {
   readonly znodes: readonly NewZnode[];
   /** Written after `znodes`, which create the missing topics. */
   readonly elections: readonly Election[];
+  /** Partitions that get replicas without an election. */
+  readonly assignments?: readonly PartitionReplicas[];
   readonly controllerEpoch: number;
 }
 
@@ -94,9 +96,12 @@ export interface ConfigChange {
   readonly keptKeys: readonly string[];
 }
 
-/** Makes `leader` the only in-sync replica, so that the controller can elect no other. */
-export interface Election extends TopicPartition {
+export interface PartitionReplicas extends TopicPartition {
   readonly replicas: readonly number[];
+}
+
+/** Makes `leader` the only in-sync replica, so that the controller can elect no other. */
+export interface Election extends PartitionReplicas {
   readonly leader: number;
   readonly leaderEpoch: number;
 }

@@ -101,6 +101,7 @@ const metadata = z.object({
   /** Left out if it would make the report too large. */
   access: z.optional(access),
   recovery: z.optional(recovery),
+  restore: z.optional(z.object({ selection: z.string(), run: z.string(), epoch: z.int() })),
 });
 
 const history = z.object({

@@ -19,7 +19,13 @@ export interface Server {
 }
 
 /** Changes nothing. */
-export async function surveyServer(host: Host, { broker, member }: Server): Promise<Report> {
+export async function surveyServer(host: Host, server: Server): Promise<Report> {
+  const report = await surveyDisks(host, server);
+  if (server.broker !== undefined && mayHaveQuorum(report)) report.live = await readLive(host, server.broker);
+  return report;
+}
+
+export async function surveyDisks(host: Host, { broker, member }: Server): Promise<Report> {
   const { disk } = host;
   const report: Report = { version: 1, writtenMs: host.clock.wallMs() };
   if (broker !== undefined)
@@ -39,7 +45,6 @@ export async function surveyServer(host: Host, { broker, member }: Server): Prom
       histories: await readHistories(host, member),
     };
   }
-  if (broker !== undefined && mayHaveQuorum(report)) report.live = await readLive(host, broker);
   return report;
 }
 
@@ -86,7 +91,7 @@ async function isInUse(disk: Disk, directories: readonly string[]): Promise<bool
   return false;
 }
 
-async function whileLocked(disk: Disk, directories: readonly string[], work: () => Promise<void>): Promise<void> {
+export async function whileLocked<T>(disk: Disk, directories: readonly string[], work: () => Promise<T>): Promise<T> {
   const locks: FileLock[] = [];
   try {
     for (const directory of directories) {
@@ -95,7 +100,7 @@ async function whileLocked(disk: Disk, directories: readonly string[], work: () 
       if (lock === undefined) throw refusal(`${directory} is in use. Stop its server, and run the command again`);
       locks.push(lock);
     }
-    await work();
+    return await work();
   } finally {
     for (const lock of locks) await lock.release();
   }

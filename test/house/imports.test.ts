@@ -139,7 +139,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "schemas",
   ],
 
-  recover: ["lib", "host", "zookeeper", "kafka", "backup", "schemas"],
+  recover: ["lib", "host", "zookeeper", "kafka", "admin", "backup", "schemas"],
   "node/security": ["lib", "host", "kafka/security"],
   "node/config": ["lib", "kafka/config", "zookeeper/config", "node/security"],
   "node/installed": ["lib", "host", "zookeeper", "kafka", "admin/health"],

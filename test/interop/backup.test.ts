@@ -1,11 +1,13 @@
-import { join } from "node:path";
+import { mkdirSync, rmdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
+import { RESTORE_DIRECTORY } from "../../src/kafka/log/files/names.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { KafkaCluster, type BrokerKind } from "../support/clusters/kafka-cluster.ts";
 import { ODRADEK, odradek } from "../support/clusters/local-cluster.ts";
 import { startNewestKafka } from "../support/apache/newest-kafka.ts";
-import { eventually, run, temporaryDirectory } from "../support/harness/processes.ts";
+import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
 const NEWEST = "4.4.0";
 const classPath = await apacheKafkaClassPath("2.7.1");
@@ -23,6 +25,7 @@ const SETTINGS = {
   "log.retention.ms": -1,
   "super.users": "User:ANONYMOUS",
 };
+const WITH_ACLS = { ...SETTINGS, "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer" };
 const TOPICS = ["transactions", "compacted", "stamped", "format0", "format1", "bulk"];
 /** A JVM takes many times its usual 5 s on a busy machine. */
 const JVM_MS_MAX = 120_000;
@@ -42,8 +45,7 @@ function closing(cluster: Cluster): Cluster {
 }
 
 async function startWithZooKeeper(kind: BrokerKind): Promise<Cluster> {
-  const settings = { ...SETTINGS, "authorizer.class.name": "kafka.security.authorizer.AclAuthorizer" };
-  const planned = await KafkaCluster.plan([kind], classPath ?? "", { settings });
+  const planned = await KafkaCluster.plan([kind], classPath ?? "", { settings: WITH_ACLS });
   const { bootstrap } = planned.broker(1);
   const options = ["--bootstrap", bootstrap, "--zookeeper", planned.zookeeper];
   const cluster = closing({ bootstrap, options, close: () => planned.close() });
@@ -72,9 +74,9 @@ async function kcat({ bootstrap }: Cluster, args: readonly string[], input = "")
   return stdout;
 }
 
-/** What clients see, without the offsets. The group does not commit what it reads. */
-async function contentOf(cluster: Cluster): Promise<Record<string, string>> {
-  const format = ["-e", "-Z", "-X", "fetch.wait.max.ms=10", "-f", "%T %k %s %h\\n"];
+/** What clients see, with `more` of kcat's fields. The group does not commit what it reads. */
+async function contentOf(cluster: Cluster, more = ""): Promise<Record<string, string>> {
+  const format = ["-e", "-Z", "-X", "fetch.wait.max.ms=10", "-f", `%T %k %s %h ${more}\\n`];
   const content: Record<string, string> = {};
   for (const topic of TOPICS) content[topic] = await kcat(cluster, ["-C", "-t", topic, ...format]);
   // kcat prints a missing timestamp as 0 in format 0, and as -1 in later ones.
@@ -173,3 +175,56 @@ test.runIf(classPath !== undefined && newestClassPath !== undefined)(
     }
   },
 );
+
+test.runIf(classPath !== undefined)("Apache 2.7.1 serves and replicates what --keep-offsets has written", async () => {
+  const directory = temporaryDirectory();
+  onTestFinished(() => directory.remove());
+  const [backup, memberFile] = [join(directory.path, "backup"), join(directory.path, "zoo.cfg")];
+  const source = await startWithZooKeeper("apache");
+  await fill(source);
+  const bounds = async (cluster: Cluster) => {
+    const query = (time: number) => kcat(cluster, ["-Q", ...TOPICS.flatMap((topic) => ["-t", `${topic}:0:${time}`])]);
+    return `${await query(-2)}${await query(-1)}`.split("\n").toSorted();
+  };
+  const expected = [await contentOf(source, "%o"), await bounds(source)];
+  await succeed(source, `backup ${backup}`);
+  await source.close();
+
+  const port = await freePort();
+  writeFileSync(memberFile, `dataDir=${directory.path}/zookeeper\nclientPort=${port}\nadmin.enableServer=false\n`);
+  const startMember = () => new ServerProcess(join(dirname(ODRADEK), "zookeeper-server-start.sh"), [memberFile]);
+  let member = startMember();
+  const zookeeper = { connect: `127.0.0.1:${port}`, stop: async () => void (await member.stop()) };
+  const planned = await KafkaCluster.plan(["odradek", "apache"], classPath, { settings: WITH_ACLS, zookeeper });
+  const broker = planned.broker(1);
+  const { bootstrap } = broker;
+  const target = closing({ bootstrap, options: ["--bootstrap", bootstrap], close: () => planned.close() });
+  await broker.start();
+  await succeed(target, "topics create own --partitions 1");
+  await succeed(target, "groups reset locals --topic own --to-earliest --execute");
+  await broker.stop();
+  await member.stop();
+  const files = ["--server-config", `${broker.logDir}.properties`, "--zookeeper-config", memberFile];
+  await succeed({ ...target, options: files }, `restore ${backup} --keep-offsets --yes`);
+
+  member = startMember();
+  broker.switchTo("apache");
+  mkdirSync(join(broker.logDir, RESTORE_DIRECTORY));
+  await expect(broker.start()).rejects.toThrow(RESTORE_DIRECTORY);
+  rmdirSync(join(broker.logDir, RESTORE_DIRECTORY));
+  await Promise.all(planned.brokers.map((one) => one.start()));
+  expect([await contentOf(target, "%o"), await bounds(target)]).toEqual(expected);
+  expect(await succeed(target, "groups list")).toContain("locals");
+  expect(broker.output).not.toMatch(/corrupt|invalid messages/i);
+
+  // The last offset was a marker's. Java's consumer commits its position, which must have passed it.
+  const consume =
+    "--topic transactions --group java --from-beginning --isolation-level read_committed --timeout-ms 10000";
+  await planned.tool("kafka.tools.ConsoleConsumer", consume.split(" "));
+  expect(JSON.parse(await succeed(target, "groups describe java --json"))).toMatchObject([
+    { offsets: [{ committed: 36 }] },
+  ]);
+  await succeed(target, "topics alter transactions --replication-factor 2");
+  await succeed(target, "verify");
+  expect(planned.broker(2).segments("transactions", 0)).not.toEqual([]);
+});

@@ -199,6 +199,19 @@ describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", {
     await expectUsable(cluster, commit, content, cluster.startConsumer(confluentKafka));
   });
 
+  test("wrote a backup that is restored onto one volume with its offsets", { timeout: 120_000 }, async () => {
+    const cluster = clusterOf(packageRoot);
+    cluster.brokers = 1;
+    const content = await unpack(cluster, commit, "backup", "expected.json");
+    await cluster.start(1);
+    await cluster.odradek("schemas list");
+    await cluster.stop(1);
+    await cluster.runOnVolume(1, "restore backup --keep-offsets --yes");
+    await cluster.start(1);
+    expect(await contentOf(cluster, commit)).toEqual(content);
+    expect(await register(cluster, "later")).toMatchObject({ version: 3 });
+  });
+
   test("wrote a backup that is restored", async () => {
     const cluster = clusterOf(packageRoot);
     const content = await unpack(cluster, commit, "backup", "expected.json");

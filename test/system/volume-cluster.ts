@@ -12,7 +12,6 @@ const BOOTSTRAP = NODES.map((node) => `localhost:${9090 + node}`).join();
 
 /** Nothing expires, so that a fixture opens in any year. */
 const VARIABLES = {
-  ODRADEK_BROKERS: "3",
   ODRADEK_CONSOLE: "false",
   KAFKA_LOG_RETENTION_MS: "-1",
   KAFKA_OFFSETS_RETENTION_MINUTES: "52560000",
@@ -48,6 +47,8 @@ export class VolumeCluster {
   readonly path = this.#directory.path;
   /** The built checkout whose programs are started from now on. */
   release: string;
+  /** How many brokers the containers expect. */
+  brokers = NODES.length;
 
   constructor(release: string) {
     this.release = release;
@@ -58,20 +59,36 @@ export class VolumeCluster {
     return ["nsenter", ["--target", String(this.#namespace.child.pid), ...flags, ...command]];
   }
 
+  get #program(): string {
+    return join(this.release, "dist/bundle/odradek-container.js");
+  }
+
+  #environment(node: number) {
+    return {
+      ...VARIABLES,
+      ODRADEK_BROKERS: String(this.brokers),
+      ...(node === 1 ? { ODRADEK_REGISTRY: "true" } : { KAFKA_ZOOKEEPER_CONNECT: "localhost:2181/odradek" }),
+      ODRADEK_ROLES: node === 1 ? "broker,member" : "broker",
+      ODRADEK_DATA_DIR: join(this.path, `volume-${node}`),
+      ODRADEK_RUN_DIR: join(this.path, `run-${node}`),
+      KAFKA_BROKER_ID: String(node),
+      KAFKA_LISTENERS: `PLAINTEXT://localhost:${9090 + node}`,
+    };
+  }
+
+  /** Runs the image's command with arguments, in a new container on a stopped node's volume. */
+  async runOnVolume(node: number, line: string): Promise<void> {
+    const env = { ...this.#environment(node), ODRADEK_RUN_DIR: join(this.path, "run-once") };
+    const command = this.#inside(process.execPath, this.#program, ...line.split(" "));
+    const { code, stdout, stderr } = await run(...command, { cwd: this.path, env, timeoutMs: 60_000 });
+    expect(code, `${stdout}${stderr}`).toBe(0);
+  }
+
   async start(...nodes: number[]): Promise<void> {
     await expect.poll(() => this.#namespace.output, { timeout: 30_000 }).toBe("ready\n");
     const starts = nodes.map(async (node) => {
-      const env = {
-        ...VARIABLES,
-        ...(node === 1 ? { ODRADEK_REGISTRY: "true" } : { KAFKA_ZOOKEEPER_CONNECT: "localhost:2181/odradek" }),
-        ODRADEK_ROLES: node === 1 ? "broker,member" : "broker",
-        ODRADEK_DATA_DIR: join(this.path, `volume-${node}`),
-        ODRADEK_RUN_DIR: join(this.path, `run-${node}`),
-        KAFKA_BROKER_ID: String(node),
-        KAFKA_LISTENERS: `PLAINTEXT://localhost:${9090 + node}`,
-      };
-      const program = join(this.release, "dist/bundle/odradek-container.js");
-      const server = new ServerProcess(...this.#inside(process.execPath, program), { env });
+      const env = this.#environment(node);
+      const server = new ServerProcess(...this.#inside(process.execPath, this.#program), { env });
       this.#processes.set(node, server);
       await eventually(`container ${node} is healthy`, async () => {
         if (!server.running) throw new Error(server.output);

@@ -191,7 +191,7 @@ test("the tables have every option that decides what a running cluster gets", ()
   addRestore(program, "/nowhere", async () => {});
   const ofConnection =
     /^--(bootstrap.*|command-config|dir|file|json|profile|ssh-option|sudo-password-file|timeout|zookeeper)$/;
-  const forStoppedBrokers = ["--keep-offsets", "--yes"];
+  const forStoppedBrokers = ["--keep-offsets", "--yes", "--server-config", "--zookeeper-config"];
   const covered = new Set([...Object.values(TABLES).flat(2).join(" ").split(" "), ...forStoppedBrokers]);
   const names = program.commands[0].options.map(({ long }) => long).filter((name) => !ofConnection.test(name));
   expect(names.filter((name) => !covered.has(name))).toEqual([]);

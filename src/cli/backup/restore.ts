@@ -54,7 +54,7 @@ export function checkRestoreArguments({ topic: topics = [], partition, append, c
     throw new UsageError(`--as ${as} is the topic's own name. Choose another, or leave out --as`);
 }
 
-function restoreOptionsOf(options: RestoreArguments, common: TransferOptions): RestoreOptions {
+export function restoreOptionsOf(options: RestoreArguments, common: TransferOptions): RestoreOptions {
   return {
     ...common,
     copy: options.copy,

@@ -32,16 +32,26 @@ import { linkConfig, loadConfig, prepareDirectory, withVariableNames, writeConfi
 import { groupCheck, serveHealth } from "./health.ts";
 import { coreLimit, inspectContainer } from "./machine.ts";
 import { waitUntilSpare } from "./safe-stop.ts";
-import { receiveFiles, shareWithGroup, withCopies, withFiles } from "./server-user.ts";
+import { receiveFiles, shareWithGroup, withCopies, withFiles, type PreparedFiles } from "./server-user.ts";
 import { announceStart, holdControllerPorts, nameProcess } from "./stand-ins.ts";
 import { createTopics } from "./topics.ts";
 import { storeScramUsers } from "./users.ts";
 
-/** Starts what the container's environment asks for. `signal` aborts when the container is asked to stop. */
-export async function runContainer(signal: AbortSignal, askedAgain: AbortSignal): Promise<Running> {
+interface PlannedContainer extends Pick<Awaited<ReturnType<typeof inspectContainer>>, "network"> {
+  readonly plan: ContainerPlan;
+  readonly files: PreparedFiles | undefined;
+}
+
+export async function planContainer(): Promise<PlannedContainer> {
   const { machine, network } = await inspectContainer();
   const files = receiveFiles();
   const plan = files === undefined ? translate(machine) : withCopies(translate(withFiles(machine, files)), files);
+  return { plan, network, files };
+}
+
+/** Starts what the container's environment asks for. `signal` aborts when the container is asked to stop. */
+export async function runContainer(signal: AbortSignal, askedAgain: AbortSignal): Promise<Running> {
+  const { plan, network, files } = await planContainer();
   const shareFiles = (): void => {
     if (files !== undefined) shareWithGroup(plan.runDirectory);
   };

@@ -103,7 +103,7 @@ export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
   });
 }
 
-function lacksVault({ spec, vault }: Site): boolean {
+export function lacksVault({ spec, vault }: Site): boolean {
   return spec.security && vault === undefined;
 }
 

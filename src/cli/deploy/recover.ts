@@ -82,11 +82,7 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
     ];
     return present({ ...plan, steps }, options, io, async () => {
       await ask();
-      say("Stopping all brokers and members");
-      for (const service of ALL_SERVICES.toReversed()) {
-        const having = servers.filter(({ facts }) => servicesOn(facts).includes(service));
-        await all(having.map(({ place }) => changeServer(site, place, "stopping", haltScript(spec, service))));
-      }
+      await stopAll(site, servers, say);
       // Brokers go on taking records without ZooKeeper, so only now are the ends of their logs final.
       const final = await makePlan();
       const areLossesAccepted = options.yes === true || isDeepStrictEqual(final.losses, plan.losses);
@@ -102,6 +98,14 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
   return withSite(options, io, work, (): undefined => {
     io.err("Interrupted. Run the command again to go on.");
   });
+}
+
+export async function stopAll(site: Site, servers: readonly Visit[], say: Say): Promise<void> {
+  say("Stopping all brokers and members");
+  for (const service of ALL_SERVICES.toReversed()) {
+    const having = servers.filter(({ facts }) => servicesOn(facts).includes(service));
+    await all(having.map(({ place }) => changeServer(site, place, "stopping", haltScript(site.spec, service))));
+  }
 }
 
 async function start({ site, checks, plan, source, security }: Prepared, options: Options, io: AdminIo): Promise<void> {
@@ -182,14 +186,14 @@ function requireAllServers({ spec }: Site, { servers, departed }: Survey, lost: 
 }
 
 /** A server's own `odradek recover`, with the arguments that name the files of one broker and any member. */
-interface Reporter {
+export interface Reporter {
   readonly visit: Visit;
   /** The command gets the environment of this service. */
   readonly service: Service;
   readonly words: readonly string[];
 }
 
-function reportersOn(site: Site, visit: Visit): Reporter[] {
+export function reportersOn(site: Site, visit: Visit): Reporter[] {
   const { spec } = site;
   const { place, facts } = visit;
   const { brokers = 1 } = spec.nodes.find(({ id }) => id === place.id) ?? {};

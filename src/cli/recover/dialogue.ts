@@ -39,6 +39,10 @@ export async function planWithBackup(disk: Disk, options: RecoverOptions, situat
   return planRecovery({ ...situation, backup, backupAtRecovery });
 }
 
+export function sectionLines(title: string, items: readonly string[]): string[] {
+  return items.length === 0 ? [] : ["", title, ...items.map((text) => `  - ${text}`)];
+}
+
 /** Shows the plan, and calls `apply` unless there is nothing to do. `apply` asks first. */
 export async function present(
   plan: Plan,
@@ -49,7 +53,7 @@ export async function present(
   const say = options.json === true ? io.err : io.out;
   const { kind, summary, steps, losses, advice } = plan;
   const section = (title: string, lines: readonly string[]): void => {
-    if (lines.length > 0) for (const line of ["", title, ...lines.map((text) => `  - ${text}`)]) say(line);
+    for (const line of sectionLines(title, lines)) say(line);
   };
   say(summary);
   section("Plan:", steps);

@@ -15,6 +15,9 @@ import { environmentOf, overridesOf, serverUnits, unitsOf } from "../doctor/syst
 
 /** The nodes of this machine, as a recovery needs them. */
 
+/** As the units' UMask: ZooKeeper's data has credentials. */
+export const UMASK = 0o027;
+
 /** `myId` stands in for a myid file that was lost with the member's data. Throws ERR_CONFIG. */
 export async function loadServer(io: AdminIo, files: NodeFiles, myId: string | undefined): Promise<Server> {
   const { host } = io;
@@ -46,18 +49,31 @@ export async function loadServer(io: AdminIo, files: NodeFiles, myId: string | u
   return { broker, member };
 }
 
-/** Root writes as the owner of the data, so that the service can use the files and no link of that user's misleads it. */
-export async function carryOutAsOwner(host: Host, server: Server, order: Order): Promise<void> {
-  const directories = directoriesFor(server, order);
+export function carryOutAsOwner(host: Host, server: Server, order: Order): Promise<void> {
+  return asOwner(server, directoriesFor(server, order), () => carryOut(host, server, order));
+}
+
+/** Undefined unless this process is root's, and is to write in some directory. */
+export function ownerToBecome(
+  server: Server,
+  directories: readonly string[],
+): { uid: number; gid: number } | undefined {
+  if (process.geteuid?.() !== 0 || directories.length === 0) return undefined;
   const model = [...directories, ...(server.broker?.config.logDirs ?? [])].find((path) => existsSync(path));
-  if (model === undefined || process.geteuid?.() !== 0) return carryOut(host, server, order);
-  const { uid, gid } = statSync(model);
+  return model === undefined ? undefined : statSync(model);
+}
+
+/** Root writes as the owner of the data, so that the service can use the files and no link of that user's misleads it. */
+export async function asOwner<T>(server: Server, directories: readonly string[], work: () => Promise<T>): Promise<T> {
+  const owner = ownerToBecome(server, directories);
+  if (owner === undefined) return work();
+  const { uid, gid } = owner;
   for (const path of directories) if (mkdirSync(path, { recursive: true }) !== undefined) lchownSync(path, uid, gid);
   const ownGid = process.getegid?.() ?? 0;
   process.setegid?.(gid);
   process.seteuid?.(uid);
   try {
-    await carryOut(host, server, order);
+    return await work();
   } finally {
     process.seteuid?.(0);
     process.setegid?.(ownGid);

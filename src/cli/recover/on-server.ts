@@ -14,7 +14,8 @@ import { requireConsent } from "../io/consent.ts";
 import type { NodeFiles } from "../../node/installed/files.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { planWithBackup, present, type RecoverOptions } from "./dialogue.ts";
-import { carryOutAsOwner, loadServer } from "./local-servers.ts";
+import { carryOutAsOwner, loadServer, UMASK } from "./local-servers.ts";
+import { serveRestoreStep } from "./restore-nodes.ts";
 
 export interface OnServerOptions extends RecoverOptions {
   readonly report?: boolean;
@@ -22,10 +23,9 @@ export interface OnServerOptions extends RecoverOptions {
   /** These two are for `recover -f`, which sends an order on the standard input. */
   readonly carryOut?: boolean;
   readonly myid?: string;
+  /** For `restore --keep-offsets`, which sends a step on the standard input. */
+  readonly restoreStep?: boolean;
 }
-
-/** As the units' UMask: ZooKeeper's data has credentials. */
-const UMASK = 0o027;
 
 /** Plans for the whole cluster, and carries out the part of this machine's nodes. */
 export async function recoverHere(nodes: readonly NodeFiles[], options: OnServerOptions, io: AdminIo): Promise<number> {
@@ -35,6 +35,10 @@ export async function recoverHere(nodes: readonly NodeFiles[], options: OnServer
   const servers = await Promise.all(nodes.map((files) => loadServer(io, files, options.myid)));
   if (options.carryOut === true) {
     await carryOutAsOwner(host, must(servers[0], "node"), JSON.parse(await text(process.stdin)) as Order);
+    return ExitCode.ok;
+  }
+  if (options.restoreStep === true) {
+    await serveRestoreStep(must(servers[0], "node"), io);
     return ExitCode.ok;
   }
   const given: Report[] = [];

@@ -186,6 +186,16 @@ export function setBatchTimestamp(
   buffer.writeUInt32BE(crc32c(buffer, at + ATTRIBUTES_AT, at + size), at + CRC_AT);
 }
 
+/** Makes a v2 batch that of no producer and no transaction. Recomputes the checksum only if it had a producer. */
+export function clearBatchProducer(buffer: Buffer, at: number, size: number): void {
+  if (batchProducerId(buffer, at) === NO_PRODUCER_ID && !batchIsTransactional(buffer, at)) return;
+  buffer.writeUInt16BE(attributes(buffer, at) & ~TRANSACTIONAL_BIT, at + ATTRIBUTES_AT);
+  writeInt64(buffer, NO_PRODUCER_ID, at + PRODUCER_ID_AT);
+  buffer.writeInt16BE(NO_PRODUCER_EPOCH, at + PRODUCER_EPOCH_AT);
+  buffer.writeInt32BE(NO_SEQUENCE, at + BASE_SEQUENCE_AT);
+  buffer.writeUInt32BE(crc32c(buffer, at + ATTRIBUTES_AT, at + size), at + CRC_AT);
+}
+
 /** A copy of the v2 batch at the start of `batch`, with `payload`, compressed with `codec`, in place of its own. */
 export function batchWithPayload(batch: Buffer, codec: number, payload: Buffer): Buffer {
   const bytes = Buffer.concat([batch.subarray(0, BATCH_HEADER_BYTES), payload]);

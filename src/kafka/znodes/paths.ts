@@ -22,6 +22,8 @@ export const paths = {
   generation: (id: number): string => `/brokers/generations/${id}`,
   /** Odradek's own; see recovery.ts. */
   recovery: "/brokers/recovery",
+  /** Odradek's own; see restore.ts. */
+  restore: "/brokers/restore",
   /** Odradek's own; see backup.ts. */
   backup: "/brokers/backup",
   health: (id: number, epoch: number): string => `/brokers/health-${id}-${epoch}`,

@@ -21,7 +21,7 @@ import { clusterCreation, findTopics, topicZnode, type FoundTopic } from "./topi
 import { acceptances, lostByRepairs } from "./waiting.ts";
 
 /** Covers the elections of ZooKeeper leaders and of controllers that only the lost servers knew of. */
-const EPOCH_MARGIN = 1000;
+export const EPOCH_MARGIN = 1000;
 
 /**
  * Plans ZooKeeper's new data: the best history that is left, if any, corrected from the brokers' disks and the backup.

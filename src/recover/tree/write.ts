@@ -16,7 +16,7 @@ import type { NewMetadata, NewZnode } from "../orders.ts";
 
 /** Also ends all sessions, and with them the registrations of the brokers and the controller. */
 export function writeMetadata(tree: DataTree, metadata: NewMetadata, wallMs: number): void {
-  const { chroot, controllerEpoch } = metadata;
+  const { chroot, controllerEpoch, elections, assignments = [] } = metadata;
   const now = makeZxid(metadata.epoch, 0);
   assert(now > tree.lastZxid, "a recovered history begins a later epoch than its base");
   const create = (path: string, data: Buffer | null, created?: string): void => {
@@ -41,13 +41,14 @@ export function writeMetadata(tree: DataTree, metadata: NewMetadata, wallMs: num
     else if (znode.keepsExisting !== true) put(znode.path, newData(znode, tree.dataOf(existing)), znode.created);
   }
   put(paths.controllerEpoch, encodeControllerEpoch(controllerEpoch));
-  for (const [topic, elections] of grouped(metadata.elections, (one) => one.topic)) {
+  for (const [topic, assigned] of grouped([...assignments, ...elections], (one) => one.topic)) {
     const path = paths.topic(topic);
     // Recovered metadata deletes nothing by itself.
     tree.delete(chroot + paths.deleteTopic(topic), now);
-    put(path, withReplicas(topic, tree.dataOf(must(tree.find(chroot + path), path)), elections));
-    for (const one of elections) put(paths.partitionState(topic, one.partition), encodeElection(one, controllerEpoch));
+    put(path, withReplicas(topic, tree.dataOf(must(tree.find(chroot + path), path)), assigned));
   }
+  for (const one of elections)
+    put(paths.partitionState(one.topic, one.partition), encodeElection(one, controllerEpoch));
 }
 
 export function withKeptKeys(values: EntityConfig, stored: EntityConfig, keptKeys: readonly string[]): EntityConfig {

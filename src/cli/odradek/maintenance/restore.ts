@@ -7,6 +7,7 @@ import { fixedTime } from "../../options/quantities.ts";
 import { positive, type RunAdmin } from "../cluster-command.ts";
 import { withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
+import { addKeepOffsetsOptions, keepsOffsets, runKeepOffsets } from "./keep-offsets.ts";
 import { clusterOf, transferCommand } from "./transfer-command.ts";
 
 const REFILL_OPTIONS = ["partition", "append"];
@@ -23,7 +24,7 @@ const RECORD_OPTIONS = [
 ];
 
 export function addRestore(program: Command, directory: string, run: RunAdmin): void {
-  transferCommand(
+  const restoreCommand = transferCommand(
     program,
     "restore <directory>",
     "fill a cluster from a backup, refill lost partitions, or finish a restore that stopped",
@@ -65,11 +66,13 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
       run(async (io) => {
         const options = subjectOptions<RestoreArguments>(command, installationDirectory());
         checkRestoreArguments(options);
+        if (keepsOffsets(command)) return runKeepOffsets(path, command, options, io);
         const { file } = options;
         if (file !== undefined) return withDeployer((deployer) => deployer.restore(path, { ...options, file }, io));
         return restore(path, await clusterOf(options, io), options, io);
       }),
     );
+  addKeepOffsetsOptions(restoreCommand);
 }
 
 function topicName(text: string): string {

@@ -269,7 +269,7 @@ export class LogAppender {
  * A segment starts where the previous one ends, also on a follower that is copying a gap, because a gap between segments
  * is suspect. Only a batch too far ahead to index gets a later base; a v0/v1 wrapper does not store its first offset.
  */
-function rollBase(bytes: Buffer, at: number, endOffset: number): number {
+export function rollBase(bytes: Buffer, at: number, endOffset: number): number {
   if (fitsSegment(endOffset, batchLastOffset(bytes, at))) return endOffset;
   return batchMagic(bytes, at) < 2 ? Math.max(0, batchLastOffset(bytes, at) - 0x7fff_ffff) : batchBaseOffset(bytes, at);
 }

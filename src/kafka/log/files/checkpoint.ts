@@ -28,10 +28,19 @@ export function parseOffsets(text: string, path: string): Map<string, number> {
 
 /** Returns the checkpoint with this offset for the partition. Throws like `parseOffsets`. */
 export function withOffset(text: string, path: string, at: TopicPartition, offset: number): string {
-  const others = parse(text, 3, path).filter(
-    ([topic, partition]) => topic !== at.topic || partition !== `${at.partition}`,
-  );
-  return formatCheckpoint([...others.map((fields) => fields.join(" ")), offsetLine(at, offset)]);
+  return withOffsets(text, path, new Map([[at, offset]]));
+}
+
+/** Like `withOffset`, for many partitions. An undefined offset removes the partition's entry. */
+export function withOffsets(
+  text: string,
+  path: string,
+  changes: ReadonlyMap<TopicPartition, number | undefined>,
+): string {
+  const changed = new Set(Array.from(changes.keys(), ({ topic, partition }) => `${topic} ${partition}`));
+  const others = parse(text, 3, path).filter(([topic, partition]) => !changed.has(`${topic} ${partition}`));
+  const lines = [...changes].flatMap(([at, offset]) => (offset === undefined ? [] : offsetLine(at, offset)));
+  return formatCheckpoint([...others.map((fields) => fields.join(" ")), ...lines]);
 }
 
 export function formatLeaderEpochs(entries: readonly LeaderEpochStart[]): string {

@@ -31,8 +31,20 @@ export function isLaterKafkaDirectory(name: string): boolean {
   return name === "remote-log-index-cache" || /^\S+-\d+\.\S+-stray$/.test(name);
 }
 
+/** Holds the logs of an unfinished `restore --keep-offsets`. It is no partition's name, so no broker of any kind starts. */
+export const RESTORE_DIRECTORY = "restore-in-progress";
+
+export function unfinishedRestore(logDirectory: string): OperationalError {
+  return new OperationalError(
+    "ERR_LOG_DIRECTORY_NAME",
+    `${logDirectory}/${RESTORE_DIRECTORY} shows that "odradek restore --keep-offsets" has not finished. ` +
+      "Run that command again. To give the restore up, see docs/operate/restore-offsets.md",
+  );
+}
+
 /** Throws ERR_LOG_DIRECTORY_NAME if the name is not a partition directory's. No other subdirectories are allowed. */
 export function parsePartitionDirectory(name: string, parent: string): PartitionDirectory {
+  if (name === RESTORE_DIRECTORY) throw unfinishedRestore(parent);
   // Apache Kafka refuses it too, so accepting it would leave a directory that Apache Kafka cannot take over.
   if (name === "lost+found")
     throw new OperationalError(

@@ -1,0 +1,186 @@
+import { adminOf, type Admin } from "../../src/admin/admin.ts";
+import { readBounds } from "../../src/backup/cluster-reads.ts";
+import type { RestoreOptions } from "../../src/backup/restore/plan.ts";
+import { backUp } from "../../src/backup/save/backup.ts";
+import type { SimNode } from "../../src/host/sim/node.ts";
+import { World } from "../../src/host/sim/world.ts";
+import { fetchPartition } from "../../src/kafka/client/fetch-partition.ts";
+import { readFetched } from "../../src/kafka/client/fetched-batches.ts";
+import { readBrokerConfig } from "../../src/kafka/config/broker-config.ts";
+import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
+import { assert, must } from "../../src/lib/assert.ts";
+import { errorCode } from "../../src/lib/error.ts";
+import { decodeStep, encodeStep } from "../../src/recover/keep-offsets/frames.ts";
+import { takeStep } from "../../src/recover/keep-offsets/node.ts";
+import type { OfflinePlan } from "../../src/recover/keep-offsets/plan/plan.ts";
+import { carryOutPlan, makePlan, surveyNodes } from "../../src/recover/keep-offsets/restore.ts";
+import { selectFromBackup } from "../../src/recover/keep-offsets/selection.ts";
+import type { RestoreNode, StepResult } from "../../src/recover/keep-offsets/steps.ts";
+import { ClusterWorld } from "../kafka/cluster-world.ts";
+import { kafkaClient } from "../kafka/transaction-clients.ts";
+import { copyDisk, restoreDisk, type DiskCopy } from "../operators/disk-copy.ts";
+
+const BACKUP = { directory: "/backup", timeoutMs: 10_000 };
+const BROKER_SETTINGS = [
+  "zookeeper.session.timeout.ms=2000",
+  "replica.lag.time.max.ms=2000",
+  "replica.fetch.backoff.ms=100",
+  // Every batch begins a response, so a follower notices every gap.
+  "replica.fetch.max.bytes=1",
+  "log.retention.check.interval.ms=1000",
+  "log.cleaner.backoff.ms=500",
+  "log.index.size.max.bytes=4096",
+  "offsets.topic.num.partitions=1",
+  "transaction.state.log.num.partitions=1",
+  "transaction.state.log.min.isr=1",
+];
+/** What a broker logs when it takes a log for damaged. */
+const ALARM =
+  /damage|repair|corrupt|\bgap\b|set aside|setting aside|are lost|are missing|were removed|rebuilding|older copy/i;
+
+/** A cluster of `size` brokers and members, and an operator's machine with a backup. */
+export class OffsetsSite {
+  readonly world: World;
+  readonly cluster: ClusterWorld;
+  readonly operator: SimNode;
+  readonly alarms: string[] = [];
+  #admin: Admin | undefined;
+
+  constructor(size: number, seed: number) {
+    this.world = new World({ seed, expected: ({ reason }) => errorCode(reason) === "ERR_LOG_DIRECTORY_NAME" });
+    this.cluster = new ClusterWorld(this.world, {
+      members: size,
+      brokers: size,
+      clients: 2,
+      logDirectories: 2,
+      scrubPeriodMs: 10_000,
+      chroot: "/kafka",
+      memberSettings: ["tickTime=500", "initLimit=20", "syncLimit=4", "maxClientCnxns=0", "preAllocSize=1"],
+      brokerSettings: [
+        ...BROKER_SETTINGS,
+        `offsets.topic.replication.factor=${size}`,
+        `transaction.state.log.replication.factor=${size}`,
+      ],
+    });
+    this.operator = must(this.cluster.clients[1], "the operator's machine");
+    this.cluster.onLine = ({ broker, message, fields }) => {
+      if (ALARM.test(message)) this.alarms.push(`broker ${broker}: ${message} ${JSON.stringify(fields)}`);
+    };
+  }
+
+  get admin(): Admin {
+    return (this.#admin ??= this.#adminOn(must(this.cluster.clients[0], "client")));
+  }
+
+  get nodes(): SimNode[] {
+    return [...this.cluster.machines, this.operator];
+  }
+
+  #adminOn(node: SimNode): Admin {
+    return adminOf(kafkaClient(this.cluster, node, `client-${this.world.events}`), BACKUP.timeoutMs);
+  }
+
+  /** Does not wait: a broker may refuse to start. */
+  launch(): void {
+    this.#admin = undefined;
+    for (const node of this.cluster.machines) this.cluster.restart(node);
+  }
+
+  /** Waits until all replicas are in sync. */
+  async start(): Promise<void> {
+    const { cluster, world } = this;
+    this.launch();
+    await world.run({ until: () => cluster.brokerIds.every((id) => cluster.running(id)), withinMs: 60_000 });
+    await world.run({ forMs: 500 });
+    const isInSync = (): boolean => {
+      const replicas = cluster.brokerIds.flatMap((id) => cluster.running(id)?.partitions ?? []);
+      const whole = replicas.filter(
+        ({ isLeader, inSyncCount, replicaCount }) => isLeader && inSyncCount === replicaCount,
+      );
+      return replicas.every(({ log }) => whole.some((leader) => leader.log.name === log.name));
+    };
+    await world.run({ until: isInSync, withinMs: 60_000 });
+  }
+
+  async stop(): Promise<void> {
+    await this.cluster.stopBrokers(120_000);
+    this.crash("kill");
+  }
+
+  crash(how: "kill" | "powerLoss"): void {
+    for (const node of this.nodes) node[how]();
+    this.cluster.forgetMemberHistory();
+  }
+
+  /** Of all `nodes`. */
+  setDisks(disks: readonly DiskCopy[]): void {
+    for (const [index, node] of this.nodes.entries()) restoreDisk(node, must(disks[index], "disk"));
+  }
+
+  /** Returns the operator's disk. */
+  async backUp(): Promise<DiskCopy> {
+    if (!this.operator.up) this.operator.start();
+    const { problems } = await this.world.settle(backUp(this.#adminOn(this.operator), BACKUP));
+    assert(problems.length === 0, problems.join());
+    return copyDisk(this.operator);
+  }
+
+  /** The servers must be stopped. */
+  async beginRestore(options: Partial<RestoreOptions> = {}): Promise<OfflinePlan> {
+    for (const node of this.nodes) if (!node.up) node.start();
+    const { host } = this.operator;
+    const nodes = this.cluster.machines.map((node) => this.#restoreNode(node));
+    const selection = await selectFromBackup({ host, notice: () => undefined }, { ...BACKUP, ...options });
+    const plan = makePlan(host, await surveyNodes(nodes, selection), selection);
+    await carryOutPlan(host, nodes, plan, undefined);
+    return plan;
+  }
+
+  /** By default, the machines lose power as soon as the command has ended. */
+  restore(options: Partial<RestoreOptions> = {}, afterwards: "kill" | "powerLoss" = "powerLoss"): Promise<OfflinePlan> {
+    return this.world.settle(this.beginRestore(options)).finally(() => this.crash(afterwards));
+  }
+
+  #restoreNode(node: SimNode): RestoreNode {
+    const { cluster } = this;
+    const { host } = node;
+    const server = cluster.members.includes(node)
+      ? { member: cluster.memberConfig(node) }
+      : { broker: readBrokerConfig(cluster.brokerProperties(node), "server.properties") };
+    return {
+      machine: node.name,
+      take: async (...sent) => {
+        const { step, body } = await decodeStep(encodeStep(...sent));
+        const result = await takeStep(host, { ...server, deviceOf: () => "disk" }, step, body);
+        return JSON.parse(JSON.stringify(result)) as StepResult;
+      },
+    };
+  }
+
+  /** `START..END`, and `OFFSET=VALUE` for each committed record. Throws unless a consumer reaches the end. */
+  read(topic: string, partition = 0): Promise<string> {
+    return this.world.settle(this.#read({ topic, partition }));
+  }
+
+  async #read(at: TopicPartition): Promise<string> {
+    const { start, end } = must((await readBounds(this.admin, [at], { readCommitted: true }))[0], "bounds");
+    const words = [`${start}..${end}`];
+    for (let from = start; from < end;) {
+      const query = { ...at, offset: from, bytesMax: 1 << 20, readCommitted: true, channel: "check" };
+      const { bytes, aborted } = await fetchPartition(this.admin.client, query);
+      const { records, next } = readFetched({ ...at, bytes: must(bytes, "fetched bytes"), from, aborted });
+      assert(next > from, `a consumer of ${at.topic} is stuck at offset ${from}`);
+      for (const { offset, value } of records) words.push(`${offset}=${String(value)}`);
+      from = next;
+    }
+    return words.join(" ");
+  }
+
+  async offsets(group: string): Promise<string> {
+    const offsets = await this.world.settle(this.admin.groups.offsets(group));
+    return offsets
+      .map(({ topic, partition, offset }) => `${topic}-${partition}@${offset}`)
+      .toSorted()
+      .join(" ");
+  }
+}

@@ -1,0 +1,125 @@
+import { withBrokerLogin } from "../../deploy/adopt/login.ts";
+import { planRestart } from "../../deploy/plan/restart.ts";
+import { servicesOf } from "../../deploy/preflight/servers.ts";
+import { placeText } from "../../deploy/remote/fleet.ts";
+import { Executor } from "../../deploy/roll/execute.ts";
+import { recoverInput, recoverScript } from "../../deploy/roll/scripts.ts";
+import { probeRegistries } from "../../deploy/schema-registry/health.ts";
+import { asFound } from "../../deploy/security/stages.ts";
+import { missingVaultAdvice, vaultDirectory } from "../../deploy/security/vault.ts";
+import { serviceEnvironment } from "../../deploy/survey/environment.ts";
+import { unitOf, type Survey } from "../../deploy/survey/facts.ts";
+import { surveySite, type Site } from "../../deploy/survey/survey.ts";
+import { sleep } from "../../host/wait.ts";
+import { errorCode, toError } from "../../lib/error.ts";
+import { counted } from "../../lib/text/wording.ts";
+import { encodeStep } from "../../recover/keep-offsets/frames.ts";
+import { restoreError, type RestoreNode, type StepResult } from "../../recover/keep-offsets/steps.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import { restoreKeepingOffsets, type KeepOffsetsArguments } from "../recover/keep-offsets.ts";
+import { lacksVault } from "./inspect.ts";
+import { moveReplicas } from "./move-replicas.ts";
+import { reportersOn, stopAll, type Reporter } from "./recover.ts";
+import { humanOutput, withSite, type SiteOptions } from "./session.ts";
+
+/** `restore --keep-offsets -f`: each server's own program writes what it gets over ssh. */
+
+type Options = KeepOffsetsArguments & SiteOptions;
+
+/** The longest that a timer allows. A copy may take days, and ssh notices a dead server by itself. */
+const STEP_MS_MAX = 2 ** 31 - 1;
+const REGISTRY_POLL_MS = 400;
+
+export function restoreOnSite(path: string, options: Options, io: AdminIo): Promise<number> {
+  const say = humanOutput(options, io);
+  const work = async (site: Site): Promise<number> => {
+    const { spec } = site;
+    if (spec.engine !== "odradek")
+      throw restoreError(
+        `${spec.file} has engine: ${spec.engine}, so the servers lack this command. Deploy the new cluster with ` +
+          "engine: odradek, restore, and then change the engine. See docs/operate/restore-offsets.md",
+      );
+    if (lacksVault(site))
+      throw restoreError(`${vaultDirectory(spec)} has no passwords to log in with. ${missingVaultAdvice(spec)}`);
+    io.err(`Contacting ${counted(spec.nodes.length, "server")}`);
+    const survey = await surveySite(site, { locks: options.dryRun !== true });
+    requireDeployed(site, survey);
+    const reporters = survey.servers.flatMap((visit) => reportersOn(site, visit));
+    const nodes = await Promise.all(reporters.map((reporter) => remoteNode(site, reporter)));
+    const stop = (): Promise<void> => stopAll(site, survey.servers, say);
+    return restoreKeepingOffsets(
+      path,
+      { nodes, services: { stop, start: () => start(site, options, io) } },
+      options,
+      io,
+    );
+  };
+  return withSite(options, io, work, (): undefined => {
+    io.err("Interrupted. Run the command again to go on.");
+  });
+}
+
+function requireDeployed({ spec }: Site, { servers, departed }: Survey): void {
+  for (const { place, facts, failure } of servers) {
+    const name = placeText(place);
+    if (failure?.kind === "locked") throw restoreError(`another run is working on ${name}. Wait until it ends`);
+    if (failure !== undefined)
+      throw restoreError(
+        `the restore needs every server, and ${name} can't be read: ${failure.detail || failure.kind}`,
+      );
+    const services = spec.nodes.filter(({ id }) => id === place.id).flatMap(servicesOf);
+    if (!services.every((service) => unitOf(facts, service).isLoaded))
+      throw restoreError(`${name} is not fully deployed. Run odradek deploy first`);
+  }
+  if (departed[0] !== undefined)
+    throw restoreError(
+      `${placeText(departed[0].place)} is in the cluster, but not in ${spec.file}. Run odradek deploy first`,
+    );
+}
+
+async function remoteNode({ fleet, spec }: Site, { visit, service, words }: Reporter): Promise<RestoreNode> {
+  const machine = placeText(visit.place);
+  const ssh = await fleet.login(visit.place);
+  const variables = Buffer.from(recoverInput(await serviceEnvironment(ssh, spec, service)));
+  const script = recoverScript(spec, [...words, "--restore-step"], false);
+  const take: RestoreNode["take"] = async (step, body) => {
+    async function* input(): AsyncGenerator<Buffer> {
+      yield variables;
+      yield* encodeStep(step, body);
+    }
+    fleet.checkLocks();
+    const output = await ssh.runFed(script, input(), STEP_MS_MAX).catch((error: unknown) => {
+      if (errorCode(error) !== "ERR_REMOTE" && errorCode(error) !== "ERR_SSH") throw error;
+      const { message } = toError(error);
+      if (/unknown (command|option)/.test(message))
+        throw restoreError(`${machine} has an Odradek that lacks --keep-offsets. Run odradek deploy first`);
+      throw restoreError(`${machine}: ${message}`);
+    });
+    // A login may print lines of its own first.
+    return JSON.parse(output.trimEnd().split("\n").at(-1) ?? "") as StepResult;
+  };
+  return { machine, take };
+}
+
+async function start(given: Site, options: Options, io: AdminIo): Promise<void> {
+  const survey = await surveySite(given, { locks: false });
+  const site = asFound(await withBrokerLogin(given, survey.servers), survey.servers);
+  const ids = site.spec.nodes.map(({ id }) => id);
+  await new Executor(site, {
+    timeoutMs: options.timeout,
+    source: undefined,
+    moveReplicas: (current, step) => moveReplicas(current, step, options, io),
+    say: humanOutput(options, io),
+  }).run(planRestart(site.spec, survey, ids).filter(({ kind }) => kind !== "roll"));
+  await awaitRegistries(site, options.timeout, io);
+}
+
+/** They start with the brokers, and listen once they have read the restored schemas. */
+async function awaitRegistries(site: Site, timeoutMs: number, io: AdminIo): Promise<void> {
+  const { clock, timers } = site.host;
+  const untilMs = clock.monotonicMs() + timeoutMs;
+  while ((await probeRegistries(site))?.some(({ error }) => error !== undefined) === true) {
+    if (clock.monotonicMs() > untilMs) return io.err("A schema registry has not started. Run odradek doctor.");
+    await sleep(timers, REGISTRY_POLL_MS);
+  }
+}
