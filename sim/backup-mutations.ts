@@ -20,4 +20,11 @@ export const BACKUP_MUTATIONS = [
     replace: "return code !== ErrorCode.NONE;",
     by: "backups",
   },
+  {
+    name: "a backup prunes a file of which the cluster has deleted only a part",
+    file: "backup/prune/expiry.ts",
+    find: "files[index + 1]?.offset ?? next",
+    replace: "files[index]?.offset ?? next",
+    by: "backups",
+  },
 ] as const;

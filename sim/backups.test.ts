@@ -2,16 +2,19 @@ import { expect, test } from "vitest";
 import { runBackups } from "./backups.ts";
 
 const endings = new Set<string>();
+let seedsThatPruned = 0;
 
 test.each(Array.from({ length: 12 }, (_, index) => String(index + 1)))(
   "seed %s: whatever a backup of a faulty cluster leaves, its restore agrees with the history",
   async (seed) => {
-    const { runs, restores } = await runBackups(seed);
+    const { runs, restores, prunedRecords } = await runBackups(seed);
     expect(restores).toBeGreaterThan(2);
+    if (prunedRecords > 0) seedsThatPruned++;
     for (const ending of runs) endings.add(ending);
   },
 );
 
-test("the runs end in every way", () => {
+test("the runs end in every way, and most seeds prune", () => {
+  expect(seedsThatPruned).toBeGreaterThan(6);
   expect([...endings].toSorted()).toEqual(["complete", "failed", "incomplete", "interrupted"]);
 });

@@ -21,6 +21,7 @@ export interface Outcome extends RunResult {
   /** How each run ended. */
   readonly runs: readonly string[];
   readonly restores: number;
+  readonly prunedRecords: number;
 }
 
 export function runBackups(seed: string, options: RunOptions<FaultKind> = {}): Promise<Outcome> {
@@ -79,5 +80,6 @@ async function run(seed: string, { print, onEvent, ...part }: RunOptions<FaultKi
 
   const restores = await checkRestores(seed, work.history, operator.runs);
   const runs = operator.runs.map(({ ending }) => ending);
-  return { hash: world.hash, events: world.events, endedMs: world.nowMs, runs, restores };
+  const prunedRecords = operator.runs.reduce((sum, one) => sum + one.prunedRecords, 0);
+  return { hash: world.hash, events: world.events, endedMs: world.nowMs, runs, restores, prunedRecords };
 }

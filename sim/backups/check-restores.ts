@@ -5,8 +5,8 @@ import { MANIFEST } from "../../src/backup/format/manifest.ts";
 import { restore } from "../../src/backup/restore/restore.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { fetchPartition } from "../../src/kafka/client/fetch-partition.ts";
-import { readFetched } from "../../src/kafka/client/fetched-batches.ts";
 import { isEndsGroup } from "../../src/backup/restore-marks.ts";
+import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetched-batches.ts";
 import type { PartitionOffset } from "../../src/kafka/client/group-offsets.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { must } from "../../src/lib/assert.ts";
@@ -16,6 +16,7 @@ import type { TransactionHistory, Written } from "../kafka/transaction-history.t
 import { COPIERS_GROUP, COPIES, LEDGER, TABLE } from "../kafka/transaction-workload.ts";
 import { restoreDisk } from "../operators/disk-copy.ts";
 import { Violation } from "../zookeeper/violation.ts";
+import { EXPIRING } from "./expiring-topic.ts";
 import { DIRECTORY, PARTITIONS, type BackupRun } from "./operator.ts";
 
 interface Restored {
@@ -23,6 +24,7 @@ interface Restored {
   readonly problems: readonly string[];
   /** Each record is at its restored offset. */
   readonly records: ReadonlyMap<TopicPartition, readonly Written[]>;
+  readonly expiring: readonly string[];
   readonly groups: readonly string[];
   readonly copiers: readonly PartitionOffset[];
   readonly isCompacted: boolean;
@@ -36,6 +38,7 @@ const TIMEOUT_MS = 10_000;
  * 2. No run takes a record, a group or a config away.
  * 3. A complete run has all that was committed before it began, and `--check` agrees with the run.
  * 4. Whatever the copiers' restored group has passed has its copy.
+ * 5. Pruning takes only records that the cluster has deleted.
  */
 export async function checkRestores(
   seed: string,
@@ -53,6 +56,12 @@ export async function checkRestores(
     };
     verify("a restore has the committed records in order", misplaced(history, now));
     verify("a restored group skips no work", skipped(now));
+    const wasCopied = (value: string): boolean =>
+      run.ending === "complete" || earlier?.expiring.includes(value) === true;
+    verify(
+      "pruning keeps what the cluster has",
+      run.undeleted.filter(wasCopied).find((value) => !now.expiring.includes(value)),
+    );
     if (earlier !== undefined)
       verify(
         "no run makes a backup less restorable",
@@ -130,6 +139,13 @@ async function restoreInNewCluster(seed: string, history: TransactionHistory, { 
   return world.settle(restoreAndRead(adminOf(kafkaClient(cluster, node, "restore"), TIMEOUT_MS), history));
 }
 
+async function readPartition({ client }: Admin, at: TopicPartition): Promise<readonly ConsumedRecord[]> {
+  if (client.partition(at) === undefined) return [];
+  const query = { ...at, offset: 0, bytesMax: 1 << 24, readCommitted: false, channel: "" };
+  const bytes = must((await fetchPartition(client, query)).bytes, "records");
+  return readFetched({ ...at, bytes, from: 0, aborted: undefined }).records;
+}
+
 async function restoreAndRead(admin: Admin, history: TransactionHistory): Promise<Restored> {
   const options = { directory: DIRECTORY, timeoutMs: TIMEOUT_MS };
   const { problems } = await checkBackup(admin.client.host, options);
@@ -137,9 +153,7 @@ async function restoreAndRead(admin: Admin, history: TransactionHistory): Promis
   if (result.problems.length > 0) throw new Violation("a backup can be restored", result.problems.join(" "));
   const records = new Map<TopicPartition, Written[]>();
   for (const at of PARTITIONS.filter((one) => admin.client.partition(one) !== undefined)) {
-    const query = { ...at, offset: 0, bytesMax: 1 << 24, readCommitted: false, channel: "" };
-    const bytes = must((await fetchPartition(admin.client, query)).bytes, "records");
-    const read = readFetched({ ...at, bytes, from: 0, aborted: undefined }).records;
+    const read = await readPartition(admin, at);
     records.set(
       at,
       read.map((record) => history.find("a restored cluster", record)),
@@ -150,6 +164,7 @@ async function restoreAndRead(admin: Admin, history: TransactionHistory): Promis
     problems: problems.map(problemLine),
     records,
     groups: (await admin.groups.list()).map(({ groupId }) => groupId).filter((group) => !isEndsGroup(group)),
+    expiring: (await readPartition(admin, EXPIRING)).map(({ value }) => String(value)),
     copiers: await admin.groups.offsets(COPIERS_GROUP),
     isCompacted: table?.overrides["cleanup.policy"]?.includes("compact") === true,
   };

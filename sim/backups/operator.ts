@@ -12,6 +12,7 @@ import type { TransactionHistory, Written } from "../kafka/transaction-history.t
 import { COPIES, LEDGER, TABLE } from "../kafka/transaction-workload.ts";
 import { copyDisk, type DiskCopy } from "../operators/disk-copy.ts";
 import { Violation } from "../zookeeper/violation.ts";
+import { ExpiringTopic } from "./expiring-topic.ts";
 
 export const DIRECTORY = "/backup";
 export const PARTITIONS = [...LEDGER, COPIES, TABLE];
@@ -22,11 +23,15 @@ export interface BackupRun {
   /** The records and the idle groups that were committed before it began. */
   readonly records: readonly Written[];
   readonly groups: readonly string[];
+  /** The values of the expiring topic that were written before it began, and that nobody had asked to delete by its end. */
+  readonly undeleted: readonly string[];
+  readonly prunedRecords: number;
   /** What it left. */
   readonly disk: DiskCopy;
 }
 
 const RUN_MS_MAX = 120_000;
+const KEEP_MS = 500;
 const LAST_RUNS_MAX = 3;
 
 /** Backs up into one directory, from a machine that is killed, loses power and runs out of space. */
@@ -37,6 +42,7 @@ export class BackupOperator {
   readonly #node: SimNode;
   readonly #draws: Prng;
   readonly #admin: GroupAdmin;
+  readonly #expiring: ExpiringTopic;
   readonly #groups: string[] = [];
 
   constructor(harness: Harness, history: TransactionHistory) {
@@ -44,18 +50,21 @@ export class BackupOperator {
     this.#history = history;
     this.#node = harness.world.addNode("operator");
     this.#draws = harness.world.prng("backups");
+    this.#expiring = new ExpiringTopic(harness);
     this.#admin = new GroupAdmin(kafkaClient(harness.cluster, harness.checkerNode, "idle-groups"));
   }
 
   async prepare(): Promise<void> {
+    await this.#expiring.create();
     while (this.#groups.length < 4) await this.#harness.world.settle(this.#addGroup(`first-${this.#groups.length}`));
   }
 
-  /** Adds an idle group, and then runs one backup, which may be interrupted. */
+  /** Adds an idle group, moves the expiring topic on, and then runs one backup, which may be interrupted. */
   async backUp(): Promise<void> {
     const { world, checkerNode } = this.#harness;
     const { disk } = this.#node;
     this.#addGroup(`idle-${this.runs.length}`).catch((error: unknown) => checkerNode.host.fail(toError(error)));
+    this.#expiring.advance().catch((error: unknown) => checkerNode.host.fail(toError(error)));
     await world.run({ forMs: this.#draws.below(1000) });
     const trouble = this.#draws.pick(["none", "none", "none", "stop", "stop", "space"] as const);
     if (trouble === "space") disk.options.capacityBytes = disk.files.usedBytes + this.#draws.below(8000);
@@ -82,11 +91,16 @@ export class BackupOperator {
     const node = this.#node;
     if (!node.up) node.start();
     const before = { records: PARTITIONS.flatMap((at) => this.#history.committed(at)), groups: [...this.#groups] };
+    const written = this.#expiring.undeleted;
+    let prunedRecords = 0;
     const admin = adminOf(kafkaClient(cluster, node, `backup-${this.runs.length}`, timeoutMs), timeoutMs);
     const bytesPerSecond = this.#draws.pick([undefined, undefined, 5000]);
     let result: Pick<BackupRun, "ending" | "messages"> = { ending: "interrupted", messages: [] };
-    backUp(admin, { directory: DIRECTORY, timeoutMs, bytesPerSecond }).then(
-      ({ problems }) => (result = { ending: problems.length === 0 ? "complete" : "incomplete", messages: problems }),
+    backUp(admin, { directory: DIRECTORY, timeoutMs, bytesPerSecond, keepMs: KEEP_MS }).then(
+      ({ problems, pruned }) => {
+        prunedRecords = pruned?.records ?? 0;
+        result = { ending: problems.length === 0 ? "complete" : "incomplete", messages: problems };
+      },
       (error: unknown) => {
         if (isOperational(error)) result = { ending: "failed", messages: [toError(error).message] };
         else this.#harness.fail(toError(error));
@@ -100,7 +114,8 @@ export class BackupOperator {
     if (this.#draws.chance(1, 2)) node.powerLoss();
     else node.kill();
     this.#harness.note(`backup ${this.runs.length} is ${result.ending}. ${result.messages.join(" ")}`);
-    const run = { ...before, ...result, disk: copyDisk(node) };
+    const undeleted = this.#expiring.undeleted.filter((value) => written.includes(value));
+    const run = { ...before, ...result, undeleted, prunedRecords, disk: copyDisk(node) };
     this.runs.push(run);
     return run;
   }
