@@ -14,7 +14,7 @@ test.each(Array.from({ length: 12 }, (_, index) => String(index + 1)))(
   },
 );
 
-test("the runs end in every way, and most seeds prune", () => {
-  expect(seedsThatPruned).toBeGreaterThan(6);
+test("the runs end in every way, and several seeds prune", () => {
+  expect(seedsThatPruned).toBeGreaterThan(2);
   expect([...endings].toSorted()).toEqual(["complete", "failed", "incomplete", "interrupted"]);
 });

@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { freePlace, ODRADEK, up } from "../support/clusters/local-cluster.ts";
 import { RCLONE_ENVIRONMENT, startS3 } from "../support/clusters/s3-server.ts";
+import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { childEnvironment, eventually, run, temporaryDirectory } from "../support/harness/processes.ts";
 
 const scratch = temporaryDirectory();
@@ -46,6 +47,11 @@ async function fail(line: string): Promise<string> {
   const { code, stdout, stderr } = await odradek(line);
   expect(code, `${line}\n${stdout}`).toBeGreaterThan(0);
   return stderr + stdout;
+}
+
+async function deleteTopic(topic: string): Promise<void> {
+  await succeed(`topics delete ${topic} ${CLUSTER}`);
+  await eventually("the topic is gone", async () => !(await succeed(`topics list ${CLUSTER}`)).includes(topic));
 }
 
 /** Kills the command and its rclone once a record file has begun to arrive in `directory`. */
@@ -92,8 +98,7 @@ test(
     expect(raw).toMatch(/^RCLONE/);
     expect(raw).not.toMatch(/a-secret-order|alice|orders/);
 
-    await succeed(`topics delete orders ${CLUSTER}`);
-    await eventually("the topic is gone", async () => !(await succeed(`topics list ${CLUSTER}`)).includes("orders"));
+    await deleteTopic("orders");
     await succeed(`backup empty --remote vault:kafka ${CLUSTER}`);
     expect(await fail("backup fetched --download vault:kafka")).toMatch(/holds 2 backups.* 2 records.* 0 records/s);
     expect(await fail(`backup empty --download ${uploaded.path}`)).toContain("already holds another backup");
@@ -145,4 +150,21 @@ test("a failure names its cause and no secret, and the local backup is still tak
   expect(refused + unparsed + inline).not.toContain("hush");
   expect(await fail("backup none --download s3:backups/none")).toContain("holds no backup");
   expect(await fail("backup none --download vault: --rclone-config absent.conf")).toMatch(/ENOENT.*absent.conf/);
+});
+
+// The release may have to be built first.
+test("0.6.0 reads a backup until it is pruned, and then refuses it", { timeout: 600_000 }, async () => {
+  const released = join(await earlierRelease("0613c27"), "bin/odradek");
+  const check = () => run(released, ["backup", "pruned", "--check"], { cwd: scratch.path });
+  const backUp = () => succeed(`backup pruned --keep 1ms ${CLUSTER}`);
+  for (const topic of ["kept", "dropped"]) {
+    await succeed(`topics create ${topic} --partitions 1 ${CLUSTER}`);
+    await succeed(`produce ${topic} ${CLUSTER}`, "one\n");
+  }
+  await backUp();
+  await deleteTopic("dropped");
+  await backUp();
+  expect(await check()).toMatchObject({ code: 0 });
+  expect(await backUp()).toContain("Pruned 1 record ");
+  expect(await check()).toMatchObject({ code: 1, stderr: expect.stringContaining("Use a newer Odradek") });
 });
