@@ -80,6 +80,6 @@ async function run(seed: string, { print, onEvent, ...part }: RunOptions<FaultKi
 
   const restores = await checkRestores(seed, work.history, operator.runs);
   const runs = operator.runs.map(({ ending }) => ending);
-  const prunedRecords = operator.runs.reduce((sum, one) => sum + one.prunedRecords, 0);
+  const prunedRecords = operator.runs.reduce((sum, { pruned }) => sum + (pruned?.records ?? 0), 0);
   return { hash: world.hash, events: world.events, endedMs: world.nowMs, runs, restores, prunedRecords };
 }

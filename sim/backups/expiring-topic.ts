@@ -59,6 +59,6 @@ export class ExpiringTopic {
       (one) => readProduce(one)(partition).code,
     );
     const { code, offset } = readProduce(response)(partition);
-    return code === ErrorCode.NONE ? Number(offset) : undefined;
+    return code === ErrorCode.NONE ? offset : undefined;
   }
 }

@@ -1,4 +1,5 @@
 import { adminOf } from "../../src/admin/admin.ts";
+import type { Pruned } from "../../src/backup/prune/prune.ts";
 import { backUp } from "../../src/backup/save/backup.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
@@ -25,7 +26,7 @@ export interface BackupRun {
   readonly groups: readonly string[];
   /** The values of the expiring topic that were written before it began, and that nobody had asked to delete by its end. */
   readonly undeleted: readonly string[];
-  readonly prunedRecords: number;
+  readonly pruned?: Pruned | undefined;
   /** What it left. */
   readonly disk: DiskCopy;
 }
@@ -92,15 +93,12 @@ export class BackupOperator {
     if (!node.up) node.start();
     const before = { records: PARTITIONS.flatMap((at) => this.#history.committed(at)), groups: [...this.#groups] };
     const written = this.#expiring.undeleted;
-    let prunedRecords = 0;
     const admin = adminOf(kafkaClient(cluster, node, `backup-${this.runs.length}`, timeoutMs), timeoutMs);
     const bytesPerSecond = this.#draws.pick([undefined, undefined, 5000]);
-    let result: Pick<BackupRun, "ending" | "messages"> = { ending: "interrupted", messages: [] };
+    let result: Pick<BackupRun, "ending" | "messages" | "pruned"> = { ending: "interrupted", messages: [] };
     backUp(admin, { directory: DIRECTORY, timeoutMs, bytesPerSecond, keepMs: KEEP_MS }).then(
-      ({ problems, pruned }) => {
-        prunedRecords = pruned?.records ?? 0;
-        result = { ending: problems.length === 0 ? "complete" : "incomplete", messages: problems };
-      },
+      ({ problems, pruned }) =>
+        (result = { ending: problems.length === 0 ? "complete" : "incomplete", messages: problems, pruned }),
       (error: unknown) => {
         if (isOperational(error)) result = { ending: "failed", messages: [toError(error).message] };
         else this.#harness.fail(toError(error));
@@ -115,7 +113,7 @@ export class BackupOperator {
     else node.kill();
     this.#harness.note(`backup ${this.runs.length} is ${result.ending}. ${result.messages.join(" ")}`);
     const undeleted = this.#expiring.undeleted.filter((value) => written.includes(value));
-    const run = { ...before, ...result, undeleted, prunedRecords, disk: copyDisk(node) };
+    const run = { ...before, ...result, undeleted, disk: copyDisk(node) };
     this.runs.push(run);
     return run;
   }
