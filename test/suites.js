@@ -14,7 +14,7 @@ const EXHAUSTIVE_IN_GATE = [
   "src/zookeeper/quorum/election/{simulation,election.property}.test.ts",
   "src/zookeeper/{store/store,server/fuzz,tree/operations}.test.ts",
 ];
-/** Slow tests of limits and of rare procedures. None of them guards stored data. */
+/** Slow tests of limits, of rare procedures and of combinations of options. */
 const EXHAUSTIVE_IN_FULL = [
   "src/backup/limits.test.ts",
   "src/backup/restore/repeat.test.ts",

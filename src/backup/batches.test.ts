@@ -74,19 +74,24 @@ const RULES = {
 
 test("any log is restored from any position up to any time, and a group goes on at the same record", () => {
   const cuts = fc.record({ start: fc.nat(6), group: fc.nat(40), untilMs: fc.nat(160), resumeAt: fc.nat(4) });
-  const property = fc.property(anyLog, cuts, ({ bytes, end }, { start, group, untilMs, resumeAt }) => {
+  const property = fc.property(anyLog, cuts, fc.nat(10), ({ bytes, end }, chosen, sourceStart) => {
+    const { start, group, untilMs, resumeAt } = chosen;
     const original = read(bytes, start);
     const kept = committedBatches(bytes, [], { from: start, end });
     const stored = Buffer.concat(kept.chunks);
     expect(kept).toMatchObject({ records: original.length, bytes: stored.length, problem: undefined });
     expect(read(stored).map(({ offset }) => offset)).toEqual(original.map(({ offset }) => offset));
 
-    const plan = new PartitionPlan([{ group: "g", partition: 0, offset: group, metadata: "" }], untilMs);
+    const plan = new PartitionPlan([{ group: "g", partition: 0, offset: group, metadata: "" }], untilMs, {
+      sourceStart,
+    });
     for (let at = 0, size = 0; at < stored.length; at += size)
       plan.visit(stored, at, (size = wholeBatchSize(stored, at, stored.length)));
     const cut = original.findIndex(({ timestamp }) => timestamp > untilMs);
     const wanted = cut < 0 ? original : original.slice(0, cut);
     expect(plan.records).toBe(wanted.length);
+    expect(plan.deletedRecords).toBe(wanted.filter(({ offset }) => offset < sourceStart).length);
+    expect(plan.cutOffset).toBe(original[cut]?.offset);
     expect(plan.groups.map(({ offset }) => offset)).toEqual([wanted.filter(({ offset }) => offset < group).length]);
 
     const options = { producerId: 7, position: 0, from: resumeAt, to: plan.records, mergedBytesMax: 60 };

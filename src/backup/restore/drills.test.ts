@@ -19,7 +19,11 @@ async function withBackup() {
     await world.settle(source.admin.cluster.deleteTopics(["t"]));
     await world.run({ forMs: 500 });
   };
-  const stateOf = async (cluster: typeof source) => [await cluster.content("t"), await cluster.configs("t"), await cluster.offsets("g")];
+  const stateOf = async (cluster: typeof source) => [
+    await cluster.content("t"),
+    await cluster.configs("t"),
+    await cluster.offsets("g"),
+  ];
   return { ...clusters, deleteTopic, stateOf, original: await stateOf(source) };
 }
 
@@ -42,7 +46,9 @@ test("a dry run counts what the real run restores, and does not even create the 
   ];
   const before = await everything();
   const restore = "restore /b --zookeeper zookeeper:2181/target";
-  expect((await target.succeed(`${restore} --metadata-only --dry-run`)).stdout).toContain("Would restore the configs of 1 topic, 1 user, 1 ACL and 1 quota.");
+  expect((await target.succeed(`${restore} --metadata-only --dry-run`)).stdout).toContain(
+    "Would restore the configs of 1 topic, 1 user, 1 ACL and 1 quota.",
+  );
   const dry = await target.succeed(`${restore} --dry-run`);
   await world.run({ forMs: 1000 });
   expect(await everything()).toEqual(before);
@@ -53,7 +59,13 @@ test("--as restores beside the live topic, and leaves its running group and the 
   const { source, brokers, world, stateOf, original } = await withBackup();
   await source.succeed("acls remove --principal shop --yes");
   const protocols = [{ name: "range", metadata: Buffer.alloc(0) }];
-  await brokers.send(1, joinGroup, 0, { groupId: "g", memberId: "", sessionTimeoutMs: 60_000, protocolType: "test", protocols });
+  await brokers.send(1, joinGroup, 0, {
+    groupId: "g",
+    memberId: "",
+    sessionTimeoutMs: 60_000,
+    protocolType: "test",
+    protocols,
+  });
   const groups = await world.settle(source.admin.groups.list());
   expect(await source.odradek("restore /b")).toMatchObject(failure("ERR_RESTORE", "--as"));
   expect((await source.succeed("restore /b --topic t --as drill")).stdout).toContain("0 groups, 0 users, 0 ACLs");
@@ -76,7 +88,8 @@ test("--as restores beside the live topic, and leaves its running group and the 
 
 test("a backup leaves out a half-restored topic, and a restore passes over a copy of one", async () => {
   const { source, target, world, operator, deleteTopic, stateOf, original } = await withBackup();
-  const states = async () => JSON.parse((await source.succeed("backup /b --list --json")).stdout).copies.map(({ state }) => state);
+  const states = async () =>
+    JSON.parse((await source.succeed("backup /b --list --json")).stdout).copies.map(({ state }) => state);
   await deleteTopic();
   void source.begin("restore /b --topic t --throttle 1K");
   await world.run({ forMs: 2500 });

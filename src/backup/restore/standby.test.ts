@@ -43,7 +43,9 @@ test("goes on in an emptied partition, but only if this copy's restore wrote its
   await add("d e");
   await source.succeed("backup /other");
   for (const directory of ["/b", "/other"])
-    expect(await target.odradek(`restore ${directory}`)).toMatchObject(failure("ERR_RESTORE", "has held records before"));
+    expect(await target.odradek(`restore ${directory}`)).toMatchObject(
+      failure("ERR_RESTORE", "has held records before"),
+    );
 });
 
 test("--advance-groups moves only groups without members, and only forwards", async () => {
@@ -54,16 +56,24 @@ test("--advance-groups moves only groups without members, and only forwards", as
   await target.succeed("restore /b");
   await target.commit("ahead", "t", 4);
   const protocols = [{ name: "range", metadata: Buffer.alloc(0) }];
-  await brokers.send(3, joinGroup, 0, { groupId: "running", memberId: "", sessionTimeoutMs: 60_000, protocolType: "test", protocols });
+  await brokers.send(3, joinGroup, 0, {
+    groupId: "running",
+    memberId: "",
+    sessionTimeoutMs: 60_000,
+    protocolType: "test",
+    protocols,
+  });
   for (const group of groups) await source.commit(group, "t", 3);
   await add("e");
   expect((await target.succeed("restore /b --advance-groups")).stderr).toContain("Group running has members");
-  for (const [group, offset] of Object.entries({ idle: 3, ahead: 4, running: 1 })) expect(await target.offsets(group)).toBe(`t-0@${offset}`);
+  for (const [group, offset] of Object.entries({ idle: 3, ahead: 4, running: 1 }))
+    expect(await target.offsets(group)).toBe(`t-0@${offset}`);
 
   await source.succeed("topics create u --partitions 1");
   await source.commit("running", "u", 0);
   await add("f");
-  for (const command of ["restore /b --dry-run", "restore /b"]) expect(await target.odradek(command)).toMatchObject(failure(1, "Stop its consumers"));
+  for (const command of ["restore /b --dry-run", "restore /b"])
+    expect(await target.odradek(command)).toMatchObject(failure(1, "Stop its consumers"));
 });
 
 test("follows a pruned backup, and reports the records that were pruned before it got them", async () => {
@@ -91,7 +101,9 @@ test("names deleted records, and --skip-deleted also leaves out those deleted be
   const { source, target, deleteBefore, add } = await withStandby();
   await deleteBefore(source, 1);
   await add("c");
-  expect((await target.succeed("restore /b --dry-run")).stderr).toContain("1 record that had been deleted from the source (t-0 before offset 1)");
+  expect((await target.succeed("restore /b --dry-run")).stderr).toContain(
+    "1 record that had been deleted from the source (t-0 before offset 1)",
+  );
   await target.succeed("restore /b --skip-deleted");
   await add("d e");
   await deleteBefore(source, 4);

@@ -19,7 +19,9 @@ export async function findBeingRestored(
   const marked = topics.filter((topic) => hasRestoreMark(overridesOf(topic)));
   const found = new Set<CutTopic>();
   if (marked.length === 0) return found;
-  const restores = manifest.topics.map((copy) => ({ producerId: producerIdOf(manifest, copy) }));
+  const restores = manifest.topics
+    .filter(({ prunedMs }) => prunedMs === undefined)
+    .map((copy) => ({ producerId: producerIdOf(manifest, copy) }));
   await transfer.inLanes(marked, async (topic, channel) => {
     const overrides = overridesOf(topic);
     const isOfThisBackup = restores.some((restore) => markOf(restore, { overrides }) !== undefined);
