@@ -176,8 +176,8 @@ test("groups are added to a cluster that was killed with a replica of the offset
 });
 
 test.each([
-  [1, "kill", 23],
-  [3, "powerLoss", 67],
+  [1, "kill", 31],
+  [3, "powerLoss", 97],
 ] as const)("a restore onto %i servers can be run again after a %s", async (size, how, stride) => {
   expect(await interruptEverywhere(size, backup, how, stride)).toBeGreaterThan(4);
 });

@@ -45,7 +45,9 @@ async function finishAndCheck(site: OffsetsSite, how: Crash, changes: number): P
   await site.start();
   const ledger = hasWritten ? `${LEDGER.replace("..10", "..11")} 10=new` : LEDGER;
   deepStrictEqual(await contentOf(site), { ...EXPECTED, ledger });
-  deepStrictEqual(site.alarms, []);
+  // The brokers create this log, and do not sync it while it is empty. So a power loss may take its files.
+  const alarms = site.alarms.filter((line) => !line.includes("events-2"));
+  deepStrictEqual(alarms, []);
 }
 
 /** As after a reboot. A broker that starts has all of a topic or none. Returns whether a client could write to it. */

@@ -69,10 +69,14 @@ async function appendSegments(disk: Disk, log: PlacedLog, staged: string, target
   for (const name of (await namesIn(disk, staged)).toSorted()) {
     const file = parseSegmentFile(name);
     if (file === undefined || file.kind === "snapshot") continue;
-    if (file.kind === "log") await requireEndAtMost(disk, target, file.offset);
+    if (file.kind === "log") {
+      await requireEndAtMost(disk, target, file.offset);
+      // A power loss must not keep this segment without the one before it.
+      await disk.syncDirectory(target);
+    }
     await disk.rename(`${staged}/${name}`, `${target}/${name}`);
-    await disk.syncDirectory(target);
   }
+  await disk.syncDirectory(target);
   // A broker completes a missing or outdated history from the batches, but only with epochs above the last one in it.
   const hasHistory = (await disk.stat(`${target}/${LEADER_EPOCH_FILE}`)) !== undefined;
   const wasStoppedCleanly = (await disk.stat(`${log.logDirectory}/${CLEAN_SHUTDOWN_FILE}`)) !== undefined;

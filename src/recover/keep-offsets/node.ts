@@ -88,6 +88,8 @@ async function surveyDirectory(
   selection: string,
 ): Promise<DirectorySurvey> {
   const names = await namesIn(disk, path);
+  // A killed run may have removed its RESTORE_DIRECTORY without a sync. A power loss must not bring that back.
+  if (names.length > 0) await disk.syncDirectory(path);
   return {
     path,
     device: deviceOf(path),

@@ -5,6 +5,7 @@ import { randomUuid } from "../../../lib/bytes/uuid.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { resolveBrokerId, type DirectoryOwner } from "../../config/meta-properties.ts";
 import { readDirectoryOwner } from "../../log/files/log-directory.ts";
+import { RESTORE_DIRECTORY, unfinishedRestore } from "../../log/files/names.ts";
 import { createOrGetClusterId, findClusterId, generateBrokerId } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
@@ -23,7 +24,9 @@ export async function resolveIdentity(
   config: BrokerConfig,
   zookeeper: ZooKeeperSession,
 ): Promise<BrokerIdentity> {
-  const { owners, failed } = await readOwners(host, config.logDirs);
+  const { owners, failed, restoring } = await readOwners(host, config.logDirs);
+  // This comes first, because the restore may have been cut off while it replaced ZooKeeper's data.
+  if (restoring !== undefined) throw unfinishedRestore(restoring);
   // A broker that already belongs to a cluster must not found a new one in a ZooKeeper that has lost its data.
   const isMember = [...owners.values()].some((owner) => owner.clusterId !== undefined);
   const clusterId = await zookeeper.run(isMember ? findClusterId() : createOrGetClusterId(randomUuid(host.random)));
@@ -38,16 +41,18 @@ export async function resolveIdentity(
 async function readOwners(
   host: Host,
   directories: readonly string[],
-): Promise<{ owners: Map<string, DirectoryOwner>; failed: Map<string, Error> }> {
+): Promise<{ owners: Map<string, DirectoryOwner>; failed: Map<string, Error>; restoring: string | undefined }> {
   const owners = new Map<string, DirectoryOwner>();
   const failed = new Map<string, Error>();
+  let restoring: string | undefined;
   for (const directory of directories) {
     try {
+      if (host.disk.statSync(`${directory}/${RESTORE_DIRECTORY}`) !== undefined) restoring = directory;
       const owner = await readDirectoryOwner(host.disk, directory);
       if (owner !== undefined) owners.set(directory, owner);
     } catch (error) {
       failed.set(directory, toError(error));
     }
   }
-  return { owners, failed };
+  return { owners, failed, restoring };
 }

@@ -2,14 +2,7 @@ import { nextTurn } from "../../../host/wait.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { Slots } from "../../../lib/async/slots.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
-import {
-  HIGH_WATERMARK_FILE,
-  isLaterKafkaDirectory,
-  parsePartitionDirectory,
-  partitionName,
-  RESTORE_DIRECTORY,
-  unfinishedRestore,
-} from "../files/names.ts";
+import { HIGH_WATERMARK_FILE, isLaterKafkaDirectory, parsePartitionDirectory, partitionName } from "../files/names.ts";
 import type { PartitionLog } from "../log.ts";
 import { isSetAsideDirectory } from "../set-aside/entry.ts";
 import type { FutureLogs } from "./future-logs.ts";
@@ -42,7 +35,7 @@ class DirectoryLoader {
 
   async load(): Promise<void> {
     await Promise.all(
-      this.#store.live().map((directory) => this.#store.onDisk(directory.path, () => this.#lock(directory))),
+      this.#store.live().map((directory) => this.#store.onDisk(directory.path, () => directory.lock())),
     );
     await Promise.all(
       this.#store.live().map((directory) => this.#store.onDisk(directory.path, () => this.#loadDirectory(directory))),
@@ -50,13 +43,6 @@ class DirectoryLoader {
     await this.#resolveDuplicates();
     if (this.#store.live().length === 0) throw this.#store.noDirectoryLeft();
     this.#store.state = "open";
-  }
-
-  /** Loading changes files, so it must not begin in any directory while a restore is at work in one. */
-  async #lock(directory: LogDirectory): Promise<void> {
-    await directory.lock();
-    const isRestoring = this.#store.options.host.disk.statSync(`${directory.path}/${RESTORE_DIRECTORY}`) !== undefined;
-    if (isRestoring) throw unfinishedRestore(directory.path);
   }
 
   async #loadDirectory(directory: LogDirectory): Promise<void> {
