@@ -1,4 +1,6 @@
+import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { odradek } from "../support/clusters/local-cluster.ts";
 import { createTopic, evenly, produce } from "./cluster-fixtures.ts";
 import { expectAccessible, expectFailoverInTimeline, screenshot, useConsole } from "./harness.ts";
 
@@ -12,6 +14,7 @@ test("a node is killed, its leaders move, and it comes back", async () => {
   const verdict = (text) => page.getByRole("status").getByText(text, { exact: true }).waitFor();
   await verdict("Healthy");
   await page.getByText("No problems found").or(page.locator(".findings")).waitFor();
+  expect(await page.getByRole("region", { name: "Backups" }).count()).toBe(0);
   await node(1).getByRole("img", { name: "Leads 14 of its 42 partitions" }).waitFor();
   expect(await page.locator(".node-member").getByText("Leader", { exact: true }).count()).toBe(1);
 
@@ -50,6 +53,31 @@ test("a node is killed, its leaders move, and it comes back", async () => {
     .getByText(new RegExp(`Broker ${victim} joined the ISR`))
     .first()
     .waitFor();
+});
+
+test("the page shows the age of the backup, and that its remote copy is overdue", async () => {
+  const backUp = (...flags) =>
+    odradek(["backup", join(subject.directory, "backup"), "--dir", subject.directory, ...flags]);
+  const yesterday = { expected_since: new Date(Date.now() - 86_400_000) };
+  const record = JSON.stringify({ version: 1, max_age_ms: 1, local: yesterday, remote: yesterday });
+  expect(await odradek(["zk", "--dir", subject.directory, "create", "/brokers/backup", record])).toMatchObject({
+    code: 0,
+  });
+  expect(await backUp("--max-age", "3h", "--remote", "/dev/null/remote")).toMatchObject({ code: 1 });
+  // A change of the cluster renews the findings at once.
+  await createTopic(subject, "new", evenly(1));
+
+  const page = await subject.open("/");
+  const backups = page.getByRole("region", { name: "Backups" });
+  await backups.getByText("Allowed age: 3 hr").waitFor();
+  expect(await backups.locator(".row").allTextContents()).toEqual([
+    expect.stringMatching(/^Last complete backup(now|.* ago)$/),
+    "Remote copyNone yetOverdue",
+  ]);
+  await page.locator(".findings").getByText("There is no complete remote copy").waitFor();
+  await page.getByText("Healthy", { exact: true }).waitFor();
+  await expectAccessible(page);
+  await screenshot(page, "overview-backups");
 });
 
 test("the page stays usable while every node is down", async () => {

@@ -136,6 +136,22 @@ describe.runIf(program !== undefined)("Prometheus", () => {
     );
   });
 
+  test("has the backup's times from every broker, and a failed upload advances only the local one", async () => {
+    const command = (line: string) => odradek([...line.split(" "), "--dir", place.directory]);
+    const backUp = (remote: string) =>
+      command(`backup ${directory.path}/backup --max-age 1h --remote ${remote} --json`);
+    const uploaded = await backUp(`${directory.path}/remote`);
+    const failed = await backUp("/dev/null/remote");
+    expect([uploaded.code, failed.code]).toEqual([0, 1]);
+    for (const [copy, { stdout }] of Object.entries({ local: failed, remote: uploaded })) {
+      const seconds = JSON.parse(stdout).completeMs / 1000;
+      const series = `odradek_backup_last_complete_timestamp_seconds{copy="${copy}"} == ${seconds}`;
+      await expect.poll(() => query(series), { timeout: 30_000, interval: 200 }).toHaveLength(3);
+    }
+    const acl = (await command("zk getAcl /brokers/backup")).stdout;
+    expect(acl).toMatch(/'world,'anyone\s+: r$/m);
+  });
+
   test("raises no alert for a healthy cluster, and names a node that stops responding", async () => {
     await expect.poll(alerts, { timeout: 30_000, interval: 200 }).toEqual([]);
     const pid = cluster.ready.pids.nodes["3"] ?? Number.NaN;
