@@ -13,6 +13,7 @@ export const RELEASED_PATHS = [
   "README.md",
   "docs",
   "examples",
+  "config/monitoring",
   "container/compose.yaml",
   "container/compose.cluster.yaml",
 ];
