@@ -39,11 +39,12 @@ const CONTAINER_PACKAGES = [
   ...PEERS,
   ...BARE_SERVERS,
   ..."runc iptables libdevmapper1.02.1 dnsmasq-base slirp4netns podman containernetworking-plugins".split(" "),
-  ..."git python3-pip netcat-openbsd curl".split(" "),
+  ..."git python3-pip netcat-openbsd curl rclone".split(" "),
 ];
 const CONTAINER_TOOLS = [
   "compose docker-compose",
   "go go-nocgo",
+  "seaweedfs seaweedfs",
   "kubernetes kubernetes-helm kubernetes-server=1.34 kubernetes-client etcd",
 ];
 const SWEEP = 'node dist/sim/main.js --stop --jobs "$(nproc)"';
@@ -190,7 +191,17 @@ export const SUITES = [
     vitest: { testTimeout: 900_000, hookTimeout: 600_000 },
     minutes: 240,
     root: true,
-    packages: [...PEERS, ...OTHER_CLIENTS, ...BARE_SERVERS, "git", "curl", "systemd-container", "openssh-client"],
+    packages: [
+      ...PEERS,
+      ...OTHER_CLIENTS,
+      ...BARE_SERVERS,
+      "git",
+      "curl",
+      "systemd-container",
+      "openssh-client",
+      "rclone",
+    ],
+    conda: ["seaweedfs seaweedfs"],
     setup: ["find_node24"],
   },
   {

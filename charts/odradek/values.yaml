@@ -83,3 +83,30 @@ monitoring:
   dashboard: false
   # For these three objects, so that your Prometheus selects them.
   labels: {}
+
+# A CronJob that backs the cluster up to a volume of its own.
+backup:
+  enabled: false
+  schedule: "0 * * * *"
+  # The age at which a backup is overdue. Change it with the schedule.
+  maxAge: 3h
+  # How long to keep records after they are gone from the cluster, such as 30d. Empty keeps them for ever.
+  keep: ""
+  storage:
+    size: 50Gi
+    className: ""
+  # Set these three for a copy off the site: a path such as vault:kafka, a Secret with the key rclone.conf,
+  # and a tag of docker.io/rclone/rclone.
+  remote: ""
+  rcloneSecret: ""
+  rcloneImage: ""
+  # Suspends the CronJob, and starts a pod in which you can restore.
+  restorePod: false
+  env: []
+  podAnnotations: {}
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+    limits:
+      memory: 1Gi

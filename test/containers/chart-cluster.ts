@@ -18,7 +18,7 @@ const SLOW_MS = 120_000;
 /** The release `kafka`, not yet installed, under Kubernetes' own controllers. */
 export async function chartCluster(values: Record<string, unknown>) {
   const where = await site(17);
-  const plane = await startControlPlane(where, ["statefulset", "endpointslice", "garbagecollector"]);
+  const plane = await startControlPlane(where, ["statefulset", "endpointslice", "garbagecollector", "cronjob", "job"]);
   const own = await createSecrets(Date.now());
   const identity = await issueIdentity(own, [`*.${DOMAIN}`], Date.now());
   const ca = own.authority.certificate;
@@ -41,6 +41,9 @@ export async function chartCluster(values: Record<string, unknown>) {
   return {
     ...plane,
     kubelet,
+    secrets,
+    /** Where a test can start a server that the pods reach. */
+    outside: { address: where.network.addresses[CLIENTS_SERVER - 1], launcher: where.network.on(CLIENTS_SERVER) },
     pod,
     /** Runs an odradek command in kafka-1. */
     inPod,

@@ -53,8 +53,25 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
     expect((await render({}, "--is-upgrade")).map(({ kind }) => kind)).not.toContain("Pod");
   });
 
+  test("adds backups without changing the brokers, and with pods that no Service or budget selects", async () => {
+    const [without, all] = [await render({}), await render({ backup: { enabled: true, restorePod: true } })];
+    expect(await render({ backup: null })).toEqual(without);
+    expect(all).toEqual(expect.arrayContaining(without));
+    expect(all).toHaveLength(without.length + 3);
+    const of = (kind: string) => all.find((each) => each.kind === kind);
+    expect(of("CronJob").spec).toMatchObject({ concurrencyPolicy: "Forbid", suspend: true });
+    for (const { metadata } of [of("Pod"), of("CronJob").spec.jobTemplate.spec.template])
+      for (const { spec } of without)
+        expect(metadata.labels).not.toMatchObject(spec.selector.matchLabels ?? spec.selector);
+  });
+
   test.each([
     [{ drained: [3] }, "drained lists broker 3, which would run"],
+    [{ backup: { enabled: true, remote: "vault:kafka" } }, "needs backup.rcloneSecret"],
+    [{ backup: { enabled: true, schedule: null } }, "--reset-then-reuse-values"],
+    [{ backup: { remote: ":s3,secret_access_key=abc:kafka" } }, "remote"],
+    [{ backup: { keep: "30" } }, "keep"],
+    [{ backup: { restorePod: true } }, "needs backup.enabled"],
     [{ replica: 3 }, "replica"],
     [{ members: 2 }, "members"],
     [{ replicas: 1 }, "replicas must be at least members"],

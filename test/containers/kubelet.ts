@@ -32,7 +32,7 @@ export class Kubelet {
   readonly down = new Set<string>();
   /** The checkouts that images other than the current one stand for. */
   readonly images = new Map<string, string>();
-  /** How each pod of a hook ended. */
+  /** How each pod of a hook or a job ended. */
   readonly hooks: Finished[] = [];
   readonly #hookServer: number;
   readonly #site: Site & PodSite;
@@ -119,13 +119,23 @@ export class Kubelet {
     return `${bin}:${process.env["PATH"]}`;
   }
 
+  /** Runs the containers of a pod that ends by itself, and returns how the last one ended. */
+  async runToEnd(name: string, spec): Promise<Finished> {
+    const runContainer = (container): Promise<Finished> => {
+      const { env, command } = preparePod(this.#site, name, { ...spec, containers: [container] }, "");
+      const [program = "", ...args] = onServer(this.#site, this.#hookServer, name, command);
+      const timeoutMs = (spec.activeDeadlineSeconds ?? 240) * 1000;
+      return run(program, args, { env: { ...env, PATH: this.#pathOf(spec) }, timeoutMs });
+    };
+    for (const container of spec.initContainers ?? []) {
+      const finished = await runContainer(container);
+      if (finished.code !== 0) return finished;
+    }
+    return runContainer(spec.containers[0]);
+  }
+
   async #runHook(name: string, spec): Promise<void> {
-    const { env, command } = preparePod(this.#site, name, spec, "");
-    const [program = "", ...args] = onServer(this.#site, this.#hookServer, name, command);
-    const finished = await run(program, args, {
-      env: { ...env, PATH: this.#pathOf(spec) },
-      timeoutMs: spec.activeDeadlineSeconds * 1000,
-    });
+    const finished = await this.runToEnd(name, spec);
     this.hooks.push(finished);
     await this.#api("PATCH", "v1", `pods/${name}/status`, {
       status: { phase: finished.code === 0 ? "Succeeded" : "Failed" },

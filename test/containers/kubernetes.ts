@@ -46,9 +46,10 @@ export function preparePod({ directory, secrets }: Omit<PodSite, "network">, nam
   const { containers, volumes } = spec;
   const [container] = containers;
   const paths = container.volumeMounts.map((mount) => {
-    const path = join(directory, name, mount.name);
+    const volume = volumes.find((each) => each.name === mount.name);
+    const path = join(directory, volume?.persistentVolumeClaim?.claimName ?? name, mount.name);
     mkdirSync(path, { recursive: true });
-    const secret = volumes.find((volume) => volume.name === mount.name)?.secret?.secretName;
+    const secret = volume?.secret?.secretName;
     for (const [file, text] of Object.entries(secrets[secret] ?? {})) writeFileSync(join(path, file), text);
     return [mount.mountPath, path];
   });
@@ -56,7 +57,7 @@ export function preparePod({ directory, secrets }: Omit<PodSite, "network">, nam
   const expand = (text: string): string =>
     text.replace(/\$\$|\$\((\w+)\)/g, (all, variable) => (all === "$$" ? "$" : (env[variable] ?? all)));
   const fields = { "metadata.name": name, "status.hostIP": hostIP };
-  for (const { name: variable, value, valueFrom } of container.env) {
+  for (const { name: variable, value = "", valueFrom } of container.env) {
     const { fieldRef, secretKeyRef } = valueFrom ?? {};
     env[variable] =
       fields[fieldRef?.fieldPath] ??

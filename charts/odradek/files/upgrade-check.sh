@@ -1,17 +1,8 @@
 # Uses only commands that the images of all releases have.
-set -eu
 refuse() {
   printf '%s\n' "$@" "Nothing was changed. To upgrade without this check, add --no-hooks."
   exit 1
 }
-if [ -n "${TLS_DIRECTORY:-}" ]; then
-  umask 077
-  printf '%s\n' "$(<"$TLS_DIRECTORY/tls.key")" "$(<"$TLS_DIRECTORY/tls.crt")" >"$RUN_DIRECTORY/node.pem"
-  export ODRADEK_COMMAND_CONFIG=$RUN_DIRECTORY/client.properties
-  printf '%s\n' security.protocol=SASL_SSL sasl.mechanism=PLAIN sasl.username=broker "sasl.password=$BROKER_PASSWORD" \
-    zookeeper.ssl.client.enable=true {,zookeeper.}ssl.keystore.location="$RUN_DIRECTORY/node.pem" \
-    {,zookeeper.}ssl.truststore.location="$TLS_DIRECTORY/ca.crt" >"$ODRADEK_COMMAND_CONFIG"
-fi
 # A replica may be out of sync for a moment.
 until status=$(odradek status --bootstrap "$BOOTSTRAP" 2>&1); do
   ((SECONDS < 15)) || refuse "$status" "The cluster is not healthy, so restarting a pod could make it unavailable."

@@ -78,3 +78,14 @@ KAFKA_{{ . | replace "_" "__" | replace "-" "___" | replace "." "_" | upper }}
 {{ toYaml . }}
 {{- end }}
 {{- end }}
+
+{{/* For files/login.sh. */}}
+{{- define "odradek.loginEnv" -}}
+{{- if .Values.security.tlsSecret }}
+- { name: RUN_DIRECTORY, value: /run/odradek }
+- { name: ODRADEK_COMMAND_CONFIG, value: /run/odradek/client.properties }
+- { name: TLS_DIRECTORY, value: /etc/odradek/tls }
+- name: BROKER_PASSWORD
+  valueFrom: { secretKeyRef: { name: {{ quote .Values.security.passwordSecret }}, key: broker } }
+{{- end }}
+{{- end }}

@@ -44,7 +44,7 @@ members={{ .Values.members }} secure={{ not (empty .Values.security.tlsSecret) }
 {{- untilStep (add1 .Values.replicas | int) (add1 $installed | int) 1 | join "," }}
 {{- end }}
 
-{{/* What the servers' pods and the hook's pod have in common. */}}
+{{/* What all pods have in common. */}}
 {{- define "odradek.pod" -}}
 automountServiceAccountToken: false
 # A Service named kafka would set KAFKA_PORT.

@@ -30,19 +30,14 @@ spec:
       command:
         - bash
         - -c
-        - | {{- .Files.Get "files/upgrade-check.sh" | replace "$" "$$" | nindent 10 }}
+        - | {{- print (.Files.Get "files/login.sh") (.Files.Get "files/upgrade-check.sh") | replace "$" "$$" | nindent 10 }}
       terminationMessagePolicy: FallbackToLogsOnError
       env:
         - { name: BOOTSTRAP, value: {{ join "," $bootstrap | quote }} }
         {{- with include "odradek.removed" . }}
         - { name: REMOVED_BROKERS, value: {{ quote . }} }
         {{- end }}
-        {{- if .Values.security.tlsSecret }}
-        - { name: RUN_DIRECTORY, value: /run/odradek }
-        - { name: TLS_DIRECTORY, value: /etc/odradek/tls }
-        - name: BROKER_PASSWORD
-          valueFrom: { secretKeyRef: { name: {{ quote .Values.security.passwordSecret }}, key: broker } }
-        {{- end }}
+        {{- include "odradek.loginEnv" . | nindent 8 }}
       resources:
         requests: { cpu: 100m, memory: 128Mi }
         limits: { cpu: "1", memory: 512Mi }

@@ -1,0 +1,51 @@
+{{- /* helm upgrade --reuse-values from an earlier chart has no such section. */}}
+{{- $backup := .Values.backup | default dict }}
+{{- if $backup.enabled }}
+{{- include "odradek.checkBackup" . }}
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ .Release.Name }}-backup
+  labels: {{- include "odradek.backupLabels" . | nindent 4 }}
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+spec:
+  accessModes: [ReadWriteOnce]
+  {{- with $backup.storage.className }}
+  storageClassName: {{ quote . }}
+  {{- end }}
+  resources:
+    requests:
+      storage: {{ $backup.storage.size }}
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: {{ .Release.Name }}-backup
+  labels: {{- include "odradek.backupLabels" . | nindent 4 }}
+spec:
+  schedule: {{ quote $backup.schedule }}
+  concurrencyPolicy: Forbid
+  suspend: {{ $backup.restorePod | default false }}
+  jobTemplate:
+    spec:
+      backoffLimit: 2
+      template:
+        metadata:
+          labels: {{- include "odradek.backupLabels" . | nindent 12 }}
+          annotations: {{- toYaml $backup.podAnnotations | nindent 12 }}
+        spec: {{- include "odradek.backupPod" (dict "root" . "script" (.Files.Get "files/backup.sh")) | nindent 10 }}
+{{- if $backup.restorePod }}
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: {{ .Release.Name }}-restore
+  labels: {{- include "odradek.backupLabels" . | nindent 4 }}
+  annotations: {{- toYaml $backup.podAnnotations | nindent 4 }}
+spec: {{- include "odradek.backupPod" (dict "root" . "script" "exec sleep infinity") | nindent 2 }}
+{{- end }}
+{{- else if $backup.restorePod }}
+{{- fail "backup.restorePod needs backup.enabled" }}
+{{- end }}
