@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { eventually, run, ServerProcess, type Finished } from "../support/harness/processes.ts";
 import { succeed } from "./shell.ts";
@@ -44,21 +44,11 @@ export class BareServer {
   #container: ServerProcess | undefined;
 
   constructor(options: BareServerOptions) {
-    const { name, address, disk, authorizedKey } = options;
+    const { name, address } = options;
     this.address = address;
     this.#options = options;
     this.#cgroups = HIERARCHIES.map((hierarchy) => join(hierarchy, name));
-    const hostName = `kafka-${address.split(".").at(-1)}`;
-    for (const folder of ["work", "mount"]) mkdirSync(join(disk, folder), { recursive: true });
-    for (const [path, text] of Object.entries({
-      "etc/hostname": `${hostName}\n`,
-      "etc/hosts": `127.0.0.1 localhost\n${address} ${hostName}\n`,
-      "etc/machine-id": `${randomBytes(16).toString("hex")}\n`,
-      "root/.ssh/authorized_keys": authorizedKey,
-    })) {
-      mkdirSync(dirname(join(disk, "upper", path)), { recursive: true, mode: 0o755 });
-      writeFileSync(join(disk, "upper", path), text, { mode: 0o644 });
-    }
+    this.#formatDisk();
   }
 
   /** Runs a shell script that stops at its first failing command. */
@@ -113,6 +103,13 @@ export class BareServer {
     return shutdownMs;
   }
 
+  /** Powers it off and wipes its disk, so that it boots as a new server. */
+  async erase(): Promise<void> {
+    await this.kill();
+    rmSync(this.#options.disk, { recursive: true });
+    this.#formatDisk();
+  }
+
   async cutOff(): Promise<void> {
     await this.#options.setLink("down");
   }
@@ -124,6 +121,21 @@ export class BareServer {
   async remove(): Promise<void> {
     await this.kill();
     for (const cgroup of this.#cgroups) if (existsSync(cgroup)) removeCgroup(cgroup);
+  }
+
+  #formatDisk(): void {
+    const { address, disk, authorizedKey } = this.#options;
+    const hostName = `kafka-${address.split(".").at(-1)}`;
+    for (const folder of ["work", "mount"]) mkdirSync(join(disk, folder), { recursive: true });
+    for (const [path, text] of Object.entries({
+      "etc/hostname": `${hostName}\n`,
+      "etc/hosts": `127.0.0.1 localhost\n${address} ${hostName}\n`,
+      "etc/machine-id": `${randomBytes(16).toString("hex")}\n`,
+      "root/.ssh/authorized_keys": authorizedKey,
+    })) {
+      mkdirSync(dirname(join(disk, "upper", path)), { recursive: true, mode: 0o755 });
+      writeFileSync(join(disk, "upper", path), text, { mode: 0o644 });
+    }
   }
 
   #ssh(script: string): string[] {

@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect } from "vitest";
 import { parse, stringify } from "yaml";
 import { packageRoot } from "../support/harness/package-root.ts";
@@ -8,6 +8,7 @@ import { run, ServerProcess, temporaryDirectory, type Finished } from "../suppor
 import type { BareServer } from "./bare-server.ts";
 import { GroupConsumer, PARTITIONS, Producer, waitForHealth } from "./clients.ts";
 import { KAFKA_UNIT, SERVER_PROPERTIES, ZOOKEEPER_PROPERTIES, ZOOKEEPER_UNIT } from "./guide-files.ts";
+import { succeed } from "./shell.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
 /** Only a hang should reach this: one command may roll six JVMs several times, all on two slow cores. */
@@ -42,7 +43,9 @@ export class Deployment {
       onTestFailed(async () => {
         hasFailed = true;
         const read = (server: BareServer) =>
-          server.run("journalctl --no-pager -n 40 -u zookeeper -u kafka -u kafka-2 -u odradek-registry");
+          server.run(
+            "journalctl --no-pager -n 40 -u zookeeper -u kafka -u kafka-2 -u odradek-registry; journalctl -n 40 -u odradek-backup",
+          );
         for (const { stdout, stderr } of await Promise.all(deployment.network.servers.map(read)))
           console.error(stdout, stderr);
       });
@@ -63,6 +66,16 @@ export class Deployment {
   odradek(...args: readonly string[]): Promise<Finished> {
     const [program, ...rest] = this.network.admin(process.execPath, this.program, ...args);
     return run(program, rest, { cwd: this.path, env: this.env, timeoutMs: COMMAND_MS_MAX });
+  }
+
+  /** Runs a script on the operator's machine, and returns its output. It throws at the first command that fails. */
+  shell(script: string): Promise<string> {
+    const env = { ...this.env, PATH: `${dirname(this.program)}:${process.env["PATH"]}` };
+    return succeed(this.network.admin("bash", "-eo", "pipefail", "-c", script), {
+      cwd: this.path,
+      env,
+      timeoutMs: COMMAND_MS_MAX,
+    });
   }
 
   start(...args: readonly string[]): ServerProcess {

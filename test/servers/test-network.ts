@@ -8,7 +8,7 @@ import { succeed } from "./shell.ts";
 
 export const ADDRESSES = ["172.31.57.62", "172.31.57.63", "172.31.57.64"] as const;
 export const SPARE_ADDRESSES = ["172.31.57.65", "172.31.57.66"] as const;
-const ADMIN_ADDRESS = "172.31.57.1";
+export const ADMIN_ADDRESS = "172.31.57.1";
 const PROGRAMS = ["ip", "systemd-nspawn", "debootstrap", "ssh", "setpriv"];
 
 /**
