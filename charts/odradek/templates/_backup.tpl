@@ -58,7 +58,7 @@ containers:
     terminationMessagePolicy: FallbackToLogsOnError
     env:
       - { name: BACKUPS, value: /backups }
-      - { name: CLUSTER, value: "--bootstrap={{ join "," $brokers }} --zookeeper={{ join "," $members }}" }
+      - { name: CLUSTER, value: "--bootstrap={{ join "," $brokers }} --zookeeper={{ join "," $members }}/odradek" }
       - { name: MAX_AGE, value: {{ quote $backup.maxAge }} }
       {{- with $backup.keep }}
       - { name: KEEP, value: {{ quote . }} }
