@@ -79,7 +79,7 @@ test(
     await target.whileUp(async () => {
       expect(await target.settings()).toEqual(settings);
       expect(await target.succeed("topics describe orders")).toContain("7654321");
-      const asAlice = "-X sasl.username=alice -X sasl.password=wonderland";
+      const asAlice = "-X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=alice -X sasl.password=wonderland";
       expect(await target.kcat(`${asAlice} -e -f %o=%s, -G readers orders`)).toBe("1=b,3=c,");
       await target.kcat("-P -t orders -X transactional.id=shop", "d\n");
       expect(await target.kcat("-C -t orders -c 4 -f %o=%s,")).toBe("0=a,1=b,3=c,5=d,");

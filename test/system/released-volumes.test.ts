@@ -209,7 +209,7 @@ describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", {
     await cluster.runOnVolume(1, "restore backup --keep-offsets --yes");
     await cluster.start(1);
     expect(await contentOf(cluster, commit)).toEqual(content);
-    expect(await register(cluster, "later")).toMatchObject({ version: 3 });
+    expect(await register(cluster, "later")).toMatchObject({ id: 3 });
   });
 
   test("wrote a backup that is restored", async () => {
