@@ -213,6 +213,13 @@ test.runIf(classPath !== undefined)("Apache 2.7.1 serves and replicates what --k
   await expect(broker.start()).rejects.toThrow(RESTORE_DIRECTORY);
   rmdirSync(join(broker.logDir, RESTORE_DIRECTORY));
   await Promise.all(planned.brokers.map((one) => one.start()));
+  // Apache's brokers listen before the controller has told them of the topics.
+  const leadersKnownTo = async (one: { bootstrap: string }) =>
+    (await kcat({ ...target, bootstrap: one.bootstrap }, ["-L"])).match(/leader 1,/g)?.length;
+  for (const one of planned.brokers)
+    await expect
+      .poll(() => leadersKnownTo(one), { timeout: 30_000 })
+      .toBe([...TOPICS, "own", "__consumer_offsets"].length);
   expect([await contentOf(target, "%o"), await bounds(target)]).toEqual(expected);
   expect(await succeed(target, "groups list")).toContain("locals");
   expect(broker.output).not.toMatch(/corrupt|invalid messages/i);
