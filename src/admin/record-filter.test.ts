@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { matchesFilters, parseFilters } from "./record-filter.ts";
+import { applyFilters, parseFilters } from "./record-filter.ts";
 
 const RECORD = {
   key: Buffer.from("007"),
@@ -37,20 +37,44 @@ describe("record filters", () => {
     ["header.trace.id=", "header.trace.id=null"],
     ["header.other=null", "header.other="],
   ])("matches %s, but not %s", (yes, no) => {
-    expect(matchesFilters(parseFilters([yes]), RECORD)).toBe(true);
-    expect(matchesFilters(parseFilters([no]), RECORD)).toBe(false);
-    expect(matchesFilters(parseFilters([yes, no]), RECORD)).toBe(false);
+    expect(applyFilters(parseFilters([yes]), RECORD)).toBe(true);
+    expect(applyFilters(parseFilters([no]), RECORD)).toBe(false);
+    expect(applyFilters(parseFilters([yes, no]), RECORD)).toBe(false);
   });
 
   it("finds no fields in a value that is not JSON", () => {
-    for (const value of [null, Buffer.from('{"a":1'), Buffer.of(0xff), Buffer.from("[".repeat(100_000))])
-      expect(matchesFilters(parseFilters(["value.a=null"]), { ...RECORD, value })).toBe(true);
+    for (const value of [null, Buffer.from("[INFO] started"), Buffer.of(0xff), Buffer.from("[".repeat(100_000))])
+      expect(applyFilters(parseFilters(["value.a=null"]), { ...RECORD, value })).toBe(true);
+  });
+
+  it("reads a repeated key, a byte order mark and deep nesting", () => {
+    for (const text of ['{"a":2,"a":1}', '\ufeff{"a":1}', `{"a":1,"b":${"[".repeat(300)}${"]".repeat(300)}}`])
+      expect(applyFilters(parseFilters(["value.a=1"]), { ...RECORD, value: Buffer.from(text) })).toBe(true);
+  });
+
+  it("reports JSON that it cannot read, unless another filter rules the record out", () => {
+    for (const text of ['{"a":1', '{"a":1,"n":NaN}', `{"a":${"[".repeat(100_000)}`]) {
+      const record = { ...RECORD, value: Buffer.from(text) };
+      expect(applyFilters(parseFilters(["value.a!=1", "key=007"]), record)).toHaveProperty("problem");
+      expect(applyFilters(parseFilters(["value.a!=1", "key=other"]), record)).toBe(false);
+    }
+  });
+
+  it.each([
+    ["--registry", undefined],
+    ["refused", { get: () => ({ schemaId: 1, problem: "refused" }) }],
+  ])("reports undecoded data (%s), unless its bytes settle the filter", (cause, decoder) => {
+    const record = { ...RECORD, value: Buffer.from("\0\0\0\0\u0001text") };
+    const apply = (filter: string) => applyFilters(parseFilters([filter]), record, decoder);
+    for (const filter of ["value.a=1", "value.a!=1", "value.a=null", "value~failed", "value!~failed", "value=text"])
+      expect(apply(filter)).toEqual({ problem: expect.stringContaining(cause) });
+    expect(["value~text", "value!~text", "value=null"].map(apply)).toEqual([true, false, false]);
   });
 
   it("looks at the decoded key and value", () => {
     const get = (bytes: Buffer | null) =>
       ({ schemaId: 1, schemaType: "AVRO", json: bytes === RECORD.key ? '"ann"' : '{"n":2}' }) as const;
-    expect(matchesFilters(parseFilters(["key=ann", "value.n=2", "value!~price"]), RECORD, { get })).toBe(true);
+    expect(applyFilters(parseFilters(["key=ann", "value.n=2", "value!~price"]), RECORD, { get })).toBe(true);
   });
 
   it.each([
@@ -62,6 +86,8 @@ describe("record filters", () => {
     ["value.a>soon", "expected a number after >"],
     ["value.a=>1", "unexpected > after ="],
     ["value.a='x'", "double quotes"],
+    ["value.a=1 && value.b=2", "a filter of its own"],
+    ["value.a>1 OR key = b", "a filter of its own"],
     ['key="a', "not a valid JSON string"],
   ])("refuses %s", (text, message) => expect(() => parseFilters([text])).toThrow(message));
 

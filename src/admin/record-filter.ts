@@ -1,8 +1,9 @@
+import { parse } from "lossless-json";
 import type { ConsumedRecord } from "../kafka/client/fetched-batches.ts";
-import { ignoreOperational, UsageError } from "../lib/error.ts";
+import { toError, UsageError } from "../lib/error.ts";
 import { compareDecimals, parseDecimal, type Decimal } from "../schemas/decimal.ts";
 import { digitsOf, isObject, own, parseJson, printJson, type Json } from "../schemas/exact-json.ts";
-import type { RecordDecoder } from "../schemas/record-decoder.ts";
+import { namesSchema, type RecordDecoder } from "../schemas/record-decoder.ts";
 
 /** Conditions on records, such as `value.items[0].price>=10`. The manual has the rules: reference/cli.md#filters. */
 
@@ -13,9 +14,12 @@ const FILTER_LENGTH_MAX = 1000;
 const OPERATORS = ["==", "!=", "!~", "<=", ">=", "=", "~", "<", ">"] as const;
 type Operator = (typeof OPERATORS)[number];
 
-type Target =
-  | { readonly part: "key" | "value"; readonly path: readonly (string | number)[] }
-  | { readonly part: "header"; readonly name: string };
+interface DataTarget {
+  readonly part: "key" | "value";
+  readonly path: readonly (string | number)[];
+}
+
+type Target = DataTarget | { readonly part: "header"; readonly name: string };
 
 export interface RecordFilter {
   readonly target: Target;
@@ -32,6 +36,8 @@ type Fail = (problem: string) => UsageError;
 const PART = /^(?:key|value|header)(?![\w-])/;
 /** `.name`, `."any name"` or `[index]`. */
 const STEP = /^(?:\.([^\s."[\]=!~<>]+)|\.("(?:[^"\\]|\\.)*")|\[(\d{1,9})\])/;
+/** As in `1 && value.b=2`, which other tools accept. */
+const SECOND_CONDITION = /^[^"]*(?:&&|\|\||\sand\s|\sor\s)\s*(?:key|value|header)\b\S*\s*[=!~<>]/i;
 
 /** Throws ERR_USAGE, with a message that names the filter. */
 export function parseFilters(texts: readonly string[]): RecordFilter[] {
@@ -52,6 +58,10 @@ function parseFilter(source: string): RecordFilter {
   const operand = rest.slice(operator.length).trim();
   if (/^[=~<>']/.test(operand))
     throw fail(`unexpected ${operand[0]} after ${operator}; if it is part of the text, put the text in double quotes`);
+  if (SECOND_CONDITION.test(operand))
+    throw fail(
+      "give each condition as a filter of its own, and all must match; if this is one text, put it in double quotes",
+    );
   const text = operand.startsWith('"') ? unquote(operand, fail) : operand;
   const number = parseDecimal(text);
   const needsNumber = /[<>]/.test(operator);
@@ -83,43 +93,80 @@ function unquote(quoted: string, fail: Fail): string {
 /** What a filter looks at: plain bytes, or a piece of JSON. It is null if it is missing. */
 type Found = Buffer | Json;
 
-/** Whether the record meets all the filters. With a decoder, the record must have been through its `decode`. */
-export function matchesFilters(
-  filters: readonly RecordFilter[],
-  record: Pick<ConsumedRecord, "key" | "value" | "headers">,
-  decoder?: Pick<RecordDecoder, "get">,
-): boolean {
-  const documents: { key?: Json; value?: Json } = {};
-  const find = (target: Target): Found[] => {
-    if (target.part === "header") {
-      const values = record.headers.filter(({ key }) => key === target.name).map(({ value }) => value);
-      return values.length > 0 ? values : [null];
-    }
-    const { part, path } = target;
-    const bytes = record[part];
-    if (bytes === null) return [null];
-    const decoded = decoder?.get(bytes);
-    const json = decoded !== undefined && "json" in decoded ? decoded.json : undefined;
-    if (json === undefined && path.length === 0) return [bytes];
-    if (!(part in documents)) documents[part] = documentOf(json ?? containerText(bytes));
-    return [path.reduce(child, documents[part] ?? null)];
-  };
-  return filters.every((filter) => holds(filter, find(filter.target)));
-}
+/** Whether a record matches, or why that cannot be told. A caller must report the problem. */
+type Verdict = boolean | { readonly problem: string };
 
-/** Only objects and arrays have fields. Other data is not parsed, because a parser that fails is slow. */
-function containerText(bytes: Buffer): string {
-  const text = bytes.toString();
-  return /^\s*[[{]/.test(text) ? text : "null";
-}
+type FilteredRecord = Pick<ConsumedRecord, "key" | "value" | "headers">;
+type Decoder = Pick<RecordDecoder, "get"> | undefined;
 
-/** Text that is not JSON has no fields. */
-function documentOf(text: string): Json {
-  try {
-    return parseJson(text, (_place, problem) => new UsageError(problem));
-  } catch (error) {
-    return ignoreOperational(error) ?? null;
+/** One filter that does not match settles the verdict. With a decoder, the record must have been through its `decode`. */
+export function applyFilters(filters: readonly RecordFilter[], record: FilteredRecord, decoder?: Decoder): Verdict {
+  const judge = new RecordJudge(record, decoder);
+  let verdict: Verdict = true;
+  for (const filter of filters) {
+    const next = judge.apply(filter);
+    if (next === false) return false;
+    if (verdict === true) verdict = next;
   }
+  return verdict;
+}
+
+/** Applies filters to one record, and parses its key and value only once. */
+class RecordJudge {
+  readonly #record: FilteredRecord;
+  readonly #decoder: Decoder;
+  readonly #documents: { key?: Json; value?: Json } = {};
+
+  constructor(record: FilteredRecord, decoder: Decoder) {
+    this.#record = record;
+    this.#decoder = decoder;
+  }
+
+  apply(filter: RecordFilter): Verdict {
+    const { target } = filter;
+    if (target.part !== "header") return this.#applyToData(filter, target);
+    const values = this.#record.headers.filter(({ key }) => key === target.name).map(({ value }) => value);
+    return holds(filter, values.length > 0 ? values : [null]);
+  }
+
+  #applyToData(filter: RecordFilter, target: DataTarget): Verdict {
+    const { part, path } = target;
+    const bytes = this.#record[part];
+    if (bytes === null) return holds(filter, [null]);
+    const decoded = this.#decoder?.get(bytes);
+    if (decoded !== undefined && "json" in decoded) return this.#applyToJson(filter, target, decoded.json);
+
+    const isWhole = path.length === 0;
+    if (namesSchema(this.#record, part)) {
+      if (isWhole && isSettledByBytes(filter, bytes)) return holds(filter, [bytes]);
+      return { problem: decoded?.problem ?? `the ${part} seems to have a schema. Name the registry with --registry` };
+    }
+    if (isWhole) return holds(filter, [bytes]);
+    // This also removes a byte order mark.
+    const text = bytes.toString().trimStart();
+    return mayHaveField(text, target) ? this.#applyToJson(filter, target, text) : holds(filter, [null]);
+  }
+
+  #applyToJson(filter: RecordFilter, { part, path }: DataTarget, text: string): Verdict {
+    try {
+      // As in JSON.parse, the last of a repeated key counts.
+      this.#documents[part] ??= parse(text, null, { onDuplicateKey: ({ newValue }) => newValue }) as Json;
+      return holds(filter, [path.reduce(child, this.#documents[part])]);
+    } catch (error) {
+      if (error instanceof RangeError) return { problem: `the ${part} is nested too deeply` };
+      return { problem: `the ${part} looks like JSON, but cannot be read: ${toError(error).message.slice(0, 200)}` };
+    }
+  }
+}
+
+/** Data that is not decoded still shows that it is no tombstone, and that it contains a text. */
+function isSettledByBytes(filter: RecordFilter, bytes: Buffer): boolean {
+  return filter.operator.endsWith("~") ? contains(bytes, filter) : filter.isNull;
+}
+
+/** Only a filter with an index takes a text such as `[INFO] started` for JSON. */
+function mayHaveField(text: string, { path }: DataTarget): boolean {
+  return text.startsWith("[") ? Number.isInteger(Number(path[0])) : text.startsWith("{");
 }
 
 function child(parent: Json, step: string | number): Json {

@@ -1,4 +1,5 @@
 import { fetchOnce, type FetchResult } from "../kafka/client/fetch-once.ts";
+import { recordsRemovedError } from "../kafka/client/fetch-request.ts";
 import type { ConsumedRecord } from "../kafka/client/fetched-batches.ts";
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
 import { must } from "../lib/assert.ts";
@@ -98,6 +99,8 @@ export async function* mergedRecords(
   for (let left = options.recordsMax; left > 0;) {
     if (!lanes.some((lane) => lane.hungry)) return;
     await feedWithRetries(client, lanes, options);
+    const removed = lanes.find((lane) => lane.isOutOfRange);
+    if (removed !== undefined) throw recordsRemovedError(`${removed.topic}-${removed.partition}`);
     const records: ConsumedRecord[] = [];
     merge(lanes, records, left, false);
     left -= records.length;
@@ -113,7 +116,7 @@ async function feedWithRetries(client: KafkaClient, lanes: readonly Lane[], opti
     const hungry = lanes.filter((lane) => lane.hungry);
     await feed(client, hungry, options);
     const failed = hungry.find(({ problem }) => problem !== undefined);
-    if (failed === undefined) return;
+    if (failed === undefined || failed.isOutOfRange) return;
     const { topic, partition, problem } = failed;
     const code = problem === "TOPIC_AUTHORIZATION_FAILED" ? relayed(problem) : "BROKER_NOT_AVAILABLE";
     throw new OperationalError(code, `cannot read ${topic}-${partition}: ${problem}`);
@@ -187,6 +190,10 @@ class Lane {
     return this.#matches.length > 0;
   }
 
+  get isOutOfRange(): boolean {
+    return this.problem === "OFFSET_OUT_OF_RANGE";
+  }
+
   get hungry(): boolean {
     return !this.hasRecord && this.#from < this.#to && this.problem === undefined;
   }
@@ -214,11 +221,11 @@ class Lane {
       : { partition, from: next, to: this.#to };
   }
 
-  receive({ records, next, problem, exhausted }: FetchResult): void {
+  receive({ records, next, problem, exhausted, bytes, isCut }: FetchResult): void {
     const { backward, matches } = this.#options;
     const offset = this.fetchOffset;
     const reached = exhausted ? this.#to : next;
-    this.bytesMax = Math.min(PARTITION_BYTES_MAX, 4 * this.bytesMax);
+    this.bytesMax = Math.min(PARTITION_BYTES_MAX, isCut ? Math.max(FIRST_BYTES_MIN, 2 * bytes) : 4 * this.bytesMax);
     if (reached === offset) {
       this.problem = problem;
       return;
@@ -232,9 +239,10 @@ class Lane {
       if (exhausted) this.#window *= 2;
     }
     const read = records.filter((record) => record.offset < this.#to);
-    if (!backward) read.reverse();
-    if (read[0] !== undefined) this.#frontier = this.#rankOf(read[0]);
-    this.#matches = read.filter(matches);
+    if (backward) read.reverse();
+    const last = read.at(-1);
+    if (last !== undefined) this.#frontier = this.#rankOf(last);
+    this.#matches = read.filter(matches).toReversed();
     if (backward) this.#to = offset;
     else this.#from = Math.min(reached, this.#to);
     this.advanced = true;

@@ -74,7 +74,7 @@ export class RecordDecoder {
       for (const part of ["key", "value"] as const) {
         const bytes = record[part];
         if (bytes === null || this.#results.has(bytes)) continue;
-        const named = schemaNamed(bytes, record.headers?.findLast(({ key }) => key === `__${part}_schema_id`)?.value);
+        const named = schemaNamed(bytes, schemaHeader(record, part));
         if (named === undefined) continue;
         const { id, payload } = named;
         const subject = record.topic === undefined ? undefined : `${record.topic}-${part}`;
@@ -136,6 +136,16 @@ export class RecordDecoder {
       return error.message;
     }
   }
+}
+
+/** Whether a decoder would look up a schema for this key or value. */
+export function namesSchema(record: DecodableRecord, part: "key" | "value"): boolean {
+  const bytes = record[part];
+  return bytes !== null && schemaNamed(bytes, schemaHeader(record, part)) !== undefined;
+}
+
+function schemaHeader({ headers }: DecodableRecord, part: "key" | "value"): Buffer | null | undefined {
+  return headers?.findLast(({ key }) => key === `__${part}_schema_id`)?.value;
 }
 
 /** A header comes first, since data without a prefix may start with a zero. */

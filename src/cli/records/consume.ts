@@ -2,6 +2,7 @@ import { partitionName } from "../../admin/partitions.ts";
 import type { TopicRange } from "../../admin/record-scan.ts";
 import { within } from "../../host/wait.ts";
 import { Consumer, type ConsumerOptions } from "../../kafka/client/consumer.ts";
+import { recordsRemovedError } from "../../kafka/client/fetch-request.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import type { ClientSecurity } from "../../kafka/client/security.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
@@ -144,7 +145,7 @@ class ConsumeRun {
 
   async #poll(bounds: Pick<ConsumerOptions, "starts" | "ends">): Promise<ConsumeEnd> {
     const { idleMs } = this.#request;
-    const { interrupt, err } = this.#io;
+    const { interrupt } = this.#io;
     const consumer = this.#startConsumer(bounds);
     let waitMs = idleMs;
     while (!consumer.isAtEnd) {
@@ -159,14 +160,23 @@ class ConsumeRun {
         const isQuiet =
           this.#idleCheck === undefined || (await unlessAborted(this.#idleCheck.isQuiet(consumer), interrupt));
         if (isQuiet === undefined) return "interrupt";
-        if (isQuiet) {
-          err(`no records received for ${idleMs} ms`);
-          return "idle";
-        }
+        if (isQuiet) return this.#endQuietly(consumer);
         waitMs = RECHECK_MS;
       }
     }
     return "end";
+  }
+
+  /** There is nothing more to read. That is a failure if the partitions had more when the command began. */
+  #endQuietly(consumer: Consumer): ConsumeEnd {
+    const { selection, idleMs } = this.#request;
+    if (consumer.isAtEnd) return "end";
+    if (selection?.stopsAtEnd === true) {
+      const unfinished = consumer.assignment.find((partition) => !consumer.hasReached(partition));
+      throw recordsRemovedError(unfinished === undefined ? selection.topics.join(", ") : partitionName(unfinished));
+    }
+    this.#io.err(`no records received for ${idleMs} ms`);
+    return "idle";
   }
 
   #startConsumer(bounds: Pick<ConsumerOptions, "starts" | "ends">): Consumer {

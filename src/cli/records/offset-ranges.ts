@@ -6,6 +6,7 @@ import { partitionOffsets, type OffsetOptions, type OffsetSpec } from "../../kaf
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
+import { OperationalError } from "../../lib/error.ts";
 
 /** The records that `odradek consume` is asked for. Times are milliseconds since the epoch. */
 export interface Selection {
@@ -13,7 +14,8 @@ export interface Selection {
   readonly partition: number | undefined;
   readonly offset: number | undefined;
   readonly since: number | undefined;
-  readonly until: number | undefined;
+  /** Each partition ends before its first record of this time or later. */
+  readonly stopTime: number | undefined;
   readonly last: number | undefined;
   readonly stopsAtEnd: boolean;
 }
@@ -47,14 +49,19 @@ export async function selectedRanges(
   selection: Selection,
   options: OffsetOptions,
 ): Promise<TopicRange[]> {
-  const { offset = 0, since, until } = selection;
+  const { offset = 0, since, stopTime } = selection;
   const partitions = await selectedPartitions(client, selection);
   // The ends come first, so that a record that arrives between two lookups is after them, and is not skipped.
   const ends = await offsetsAt(client, partitions, "latest", options);
   const starts = await offsetsAt(client, partitions, since ?? "earliest", options);
-  const stops = until === undefined ? ends : await offsetsAt(client, partitions, until, options);
+  const stops = stopTime === undefined ? ends : await offsetsAt(client, partitions, stopTime, options);
   return partitions.map(({ topic, partition }, index) => {
     const end = must(ends[index], "end offset");
+    if (offset > end)
+      throw new OperationalError(
+        "OFFSET_OUT_OF_RANGE",
+        `offset ${offset} is out of range: ${topic}-${partition} ends at ${end}`,
+      );
     const orEnd = (found = -1): number => (found < 0 ? end : found);
     const from = Math.max(offset, orEnd(starts[index]));
     return { topic, partition, from: Math.min(from, end), to: Math.min(orEnd(stops[index]), end) };

@@ -4,6 +4,8 @@ import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { sleep } from "../../host/wait.ts";
 import { ClusterAdmin } from "../../kafka/client/cluster-admin.ts";
+import { Consumer } from "../../kafka/client/consumer.ts";
+import { fetchOnce } from "../../kafka/client/fetch-once.ts";
 import { fetchOffsets } from "../../kafka/client/group-offsets.ts";
 import { OutputError } from "../io/output.ts";
 import { consoleConsumer } from "../kafka/console-consumer.ts";
@@ -191,7 +193,61 @@ test("a filter fails on a record that it cannot decode, and a group stops there"
   expect(await odradek(search)).toMatchObject({ ...failure("offset 1 of t-0.*--registry"), stdout: '{"a":1}\n' });
   expect(await odradek(`${search} -g g`)).toMatchObject({ ...failure("offset 1 of t-0"), stdout: "" });
   expect(await committed("g")).toEqual([1]);
-  expect(await lines(`${search} --raw`)).toEqual(['{"a":1}']);
+  expect(await odradek(`${search} --raw`)).toMatchObject(failure("offset 1 of t-0"));
+  expect(await odradek("consume t -e -g h --filter value~failed")).toMatchObject(failure("offset 1 of t-0"));
+  expect(await committed("h")).toEqual([1]);
+  await lines("produce t", { input: '{"a":NaN}\n{"a":\n{"a":1}' });
+  for (const mode of ["-e", "--last 9"])
+    expect(await odradek(`consume t ${mode} --filter value.a=1`)).toMatchObject(failure("3 records were not searched"));
+});
+
+test("a range of times has all its records, even if their timestamps are not in order", async () => {
+  const { put, lines } = await setUp();
+  await put("t -p 0", [...timed(5, 10), ...timed(0, 5)]);
+  const range = `consume t --since ${second(3)} --until ${second(7)}`;
+  expect(await lines(range)).toEqual(["5", "6", "3", "4"]);
+  expect(sorted(await lines(`${range} --last 9`))).toEqual(numbers(3, 7));
+});
+
+test.each(["--to-end", "--last 500"])("%s fails if its records are removed meanwhile", async (mode) => {
+  const { lines, odradek, brokers, host } = await setUp();
+  await lines("produce t -p 0", { input: `${"x".repeat(8000)}\n`.repeat(500) });
+  expect(await odradek("consume t -p 0 -o 501 -e")).toMatchObject(failure("t-0 ends at 500"));
+  const admin = new ClusterAdmin(brokers.client());
+  let writes = 0;
+  const beforeWrite = async () => {
+    if (writes++ > 0) return;
+    await admin.deleteTopics(["t"]);
+    await sleep(host.timers, 2000);
+    await admin.createTopic({ name: "t", partitions: 2, replicationFactor: 1, configs: new Map() });
+  };
+  expect(await odradek(`consume t ${mode}`, { beforeWrite })).toMatchObject(failure("t-0: records were removed"));
+});
+
+test("a compressed topic is unpacked a part at a time", async () => {
+  const { lines, brokers, world } = await setUp();
+  const input = numbers(0, 40)
+    .map((n) => `${n}:${"x".repeat(1 << 18)}`)
+    .join("\n");
+  await lines("produce t -p 0 -z gzip --sync --key-separator :", { input });
+  for (const mode of ["-e", "--last 40"]) expect(await lines(`consume t ${mode} --print key`)).toEqual(numbers(0, 40));
+
+  const client = brokers.client();
+  const bytesMax = 1 << 20;
+  const consumer = new Consumer(client, {
+    source: { kind: "topics", topics: ["t"] },
+    reset: "earliest",
+    readCommitted: false,
+    fetchBytesMin: 1,
+    fetchBytesMax: bytesMax,
+    fetchWaitMs: 10,
+    partitionBytesMax: bytesMax,
+    metadataMaxAgeMs: 60_000,
+  });
+  expect(await world.settle(consumer.poll(1000))).toHaveLength(4);
+  const wanted = [{ topic: "t", partition: 0, offset: 0, bytesMax }];
+  const [result] = await world.settle(fetchOnce(client, wanted, { readCommitted: false, responseBytesMax: bytesMax }));
+  expect(result.records).toHaveLength(16);
 });
 
 test.each([

@@ -1,4 +1,4 @@
-import { matchesFilters, type RecordFilter } from "../../admin/record-filter.ts";
+import { applyFilters, type RecordFilter } from "../../admin/record-filter.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
 import type { RecordDecoder } from "../../schemas/record-decoder.ts";
 
@@ -19,25 +19,24 @@ export interface RecordCriteria {
 interface RecordMatcher {
   readonly prepare: (records: readonly ConsumedRecord[]) => Promise<void>;
   readonly matches: (record: ConsumedRecord) => boolean;
-  /** Why a key or value that `where` looks at could not be decoded. The filters cannot see its fields. */
+  /** Why `where` could not be applied to a record, which was left out. */
   readonly undecoded: () => string | undefined;
 }
 
 export function matcherOf({ filter = { text: "", field: "any" }, where = [], decoder }: RecordCriteria): RecordMatcher {
-  const filteredParts = where.flatMap(({ target }) => (target.part === "header" ? [] : target.part));
+  const filtersData = where.some(({ target }) => target.part !== "header");
   const searchesData = filter.text !== "" && filter.field !== "header";
   const hasText = textMatcher(filter, decoder);
   let undecoded: string | undefined;
   return {
     async prepare(records) {
-      if (searchesData || filteredParts.length > 0) await decoder?.decode(records);
+      if (searchesData || filtersData) await decoder?.decode(records);
     },
     matches(record) {
-      for (const part of filteredParts) {
-        const decoded = decoder?.get(record[part]);
-        if (decoded !== undefined && "problem" in decoded) undecoded = decoded.problem;
-      }
-      return hasText(record) && matchesFilters(where, record, decoder);
+      const verdict = applyFilters(where, record, decoder);
+      if (typeof verdict === "boolean") return verdict && hasText(record);
+      undecoded ??= verdict.problem;
+      return false;
     },
     undecoded: () => undecoded,
   };

@@ -83,12 +83,14 @@ export async function browseRecords(admin: Admin, query: RecordQuery): Promise<R
   };
 }
 
-/** Yields pages until `limit` records or the end. Throws if a partition cannot be read, so that none is left out. */
+/** Yields pages until `limit` records or the end. Throws rather than leave out a partition, or a record that might match. */
 export async function* allRecords(admin: Admin, query: RecordQuery): AsyncGenerator<readonly ConsumedRecord[]> {
   let { limit, rest } = query;
   while (limit > 0 && rest?.length !== 0) {
     const page = await browseRecords(admin, { ...query, limit: Math.min(limit, 5000), rest });
     throwIfUnreadable(query.topic, page.problems);
+    if (page.undecoded !== undefined)
+      throw new OperationalError("ERR_FORMAT", `the filters cannot be applied to some records: ${page.undecoded}`);
     limit -= page.records.length;
     rest = page.rest;
     yield page.records;

@@ -8,8 +8,14 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import { fetch } from "../protocol/messages/fetch.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { Assignor } from "./assignors.ts";
-import { buildFetch, FETCH_VERSIONS, readFetch, type FetchedPartition } from "./fetch-request.ts";
-import { readFetched, type ConsumedRecord } from "./fetched-batches.ts";
+import { buildFetch, FETCH_VERSIONS, readFetch, recordsRemovedError, type FetchedPartition } from "./fetch-request.ts";
+import {
+  readFetched,
+  type ConsumedRecord,
+  type FetchedBytes,
+  type FetchedPart,
+  type FetchedRecords,
+} from "./fetched-batches.ts";
 import { GroupMember, type Assignment } from "./group-member.ts";
 import type { GroupMetadata } from "./group-offsets.ts";
 import { brokerError, isLeaderMoving, type KafkaClient } from "./kafka-client.ts";
@@ -63,12 +69,15 @@ export interface ConsumerOptions {
   readonly createTopics?: boolean;
   /** Start offsets by `topic-partition`. A group ignores them. */
   readonly starts?: ReadonlyMap<string, number>;
-  /** The offsets before which to stop, by `topic-partition`. Other partitions return no records. */
+  /**
+   * The offsets before which to stop, by `topic-partition`. Other partitions return no records. If records are removed
+   * ahead of the consumer, `poll` rejects.
+   */
   readonly ends?: ReadonlyMap<string, number>;
   /** Also commits the position of each partition whose records are all `consumed`, even if it had none, as Java does. */
   readonly commitsPositions?: boolean;
   /** Decodes one partition's fetched bytes. Defaults to `readFetched`. */
-  readonly read?: typeof readFetched;
+  readonly read?: (fetched: FetchedBytes, budgetBytes: number) => FetchedRecords & Partial<FetchedPart>;
   /** Called for errors that are retried. */
   readonly onRetriableError?: (error: Error) => void;
 }
@@ -85,8 +94,9 @@ interface PartitionState extends TopicPartition {
   leaderStale: boolean;
   failingSinceMs: number | undefined;
   fetching: boolean;
-  buffered: readonly ConsumedRecord[];
-  /** The leader has sent all its records below this offset; -1 before the first fetch. */
+  /** The bytes from `position` on. Only `poll` decodes them, because they can be far larger once decompressed. */
+  buffered: FetchedBytes | undefined;
+  /** All records below this offset have been decoded; -1 before the first fetch. */
   fetchedTo: number;
   /** The offset of the last record that `poll` returned, until it is consumed. */
   unconsumed: number | undefined;
@@ -102,6 +112,8 @@ interface Consumed extends TopicPartition {
 const RETRY_MS = 100;
 /** How often a waiting poll checks for time-based work. */
 const CHECK_INTERVAL_MS = 1000;
+/** A poll decompresses this much, and the rest of its last batch. */
+const POLL_BUDGET_BYTES = 1 << 20;
 const CHANNEL = "fetch";
 const REQUEST_TIMEOUT_MS = 30_000;
 
@@ -189,7 +201,8 @@ export class Consumer {
   /** Whether `poll` has returned all of the partition's records before this offset, by default the one in `ends`. */
   hasReached(at: TopicPartition, offset: number = this.#endOf(at)): boolean {
     const state = this.#partitions.get(`${at.topic}-${at.partition}`);
-    return state?.buffered.length === 0 && state.fetchedTo >= offset;
+    if (state === undefined) return false;
+    return state.buffered === undefined && state.fetchedTo >= offset;
   }
 
   #endOf({ topic, partition }: TopicPartition): number {
@@ -217,8 +230,7 @@ export class Consumer {
 
   /** The next offset to be returned; undefined if it is not yet known or the partition is not assigned. */
   position({ topic, partition }: TopicPartition): Long | undefined {
-    const state = this.#partitions.get(`${topic}-${partition}`);
-    return state?.buffered[0]?.offset ?? state?.position;
+    return this.#partitions.get(`${topic}-${partition}`)?.position;
   }
 
   /**
@@ -235,11 +247,9 @@ export class Consumer {
         if (this.#closed) throw new OperationalError("ERR_CLOSED", "the consumer is closed");
         this.#advance();
         const records = this.#take();
-        if (records.length > 0) {
-          // Prefetch while the caller processes these records.
-          this.#advance();
-          return records;
-        }
+        // Prefetch while the caller processes these records.
+        this.#advance();
+        if (records.length > 0) return records;
         const leftMs = untilMs - clock.monotonicMs();
         if (leftMs <= 0 || this.isAtEnd) return [];
         await this.#sleeper.sleep(Math.min(leftMs, CHECK_INTERVAL_MS));
@@ -267,7 +277,7 @@ export class Consumer {
     const { topic, partition, position, leaderEpoch } = state;
     const name = `${topic}-${partition}`;
     const isRevoked = this.#partitions.get(name) !== state;
-    const hasRecordsLeft = state.buffered.length > 0 || state.unconsumed !== undefined;
+    const hasRecordsLeft = state.unconsumed !== undefined;
     if (isRevoked || hasRecordsLeft) return;
     if (position === undefined || position === state.marked) return;
     state.marked = position;
@@ -460,7 +470,7 @@ export class Consumer {
       leaderStale: false,
       failingSinceMs: undefined,
       fetching: false,
-      buffered: [],
+      buffered: undefined,
       fetchedTo: -1,
       unconsumed: undefined,
       marked: undefined,
@@ -554,7 +564,7 @@ export class Consumer {
     for (const state of this.#partitions.values()) {
       if (state.fetchedTo >= this.#endOf(state)) continue;
       const leader = this.#client.partition(state)?.leader ?? -1;
-      if (state.buffered.length > 0) full.add(leader);
+      if (state.buffered !== undefined) full.add(leader);
       else if (state.position !== undefined && !state.fetching && !state.leaderStale) {
         const states = perLeader.get(leader) ?? [];
         perLeader.set(leader, states);
@@ -622,6 +632,8 @@ export class Consumer {
     const name = `${state.topic}-${state.partition}`;
     const { errorCode: code, divergingEpoch } = result;
     if (code === ErrorCode.OFFSET_OUT_OF_RANGE) {
+      const isInsideRange = this.#options.ends !== undefined && state.fetchedTo >= 0;
+      if (isInsideRange) throw recordsRemovedError(name);
       if (this.#options.reset === "none")
         throw new OperationalError(
           "OFFSET_OUT_OF_RANGE",
@@ -650,39 +662,54 @@ export class Consumer {
   }
 
   #buffer(state: PartitionState, result: FetchedPartition, isResponseEmpty: boolean): void {
-    const { read = readFetched, readCommitted } = this.#options;
-    const { records, next, leaderEpoch, problem } = read(result);
-    if (problem !== undefined && records.length === 0)
-      throw new OperationalError("CORRUPT_MESSAGE", `${state.topic}-${state.partition}: ${problem}`);
-    const end = this.#endOf(state);
-    if (next <= end) {
-      state.buffered = records;
-      state.position = next;
-      state.leaderEpoch = leaderEpoch ?? state.leaderEpoch;
-    } else {
-      state.buffered = records.filter(({ offset }) => offset < end);
-      state.position = Math.max(result.from, end);
-      state.leaderEpoch = -1;
+    state.failingSinceMs = undefined;
+    if (result.bytes.length > 0) {
+      state.buffered = result;
+      return;
     }
     // Compaction can remove a log's last records. An empty response shows that, since a first batch always fits.
-    const logEnd = readCommitted ? result.lastStableOffset : result.highWatermark;
-    state.fetchedTo = isResponseEmpty ? Math.max(next, logEnd) : next;
-    state.failingSinceMs = undefined;
+    const logEnd = this.#options.readCommitted ? result.lastStableOffset : result.highWatermark;
+    state.fetchedTo = isResponseEmpty ? Math.max(result.from, logEnd) : result.from;
     this.#markPosition(state);
   }
 
-  /** Takes one partition's buffered records and moves that partition to the back of the queue. */
+  /** Takes one partition's next records. Once its buffer is empty, that partition moves to the back of the queue. */
   #take(): readonly ConsumedRecord[] {
     for (const [name, state] of this.#partitions) {
-      if (state.buffered.length === 0) continue;
-      const { buffered } = state;
-      state.buffered = [];
-      state.unconsumed = buffered.at(-1)?.offset;
-      this.#partitions.delete(name);
-      this.#partitions.set(name, state);
-      return buffered;
+      let records: readonly ConsumedRecord[] = [];
+      while (records.length === 0 && state.buffered !== undefined) records = this.#decode(state, state.buffered);
+      if (records.length === 0) continue;
+      if (state.buffered === undefined) {
+        this.#partitions.delete(name);
+        this.#partitions.set(name, state);
+      }
+      return records;
     }
     return [];
+  }
+
+  #decode(state: PartitionState, fetched: FetchedBytes): readonly ConsumedRecord[] {
+    const { read = readFetched } = this.#options;
+    const { records, next, leaderEpoch, problem, rest } = read(fetched, POLL_BUDGET_BYTES);
+    if (problem !== undefined && records.length === 0) {
+      this.#failure = new OperationalError("CORRUPT_MESSAGE", `${state.topic}-${state.partition}: ${problem}`);
+      throw this.#failure;
+    }
+    const end = this.#endOf(state);
+    let wanted = records;
+    if (next <= end) {
+      state.position = next;
+      state.leaderEpoch = leaderEpoch ?? state.leaderEpoch;
+    } else {
+      wanted = records.filter(({ offset }) => offset < end);
+      state.position = Math.max(fetched.from, end);
+      state.leaderEpoch = -1;
+    }
+    state.buffered = next < end ? rest : undefined;
+    state.fetchedTo = next;
+    state.unconsumed = wanted.at(-1)?.offset ?? state.unconsumed;
+    this.#markPosition(state);
+    return wanted;
   }
 
   #awaitLeaders(states: readonly PartitionState[], code: number): void {

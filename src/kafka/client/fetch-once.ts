@@ -8,7 +8,10 @@ import { readFetched, type FetchedRecords } from "./fetched-batches.ts";
 import type { KafkaClient } from "./kafka-client.ts";
 
 export interface FetchResult extends FetchedRecords {
+  /** How many of the fetched bytes were decoded. */
   readonly bytes: number;
+  /** Whether fetched batches were dropped, because too much had been decompressed. */
+  readonly isCut: boolean;
   /** Whether the leader has nothing at or after the offset. If false, an empty result means that it did not fit. */
   readonly exhausted: boolean;
   /** Set if the first batch belongs to a transaction. */
@@ -20,6 +23,9 @@ export type FetchOnceOptions = Pick<FetchQuery, "readCommitted" | "responseBytes
 
 /** Large responses must not delay metadata requests. */
 const CHANNEL = "fetch once";
+/** How much is decompressed, apart from the rest of the last batch. */
+const PARTITION_BUDGET_BYTES = 4 << 20;
+const RESPONSE_BUDGET_BYTES = 16 << 20;
 
 /**
  * Sends one Fetch to each cached leader, without waiting for new records and without retries. Results are in the order
@@ -63,6 +69,7 @@ async function fetchFrom(
   const { response } = await client.send(leader, fetch, () => request, { channel: CHANNEL, versions: FETCH_VERSIONS });
   const reported = readFetch(query, response);
   const exhausted = reported.every((result) => (result?.bytes.length ?? 0) === 0);
+  let budgetBytes = RESPONSE_BUDGET_BYTES;
   return wanted.map((one, index) => {
     const result = reported[index];
     const code = response.errorCode || (result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR);
@@ -73,10 +80,25 @@ async function fetchFrom(
       wholeBatchSize(bytes, 0, bytes.length) > 0 && batchIsTransactional(bytes, 0)
         ? { producerId: batchProducerId(bytes, 0), timestamp: batchFirstTimestamp(bytes, 0) }
         : undefined;
-    return [one, { ...readFetched({ ...result, bytes }), bytes: bytes.length, exhausted, transaction }];
+    const { rest, decompressedBytes, ...read } = readFetched(
+      { ...result, bytes },
+      Math.min(budgetBytes, PARTITION_BUDGET_BYTES),
+    );
+    budgetBytes -= decompressedBytes;
+    const bytesRead = bytes.length - (rest?.bytes.length ?? 0);
+    return [one, { ...read, bytes: bytesRead, isCut: rest !== undefined, exhausted, transaction }];
   });
 }
 
 function failed({ offset: next }: FetchWanted, problem: string): FetchResult {
-  return { records: [], next, leaderEpoch: undefined, problem, bytes: 0, exhausted: false, transaction: undefined };
+  return {
+    records: [],
+    next,
+    leaderEpoch: undefined,
+    problem,
+    bytes: 0,
+    isCut: false,
+    exhausted: false,
+    transaction: undefined,
+  };
 }

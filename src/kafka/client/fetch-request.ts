@@ -1,5 +1,6 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import { must } from "../../lib/assert.ts";
+import { OperationalError } from "../../lib/error.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { fetch } from "../protocol/messages/fetch.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
@@ -72,4 +73,12 @@ export function readFetch({ wanted, readCommitted }: FetchQuery, response: Respo
 /** The error code of a response to a query for one partition. */
 export function fetchErrorCode({ errorCode, responses }: Response): number {
   return errorCode || (responses[0]?.partitions[0]?.errorCode ?? ErrorCode.NONE);
+}
+
+/** For a reader of a fixed range, whose partition no longer has all of it. */
+export function recordsRemovedError(name: string): OperationalError {
+  return new OperationalError(
+    "OFFSET_OUT_OF_RANGE",
+    `cannot read all of ${name}: records were removed before they were read, for example by retention or a deletion`,
+  );
 }

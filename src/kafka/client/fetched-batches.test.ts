@@ -92,3 +92,21 @@ test("reports corrupt bytes after returning the records before them", () => {
   const nonsense = read(Buffer.concat([good, Buffer.alloc(40)]));
   expect([valuesOf(nonsense), nonsense.problem]).toEqual([["0a"], "invalid batch header at offset 1"]);
 });
+
+test("stops decompressing at its budget, and the rest still hides aborted transactions", () => {
+  const codec = Codec.gzip;
+  const inTransaction = { codec, producerId: 1, producerEpoch: 0, baseSequence: 0, transactional: true };
+  const bytes = Buffer.concat([
+    batch(0, ["x"], inTransaction),
+    batch(1, ["a"], { codec }),
+    batch(2, ["x"], inTransaction),
+    marker(3, 1, false),
+    batch(4, ["b"], inTransaction),
+  ]);
+  const first = readFetched(
+    { topic: "t", partition: 0, bytes, from: 0, aborted: [{ producerId: 1, firstOffset: 0 }] },
+    1,
+  );
+  const second = readFetched(first.rest, 1);
+  expect([valuesOf(first), first.next, valuesOf(second), second.rest]).toEqual([["1a"], 2, ["4b"], undefined]);
+});

@@ -44,33 +44,57 @@ export interface FetchedRecords {
   readonly problem: string | undefined;
 }
 
+export interface FetchedPart extends FetchedRecords {
+  readonly decompressedBytes: number;
+  /** The batches that the budget left undecoded, if any. */
+  readonly rest: FetchedBytes | undefined;
+}
+
 /** The limit on a batch's decompressed size; more than any broker accepts, even at a high compression ratio. */
 const DECOMPRESSED_BYTES_MAX = 0x4000_0000;
 
 /**
  * Decodes the records of a Fetch response that a consumer should see. Skips control batches and, under read_committed,
- * aborted transactions. A partial batch at the end is left for the next fetch.
+ * aborted transactions. A partial batch at the end is left for the next fetch. It starts no further batch once it has
+ * decompressed `budgetBytes`.
  * Source: clients/…/consumer/internals/Fetcher.java, CompletedFetch.
  */
-export function readFetched({ topic, partition, bytes, from, aborted }: FetchedBytes): FetchedRecords {
+export function readFetched(
+  { topic, partition, bytes, from, aborted }: FetchedBytes,
+  budgetBytes: number = Infinity,
+): FetchedPart {
   const records: ConsumedRecord[] = [];
   const reader = new RecordReader();
   const aborts = new AbortFilter(aborted);
   let next = from;
   let leaderEpoch: number | undefined;
+  let decompressedBytes = 0;
+  const result = (problem?: string): FetchedPart => ({
+    records,
+    next,
+    leaderEpoch,
+    problem,
+    decompressedBytes,
+    rest: undefined,
+  });
   for (
     let at = 0, size = wholeBatchSize(bytes, at, bytes.length);
     size !== 0;
     at += size, size = wholeBatchSize(bytes, at, bytes.length)
   ) {
-    if (size < 0) return { records, next, leaderEpoch, problem: `invalid batch header at offset ${next}` };
-    if (!isBatchChecksumValid(bytes, at, size))
-      return { records, next, leaderEpoch, problem: `the batch at offset ${next} is corrupt` };
+    if (decompressedBytes >= budgetBytes)
+      return {
+        ...result(),
+        rest: { topic, partition, bytes: bytes.subarray(at), from: next, aborted: aborts.remaining },
+      };
+    if (size < 0) return result(`invalid batch header at offset ${next}`);
+    if (!isBatchChecksumValid(bytes, at, size)) return result(`the batch at offset ${next} is corrupt`);
     const last = batchLastOffset(bytes, at);
     const epoch = batchLeaderEpoch(bytes, at);
     if (!aborts.isAborted(bytes, at, size) && !batchIsControl(bytes, at)) {
       const timestampType = batchTimestampType(bytes, at);
       reader.open(bytes, at, size, DECOMPRESSED_BYTES_MAX);
+      decompressedBytes += reader.decompressedBytes;
       while (reader.next()) {
         const { offset, timestamp } = reader;
         if (offset < next) continue;
@@ -87,17 +111,12 @@ export function readFetched({ topic, partition, bytes, from, aborted }: FetchedB
         });
       }
       if (reader.problem !== undefined)
-        return {
-          records,
-          next: Math.max(next, (records.at(-1)?.offset ?? -1) + 1),
-          leaderEpoch,
-          problem: reader.problem.message,
-        };
+        return { ...result(reader.problem.message), next: Math.max(next, (records.at(-1)?.offset ?? -1) + 1) };
     }
     next = Math.max(next, last + 1);
     leaderEpoch = epoch;
   }
-  return { records, next, leaderEpoch, problem: undefined };
+  return result();
 }
 
 /** Recognizes the batches of aborted transactions in one Fetch response. */
@@ -108,6 +127,11 @@ export class AbortFilter {
 
   constructor(aborted: FetchedBytes["aborted"]) {
     this.#pending = aborted?.toSorted((a, b) => b.firstOffset - a.firstOffset) ?? [];
+  }
+
+  /** The aborted transactions that have not ended, for a filter that goes on at the next batch. */
+  get remaining(): FetchedBytes["aborted"] {
+    return [...this.#pending, ...[...this.#aborting].map((producerId) => ({ producerId, firstOffset: 0 }))];
   }
 
   /** Must be called for every batch in order. False for a control batch. */

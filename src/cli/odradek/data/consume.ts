@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
-import { parseFilters } from "../../../admin/record-filter.ts";
+import { parseFilters, type RecordFilter } from "../../../admin/record-filter.ts";
 import type { ConsumedRecord, ConsumerSource } from "../../../kafka/client/consumer.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { printable } from "../../../lib/text/printable.ts";
@@ -49,9 +49,14 @@ export type Field = (typeof FIELDS)[number];
  */
 export async function consumeCommand(topics: readonly string[], options: ConsumeOptions, io: ToolIo): Promise<number> {
   const selection = selectionOf(topics, options);
-  const registry = options.raw === true ? undefined : await registryOf(options, io.host.disk);
+  const { raw = false, filter = [] } = options;
+  const filters = parseFilters(filter);
+  const needsDecoder = !raw || filters.some(({ target }) => target.part !== "header");
+  const registry = needsDecoder ? await registryOf(options, io.host.disk) : undefined;
   const decoder = registry && recordDecoder(registry, io.host);
-  const search = searchOf(options, decoder);
+  const printDecoder = raw ? undefined : decoder;
+  const search = searchOf(options, filters, decoder);
+  const isInTimeRange = (record: ConsumedRecord): boolean => search?.isInTimeRange(record) ?? true;
   const { stopsAtEnd, since, last } = selection;
   const hasRange = stopsAtEnd || (since ?? last) !== undefined;
   const { ended, count, hasCommitFailed, failureCode } = await consume(
@@ -74,13 +79,13 @@ export async function consumeCommand(topics: readonly string[], options: Consume
       idleMs: options.timeout ?? (stopsAtEnd ? REQUEST_TIMEOUT_MS : undefined),
       selection,
       matches: search && ((record) => search.matches(record)),
-      prepare: decoder && ((records) => decoder.decode(records)),
-      format: options.json === true ? (record) => jsonLine(record, decoder) : formatter(options, decoder),
+      prepare: decoder && ((records) => decoder.decode(records.filter(isInTimeRange))),
+      format: options.json === true ? (record) => jsonLine(record, printDecoder) : formatter(options, printDecoder),
       skipErrors: false,
     },
     io,
   );
-  if (search?.problem !== undefined) io.err(`some records were not searched: ${search.problem}`);
+  if (search?.problem !== undefined) io.err(search.problem);
   if (ended === "interrupt") {
     io.err(`${count} ${count === 1 ? "record" : "records"}`);
     return interruptExitCode(io.interrupt);
@@ -101,17 +106,21 @@ function selectionOf(topics: readonly string[], options: ConsumeOptions): Select
   const isEmpty = (since ?? -Infinity) >= (until ?? Infinity);
   if (isEmpty) throw new UsageError("--since must be earlier than --until");
   const hasEnd = toEnd || (until ?? last) !== undefined;
-  return { topics, partition, offset, since, until, last, stopsAtEnd: hasEnd && !follow };
+  // A group that read past a later record would commit it, and no run would ever print it.
+  const stopTime = group === undefined ? undefined : until;
+  return { topics, partition, offset, since, stopTime, last, stopsAtEnd: hasEnd && !follow };
 }
 
 function searchOf(
-  { filter = [], since, raw = false, group }: ConsumeOptions,
+  { since, until, group }: ConsumeOptions,
+  filters: readonly RecordFilter[],
   decoder: RecordDecoder | undefined,
 ): RecordSearch | undefined {
-  if (filter.length === 0 && since === undefined) return undefined;
+  const hasTimeRange = (since ?? until) !== undefined;
+  if (filters.length === 0 && !hasTimeRange) return undefined;
   // A group that went on would commit a record that might match.
-  const onUndecoded = group === undefined ? "report" : "stop";
-  return new RecordSearch({ filters: parseFilters(filter), since, decoder, onUndecoded: raw ? "ignore" : onUndecoded });
+  const onProblem = group === undefined ? "report" : "stop";
+  return new RecordSearch({ filters, since, until, decoder, onProblem });
 }
 
 function sourceOf(
@@ -196,7 +205,7 @@ export function addConsume(program: Command, directory: string, run: (command: T
     .command("consume <topics...>")
     .description("print new records until Ctrl-C, or the last ones, or a range");
   addRegistryAddressOptions(addBootstrapOptions(command, directory))
-    .option("--raw", "do not decode records with the schema registry")
+    .option("--raw", "print records without decoding them; filters still use the schema registry")
     .option("-g, --group <id>", "join this consumer group, and commit what was printed or filtered out")
     .option("--from-beginning", "start at the earliest offset, unless the group has a committed one")
     .option("-p, --partition <n>", "read only this partition", wholeNumber)
@@ -213,7 +222,11 @@ export function addConsume(program: Command, directory: string, run: (command: T
         .conflicts(["fromBeginning", "offset"]),
     )
     .option("-e, --to-end", "exit at the current end; without another start, read from the beginning")
-    .option("--until <time>", "like --to-end, but stop before this time", timeOrAgo)
+    .option(
+      "--until <time>",
+      "like --to-end, but print only records before this time; a group stops at the first later one",
+      timeOrAgo,
+    )
     .option("--filter <condition>", "print only records that match (see below); repeat it to require several", collect)
     .addOption(
       new Option("--isolation <level>", "read_committed skips aborted records and waits for open transactions")

@@ -86,7 +86,7 @@ export const useText = messages({
       where: "Field conditions",
       whereHint:
         "One on each line, such as value.items[0].price>=10, key~eu or header.source=web. Operators: = != < <= > >= ~ (contains) !~",
-      undecoded: (problem: string) => `Some records could not be decoded, so their fields count as missing: ${problem}`,
+      undecoded: (problem: string) => `Some records could not be decoded, so the filters left them out: ${problem}`,
       any: "Everything",
       key: "Key",
       value: "Value",
@@ -311,7 +311,7 @@ export const useText = messages({
       where: "字段条件",
       whereHint:
         "每行一个，例如 value.items[0].price>=10、key~eu 或 header.source=web。运算符：= != < <= > >= ~（包含）!~",
-      undecoded: (problem) => `部分记录无法解码，其字段按缺失处理：${problem}`,
+      undecoded: (problem) => `部分记录无法解码，筛选时已略过：${problem}`,
       any: "全部",
       key: "键",
       value: "值",
