@@ -218,8 +218,10 @@ export async function deleteGroups({ groups }: Admin, groupIds: readonly string[
 
 /** How many partitions of the offsets topic have no leader. Their groups are missing from a list, without an error. */
 export async function unlistedPartitions({ client }: Admin): Promise<number> {
-  const { topics } = await client.metadata([GROUP_METADATA_TOPIC]);
-  return topics[0]?.partitions.filter(({ leaderId }) => leaderId < 0).length ?? 0;
+  // A request that names an internal topic creates it.
+  const { topics } = await client.metadata(null);
+  const offsetsTopic = topics.find(({ name }) => name === GROUP_METADATA_TOPIC);
+  return offsetsTopic?.partitions.filter(({ leaderId }) => leaderId < 0).length ?? 0;
 }
 
 export async function deleteListedGroups({ client }: Admin, listed: readonly ListedGroup[]): Promise<DeletedGroup[]> {

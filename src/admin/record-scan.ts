@@ -1,4 +1,4 @@
-import { fetchOnce, type FetchResult } from "../kafka/client/fetch-once.ts";
+import { fetchOnce, type FetchResult, type Wanted } from "../kafka/client/fetch-once.ts";
 import { recordsRemovedError } from "../kafka/client/fetch-request.ts";
 import type { ConsumedRecord } from "../kafka/client/fetched-batches.ts";
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
@@ -131,7 +131,7 @@ async function feed(
 ): Promise<number> {
   const results = await fetchOnce(
     client,
-    lanes.map(({ topic, partition, fetchOffset, bytesMax }) => ({ topic, partition, offset: fetchOffset, bytesMax })),
+    lanes.map((lane) => lane.wanted),
     { readCommitted, responseBytesMax: RESPONSE_BYTES_MAX },
   );
   let bytes = 0;
@@ -208,6 +208,12 @@ class Lane {
     return this.#options.backward ? Math.max(this.#from, this.#to - this.#window) : this.#from;
   }
 
+  /** A backward scan keeps the whole first batch, so that it need not fetch that batch again. */
+  get wanted(): Wanted {
+    const { topic, partition, fetchOffset, bytesMax } = this;
+    return { topic, partition, offset: fetchOffset, bytesMax, keepFrom: this.#from };
+  }
+
   take(): ConsumedRecord {
     return must(this.#matches.pop(), "match");
   }
@@ -221,19 +227,19 @@ class Lane {
       : { partition, from: next, to: this.#to };
   }
 
-  receive({ records, next, problem, exhausted, bytes, isCut }: FetchResult): void {
+  receive({ records, from: offset, next, problem, exhausted, bytes, isCut }: FetchResult): void {
     const { backward, matches } = this.#options;
-    const offset = this.fetchOffset;
     const reached = exhausted ? this.#to : next;
     this.bytesMax = Math.min(PARTITION_BYTES_MAX, isCut ? Math.max(FIRST_BYTES_MIN, 2 * bytes) : 4 * this.bytesMax);
-    if (reached === offset) {
+    if (reached <= this.fetchOffset) {
       this.problem = problem;
       return;
     }
     if (backward) {
       const fits = Math.max(1, Math.floor(0.75 * (reached - offset)));
       const covered = reached >= this.#to;
-      this.#window = covered ? Math.max(this.#window, fits) : fits;
+      // A window that was too long must shrink, or the same fetch would be repeated.
+      this.#window = covered ? Math.max(this.#window, fits) : Math.min(fits, this.#to - reached);
       if (!covered) return;
       // Compaction can leave a gap of any length at the end.
       if (exhausted) this.#window *= 2;

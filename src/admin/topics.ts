@@ -77,7 +77,9 @@ export async function describeTopics(
   const described = new Map<string, DescribedTopic>();
   for (const [index, topic] of topics.entries()) {
     const result = must(results[index], `configs of topic ${topic.name}`);
-    throwIfFailed(result);
+    const isDenied = result.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+    const denial = `TOPIC_AUTHORIZATION_FAILED: describing topic ${topic.name} needs an ACL that allows DescribeConfigs`;
+    throwIfFailed(isDenied ? { ...result, message: result.message ?? denial } : result);
     const byName = new Map(result.entries.map((entry) => [entry.name, entry]));
     const inOrder = javaHashMapOrder([...byName.keys()]).map((name) => must(byName.get(name), name));
     const minIsr = byName.get("min.insync.replicas")?.value ?? undefined;

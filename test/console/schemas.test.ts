@@ -85,6 +85,11 @@ test("consume prints what produce encoded, and other records as bytes", async ()
   ]);
 });
 
+test("with --raw, a filter sees the decoded record and the output has its bytes", async () => {
+  const first = "consume events --to-end --max 1 --json --raw";
+  expect(await succeeds(`${first} --filter value.total!=null`)).toBe(await succeeds(first));
+});
+
 test("the Schemas page compares versions, and checks a schema before registering it", async () => {
   const page = await app.open("/schemas");
   const press = (name: string) => page.getByRole("button", { name, exact: true }).click();

@@ -64,8 +64,8 @@ test("another user's profile has only that user's rights, and describe does with
   await succeed("profile create alice -f cluster.yaml --user alice", "hunter2\n");
   expect((await succeed("profile show alice")).stdout).not.toContain("admin");
   await expect
-    .poll(() => succeed("topics describe orders --profile alice"), { timeout: 20_000 })
-    .toEqual({ stdout: expect.stringMatching(/\tStartOffset: 0\tEndOffset: 0\n$/), stderr: "" });
+    .poll(() => succeed("topics describe orders --offsets --profile alice"), { timeout: 20_000 })
+    .toEqual({ stdout: expect.stringMatching(/ 0 +0 +-\n$/), stderr: "" });
 });
 
 test("a missing profile stops the commands that would use it, and no others", async () => {

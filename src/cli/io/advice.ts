@@ -2,7 +2,7 @@ import { errorCode, errorText } from "../../lib/error.ts";
 import { ExitCode, type CommandIo } from "./command-io.ts";
 
 const askForAccess = (resource: string): string =>
-  `Log in as another user with --command-config, or ask an administrator for access: odradek acls add ${resource}`;
+  `Log in as another user with --command-config or --profile, or ask an administrator for access: odradek acls add ${resource}`;
 
 /** What a user of `odradek` can do about an error. Its message cannot say so, because scripts and the API share it. */
 const ADVICE: Readonly<Record<string, string>> = {

@@ -1,6 +1,8 @@
+import { fstatSync } from "node:fs";
 import process from "node:process";
 import { isatty } from "node:tty";
 import { realHost } from "../../host/real/host.ts";
+import { UsageError } from "../../lib/error.ts";
 import { commandIo, ExitCode, type CommandIo } from "./command-io.ts";
 import { interruptExitCode, type ToolRun } from "./tool-io.ts";
 import { OutputError, streamOutput, watchStandardOutput } from "./output.ts";
@@ -30,7 +32,7 @@ export async function withToolIo(run: ToolRun): Promise<number> {
   }
   return run({
     host: realHost({ logLevel: "silent" }),
-    input: process.stdin as AsyncIterable<Buffer>,
+    input: standardInput(),
     output: streamOutput(process.stdout),
     err,
     interrupt: interrupt.signal,
@@ -40,4 +42,14 @@ export async function withToolIo(run: ToolRun): Promise<number> {
     err(error.message);
     return ExitCode.failed;
   });
+}
+
+/** Node would read a directory as an empty input. */
+function standardInput(): AsyncIterable<Buffer> {
+  return {
+    [Symbol.asyncIterator]() {
+      if (fstatSync(0).isDirectory()) throw new UsageError("the standard input is a directory: give a file or a pipe");
+      return process.stdin[Symbol.asyncIterator]();
+    },
+  };
 }

@@ -60,7 +60,7 @@ test("creates, lists, describes, alters and deletes topics, and exits with 1 for
   expect([code, text.replace(replicas, "Leader: 1\tReplicas: 1,2").replace(/Isr: \d,\d/, "Isr: 1,2"), stderr]).toEqual([
     1,
     "Topic: t\tPartitionCount: 1\tReplicationFactor: 2\tConfigs: retention.ms=1000\n" +
-      "\tTopic: t\tPartition: 0\tLeader: 1\tReplicas: 1,2\tIsr: 1,2\tStartOffset: 0\tEndOffset: 0\tSize: 0 B\n",
+      "\tTopic: t\tPartition: 0\tLeader: 1\tReplicas: 1,2\tIsr: 1,2\n",
     "topic none does not exist: see odradek topics list\n",
   ]);
   const [described] = JSON.parse((await odradek("topics describe t.a --json"))[1]) as unknown[];
@@ -261,4 +261,11 @@ test("listing and deleting by pattern fail if some groups cannot be listed", asy
   const [code, , error] = await odradek("groups delete --regex job-.*");
   expect([code, error]).toEqual([1, expect.stringContaining("more groups may match, in 1 partition")]);
   expect(await odradek("groups list")).toEqual([1, "", expect.stringContaining("more groups, in 1 partition")]);
+});
+
+test("listing groups does not create the offsets topic", async () => {
+  const { brokers, odradek } = await setUp();
+  expect(await odradek("groups list")).toEqual([0, "", ""]);
+  await brokers.world.run({ forMs: 2000 });
+  expect(await odradek("topics list --internal")).toEqual([0, "", ""]);
 });

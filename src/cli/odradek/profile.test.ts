@@ -197,3 +197,17 @@ test.each([
   await expect(profile(`create bad ${options}`)).rejects.toThrow(message);
   expect(await profile("list")).not.toContain("bad");
 });
+
+test("create warns of the keys that no command uses", async () => {
+  const file = write("app", "isolation.level=read_committed\nmax.request.size=9\nschema.registry.url=http://a:2\n");
+  const printed = await profile(`create app --bootstrap a:1 --command-config ${file}`);
+  expect(printed.match(/\S+ has no effect/g)).toEqual(["isolation.level has no effect"]);
+});
+
+test("--user keeps nothing of another user's login", async () => {
+  const file = write("admin", "sasl.mechanism=PLAIN\nsasl.username=admin\nzookeeper.ssl.keystore.location=admin.pem\n");
+  await profile(`create al --bootstrap a:1 --command-config ${file} --user al --password-file ${write("pw", "x")}`);
+  const settings = await saved("al");
+  expect(settings["sasl.mechanism"]).toBe("SCRAM-SHA-512");
+  expect(JSON.stringify(settings)).not.toContain("admin");
+});

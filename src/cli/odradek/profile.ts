@@ -5,7 +5,7 @@ import { isOperational, OperationalError, toError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { fittedTable } from "../print/table.ts";
-import { DEFAULT_MECHANISM, newSettings, type ProfileFlags } from "../profiles/create.ts";
+import { checkSettings, DEFAULT_MECHANISM, newSettings, type ProfileFlags } from "../profiles/create.ts";
 import { BROKERS_KEY, REGISTRY_KEYS, shownSettings } from "../profiles/settings.ts";
 import {
   chosenProfile,
@@ -49,7 +49,9 @@ async function create(name: string, options: CreateOptions, io: AdminIo): Promis
     throw new OperationalError("ERR_PROFILE", `profile ${name} already exists: replace it with --force`);
   const cluster =
     file === undefined ? undefined : await withDeployer(({ clientAddresses }) => clientAddresses(disk, file));
-  await saveProfile(disk, profile, await newSettings(io.host, options, cluster));
+  const settings = await newSettings(io.host, options, cluster);
+  for (const warning of await checkSettings(settings, io.host)) io.err(warning);
+  await saveProfile(disk, profile, settings);
   io.out(`created profile ${name}`);
   if (options.use === true) return use(name, io);
   if ((await currentChoice(disk))?.name !== name) io.err(`select it with: odradek profile use ${name}`);

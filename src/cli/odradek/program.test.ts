@@ -34,3 +34,12 @@ test.each([
   const found = complete(program, line.split(" ")).map((candidate) => candidate.replace(/\s.*/s, ""));
   expect(found.toSorted()).toEqual(expected.split(" ").filter(Boolean).toSorted());
 });
+
+test("says where an option belongs if it comes before the command", async () => {
+  let printed = "";
+  program.configureOutput({ writeErr: (text) => (printed += text) });
+  await expect(program.parseAsync(["--profile", "dev", "topics", "list"], { from: "user" })).rejects.toThrow(
+    "--profile",
+  );
+  expect(printed).toContain("Options go after the command");
+});

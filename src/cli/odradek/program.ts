@@ -220,5 +220,11 @@ addCompletion(program);
 program.helpCommand("help [command]", "show a command's options and examples");
 addExamples(program);
 addClusterNotices(program, io.err);
-// Set last, so that subcommands do not inherit it. Names alone leave room for the descriptions.
+// Set last, so that subcommands do not inherit them. Names alone leave room for the descriptions.
 program.configureHelp({ subcommandTerm: (command) => command.name() });
+program.configureOutput({
+  outputError(text, write) {
+    write(hideSecrets(text));
+    if (text.includes("unknown option")) write("Options go after the command: odradek topics list --profile NAME");
+  },
+});

@@ -6,14 +6,17 @@ import { parseTime, parseTimeOrAgo } from "../../lib/text/time.ts";
 
 export const TIME_EXAMPLES = "2026-11-22, 2026-11-22T14:05:00Z or 2026-11-22T22:05+08:00";
 
-/** A positive duration in milliseconds, which are also the unit of a bare number. */
+/** Node's timers and Kafka's requests hold 31 bits of milliseconds. This leaves room for callers to add a margin. */
+const WAIT_MS_MAX = 24 * 86_400_000;
+
+/** A positive time to wait in milliseconds, which are also the unit of a bare number. */
 export function duration(text: string): number {
   const ms = parseDuration(/^\d+$/.test(text) ? `${text}ms` : text);
   if (ms === undefined || ms < 1)
     throw new InvalidArgumentError(
       "expected a positive integer number of milliseconds, or a duration such as 30s or 5m.",
     );
-  return ms;
+  return Math.min(ms, WAIT_MS_MAX);
 }
 
 /** For a long duration, where a bare number would hardly be meant as milliseconds. */

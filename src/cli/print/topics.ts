@@ -3,6 +3,7 @@ import type { PartitionExtent } from "../../admin/partition-extents.ts";
 import type { PartitionDescription, TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import { formatted, joined, type Formatted } from "../../lib/text/printable.ts";
 import { sizeText } from "../../lib/text/wording.ts";
+import { MISSING, tableLines } from "./table.ts";
 
 /** What kafka-topics.sh prints, byte for byte. Source: core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
 export function topicList(names: readonly string[]): Formatted {
@@ -33,21 +34,25 @@ export function topicLine(topic: TopicDescription, options: TopicLineOptions): F
   return formatted`${joined(fields, "\t")}\n`;
 }
 
-/** Only `odradek topics` reads these figures. Those that are unknown are left out. */
-function extentFields({ startOffset, endOffset, sizeBytes }: Partial<PartitionExtent>): Formatted {
-  const fields = [
-    typeof startOffset === "number" ? formatted`\tStartOffset: ${startOffset}` : "",
-    typeof endOffset === "number" ? formatted`\tEndOffset: ${endOffset}` : "",
-    typeof sizeBytes === "number" ? formatted`\tSize: ${sizeText(sizeBytes)}` : "",
-  ];
-  return joined(fields, "");
+const EXTENT_COLUMNS = ["PARTITION", "START-OFFSET", "END-OFFSET", "SIZE"].map((title) => ({
+  title,
+  width: 14,
+  grows: true,
+}));
+
+/** Only `odradek topics` prints this table. */
+export function extentLines(partitions: readonly (PartitionDescription & PartitionExtent)[]): string[] {
+  if (partitions.length === 0) return [];
+  const rows = partitions.map(({ index, startOffset, endOffset, sizeBytes }) => [
+    String(index),
+    String(startOffset ?? MISSING),
+    String(endOffset ?? MISSING),
+    sizeBytes === null ? MISSING : sizeText(sizeBytes),
+  ]);
+  return tableLines(EXTENT_COLUMNS, rows).map((line) => `        ${line}`);
 }
 
-export function partitionLine(
-  topic: string,
-  partition: PartitionDescription & Partial<PartitionExtent>,
-  isDeleting = false,
-): Formatted {
+export function partitionLine(topic: string, partition: PartitionDescription, isDeleting = false): Formatted {
   const { index, leader, replicas, isr, adding, removing } = partition;
   const moves =
     adding.length + removing.length > 0
@@ -55,7 +60,7 @@ export function partitionLine(
       : "";
   const brokers = formatted`Leader: ${leader < 0 ? "none" : leader}\tReplicas: ${replicas.join(",")}\tIsr: ${isr.join(",")}`;
   const deleting = isDeleting ? formatted`\t${DELETING}` : "";
-  return formatted`\tTopic: ${topic}\tPartition: ${index}\t${brokers}${moves}${deleting}${extentFields(partition)}\n`;
+  return formatted`\tTopic: ${topic}\tPartition: ${index}\t${brokers}${moves}${deleting}\n`;
 }
 
 export function collisionWarning(name: string): Formatted {

@@ -13,7 +13,7 @@ import { registryIn } from "../connection/registry-address.ts";
 import type { ClientAddresses } from "../deploy/client-addresses.ts";
 import { readNewPassword } from "../options/new-password.ts";
 import { importProperties } from "./import.ts";
-import { BROKERS_KEY, BROKERS_LOGIN, REGISTRY_KEYS } from "./settings.ts";
+import { BROKERS_KEY, BROKERS_LOGIN, REGISTRY_KEYS, SIZE_KEY } from "./settings.ts";
 
 export const DEFAULT_MECHANISM = "SCRAM-SHA-512";
 
@@ -50,7 +50,6 @@ export async function newSettings(host: Host, flags: ProfileFlags, cluster?: Cli
   applyTls(settings, flags);
   await applyLogin(settings, flags, disk);
   await applyRegistry(settings, flags, disk);
-  await check(settings, host);
   return settings;
 }
 
@@ -107,6 +106,9 @@ async function applyLogin(
     if ((passwordFile ?? mechanism) !== undefined) throw new UsageError("--password-file and --mechanism need --user");
     return;
   }
+  // A file's mechanism and ZooKeeper credentials belong to the login that it has, if any.
+  const hasOtherLogin = settings.has("sasl.jaas.config") || settings.has("sasl.username");
+  if (hasOtherLogin) removeKeys(settings, /^(?:sasl|zookeeper)\./);
   const usualMechanism = settings.get("sasl.mechanism") ?? DEFAULT_MECHANISM;
   removeKeys(settings, /^sasl\./);
   settings.set("security.protocol", protocolOf(settings).endsWith("SSL") ? "SASL_SSL" : "SASL_PLAINTEXT");
@@ -133,15 +135,15 @@ async function applyRegistry(settings: Settings, flags: ProfileFlags, disk: Disk
   }
 }
 
-/** Loads the settings as a command would, so that a profile that can't be used is never saved. */
-async function check(settings: Settings, host: Host): Promise<void> {
+/** Loads the settings as a command would, and rejects if they can't be used. Returns warnings, such as of unused keys. */
+export async function checkSettings(settings: Settings, host: Host): Promise<readonly string[]> {
   const origin = "the new profile";
   const literal = new Map([...settings].map(([key, value]) => [key, { key, value, origin, line: undefined }]));
   const properties = await resolveVariables(literal, origin, {
     readFile: (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX),
     environment: process.env,
   });
-  const config = new ClientConfig(properties, []);
+  const config = new ClientConfig(properties, [...Object.values(REGISTRY_KEYS), SIZE_KEY]);
   parseBootstrap(config.text(BROKERS_KEY) ?? "", "the brokers", { defaultPort: DEFAULT_PORT });
   await config.security(host);
   const registry = await registryIn(properties, host.disk);
@@ -149,6 +151,7 @@ async function check(settings: Settings, host: Host): Promise<void> {
     throw new UsageError(
       `${config.text(REGISTRY_KEYS.ca)} is not PEM: give the registry's authority in PEM with --registry-ca`,
     );
+  return config.notices;
 }
 
 function protocolOf(settings: Settings): string {

@@ -8,6 +8,7 @@ import type { Profile } from "./store.ts";
 /** What a profile's properties mean. Those of the registry have the names that Confluent's clients use. */
 
 export const BROKERS_KEY = "bootstrap.servers";
+export const SIZE_KEY = "max.request.size";
 export const REGISTRY_KEYS = {
   url: "schema.registry.url",
   ca: "schema.registry.ssl.ca.location",

@@ -40,6 +40,8 @@ export interface ProduceOutcome {
   readonly failed: number;
   /** Why they were not. */
   readonly errorCodes?: readonly string[];
+  /** With acks=0, a connection failed before it was known that its records had arrived. */
+  readonly isUnconfirmed?: boolean;
 }
 
 /** The values of --compression. */
@@ -77,7 +79,12 @@ export async function produce(request: ProduceRequest, io: ToolIo): Promise<Prod
       const ended = await sendLines(producer, request, tally, io);
       await producer.close();
       tally.summarize();
-      return { ended: interrupt.aborted ? "interrupt" : ended, failed: tally.failed, errorCodes: tally.errorCodes };
+      return {
+        ended: interrupt.aborted ? "interrupt" : ended,
+        failed: tally.failed,
+        errorCodes: tally.errorCodes,
+        isUnconfirmed: producer.isUnconfirmed,
+      };
     }
     const producer = new TransactionalProducer(client, { ...settings, ...transaction });
     const begun = await unlessAborted(

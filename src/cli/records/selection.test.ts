@@ -221,7 +221,9 @@ test.each(["--to-end", "--last 500"])("%s fails if its records are removed meanw
     await sleep(host.timers, 2000);
     await admin.createTopic({ name: "t", partitions: 2, replicationFactor: 1, configs: new Map() });
   };
-  expect(await odradek(`consume t ${mode}`, { beforeWrite })).toMatchObject(failure("t-0: records were removed"));
+  expect(await odradek(`consume t ${mode} --timeout 1s`, { beforeWrite })).toMatchObject(
+    failure("t-0: records were removed"),
+  );
 });
 
 test("a compressed topic is unpacked a part at a time", async () => {
@@ -379,4 +381,20 @@ test("produce takes what the topic takes, and summarizes failures", async () => 
     expect.stringContaining("value: 300 bytes"),
     "20 of 21 records failed, the first on line 2: 20 with MESSAGE_TOO_LARGE",
   ]);
+});
+
+test("produce explains a broker that refuses a record by closing the connection", async () => {
+  const { create, odradek } = await setUp(1, ["socket.request.max.bytes=1500000"]);
+  await create("t", 1, { "max.message.bytes": "200" });
+  expect(await odradek("produce t --acks 0", { input: "x".repeat(300) })).toMatchObject(failure("--acks 1"));
+  const { code, stderr } = await odradek("produce t --timeout 500", { input: "x".repeat(2_000_000) });
+  expect([code, stderr]).toEqual([1, expect.stringContaining("socket.request.max.bytes")]);
+});
+
+test("--last waits out a quota, and does not fetch the same batch over and over", async () => {
+  const { lines, odradek } = await setUp(1, ["quota.consumer.default=25000"]);
+  await lines("produce t -p 0", { input: `${"x".repeat(8000)}\n`.repeat(60) });
+  const { code, stdout, stderr, received } = await odradek("consume t --last 60 --timeout 2s");
+  expect([code, stdout.length, stderr]).toEqual([0, 60 * 8001, ""]);
+  expect(received).toBeLessThan(3.5 * stdout.length);
 });

@@ -2,6 +2,9 @@ import { errorCode } from "../../lib/error.ts";
 import type { ToolIo } from "../io/tool-io.ts";
 import type { LineRecord } from "./record-line.ts";
 
+const LARGE_VALUE_BYTES = 1 << 20;
+const DISCONNECTED: ReadonlySet<string> = new Set(["EPIPE", "ECONNRESET"]);
+
 /** Counts a producer's records. It prints the first failure of each kind, or every failure for someone who types. */
 export class SendTally {
   readonly #topic: string;
@@ -29,6 +32,11 @@ export class SendTally {
     if (before > 0 && !this.#io.interactive) return;
     const record = `key: ${sizeOf(key)}, value: ${sizeOf(value)}`;
     this.#io.err(`Error when sending message to topic ${this.#topic} with ${record} with error: ${error.message}`);
+    const isLarge = (value?.length ?? 0) > LARGE_VALUE_BYTES;
+    if (isLarge && DISCONNECTED.has(code))
+      this.#io.err(
+        "The record may exceed the broker's socket.request.max.bytes. To fail only such records, set the client's max.request.size.",
+      );
   }
 
   summarize(): void {

@@ -1,6 +1,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { adminOf, type Admin } from "../../admin/admin.ts";
+import { parseFilters } from "../../admin/record-filter.ts";
 import { planAbort, planKey } from "../../admin/transactions.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
 import { Producer, type RecordToSend } from "../../kafka/client/producer.ts";
@@ -201,6 +202,16 @@ test("names the transaction that holds back a partition, and aborts only the con
   expect(await run(transactionsView(admin))).toMatchObject({ open: [], held: [] });
   const query = { topic, start: { kind: "newest" }, limit: 9, readCommitted: true } as const;
   expect(values((await run(browseRecords(admin, query))).records)).toEqual([2, 1, 0]);
+});
+
+test("a page warns of records that a filter cannot judge, and a download fails", async () => {
+  const topic = "framed";
+  await fill(topic, 1, () => ({ value: Buffer.of(0, 0, 0, 0, 1, 2) }));
+  const where = parseFilters(["value.status!=ok"]);
+  const query: RecordQuery = { topic, where, start: { kind: "oldest" }, limit: 9, readCommitted: false };
+  const page = await run(browseRecords(admin, query));
+  expect(page).toMatchObject({ records: [], undecoded: expect.stringContaining("--registry") });
+  await expect(run(allRecords(admin, query).next())).rejects.toThrow("--registry");
 });
 
 test("purges a topic, and shows what is left of it while a broker is down", async () => {

@@ -172,6 +172,7 @@ export class Producer {
   /** The number of flushes in progress. Batches do not linger while it is positive. */
   #flushing = 0;
   #hasGivenUp = false;
+  #isUnconfirmed = false;
   #closed = false;
 
   constructor(client: KafkaClient, options: ProducerOptions, transaction?: TransactionLink) {
@@ -239,6 +240,11 @@ export class Producer {
     await Promise.all([...this.#posted].map((broker) => this.#confirmReceived(broker)));
   }
 
+  /** Whether `close` failed to confirm that records sent with acks=0 arrived. A broker that refuses one disconnects. */
+  get isUnconfirmed(): boolean {
+    return this.#isUnconfirmed;
+  }
+
   /** With acks=0, only the response to a later request on the same connection shows that the broker got the records. */
   async #confirmReceived(broker: number): Promise<void> {
     try {
@@ -255,6 +261,7 @@ export class Producer {
       );
     } catch (error) {
       if (!isOperational(error)) throw error;
+      this.#isUnconfirmed = true;
       this.#options.onRetriableError?.(toError(error));
     }
   }

@@ -1,5 +1,6 @@
 import { fractionMs, parseDuration } from "./duration.ts";
 
+const DAY_MS = 86_400_000;
 const DATE = String.raw`(\d{4})-(\d\d?)-(\d\d?)`;
 const CLOCK = String.raw`(\d\d?):(\d\d?)(?::(\d\d?)(?:[.,](\d+))?)?`;
 /** Java prints the zone's name in brackets after the offset. The offset decides. */
@@ -15,11 +16,12 @@ export function parseTime(text: string): number | undefined {
   if (match === null) return undefined;
   const [year, month, day, hour, minute, second] = match.slice(1, 7).map((field) => (field ?? "").padStart(2, "0"));
   const [fraction = "", zone = "Z"] = match.slice(7);
-  const canonical = `${year}-${month}-${day}T${hour}:${minute}:${second}.000Z`;
+  const isEndOfDay = /^240+$/.test(`${hour}${minute}${second}${fraction}`);
+  const canonical = `${year}-${month}-${day}T${isEndOfDay ? "00" : hour}:${minute}:${second}.000Z`;
   const date = new Date(canonical);
   // Date would turn February 30 into a day in March.
   if (date.toJSON() !== canonical) return undefined;
-  return date.getTime() + fractionMs(fraction) - zoneOffsetMs(zone);
+  return date.getTime() + (isEndOfDay ? DAY_MS : fractionMs(fraction)) - zoneOffsetMs(zone);
 }
 
 /** Like `parseTime`, but a duration such as `10m` means that long before `nowMs`. */

@@ -179,3 +179,9 @@ describe("records", () => {
     expect(() => avro(type).decode(Buffer.from(hex, "hex"))).toThrow(message);
   });
 });
+
+test("names every field that does not fit", () => {
+  const user = { type: "record", name: "User", fields: [{ name: "name", type: "string" }] };
+  const schema = avro(record({ name: "id", type: "int" }, { name: "user", type: ["null", user] }));
+  expect(() => schema.encode('{"id":"x","user":{"nam":1}}')).toThrow(/^\/id: .*; \/user: .*"nam"; \/user\/name: /);
+});

@@ -13,15 +13,19 @@ interface Place {
   readonly depth: number;
   /** The value is a default from the schema, where bytes and decimals are written one byte to a character. */
   readonly isDefault: boolean;
+  /** The value may be meant for another branch of a union, so its first problem is enough. */
+  readonly isTrial: boolean;
   /** The worst `ROUNDING` so far, shared by all places in a union's branch. */
   readonly loss: { worst: number };
 }
 
+/** No further field is checked once the message is this long. */
+const PROBLEMS_LENGTH_MAX = 1000;
 const MAP_KEY: AvroType = { kind: "string", json: {} };
 const ROUNDING = { double: 1, float: 2 } as const;
 
 export function encodeAvro(root: AvroType, value: Json): Buffer {
-  const top = { path: "", depth: 0, isDefault: false, loss: { worst: 0 } };
+  const top = { path: "", depth: 0, isDefault: false, isTrial: false, loss: { worst: 0 } };
   if (root.kind === "bytes" && decimalOf(root) === undefined) return bytesOf(root, value, top);
   return Buffer.from(encode(root, value, top));
 }
@@ -32,10 +36,10 @@ function encode(type: AvroType, value: Json, at: Place): Uint8Array {
   return writer.finish();
 }
 
-function inside({ path, depth, isDefault, loss }: Place, step: string | number): Place {
+function inside({ path, depth, isDefault, isTrial, loss }: Place, step: string | number): Place {
   if (depth >= SCHEMA_LIMITS.depth / 2)
     throw invalidData("", `the record is nested more than ${SCHEMA_LIMITS.depth / 2} levels deep`);
-  return { path: `${path}/${step}`, depth: depth + 1, isDefault, loss };
+  return { path: `${path}/${step}`, depth: depth + 1, isDefault, isTrial, loss };
 }
 
 function mismatch(at: Place, expected: string, value: Json): Error {
@@ -109,17 +113,37 @@ function writeRecord(writer: BinaryWriter, type: AvroOf<"record">, value: Json, 
   if (!isObject(value)) throw mismatch(at, `an object for ${type.name}`, value);
   const names = new Set(type.fields.map((field) => field.name));
   const unknown = Object.keys(value).find((key) => !names.has(key));
+  const problems: string[] = [];
+  const note = (error: unknown): void => {
+    const needsOnlyFirst = at.isTrial || at.isDefault;
+    if (needsOnlyFirst || !(error instanceof OperationalError)) throw error;
+    problems.push(error.message);
+  };
   if (unknown !== undefined && !at.isDefault)
-    throw invalidData(at.path, `${type.name} has no field ${excerpt(unknown)}`);
+    note(invalidData(at.path, `${type.name} has no field ${excerpt(unknown)}`));
   for (const field of type.fields) {
     const place = inside(at, field.name);
-    const given = own(value, field.name);
-    const problem = given === undefined ? defaultProblem(field) : undefined;
-    if (problem !== undefined) throw invalidData(place.path, `the field is missing, and has ${problem}`);
-    if (given !== undefined) write(writer, field.type, given, place);
-    else write(writer, field.type, defaultOf(field) ?? null, { ...place, isDefault: true });
+    try {
+      writeField(writer, field, own(value, field.name), place);
+    } catch (error) {
+      note(error);
+      if (problems.join().length > PROBLEMS_LENGTH_MAX) break;
+    }
   }
+  if (problems.length > 0) throw invalidData("", problems.join("; "));
   return writer;
+}
+
+function writeField(
+  writer: BinaryWriter,
+  field: AvroOf<"record">["fields"][number],
+  given: Json | undefined,
+  at: Place,
+): BinaryWriter {
+  if (given !== undefined) return write(writer, field.type, given, at);
+  const problem = defaultProblem(field);
+  if (problem !== undefined) throw invalidData(at.path, `the field is missing, and has ${problem}`);
+  return write(writer, field.type, defaultOf(field) ?? null, { ...at, isDefault: true });
 }
 
 /** The value is `{"branch": value}`, or the plain value of the first branch that rounds it least. */
@@ -139,7 +163,7 @@ function writeUnion(writer: BinaryWriter, { branches }: AvroOf<"union">, value: 
     const { branch, item } = attempt;
     const loss = { worst: 0 };
     try {
-      const bytes = encode(branch, item, { ...at, loss });
+      const bytes = encode(branch, item, { ...at, loss, isTrial: at.isTrial || attempts.length > 1 });
       if (loss.worst < (best?.worst ?? Infinity)) best = { branch, bytes, ...loss };
       if (loss.worst === 0 || at.isDefault || plain.length === 1 || tagged.includes(attempt)) break;
     } catch (error) {

@@ -204,3 +204,10 @@ test("a oneOf may get an event type, also among many and where it may be null", 
   expect(rulesOf(nullable(3), nullable(2))).toBe("");
   expect(rulesOf(nullable(2), nullable(3))).toBe("SUM_TYPE_NARROWED");
 });
+
+test("names every field that does not fit", () => {
+  const schema = json(object({ id: integer, user: object({ name: string }) }, { required: ["status"] }));
+  expect(() => schema.encode('{"id":"x","user":{"name":1}}')).toThrow(
+    /^\/user\/name: [^;]*; \/id: [^;]*; [^;]*"status"\.$/,
+  );
+});

@@ -50,8 +50,12 @@ export interface Keywords {
 }
 
 /** The validator interprets the schema, and generates no code. */
-export function violations(node: Node, value: unknown): OutputUnit[] {
-  return validate(value, node as Schema | boolean, "2020-12", {}).errors;
+export function violations(
+  node: Node,
+  value: unknown,
+  { stopsEarly = true }: { readonly stopsEarly?: boolean } = {},
+): OutputUnit[] {
+  return validate(value, node as Schema | boolean, "2020-12", {}, stopsEarly).errors;
 }
 
 export function accepts(node: Node, value: unknown): boolean {

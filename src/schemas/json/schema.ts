@@ -14,8 +14,10 @@ import {
 } from "../types.ts";
 import { jsonSchemaReasons } from "./compatibility.ts";
 import { compileJsonSchema } from "./compile.ts";
-import { violations, type Node } from "./node.ts";
+import { accepts, violations, type Node } from "./node.ts";
 import { isFaithful, standInsFor, type Literal } from "./numbers.ts";
+
+const PROBLEMS_MAX = 10;
 
 export class JsonSchema implements ParsedSchema {
   readonly #source: SchemaSource;
@@ -80,14 +82,9 @@ export class JsonSchema implements ParsedSchema {
 
   encode(text: string): Buffer {
     const json = parseJson(text, invalidData);
-    const errors = withPatterns(() => violations(this.#root(), plainJson(json, Number)));
-    // The list goes from the outside in. The deepest place says most, and there "false" says nothing.
-    const [error] = errors
-      .filter(({ keyword }) => keyword !== "false" || errors.length === 1)
-      .toReversed()
-      .toSorted((a, b) => b.instanceLocation.length - a.instanceLocation.length);
-    if (error !== undefined) throw invalidData(error.instanceLocation.slice(1), error.error.slice(0, 300));
-    return Buffer.from(printJson(json));
+    const value = plainJson(json, Number);
+    if (withPatterns(() => accepts(this.#root(), value))) return Buffer.from(printJson(json));
+    throw invalidData("", withPatterns(() => problemsOf(this.#root(), value)).join("; "));
   }
 
   #root(): Node {
@@ -96,6 +93,28 @@ export class JsonSchema implements ParsedSchema {
       return Number(literal.digits);
     }));
   }
+}
+
+/** Describes the deepest places that do not fit, since those around them only say that a part is wrong. */
+function problemsOf(root: Node, value: unknown): string[] {
+  const errors = violations(root, value, { stopsEarly: false });
+  // The list goes from the outside in, and "false" says nothing.
+  const deepestFirst = errors
+    .filter(({ keyword }) => keyword !== "false" || errors.length === 1)
+    .toReversed()
+    .toSorted((a, b) => b.instanceLocation.length - a.instanceLocation.length);
+  const chosen: typeof errors = [];
+  for (const error of deepestFirst) {
+    const isCovered = chosen.some(({ instanceLocation }) =>
+      `${instanceLocation}/`.startsWith(`${error.instanceLocation}/`),
+    );
+    const isMissingField = error.keyword === "required" && !/\/(?:anyOf|oneOf)\//.test(error.keywordLocation);
+    if (!isCovered || isMissingField) chosen.push(error);
+    if (chosen.length === PROBLEMS_MAX) break;
+  }
+  return chosen.map(
+    ({ instanceLocation, error }) => invalidData(instanceLocation.slice(1), error.slice(0, 300)).message,
+  );
 }
 
 function withPatterns<T>(work: () => T): T {

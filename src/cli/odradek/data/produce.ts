@@ -13,6 +13,7 @@ import { DEFAULT_LINE_RULES, parseLine, type LineRecord, type LineRules } from "
 import { interruptExitCode, type ToolIo, type ToolRun } from "../../io/tool-io.ts";
 import { addBootstrapOptions } from "../bootstrap-options.ts";
 import { ExitCode } from "../../io/command-io.ts";
+import { SIZE_KEY } from "../../profiles/settings.ts";
 import { printAdvice } from "../../io/advice.ts";
 
 export interface ProduceOptions extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa">, Subjects {
@@ -46,6 +47,7 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
     ended,
     failed,
     errorCodes = [],
+    isUnconfirmed = false,
   } = await produce(
     {
       bootstrap: await bootstrapOf(options),
@@ -78,6 +80,10 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
   );
   printAdvice(io, errorCodes);
   if (ended === "interrupt") return interruptExitCode(io.interrupt);
+  if (isUnconfirmed) {
+    io.err("a broker may have refused records. With --acks 0 it cannot say why, so try --acks 1");
+    return ExitCode.failed;
+  }
   return ended === "failure" || failed > 0 ? ExitCode.failed : ExitCode.ok;
 }
 
@@ -130,8 +136,6 @@ function transactionOf({ transactionalId, transactionTimeout, acks }: ProduceOpt
     throw new UsageError(`--transactional-id must have 1 to ${ID_BYTES_MAX} bytes`);
   if (acks !== "all") throw new UsageError("--transactional-id requires --acks all");
   const transactionTimeoutMs = transactionTimeout ?? TRANSACTION_TIMEOUT_MS;
-  if (transactionTimeoutMs > TRANSACTION_TIMEOUT_MS_MAX)
-    throw new UsageError(`--transaction-timeout must be at most ${TRANSACTION_TIMEOUT_MS_MAX}`);
   return { transactionalId, transactionTimeoutMs };
 }
 
@@ -153,7 +157,6 @@ export function lineRules({
   return { ...DEFAULT_LINE_RULES, ...(keySeparator !== undefined && { key: true, keySeparator }), headers, nullMarker };
 }
 
-const SIZE_KEY = "max.request.size";
 /** Just below the default of socket.request.max.bytes, above which a broker closes the connection without an error. */
 const RECORD_BYTES_MAX = 104_000_000;
 const UNACKNOWLEDGED_BYTES_MAX = 1_048_576;
@@ -161,7 +164,6 @@ const LINGER_MS = 20;
 const RETRY_MS = 250;
 const TRANSACTION_TIMEOUT_MS = 60_000;
 /** The limits of the protocol's fields. Brokers have a lower one for the timeout: transaction.max.timeout.ms. */
-const TRANSACTION_TIMEOUT_MS_MAX = 0x7fff_ffff;
 const ID_BYTES_MAX = 0x7fff;
 
 /** `run` provides the command's streams and exits the process with its exit code. */

@@ -7,8 +7,8 @@ test("describe shows offsets and sizes, except where a leader hangs or is missin
   const { brokers, world, operator, odradek, create } = await movingCluster(2);
   await create("a", "1", 10);
   await create("b", "2");
-  expect((await odradek("topics describe a")).stdout).toMatch(
-    /\tIsr: 1\tStartOffset: 0\tEndOffset: 10\tSize: 10(\.\d)? KiB\n$/,
+  expect((await odradek("topics describe a --offsets")).stdout).toMatch(
+    /\tIsr: 1\n +PARTITION +START-OFFSET +END-OFFSET +SIZE\n +0 +0 +10 +10(\.\d)? KiB\n$/,
   );
   brokers.node(2).pause();
   for (const leader of [2, -1]) {
@@ -22,6 +22,7 @@ test("describe shows offsets and sizes, except where a leader hangs or is missin
     expect(operator.host.clock.monotonicMs() - startMs).toBeLessThan(7000);
     await world.run({ forMs: 30_000 });
   }
+  expect((await odradek("topics describe a")).stdout).toMatch(/\tIsr: 1\n$/);
   expect((await odradek("topics describe --unavailable")).stdout).toMatch(/Leader: none\tReplicas: 2\tIsr: 2\n$/);
 });
 

@@ -22,7 +22,7 @@ import { UsageError } from "../../../lib/error.ts";
 import { SCHEMAS_TOPIC } from "../../../schemas/topic.ts";
 import { printText, type AdminIo } from "../../connection/admin-session.ts";
 import { suspensionNote } from "../../print/retention.ts";
-import { partitionLine, topicLine } from "../../print/topics.ts";
+import { extentLines, partitionLine, topicLine } from "../../print/topics.ts";
 import {
   clusterCommand,
   collect,
@@ -51,6 +51,7 @@ export async function listTopics(options: ListTopicsOptions, io: AdminIo): Promi
 }
 
 export interface DescribeTopicsOptions extends ListTopicsOptions {
+  readonly offsets?: boolean;
   readonly underReplicated?: boolean;
   readonly unavailable?: boolean;
   readonly underMinIsr?: boolean;
@@ -64,6 +65,8 @@ export async function describeNamedTopics(
   io: AdminIo,
 ): Promise<number> {
   const filter = filterOf(options);
+  // Scripts count and cut the lines of Kafka's format, so a pipe gets no others unless it asks.
+  const showsExtents = options.offsets ?? options.json ?? io.terminal !== undefined;
   const { selected, extentOf, absent } = await withCluster(options, io, async ({ cluster, client }) => {
     const all = await selectTopics(cluster, {
       matches: named(names),
@@ -82,7 +85,7 @@ export async function describeNamedTopics(
     );
     return {
       selected: matching,
-      extentOf: await readExtents(client, wanted, options.timeout),
+      extentOf: await readExtents(client, showsExtents ? wanted : [], options.timeout),
       absent: await absentTopics(
         client,
         names,
@@ -115,6 +118,7 @@ export async function describeNamedTopics(
     for (const { topic, configs, partitions } of shown) {
       if (filter === undefined) printText(io.out, topicLine(topic, { configs }));
       for (const partition of partitions) printText(io.out, partitionLine(topic.name, partition));
+      if (showsExtents) for (const line of extentLines(partitions)) io.out(line);
       const own = ownTopicConfigs(configs);
       if (filter === undefined && isRetentionSuspended(own)) io.err(suspensionNote(topic.name, own));
     }
@@ -298,6 +302,7 @@ function none(patterns: readonly string[], found: readonly TopicDescription[], {
 
 export function addTopics(program: Command, directory: string, run: RunAdmin): void {
   const topics = program.command("topics").description("list, create, describe, delete or alter topics");
+  topics.addHelpText("after", "\nTo delete the records before an offset, use kafka-delete-records.sh.");
   clusterCommand(topics, "list", "list topics", directory)
     .option("--internal", "include internal topics")
     .action((options: ListTopicsOptions) => run((io) => listTopics(options, io)));
@@ -314,6 +319,7 @@ export function addTopics(program: Command, directory: string, run: RunAdmin): v
     .action((name: string, options: CreateTopicOptions) => run((io) => createNamedTopic(name, options, io)));
   clusterCommand(topics, "describe [name...]", "show the configs, partitions, offsets and sizes of topics", directory)
     .option("--internal", "include internal topics")
+    .option("--offsets", "show offsets and sizes even if the output is not a terminal")
     .option("--under-replicated", "show only partitions with out-of-sync replicas")
     .option("--unavailable", "show only partitions without a leader")
     .option("--under-min-isr", "show only partitions whose ISR is smaller than min.insync.replicas")
