@@ -7,6 +7,9 @@ import { ClusterAdmin } from "../../kafka/client/cluster-admin.ts";
 import { Consumer } from "../../kafka/client/consumer.ts";
 import { fetchOnce } from "../../kafka/client/fetch-once.ts";
 import { fetchOffsets } from "../../kafka/client/group-offsets.ts";
+import { buildProduce } from "../../kafka/client/produce-request.ts";
+import { produce } from "../../kafka/protocol/messages/produce.ts";
+import { buildBatch } from "../../kafka/records/build.ts";
 import { OutputError } from "../io/output.ts";
 import { consoleConsumer } from "../kafka/console-consumer.ts";
 import { addConsume } from "../odradek/data/consume.ts";
@@ -397,4 +400,22 @@ test("--last waits out a quota, and does not fetch the same batch over and over"
   const { code, stdout, stderr, received } = await odradek("consume t --last 60 --timeout 2s");
   expect([code, stdout.length, stderr]).toEqual([0, 60 * 8001, ""]);
   expect(received).toBeLessThan(3.5 * stdout.length);
+});
+
+test("a backward search fetches each large batch about once", async () => {
+  const { create, odradek, brokers, world } = await setUp();
+  await create("t", 1);
+  const client = brokers.client();
+  await world.settle(client.metadata(["t"]));
+  for (const key of numbers(0, 6)) {
+    const record = { key: Buffer.from(key), value: Buffer.alloc(1000), timestamp: 1 };
+    const batch = buildBatch(
+      numbers(0, 900).map(() => record),
+      {},
+    );
+    await world.settle(client.send(1, produce, () => buildProduce("t", [[0, batch]], { acks: 1, timeoutMs: 5000 })));
+  }
+  const { stdout, received } = await odradek("consume t --last 1 --filter key=0 --print offset");
+  expect(stdout).toBe("Offset:899\n");
+  expect(received).toBeLessThan(1.5 * 6 * 900_000);
 });
