@@ -14,7 +14,8 @@ import {
 } from "./format/manifest.ts";
 import { readVersion, versionTimes } from "./format/metadata.ts";
 import { readRecordFile } from "./format/record-files.ts";
-import { heldGroupsLine, possibleLosses } from "./losses.ts";
+import { fragmentLine, heldGroupsLine, possibleLosses } from "./losses.ts";
+import { soleFragments } from "./restore-marks.ts";
 import { Meter, type TransferOptions } from "./transfer.ts";
 
 /** Reads a backup from end to end, without a cluster. */
@@ -58,11 +59,17 @@ export async function checkBackup(host: Host, options: CheckOptions): Promise<Ch
   for (const sinceMs of await versionTimes(host.disk, options.directory, manifest))
     await readVersion(host.disk, options.directory, manifest, sinceMs).catch(noteDamage(problems));
   const copies = manifest.topics.filter(({ name }) => options.topics?.includes(name) ?? true);
+  for (const fragment of soleFragments(manifest))
+    if (copies.includes(fragment)) problems.push(fragmentProblem(options.directory, fragment));
   return {
     backup: summaryOf(manifest),
     problems: [...problems, ...(await scanCopies(host, options, manifest, copies))],
     notices: [...possibleLosses(manifest, copies), ...copies.flatMap(retiredLine)],
   };
+}
+
+export function fragmentProblem(root: string, fragment: TopicCopy): FileProblem {
+  return { kind: "incomplete", file: `${root}/${MANIFEST}`, problem: fragmentLine(fragment) };
 }
 
 function retiredLine({ name, seenMs, retiredMs, prunedMs }: TopicCopy): string[] {
@@ -141,9 +148,11 @@ export function problemLine({ kind, file, problem }: FileProblem): string {
 }
 
 /** Whether the current copies can be restored without `--allow-incomplete`. */
-export function isComplete({ topics, problems }: Manifest): boolean {
+export function isComplete(manifest: Manifest): boolean {
+  const { topics, problems } = manifest;
   const current = topics.filter(({ retiredMs }) => retiredMs === undefined);
   if (problems.length > 0 || heldGroupsLine(current).length > 0) return false;
+  if (soleFragments(manifest).length > 0) return false;
   return current.every(({ partitions }) => partitions.every(({ complete }) => complete));
 }
 

@@ -26,6 +26,13 @@ export function tombstonesLine(topic: string): string {
   );
 }
 
+export function fragmentLine({ name, number }: TopicCopy): string {
+  return (
+    `Copy ${number} of topic ${name} was taken during an unfinished restore, so it may lack records and the topic's own ` +
+    "configs. Finish that restore or give it up, and then back up again. See docs/operate/backup.md#topic-configs"
+  );
+}
+
 /** Empty if every group has the newest offsets that a run has read. */
 export function heldGroupsLine(copies: readonly TopicCopy[]): string[] {
   const held = new Set<string>();

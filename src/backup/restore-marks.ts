@@ -30,6 +30,41 @@ export function isFragment(manifest: Manifest, { name, configs }: TopicCopy): bo
   return markOf({ producerId: refillMarkOf(manifest, name) }, { overrides: configs }) === undefined;
 }
 
+/** The copies from which an unfinished restore or refill is filling one of these topics. */
+export function copiesBeingRestored(
+  manifest: Manifest,
+  topics: Iterable<Pick<TopicSettings, "overrides">>,
+): TopicCopy[] {
+  const marked = [...topics].filter(({ overrides }) => hasRestoreMark(overrides));
+  if (marked.length === 0) return [];
+  const hasMarked = (producerId: number): boolean =>
+    marked.some((topic) => markOf({ producerId }, topic) !== undefined);
+  return manifest.topics.filter((copy) =>
+    [producerIdOf(manifest, copy), refillMarkOf(manifest, copy.name)].some(hasMarked),
+  );
+}
+
+/** Each fragment that is its topic's newest copy, and the copy that a restore takes instead, if there is one. */
+export function newestFragments(manifest: Manifest): { fragment: TopicCopy; substitute: TopicCopy | undefined }[] {
+  const fragments = new Map<string, TopicCopy>();
+  const substitutes = new Map<string, TopicCopy | undefined>();
+  for (const copy of manifest.topics) {
+    if (isFragment(manifest, copy)) fragments.set(copy.name, copy);
+    else {
+      fragments.delete(copy.name);
+      substitutes.set(copy.name, copy.prunedMs === undefined ? copy : undefined);
+    }
+  }
+  return Array.from(fragments, ([name, fragment]) => ({ fragment, substitute: substitutes.get(name) }));
+}
+
+/** The fragments that are all that the backup has of an existing topic. They make it incomplete. */
+export function soleFragments(manifest: Manifest): TopicCopy[] {
+  return newestFragments(manifest)
+    .filter(({ fragment, substitute }) => fragment.retiredMs === undefined && substitute === undefined)
+    .map(({ fragment }) => fragment);
+}
+
 /** Holds the configs of topics that were there before the restore. */
 export function configsGroupOf({ id }: Manifest): string {
   return `odradek-restore-${id}`;

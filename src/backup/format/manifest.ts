@@ -105,6 +105,8 @@ const topicCopy = z.object({
   retiredMs: z.optional(count),
   /** When pruning removed all files of this retired copy. The entry stays, because copies are found by their number. */
   prunedMs: z.optional(count),
+  /** Whether any run has found the topic compacted. Missing up to 0.6.0. */
+  wasCompacted: z.optional(z.boolean()),
   replicationFactor: count,
   configs: settings,
   /** Some of the values that the topic had from its brokers. */
@@ -160,7 +162,9 @@ const versionSchema = z.extend(z.pick(manifestSchema, { problems: true, users: t
   lastMs: count,
   readMs: readTimes,
   topics: z.array(
-    z.extend(z.omit(topicCopy, { retiredMs: true, prunedMs: true, groups: true }), { partitions: count }),
+    z.extend(z.omit(topicCopy, { retiredMs: true, prunedMs: true, wasCompacted: true, groups: true }), {
+      partitions: count,
+    }),
   ),
   credentials: usersSchema,
 });

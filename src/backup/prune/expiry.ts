@@ -1,6 +1,8 @@
 import { isRetentionSuspended } from "../../kafka/protocol/suspended-retention.ts";
 import { assert } from "../../lib/assert.ts";
+import type { TopicSettings } from "../cluster-reads.ts";
 import type { Manifest, PartitionCopy, RecordFile, TopicCopy } from "../format/manifest.ts";
+import { copiesBeingRestored, newestFragments } from "../restore-marks.ts";
 import { hasOwnConfigs } from "../topic-configs.ts";
 
 /**
@@ -10,12 +12,26 @@ import { hasOwnConfigs } from "../topic-configs.ts";
 
 const DAY_MS = 86_400_000;
 
+/**
+ * The copies that may age and expire in a run that found topics with these `settings`. An unfinished restore still needs
+ * its copy. A run that has `selected` some topics cannot tell whether the others are being restored.
+ */
+export function copiesToAge(
+  manifest: Manifest,
+  settings: Iterable<TopicSettings>,
+  selected: readonly string[] | undefined,
+): TopicCopy[] {
+  const substitutes = newestFragments(manifest).map(({ substitute }) => substitute);
+  const needed = new Set([...copiesBeingRestored(manifest, settings), ...substitutes]);
+  return manifest.topics.filter(({ name }) => selected?.includes(name) ?? true).filter((copy) => !needed.has(copy));
+}
+
 /** Adds the time since the run before to the files that are gone from the source. Only for a complete run. */
-export function ageFiles(manifest: Manifest, elapsedMs: number, keepMs = 0): void {
+export function ageFiles(copies: readonly TopicCopy[], elapsedMs: number, keepMs = 0): void {
   // A long pause may be a clock that has jumped.
   const stepMsMax = Math.max(DAY_MS, Math.ceil(keepMs / 4));
   const stepMs = Math.min(Math.max(0, elapsedMs), stepMsMax);
-  for (const topic of manifest.topics) {
+  for (const topic of copies) {
     const canExpire = isPrunable(topic);
     for (const partition of topic.partitions)
       for (const [index, file] of partition.files.entries()) {
@@ -27,11 +43,11 @@ export function ageFiles(manifest: Manifest, elapsedMs: number, keepMs = 0): voi
 }
 
 /** Takes the files that have been gone for `keepMs` out of the manifest, and returns them. */
-export function dropExpired(manifest: Manifest, keepMs: number): RecordFile[] {
+export function dropExpired(manifest: Manifest, copies: readonly TopicCopy[], keepMs: number): RecordFile[] {
   // A cluster without records may have lost them all, and then the backup is all that is left.
   if (!manifest.topics.some(hasLiveRecords)) return [];
   const isExpired = ({ goneForMs }: RecordFile): boolean => goneForMs !== undefined && goneForMs >= keepMs;
-  return manifest.topics.flatMap((topic) => {
+  return copies.flatMap((topic) => {
     if (topic.retiredMs === undefined) return topic.partitions.flatMap((one) => dropFromStart(one, isExpired));
     const files = topic.partitions.flatMap((partition) => partition.files);
     const isWhollyExpired = files.length > 0 && files.every(isExpired);
@@ -45,6 +61,8 @@ export function dropExpired(manifest: Manifest, keepMs: number): RecordFile[] {
 
 /** Any file of a compacted topic may have a key's newest value. After a recovery, the policy may be wrong or unknown. */
 function isPrunable(topic: TopicCopy): boolean {
+  // The topic may have lost its policy by mistake.
+  if (topic.wasCompacted === true) return false;
   const policy = topic.configs["cleanup.policy"] ?? topic.inherited["cleanup.policy"];
   const isPolicyCertain = hasOwnConfigs(topic) && !isRetentionSuspended(topic.configs);
   return isPolicyCertain && policy === "delete";

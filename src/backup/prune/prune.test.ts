@@ -103,6 +103,53 @@ test.each([
   await source.succeed("backup /b --check");
 });
 
+test("a topic that was once compacted is not pruned", async () => {
+  const { source, prunedAfter } = await withGoneFile({ configs: { "cleanup.policy": "compact,delete" } });
+  await source.succeed("topics alter t --set cleanup.policy=delete");
+  expect(await prunedAfter(1, 1, 1, 1)).toEqual([0, 0, 0, 0]);
+});
+
+/** Topic t was deleted, and its copy has a day left. A restore of its 6 records was killed. */
+async function withKilledRestore(command: string) {
+  const clusters = await withGoneFile();
+  const { source, world, operator, prunedAfter } = clusters;
+  await source.succeed("topics create other --partitions 1");
+  await source.write("other", "x");
+  for (const letter of "def") await source.write("t", letter.repeat(2000));
+  await prunedAfter(0);
+  await source.succeed("topics delete t");
+  await world.run({ forMs: 1000 });
+  expect(await prunedAfter(0, 1)).toEqual([0, 0]);
+  void source.begin(`${command} --throttle 1K`);
+  await world.run({ forMs: 1500 });
+  operator.kill();
+  return clusters;
+}
+
+test.each([
+  // The restored topic is like the deleted one, so its copy is current again.
+  ["restore /b --topic t", 0],
+  ["restore /b --topic t --as u", 6],
+])("a copy does not age until %s has finished", async (command, prunedLater) => {
+  const { source, operator, prunedAfter } = await withKilledRestore(command);
+  expect(await prunedAfter(1, 1)).toEqual([0, 0]);
+  operator.clock.step(DAY_MS);
+  await source.succeed(`${BACK_UP} --topic other`);
+  await source.succeed(command);
+  expect(await prunedAfter(0, 1)).toEqual([0, prunedLater]);
+});
+
+test("the copy before a half-restored one stays until the topic has a better one", async () => {
+  const { source, world, prunedAfter } = await withKilledRestore("restore /b --topic t");
+  await source.write("t", "meanwhile");
+  expect(await prunedAfter(1, 1)).toEqual([0, 0]);
+  await source.succeed("topics delete t");
+  await world.run({ forMs: 1000 });
+  expect(await prunedAfter(1, 1)).toEqual([0, 0]);
+  await source.succeed("restore /b --topic t");
+  expect(await prunedAfter(0, 1)).toEqual([0, 6]);
+});
+
 test.each(["kill", "powerLoss"] as const)("pruning survives %s at every disk operation", async (fault) => {
   const { source, world, operator, prunedAfter, recordFiles } = await withGoneFile();
   await prunedAfter(1);

@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import type { Disk } from "../../host/disk.ts";
-import { partitionDirectory, type Manifest, type PartitionCopy } from "../format/manifest.ts";
+import { partitionDirectory, type Manifest, type PartitionCopy, type TopicCopy } from "../format/manifest.ts";
 import type { Store } from "../save/store.ts";
 import { dropExpired, recordsIn } from "./expiry.ts";
 
@@ -10,8 +10,8 @@ export interface Pruned {
 }
 
 /** Only for a complete run. Files are deleted after the manifest without them is on the disk. */
-export async function prune(disk: Disk, store: Store, keepMs: number): Promise<Pruned> {
-  const dropped = dropExpired(store.manifest, keepMs);
+export async function prune(disk: Disk, store: Store, copies: readonly TopicCopy[], keepMs: number): Promise<Pruned> {
+  const dropped = dropExpired(store.manifest, copies, keepMs);
   if (dropped.length > 0) await store.checkpoint();
   await deletePrunedFiles(disk, store.root, store.manifest);
   return { records: recordsIn(dropped), bytes: dropped.reduce((sum, { bytes }) => sum + bytes, 0) };

@@ -96,8 +96,6 @@ test("a backup leaves out a half-restored topic, and a restore passes over a cop
   operator.kill();
   expect((await source.succeed("backup /b")).stderr).toContain("Topic t is left out until its restore has finished");
   expect(await states()).toEqual(["current"]);
-  await source.succeed("backup /new");
-  expect(await target.odradek("restore /new")).toMatchObject(failure("ERR_BACKUP_INCOMPLETE", "unfinished restore"));
 
   await source.write("t", "meanwhile");
   await source.succeed("backup /b");
@@ -109,6 +107,22 @@ test("a backup leaves out a half-restored topic, and a restore passes over a cop
     await cluster.succeed(`restore /b ${/--topic t --copy 2.*/.exec(stderr)[0]}`);
     expect(await cluster.values("NAME")).toContain("meanwhile");
   }
+});
+
+test("a backup whose only copy of a topic is half-restored is incomplete until that restore has finished", async () => {
+  const { source, target, world, operator, deleteTopic, stateOf, original } = await withBackup();
+  await deleteTopic();
+  void source.begin("restore /b --topic t --throttle 1K");
+  await world.run({ forMs: 2500 });
+  operator.kill();
+  for (const command of ["backup /new", "backup /new --check"]) {
+    const { code, stdout } = await source.odradek(`${command} --json`);
+    expect([code, stdout]).toEqual([1, expect.stringContaining("Copy 1 of topic t was taken during an unfinished")]);
+  }
+  expect(await target.odradek("restore /new")).toMatchObject(failure("ERR_BACKUP_INCOMPLETE", "unfinished restore"));
+  for (const command of ["restore /b --topic t", "backup /new", "backup /new --check"]) await source.succeed(command);
+  await target.succeed("restore /new");
+  expect(await stateOf(target)).toEqual(original);
 });
 
 test("a record that arrives before the restore's first does not take its place", async () => {

@@ -2,8 +2,8 @@ import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { someOf } from "../../lib/text/wording.ts";
-import { noteDamage, problemLine, scanCopies, type FileProblem } from "../check.ts";
-import { MANIFEST, readCredentials, type GroupOffset, type Manifest, type TopicCopy } from "../format/manifest.ts";
+import { fragmentProblem, noteDamage, problemLine, scanCopies, type FileProblem } from "../check.ts";
+import { readCredentials, type GroupOffset, type Manifest, type TopicCopy } from "../format/manifest.ts";
 import { metadataAt, versionTimes, type BackupMetadata } from "../format/metadata.ts";
 import { possibleLosses } from "../losses.ts";
 import { isFragment, producerIdOf } from "../restore-marks.ts";
@@ -77,12 +77,7 @@ export async function planRestore(
     options.topics === undefined && earlier === undefined
       ? await readCredentials(host.disk, options.directory, manifest).catch(noteDamage(problems))
       : [];
-  for (const { name, number } of chosen.filter((copy) => isFragment(manifest, copy)))
-    problems.push({
-      kind: "incomplete",
-      file: `${options.directory}/${MANIFEST}`,
-      problem: `copy ${number} of topic ${name} was taken during an unfinished restore, so it lacks records and the topic's own configs`,
-    });
+  for (const copy of chosen) if (isFragment(manifest, copy)) problems.push(fragmentProblem(options.directory, copy));
   judge(reader, problems, options);
   for (const line of possibleLosses(manifest, copies)) reader.notice(line);
   const topics = [...plans.values()];

@@ -92,7 +92,7 @@ export async function surveyTarget(
     if (missed > 0)
       transfer.problems.push(
         `${name} goes on without ${counted(missed, "record")} that the backup has pruned since the last restore. ` +
-          "Restore more often, or raise the backup's --keep.",
+          "No later run can add them. Restore more often, or raise the backup's --keep.",
       );
   return topics.map(({ plan, existing }) => {
     const placements = plan.partitions.map(
@@ -130,7 +130,9 @@ async function place(
   const isEmptied = bounds.start === bounds.end;
   const earlier = await findNumbering(transfer, cluster, located, channel);
   if (earlier === undefined)
-    return isEmptied ? "has held records before" : "holds records that are not from this backup, or from another copy";
+    return isEmptied
+      ? "has held records before"
+      : "holds records that are not from this backup, or are from another copy or a restore with --keep-offsets";
   const conflict = conflictWith(plan, earlier, bounds);
   if (conflict !== undefined) return conflict;
   if (isEmptied)

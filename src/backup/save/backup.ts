@@ -14,12 +14,13 @@ import {
 } from "../format/manifest.ts";
 import { newestVersion } from "../format/metadata.ts";
 import { whatIsGone } from "../history.ts";
-import { heldGroupsLine, tombstonesLine } from "../losses.ts";
-import { ageFiles } from "../prune/expiry.ts";
+import { fragmentLine, heldGroupsLine, tombstonesLine } from "../losses.ts";
+import { ageFiles, copiesToAge } from "../prune/expiry.ts";
 import { prune, type Pruned } from "../prune/prune.ts";
+import { soleFragments } from "../restore-marks.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
 import { readAccess, updateAccess, type Access } from "./access.ts";
-import { readConfigs } from "./configs.ts";
+import { readConfigs, type TopicConfigs } from "./configs.ts";
 import { Copier, type Work } from "./copy-partition.ts";
 import { takeCut } from "./cut.ts";
 import { stageOffsets } from "./offsets.ts";
@@ -57,16 +58,17 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
     const { notices, problems } = transfer;
     const { keepMs } = options;
     const previousMs = manifest.startedMs;
-    const copied = await copyCluster(transfer, store);
+    const { copied, configs } = await copyCluster(transfer, store);
+    const aging = copiesToAge(manifest, configs.settings.values(), options.topics);
     const isRunComplete = problems.length === 0 && isComplete(manifest);
     if (isRunComplete) {
       manifest.completeMs = oldestVisitMs(manifest, options);
-      ageFiles(manifest, manifest.startedMs - previousMs, keepMs);
+      ageFiles(aging, manifest.startedMs - previousMs, keepMs);
     }
     await store.checkpoint();
     if (isRunComplete) await options.ageReport?.complete("local", manifest.startedMs);
     const shouldPrune = isRunComplete && keepMs !== undefined;
-    const pruned = shouldPrune ? await prune(admin.client.host.disk, store, keepMs) : undefined;
+    const pruned = shouldPrune ? await prune(admin.client.host.disk, store, aging, keepMs) : undefined;
     return { copied, pruned, completeMs: manifest.completeMs, contents: contentsOf(manifest), notices, problems };
   } finally {
     await store.close();
@@ -80,7 +82,10 @@ function oldestVisitMs({ topics, startedMs }: Manifest, options: TransferOptions
   return current.reduce((oldestMs, { seenMs }) => Math.min(oldestMs, seenMs), startedMs);
 }
 
-async function copyCluster(transfer: Transfer, store: Store): Promise<BackupResult["copied"]> {
+async function copyCluster(
+  transfer: Transfer,
+  store: Store,
+): Promise<{ copied: BackupResult["copied"]; configs: TopicConfigs }> {
   const { manifest } = store;
   const { disk, clock } = transfer.admin.client.host;
   const stored = await loadStoredVersion(disk, store);
@@ -104,8 +109,9 @@ async function copyCluster(transfer: Transfer, store: Store): Promise<BackupResu
   const copied = work.length === 0 ? { records: 0, bytes: 0 } : await copyRecords(transfer, store, work);
   const incomplete = copies.flatMap(incompleteLines);
   if (isWhole && heldBack.length === 0 && incomplete.length === 0) acceptOffsets();
-  for (const line of [...incomplete, ...heldGroupsLine(copies)]) transfer.problems.push(line);
-  return copied;
+  const fragments = soleFragments(manifest).filter((fragment) => copies.includes(fragment));
+  pushAll(transfer.problems, [...incomplete, ...heldGroupsLine(copies), ...fragments.map(fragmentLine)]);
+  return { copied, configs };
 }
 
 async function saveMetadata(transfer: Transfer, store: Store, stored: MetadataVersion, access: Access): Promise<void> {

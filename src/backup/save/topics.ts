@@ -103,7 +103,9 @@ function beginCopy(transfer: Transfer, manifest: Manifest, topic: CutTopic, earl
   if (earlier.topicId === topic.id) {
     copy.configs = earlier.configs;
     copy.inherited = earlier.inherited;
+    copy.wasCompacted = earlier.wasCompacted;
   }
+  if (earlier.prunedMs !== undefined) return copy;
   transfer.notice(
     `Topic ${topic.name} was recreated or truncated since the last run, so it is copied again. The earlier copy ` +
       `is kept. If partitions were lost, refill them with odradek restore ${transfer.options.directory} --topic ${topic.name}`,
@@ -125,6 +127,7 @@ function updateConfigs(copy: TopicCopy, { name, partitions }: CutTopic, { settin
     Object.entries(effective).filter(([key]) => INHERITED.includes(key) && !(key in overrides)),
   );
   const isCompacted = [stored, effective].some((configs) => configs["cleanup.policy"]?.includes("compact") === true);
+  if (isCompacted) copy.wasCompacted = true;
   return isCompacted ? Number(effective["delete.retention.ms"] ?? DELETE_RETENTION_MS_DEFAULT) : Infinity;
 }
 

@@ -39,7 +39,7 @@ export async function restore(
   const [summary, incomplete] =
     dryRun === true
       ? [`Would restore ${what}.`, "The restore would be incomplete."]
-      : [`Restored ${what}.`, "The restore is incomplete. Run it again when the above is fixed."];
+      : [`Restored ${what}.`, "The restore is incomplete. If the above can be fixed, do that and run it again."];
   const report = { ...result, dryRun };
   return conclude(report, options, io, result.problems.length > 0 ? [summary, incomplete] : [summary]);
 }
