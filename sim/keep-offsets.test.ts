@@ -10,7 +10,10 @@ import {
   requireManifest,
 } from "../src/backup/format/manifest.ts";
 import { writeFileSync } from "../src/host/durable-file.ts";
+import { fetchPartition } from "../src/kafka/client/fetch-partition.ts";
+import { batchBaseOffset, batchIsTransactional } from "../src/kafka/records/batch.ts";
 import { buildBatch } from "../src/kafka/records/build.ts";
+import { readEndTxnMarker } from "../src/kafka/records/control.ts";
 import { crc32c } from "../src/kafka/records/crc.ts";
 import { interruptEverywhere } from "./keep-offsets/interruptions.ts";
 import { OffsetsSite } from "./keep-offsets/site.ts";
@@ -132,6 +135,48 @@ test("a repeated run changes nothing, unless its topic has been deleted", async 
   await site.restore(options);
   await site.start();
   expect([await site.read("drill"), await site.offsets("readers")]).toEqual([LEDGER, "events-0@0"]);
+});
+
+test("a partition that ended in a marker ends in one again", async () => {
+  const { world, admin } = await restored(1);
+  const query = { topic: "ledger", partition: 0, offset: 7, bytesMax: 1000, readCommitted: true, channel: "test" };
+  const { bytes } = await world.settle(fetchPartition(admin.client, query));
+  expect([batchBaseOffset(bytes, 0), batchIsTransactional(bytes, 0)]).toEqual([9, true]);
+  expect(readEndTxnMarker(bytes, 0, bytes.length)).toMatchObject({ committed: true });
+});
+
+test("a repeated run is refused if it has other groups or users, or if a partition has been lost", async () => {
+  const site = await restored(1);
+  await site.stop();
+  for (const change of [
+    ({ topics }) => topics[0].groups[0].offset++,
+    ({ users }) => users.push({ name: "alice", copied: false }),
+  ]) {
+    const { disk } = site.operator.start();
+    const manifest = await site.world.settle(requireManifest(disk, "/backup"));
+    change(manifest);
+    writeFileSync(disk, `/backup/${MANIFEST}`, encodeJson(manifest));
+    await expect(site.restore()).rejects.toThrow(/has or had records.*--metadata-only/s);
+    restoreDisk(site.operator, backup);
+  }
+  expect((await site.restore()).kind).toBe("nothing");
+  const broker = site.cluster.node(1);
+  restoreDisk(
+    broker,
+    copyDisk(broker).filter(({ path }) => !path.includes("ledger-0")),
+  );
+  await expect(site.restore()).rejects.toThrow("has or had records");
+  await site.restore({ topics: ["ledger"] });
+  await site.start();
+  expect(await site.read("ledger")).toBe(LEDGER);
+});
+
+test("the plan warns of a min.insync.replicas above a topic's replicas", async () => {
+  const site = await usedTarget(1, backup);
+  const change = { kind: "set", name: "min.insync.replicas", value: "2" } as const;
+  await site.world.settle(site.admin.cluster.alterConfigs({ type: "broker", name: "" }, [change]));
+  await site.stop();
+  expect((await site.restore()).warnings.join("\n")).toContain("Topic ledger: min.insync.replicas=2 exceeds its 1");
 });
 
 test("records, surplus partitions and a small disk are refused before anything is written", async () => {

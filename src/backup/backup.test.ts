@@ -210,6 +210,7 @@ test("reports each damaged file, and refuses a directory that is not this cluste
     stderr: containing("Choose a new or empty directory"),
   });
   expect(await target.odradek("restore /none")).toMatchObject({ stderr: containing("/none is not a backup") });
+  expect((await target.odradek("backup /z-{cluster} --check")).stderr).toContain("one of the folders /z-*");
   expect((await source.succeed("backup /b --check")).stdout).toContain("its checksums match");
 
   const path = (partition: number): string => `/b/topics/1-t/${partition}/${FIRST_FILE}`;

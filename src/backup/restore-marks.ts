@@ -64,17 +64,3 @@ export function soleFragments(manifest: Manifest): TopicCopy[] {
     .filter(({ fragment, substitute }) => fragment.retiredMs === undefined && substitute === undefined)
     .map(({ fragment }) => fragment);
 }
-
-/** Holds the configs of topics that were there before the restore. */
-export function configsGroupOf({ id }: Manifest): string {
-  return `odradek-restore-${id}`;
-}
-
-/** Holds the ends of the restored partitions. */
-export function endsGroupOf({ id }: Manifest): string {
-  return `odradek-restore-${id}-ends`;
-}
-
-export function isEndsGroup(group: string): boolean {
-  return /^odradek-restore-.+-ends$/.test(group);
-}

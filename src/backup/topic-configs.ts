@@ -28,6 +28,12 @@ export function restorableConfigs(copy: Pick<TopicCopy, "configs" | "replication
   return own;
 }
 
+/** Empty if the topic has enough replicas. The text follows its name. */
+export function tooFewReplicasLine(inSyncMin: number, replicas: number): string[] {
+  const line = `min.insync.replicas=${inSyncMin} exceeds its ${replicas} replicas, so Apache's brokers refuse acks=all.`;
+  return inSyncMin > replicas ? [line] : [];
+}
+
 export function wasDescribed({ configs, inherited }: Pick<TopicCopy, "configs" | "inherited">): boolean {
   return Object.keys({ ...configs, ...inherited }).length > 0;
 }

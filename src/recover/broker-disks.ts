@@ -45,11 +45,13 @@ export async function readBrokerDisks(
   let first: DirectoryOwner | undefined;
   let generation = 0;
   let activeMs = 0;
+  let restoringDirectory: string | undefined;
   const logs: StoredLog[][] = [];
   const emptyDirectories: string[] = [];
   for (const path of config.logDirs) {
     const owner = await readDirectoryOwner(disk, path);
     logs.push(await readLogs(disk, path));
+    if ((await disk.stat(`${path}/${RESTORE_DIRECTORY}`)) !== undefined) restoringDirectory = path;
     if (owner === undefined) {
       emptyDirectories.push(path);
       continue;
@@ -74,6 +76,7 @@ export async function readBrokerDisks(
     activeMs,
     logs: logs.flat(),
     setAside: entries.flat().filter(isWholeLog).map(nameOf),
+    restoringDirectory,
   };
 }
 

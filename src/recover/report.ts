@@ -56,6 +56,8 @@ const broker = z.object({
   logs: z.array(storedLog),
   /** The partitions whose whole logs it has set aside. */
   setAside: z.array(z.string()),
+  /** A log directory that has an unfinished `restore --keep-offsets`. */
+  restoringDirectory: z.optional(z.string()),
   settings: brokerSettings,
 });
 
@@ -98,6 +100,8 @@ const metadata = z.object({
   deleting: z.optional(z.array(z.string())),
   /** The cluster's dynamic defaults of the topic configs that delete records. */
   retention: z.optional(settings),
+  /** The cluster's dynamic default. */
+  minInsyncReplicas: z.optional(z.string()),
   /** Left out if it would make the report too large. */
   access: z.optional(access),
   recovery: z.optional(recovery),

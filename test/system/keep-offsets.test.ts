@@ -1,4 +1,4 @@
-import { readdirSync, statSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { freePlace, odradek, up } from "../support/clusters/local-cluster.ts";
@@ -65,6 +65,12 @@ test(
     expect((await target.command(`${restore} --yes --throttle 1M`)).stderr).toContain("cannot be used with");
     expect(files()).toEqual(before);
 
+    mkdirSync(join(target.directory, "node-2/logs/restore-in-progress"));
+    for (const line of ["doctor", "recover --dry-run"]) {
+      const { code, stdout, stderr } = await target.command(line);
+      expect([code, stdout + stderr]).toEqual([1, expect.stringContaining("restore-in-progress")]);
+    }
+
     // Under root, the data gets an owner who cannot read the backup.
     const owner = process.getuid?.() || 65_534;
     await run("chown", ["-R", String(owner), target.directory]);
@@ -72,6 +78,7 @@ test(
       ok: true,
       changed: true,
       restored: { topics: 1, records: 3, groups: 1, users: 1, quotas: 2 },
+      notices: expect.arrayContaining([expect.stringContaining("min.insync.replicas=2 exceeds")]),
     });
     expect(files().filter((path) => statSync(path).uid !== owner)).toEqual([]);
     await run("chown", ["-R", String(process.getuid?.()), target.directory]);

@@ -1,3 +1,4 @@
+import { RESTORE_DIRECTORY } from "../../kafka/log/files/names.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { sizeText, someOf } from "../../lib/text/wording.ts";
 import { problem, warning, type Finding } from "../finding.ts";
@@ -40,6 +41,7 @@ export function checkDisks(facts: Facts): Finding[] {
     ...directories.flatMap(checkMounted),
     ...directories.filter(({ missingMount }) => missingMount === undefined).flatMap(checkOwner),
     ...directories.flatMap(checkSetAside),
+    ...directories.flatMap(checkRestore),
     ...[...oneForEachDisk.values()].flatMap(checkSpace),
   ];
 }
@@ -77,6 +79,17 @@ function checkOwner({ key, path, exists, deniedUser }: DirectoryFacts): Finding[
       "Give the directory to that user:",
       ...(exists ? [] : [`mkdir -p ${shellWord(path)}`]),
       `chown -R ${shellWord(`${deniedUser}:`)} ${shellWord(path)}`,
+    ),
+  ];
+}
+
+function checkRestore({ path, isBeingRestored }: DirectoryFacts): Finding[] {
+  if (isBeingRestored !== true) return [];
+  return [
+    problem(
+      "unfinished-restore",
+      `${path}/${RESTORE_DIRECTORY} keeps the broker from starting, because "odradek restore --keep-offsets" has not finished.`,
+      "If that command has stopped, run it again. To give the restore up, see docs/operate/restore-offsets.md.",
     ),
   ];
 }

@@ -22,6 +22,8 @@ export const MANIFEST_COPY = "backup.copy.json";
 export const USERS = "users.json";
 /** The directory of the earlier versions of the metadata. */
 export const VERSIONS = "metadata";
+/** Stands for the cluster's id in the directory of a backup run. */
+export const CLUSTER_PLACEHOLDER = "{cluster}";
 
 const FORMAT = "odradek-backup";
 const VERSION = 1;
@@ -142,6 +144,8 @@ const manifestSchema = z.object({
   /** When each version of the metadata was first seen, oldest first. This and `readMs` are missing up to 0.6.0. */
   versions: z.optional(z.array(count)),
   readMs: z.optional(readTimes),
+  /** When the last run of 0.6.0 or earlier began. Such a run overwrites the newest version. */
+  overwrittenMs: z.optional(count),
   topics: z.array(topicCopy),
   users: z.array(z.object({ name: z.string(), copied: z.boolean() })),
   acls: z.array(aclSchema),
@@ -226,7 +230,10 @@ export async function readManifest(disk: Disk, root: string): Promise<Manifest |
 export async function requireManifest(disk: Disk, root: string): Promise<Manifest> {
   const manifest = await readManifest(disk, root);
   if (manifest !== undefined) return manifest;
-  throw new OperationalError("ERR_BACKUP", `${root} is not a backup: it has no ${MANIFEST}. Check the path`);
+  const advice = root.includes(CLUSTER_PLACEHOLDER)
+    ? `Only a backup run replaces ${CLUSTER_PLACEHOLDER}, so name one of the folders ${root.replaceAll(CLUSTER_PLACEHOLDER, "*")}`
+    : "Check the path";
+  throw new OperationalError("ERR_BACKUP", `${root} is not a backup: it has no ${MANIFEST}. ${advice}`);
 }
 
 /** Throws a DamagedFile if the manifest names a copied user and the file is missing. */

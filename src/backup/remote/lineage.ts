@@ -22,12 +22,17 @@ export async function findLacking(
         return `records of ${theirs.name}-${index}`;
     }
   }
-  const versions = new Set(local.versions);
-  if (remote.versions?.some((sinceMs) => !versions.has(sinceMs)) === true) return "a version of the metadata";
+  if (!hasVersionsOf(local, remote)) return "a version of the metadata";
   // A run that has just completed has the newest offsets, even if the clock was set back.
   const isUpToDate = local.completeMs === local.startedMs;
   const isOlder = (local.completeMs ?? 0) < (remote.completeMs ?? 0);
   return isOlder && !isUpToDate ? "a later complete run" : undefined;
+}
+
+function hasVersionsOf({ versions, overwrittenMs = 0 }: Manifest, { versions: theirs = [] }: Manifest): boolean {
+  const ours = new Set(versions);
+  const wasOverwritten = (sinceMs: number): boolean => sinceMs === theirs.at(-1) && sinceMs < overwrittenMs;
+  return theirs.every((sinceMs) => ours.has(sinceMs) || wasOverwritten(sinceMs));
 }
 
 async function continues(

@@ -6,6 +6,7 @@ import { MemoryStorage } from "../../../test/support/simulated/memory-remote.ts"
 import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { alterScramUser } from "../../kafka/client/scram-users.ts";
 import { ignoreOperational } from "../../lib/error.ts";
+import { encodeJson, requireManifest } from "../format/manifest.ts";
 import { downloadBackup } from "./download.ts";
 import { Rclone } from "./rclone.ts";
 import { uploadBackup } from "./upload.ts";
@@ -95,6 +96,17 @@ test("a damaged file is never uploaded, and one that the remote has is not read 
   for (const path of [FILE_OF_U, "/b/users.json", "/b/backup.json"])
     await expect(whileDamaged(path)).rejects.toMatchObject({ code: "ERR_BACKUP_DAMAGED", file: path });
   expect(storage.files).toEqual(before);
+});
+
+test("uploads go on after a run of 0.6.0, which drops the list of versions", async () => {
+  const { world, operator, put, backUp, upload, download, filesIn } = await withUpload();
+  await backUp();
+  const manifest = await world.settle(requireManifest(operator.host.disk, "/b"));
+  put("/b/backup.json", encodeJson({ ...manifest, versions: undefined, readMs: undefined, completeMs: undefined }));
+  await backUp();
+  await upload();
+  await download("/back");
+  expect(filesIn("/back")).toEqual(filesIn("/b"));
 });
 
 test("an old copy of the directory is uploaded only once it has all that the remote has", async () => {

@@ -3,7 +3,7 @@ import { errorName } from "../../kafka/protocol/error-codes.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import type { Manifest } from "../format/manifest.ts";
-import { endsGroupOf } from "../restore-marks.ts";
+import { endsGroupOf } from "../../kafka/protocol/restore-groups.ts";
 import { orFailure } from "../save/attempts.ts";
 import type { Transfer } from "../transfer.ts";
 import type { TargetPartition } from "./fill-partition.ts";

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { joinGroup } from "../../kafka/protocol/messages/join-group.ts";
+import { prepareMetrics, renderMetrics } from "../../lib/metrics.ts";
 
 const failure = (code: number | string, text: string) => ({ code, stderr: expect.stringContaining(text) });
 
@@ -46,6 +47,17 @@ test("goes on in an emptied partition, but only if this copy's restore wrote its
     expect(await target.odradek(`restore ${directory}`)).toMatchObject(
       failure("ERR_RESTORE", "has held records before"),
     );
+});
+
+test("the restore's own group is not in the lag metrics", async () => {
+  const { target, brokers, world } = await withStandby();
+  await target.succeed("restore /b");
+  await target.commit("g", "t", 1);
+  expect(await world.settle(target.admin.groups.list())).toHaveLength(2);
+  const { families } = brokers.broker(3);
+  await world.settle(prepareMetrics(families));
+  const labels = [...renderMetrics(families)].join("").match(/consumergroup="[^"]*"/g);
+  expect([...new Set(labels)]).toEqual(['consumergroup="g"']);
 });
 
 test("--advance-groups moves only groups without members, and only forwards", async () => {

@@ -1,6 +1,7 @@
 import { outcomeText, type ConfigChange, type AdminOutcome } from "../../kafka/client/cluster-admin.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { configsGroupOf } from "../../kafka/protocol/restore-groups.ts";
 import { isRetentionSuspended, suspendedKeys, suspendRetention } from "../../kafka/protocol/suspended-retention.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
@@ -8,8 +9,8 @@ import { forEach } from "../../lib/async/for-each.ts";
 import { counted, sizeText, someOf } from "../../lib/text/wording.ts";
 import { readSettings, type TopicSettings } from "../cluster-reads.ts";
 import type { Manifest } from "../format/manifest.ts";
-import { configsGroupOf, markOf } from "../restore-marks.ts";
-import { changesBetween, restorableConfigs, type Configs } from "../topic-configs.ts";
+import { markOf } from "../restore-marks.ts";
+import { changesBetween, restorableConfigs, tooFewReplicasLine, type Configs } from "../topic-configs.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
 import type { RestoreOptions, TopicPlan } from "./plan.ts";
 import { MERGED_BYTES_MAX } from "./rebatcher.ts";
@@ -324,9 +325,7 @@ export class TargetConfigs {
 
   #warn({ name, partitions, isRefill }: TopicPlan, effective: Configs, replicas: number): void {
     const notice = (text: string): void => this.#transfer.notice(`Topic ${name}: ${text}`);
-    const inSyncMin = Number(effective["min.insync.replicas"]);
-    if (inSyncMin > replicas)
-      notice(`min.insync.replicas=${inSyncMin} exceeds its ${replicas} replicas, so Apache's brokers refuse acks=all.`);
+    for (const line of tooFewReplicasLine(Number(effective["min.insync.replicas"]), replicas)) notice(line);
     if (effective["cleanup.policy"]?.includes("delete") !== true) return;
     const [ms, bytes] = [Number(effective["retention.ms"]), Number(effective["retention.bytes"])];
     const nowMs = this.#transfer.admin.client.host.clock.wallMs();

@@ -4,7 +4,7 @@ import { errorCode } from "../../lib/error.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import type { GroupOffset, Manifest } from "../format/manifest.ts";
-import { isEndsGroup } from "../restore-marks.ts";
+import { isEndsGroup } from "../../kafka/protocol/restore-groups.ts";
 import { REQUESTS_AT_ONCE, SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
 import { listAllGroups, type Listing } from "./list-groups.ts";

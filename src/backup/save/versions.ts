@@ -22,6 +22,7 @@ const VERSIONS_MAX = 100_000;
 export async function loadStoredVersion(disk: Disk, { root, manifest }: Store): Promise<MetadataVersion> {
   const credentials = await readCredentials(disk, root, manifest).catch(ignoreDamage);
   const stored = newestVersion(manifest, credentials ?? []);
+  if (manifest.versions === undefined) manifest.overwrittenMs = manifest.startedMs;
   manifest.versions = await versionTimes(disk, root, manifest);
   manifest.readMs = stored.readMs;
   return structuredClone(stored);

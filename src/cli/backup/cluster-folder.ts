@@ -1,8 +1,7 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
+import { CLUSTER_PLACEHOLDER } from "../../backup/format/manifest.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { askClusterId, type TransferArguments } from "./transfer.ts";
-
-const PLACEHOLDER = "{cluster}";
 
 /** Puts the cluster's id into a backup's path, so that one scheduled command also suits the cluster that replaces this one. */
 export async function withClusterId(
@@ -11,9 +10,9 @@ export async function withClusterId(
   options: TransferArguments,
   io: AdminIo,
 ): Promise<string> {
-  if (!path.includes(PLACEHOLDER)) return path;
+  if (!path.includes(CLUSTER_PLACEHOLDER)) return path;
   const clusterId = await askClusterId(target, options, io);
   // An id can be any text, and must not lead to another directory.
   const name = (clusterId || "unknown").replaceAll(/[^\w-]/g, "_");
-  return path.replaceAll(PLACEHOLDER, name);
+  return path.replaceAll(CLUSTER_PLACEHOLDER, name);
 }

@@ -2,6 +2,7 @@ import { realpath, stat, statfs } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { DirectoryFacts } from "../../admin/doctor/facts.ts";
 import { diskSpace } from "../../host/real/files/disk-space.ts";
+import { RESTORE_DIRECTORY } from "../../kafka/log/files/names.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { missingMountOf, type Unit } from "./systemd.ts";
 
@@ -31,6 +32,7 @@ export async function directoryFacts(key: string, path: string, user: Unit["user
         ? undefined
         : { device: status.dev, freeBytes: space.usableBytes, totalBytes: space.totalBytes },
     missingMount: await missingMountOf(path),
+    isBeingRestored: (await stat(`${path}/${RESTORE_DIRECTORY}`).catch(ignoreOperational)) !== undefined,
     deniedUser: isDenied ? user?.name : undefined,
   };
 }

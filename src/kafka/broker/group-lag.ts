@@ -3,6 +3,7 @@ import { runInTurns } from "../../host/wait.ts";
 import { family, labels, single, type Family, type Sample } from "../../lib/metrics.ts";
 import type { Steps } from "../../lib/async/steps.ts";
 import type { Group } from "../coordinators/group/group.ts";
+import { isRestoreGroup } from "../protocol/restore-groups.ts";
 import type { MetadataCache, PartitionMetadata } from "./metadata/metadata-cache.ts";
 import { partitionKey, type PartitionEnds } from "./partition-ends.ts";
 
@@ -94,6 +95,7 @@ function* readCommits(sources: GroupLagSources): Steps<Pick<Report, "groups" | "
     for (const group of sources.groups()) {
       yield 0.25;
       const { id, offsets, members } = group;
+      if (isRestoreGroup(id)) continue;
       if (offsets.size === 0 || (members.size === 0) !== isEmpty) continue;
       const label = offsets.size > room || id.length > GROUP_ID_CHARS_MAX ? undefined : labels({ consumergroup: id });
       // Two ids can have the same label if one spells out the other's control characters.

@@ -4,6 +4,7 @@ import { assert } from "../../lib/assert.ts";
 import { TaskGroup } from "../../lib/async/task-group.ts";
 import {
   batchBaseOffset,
+  batchIsControl,
   batchLastOffset,
   batchMaxTimestamp,
   clearBatchProducer,
@@ -45,7 +46,7 @@ export class OfflineLogWriter {
     this.#active = this.#addSegment(log.startOffset);
   }
 
-  /** Appends whole v2 batches of committed records at their own offsets. Changes their headers in place. */
+  /** Appends whole v2 batches of committed records, and commit markers, at their own offsets. Changes their headers in place. */
   async append(bytes: Buffer): Promise<void> {
     const { config, leaderEpoch } = this.#log;
     const wallMs = this.#host.clock.wallMs();
@@ -56,7 +57,7 @@ export class OfflineLogWriter {
       const [baseOffset, lastOffset] = [batchBaseOffset(bytes, at), batchLastOffset(bytes, at)];
       assert(baseOffset >= this.endOffset, "the offsets of a log must ascend");
       setBatchOffsetAndEpoch(bytes, at, baseOffset, leaderEpoch);
-      clearBatchProducer(bytes, at, size);
+      if (!batchIsControl(bytes, at)) clearBatchProducer(bytes, at, size);
       if (this.#active.mustRollBefore(size, lastOffset, batchMaxTimestamp(bytes, at), wallMs, config)) {
         await this.#write(bytes.subarray(unwrittenAt, at));
         unwrittenAt = at;

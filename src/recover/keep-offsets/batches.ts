@@ -1,3 +1,4 @@
+import { restoreIdOf } from "../../admin/retention/restore-ids.ts";
 import { DECOMPRESSED_BYTES_MAX, readRecordFile } from "../../backup/format/record-files.ts";
 import { requireReadable } from "../../backup/restore/partition-plan.ts";
 import type { Host } from "../../host/host.ts";
@@ -8,16 +9,17 @@ import {
   batchLastOffset,
   batchMaxTimestamp,
   batchTimestampType,
-  Codec,
   declaredBatchSize,
   NO_TIMESTAMP,
+  setBatchOffsetAndEpoch,
 } from "../../kafka/records/batch.ts";
+import { buildEndTxnMarker } from "../../kafka/records/control.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import type { SelectedPartition } from "./selection.ts";
 import type { StepBody } from "./steps.ts";
 
-const OFFSETS_PER_BATCH_MAX = 0x7fff_ffff;
+const CLOSING_PRODUCER_ID = restoreIdOf("closing marker");
 
 /** The batches of a restored partition. The last one ends at the partition's end. Throws a DamagedFile. */
 export async function* batchesOf(host: Host, partition: SelectedPartition): StepBody {
@@ -36,16 +38,21 @@ export async function* batchesOf(host: Host, partition: SelectedPartition): Step
       yield selected;
     }
   }
-  if (reached < endOffset) yield closingBatch(reached, endOffset, timestamp);
+  if (reached < endOffset) yield closingMarker(endOffset - 1, timestamp);
 }
 
 /**
- * Stands in for the markers and aborted records at a partition's end, so that consumers and followers reach that end. The
- * cleaner leaves such empty batches too. It has the timestamp of the batch before it, and so expires with that one.
+ * Stands in for the markers and aborted records at a partition's end, so that consumers and followers reach that end. An
+ * empty batch would crash kafka-python 2.0.2. It has the timestamp of the batch before it, and so expires with that one.
  */
-function closingBatch(from: number, endOffset: number, maxTimestamp: Long): Buffer {
-  const baseOffset = Math.max(from, endOffset - OFFSETS_PER_BATCH_MAX);
-  return new BatchBuilder(Codec.none).finish({ baseOffset, lastOffsetDelta: endOffset - 1 - baseOffset, maxTimestamp });
+function closingMarker(offset: number, timestamp: Long): Buffer {
+  const marker = buildEndTxnMarker(CLOSING_PRODUCER_ID, 0, {
+    committed: true,
+    coordinatorEpoch: 0,
+    timestamp: Number(timestamp),
+  });
+  setBatchOffsetAndEpoch(marker, 0, offset, 0);
+  return marker;
 }
 
 function withinRange(chunk: Buffer, range: SelectedPartition): Buffer {

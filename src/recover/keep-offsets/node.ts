@@ -75,6 +75,7 @@ async function surveyNode(host: Host, server: RestoreServer, selection: string):
   const storage = {
     rack: config.brokerRack ?? null,
     onePerRack: config.oneReplicaPerRack,
+    minInsyncReplicas: config.topicDefaults.minInsyncReplicas,
     offsetsTopicReplicas: Math.max(config.offsetsTopicReplicationFactor, config.offsetsTopicPreferredReplicas),
     directories: await Promise.all(config.logDirs.map((path) => surveyDirectory(host.disk, server, path, selection))),
   };

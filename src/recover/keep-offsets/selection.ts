@@ -41,7 +41,7 @@ export interface SelectedTopic {
 }
 
 export interface Selection {
-  /** The same in every run that would write the same topics. */
+  /** The same in every run that would write the same topics, groups, users, ACLs and quotas. */
   readonly id: string;
   readonly topics: readonly SelectedTopic[];
   readonly access: StoredAccess;
@@ -57,10 +57,12 @@ export async function selectFromBackup(reader: BackupReader, options: RestoreOpt
   const hash = createHash("sha256");
   const { keepRecords = false, newestOffsets = false, topics: named } = options;
   hash.update(JSON.stringify([manifest.id, keepRecords, newestOffsets, named === undefined]));
+  const { users, acls, quotas } = access.manifest;
+  hash.update(JSON.stringify([users, acls, quotas]));
   for (const plan of plans) {
     const topic = await selectTopic(reader.host, plan, options);
     const ranges = topic.partitions.map(({ startOffset, endOffset }) => [startOffset, endOffset]);
-    hash.update(JSON.stringify([topic.name, topic.copy.number, topic.copy.configs, ranges]));
+    hash.update(JSON.stringify([topic.name, topic.copy.number, topic.copy.configs, ranges, topic.groups]));
     topics.push(topic);
   }
   return { id: hash.digest("hex").slice(0, 16), topics, access, options };

@@ -42,6 +42,7 @@ export interface NodeSurvey {
   readonly storage?: {
     readonly rack: string | null;
     readonly onePerRack: boolean;
+    readonly minInsyncReplicas: number;
     readonly offsetsTopicReplicas: number;
     readonly directories: readonly DirectorySurvey[];
   };

@@ -1,3 +1,4 @@
+import { unfinishedRestore } from "../../kafka/log/files/names.ts";
 import { must } from "../../lib/assert.ts";
 import { nameOf } from "../elections.ts";
 import type { Backup, Order, Plan, Situation } from "../orders.ts";
@@ -20,7 +21,16 @@ export function planRecovery(situation: Situation): Plan {
     "log",
     inventory.brokers.flatMap((broker) => broker.setAside.map((name) => `${name} on broker ${broker.id}`)),
   );
-  return { ...plan, advice: [...plan.advice, ...setAside] };
+  return withUnfinishedRestore({ ...plan, advice: [...plan.advice, ...setAside] }, inventory);
+}
+
+/** A plan that repairs something is not refused, because the restore may need that first. */
+function withUnfinishedRestore(plan: Plan, { brokers }: Inventory): Plan {
+  const fenced = brokers.find(({ restoringDirectory }) => restoringDirectory !== undefined);
+  if (fenced?.restoringDirectory === undefined) return plan;
+  const { message } = unfinishedRestore(fenced.restoringDirectory);
+  if (plan.kind === "nothing") throw refusal(`broker ${fenced.id} cannot start: ${message}`);
+  return { ...plan, advice: [`Broker ${fenced.id} cannot start: ${message}`, ...plan.advice] };
 }
 
 /** When the cluster was recovered, if that was recently. The caller needs it for `backupAtRecovery`. */

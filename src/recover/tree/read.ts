@@ -106,6 +106,7 @@ function readCluster(znodes: ClusterZnodes): Metadata {
     partitions: topics.flatMap((topic) => readPartitions(znodes, topic)),
     deleting: znodes.children(paths.deleteTopics),
     retention: unlessMalformed(() => readDefaultRetention(znodes)),
+    minInsyncReplicas: unlessMalformed(() => readBrokerDefaults(znodes)?.get("min.insync.replicas")),
     access: unlessMalformed(() => ({ acls: readAcls(znodes), entities: readEntities(znodes) })),
     recovery: recovery && { ...recovery, notStarted },
     restore: unlessMalformed(() => znodes.read(paths.restore, (_, data) => decodeRestore(data))),
@@ -140,8 +141,12 @@ function readPartitions(znodes: ClusterZnodes, topic: string): Metadata["partiti
   });
 }
 
+function readBrokerDefaults(znodes: ClusterZnodes): ReadonlyMap<string, string> | undefined {
+  return znodes.read(paths.config("brokers", defaultEntity), decodeConfig);
+}
+
 function readDefaultRetention(znodes: ClusterZnodes): Record<string, string> {
-  const defaults = znodes.read(paths.config("brokers", defaultEntity), decodeConfig);
+  const defaults = readBrokerDefaults(znodes);
   const retention: Record<string, string> = {};
   for (const key of DELETING_CONFIGS) {
     const value = defaults?.get(`log.${key}`);

@@ -8,10 +8,11 @@ import { must } from "../../../lib/assert.ts";
 import { maxOf } from "../../../lib/collections/lists.ts";
 import { counted, sizeText, someOf } from "../../../lib/text/wording.ts";
 import { makeZxid } from "../../../zookeeper/protocol/ids.ts";
+import { nameOf } from "../../elections.ts";
 import type { NewMetadata, NewZnode } from "../../orders.ts";
 import { znodeOwners } from "../../plan/refusals.ts";
 import { lineIf } from "../../plan/text.ts";
-import type { Selection } from "../selection.ts";
+import type { SelectedTopic, Selection } from "../selection.ts";
 import { planAccess } from "./access.ts";
 import { planOffsetsTopic } from "./groups.ts";
 import { placeLogs, type BrokerPlan } from "./space.ts";
@@ -73,15 +74,21 @@ export function planOffline(target: TargetCluster, selection: Selection, run: st
   };
 }
 
-/** Whether the last restore was of this selection, and none of its topics has been deleted since. */
-function isRestored({ metadata }: TargetCluster, { id, topics }: Selection): boolean {
+/** Whether the last restore was of this selection, and none of its topics has been deleted or has lost its end since. */
+function isRestored({ metadata, logs }: TargetCluster, { id, topics }: Selection): boolean {
   if (metadata.restore?.selection !== id) return false;
   const restoredAt = makeZxid(metadata.restore.epoch, 0);
   const lasting = metadata.topics
     .filter(({ created = "" }) => Number.parseInt(created, 10) <= restoredAt)
     .filter(({ name }) => metadata.deleting?.includes(name) !== true);
   const names = new Set(lasting.map(({ name }) => name));
-  return topics.every(({ name }) => names.has(name));
+  const endOf = (topic: string, partition: number): number => {
+    const replicas = logs.get(nameOf({ topic, partition })) ?? [];
+    return Math.max(0, ...replicas.map(({ offset }) => offset));
+  };
+  const isWhole = ({ name, partitions }: SelectedTopic): boolean =>
+    partitions.every(({ endOffset }, partition) => endOf(name, partition) >= endOffset);
+  return topics.every((topic) => names.has(topic.name) && isWhole(topic));
 }
 
 function planRemainder(target: TargetCluster, selection: Selection): OfflinePlan {

@@ -1,5 +1,5 @@
 import { hasRestoreMark } from "../../../admin/retention/restore-ids.ts";
-import { restorableConfigs, type Configs } from "../../../backup/topic-configs.ts";
+import { restorableConfigs, tooFewReplicasLine, type Configs } from "../../../backup/topic-configs.ts";
 import { isTopicKey } from "../../../kafka/config/topic-config.ts";
 import { placeReplicas } from "../../../kafka/controller/assignment.ts";
 import { isRetentionSuspended } from "../../../kafka/protocol/suspended-retention.ts";
@@ -69,6 +69,7 @@ export function planTopics(target: TargetCluster, { topics, options }: Selection
           `Raise that later with odradek topics alter ${name} --replication-factor ${copy.replicationFactor}.`,
       ),
       ...stored.flatMap(([key]) => lineIf(!isTopicKey(key), `${key} is left out, because the brokers do not know it.`)),
+      ...inSyncWarning(target, configs, replicationFactor),
       ...retentionWarnings(target, topic, configs, wallMs),
     ];
     return { name, configs, replicas, logs, warnings: warnings.map((line) => `Topic ${name}: ${line}`) };
@@ -124,7 +125,16 @@ function requireNoConflict(
   const summary =
     "nothing was restored, because a restore never overwrites. Choose other topics with --topic, restore one under " +
     "another name with --as, or delete these if you do not need their records:";
-  throw restoreError(joined([summary, ...conflicts.toSorted()], "\n  "));
+  const advice = lineIf(
+    target.metadata.restore !== undefined,
+    "To add users, ACLs or quotas to an earlier restore, use --metadata-only. To move a group, use odradek groups reset.",
+  );
+  throw restoreError(joined([summary, ...conflicts.toSorted(), ...advice], "\n  "));
+}
+
+function inSyncWarning({ model, metadata }: TargetCluster, configs: Configs, replicas: number): string[] {
+  const byDefault = metadata.minInsyncReplicas ?? model.minInsyncReplicas;
+  return tooFewReplicasLine(Number(configs["min.insync.replicas"] ?? byDefault), replicas);
 }
 
 function retentionWarnings(
