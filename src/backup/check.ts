@@ -15,7 +15,7 @@ import {
 import { readVersion, versionTimes } from "./format/metadata.ts";
 import { readRecordFile } from "./format/record-files.ts";
 import { fragmentLine, heldGroupsLine, possibleLosses } from "./losses.ts";
-import { soleFragments } from "./restore-marks.ts";
+import { currentFragments } from "./restore-marks.ts";
 import { Meter, type TransferOptions } from "./transfer.ts";
 
 /** Reads a backup from end to end, without a cluster. */
@@ -59,7 +59,7 @@ export async function checkBackup(host: Host, options: CheckOptions): Promise<Ch
   for (const sinceMs of await versionTimes(host.disk, options.directory, manifest))
     await readVersion(host.disk, options.directory, manifest, sinceMs).catch(noteDamage(problems));
   const copies = manifest.topics.filter(({ name }) => options.topics?.includes(name) ?? true);
-  for (const fragment of soleFragments(manifest))
+  for (const fragment of currentFragments(manifest))
     if (copies.includes(fragment)) problems.push(fragmentProblem(options.directory, fragment));
   return {
     backup: summaryOf(manifest),
@@ -152,7 +152,7 @@ export function isComplete(manifest: Manifest): boolean {
   const { topics, problems } = manifest;
   const current = topics.filter(({ retiredMs }) => retiredMs === undefined);
   if (problems.length > 0 || heldGroupsLine(current).length > 0) return false;
-  if (soleFragments(manifest).length > 0) return false;
+  if (currentFragments(manifest).length > 0) return false;
   return current.every(({ partitions }) => partitions.every(({ complete }) => complete));
 }
 

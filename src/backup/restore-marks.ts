@@ -58,9 +58,7 @@ export function newestFragments(manifest: Manifest): { fragment: TopicCopy; subs
   return Array.from(fragments, ([name, fragment]) => ({ fragment, substitute: substitutes.get(name) }));
 }
 
-/** The fragments that are all that the backup has of an existing topic. They make it incomplete. */
-export function soleFragments(manifest: Manifest): TopicCopy[] {
-  return newestFragments(manifest)
-    .filter(({ fragment, substitute }) => fragment.retiredMs === undefined && substitute === undefined)
-    .map(({ fragment }) => fragment);
+/** The copies of topics that are still half restored. They make a backup incomplete. */
+export function currentFragments(manifest: Manifest): TopicCopy[] {
+  return manifest.topics.filter((copy) => copy.retiredMs === undefined && isFragment(manifest, copy));
 }

@@ -142,11 +142,11 @@ test.each([
 test("the copy before a half-restored one stays until the topic has a better one", async () => {
   const { source, world, prunedAfter } = await withKilledRestore("restore /b --topic t");
   await source.write("t", "meanwhile");
-  expect(await prunedAfter(1, 1)).toEqual([0, 0]);
+  expect((await source.odradek(BACK_UP)).code).toBe(1);
   await source.succeed("topics delete t");
   await world.run({ forMs: 1000 });
   expect(await prunedAfter(1, 1)).toEqual([0, 0]);
-  await source.succeed("restore /b --topic t");
+  await source.succeed("restore /b --topic t --copy 1");
   expect(await prunedAfter(0, 1)).toEqual([0, 6]);
 });
 

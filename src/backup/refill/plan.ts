@@ -213,17 +213,15 @@ async function verifyAndTranslate(
   { skipDeleted }: RestoreOptions,
 ): Promise<PartitionPlan> {
   const outdated = offsets.findOutdated(live, loss);
-  const {
-    complete,
-    next,
-    prunedRecords,
-    sourceStart = 0,
-  } = must(loss.copy.partitions[live.partition], "the partition's copy");
-  const lacksDeleted = loss.comparison.survivedEnd < sourceStart;
+  const { complete, next, prunedRecords, sourceStart } = must(
+    loss.copy.partitions[live.partition],
+    "the partition's copy",
+  );
+  const mayLackDeleted = sourceStart === undefined || loss.comparison.survivedEnd < sourceStart;
   const plan = new PartitionPlan(outdated, Infinity, {
     prunedRecords,
     skipDeleted,
-    sourceStart: lacksDeleted ? sourceStart : 0,
+    sourceStart: mayLackDeleted ? sourceStart : 0,
   });
   for await (const batch of storedBatches(transfer, loss.target)) plan.visit(batch, 0, batch.length);
   offsets.stageTranslated(live, loss, outdated, plan.groups);

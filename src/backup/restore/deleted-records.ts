@@ -4,6 +4,12 @@ import type { PartitionPlan } from "./partition-plan.ts";
 
 /** Names the records that the backup has kept after the source deleted them. */
 export function noticeDeleted(reader: BackupReader, topic: string, partitions: readonly PartitionPlan[]): void {
+  const toSkipIn = partitions.filter((plan) => plan.skipsDeleted && plan.records > 0);
+  if (toSkipIn.some(({ knowsSourceStart }) => !knowsSourceStart))
+    reader.notice(
+      `Topic ${topic}: deleted records may come back despite --skip-deleted. Odradek 0.6.0 or earlier wrote this copy, ` +
+        "and did not note which records the source had deleted.",
+    );
   const records = partitions.reduce((sum, { deletedRecords }) => sum + deletedRecords, 0);
   if (records === 0) return;
   const places = partitions.flatMap(({ deletedRecords, sourceStart }, index) =>

@@ -98,11 +98,14 @@ test("a backup leaves out a half-restored topic, and a restore passes over a cop
   expect(await states()).toEqual(["current"]);
 
   await source.write("t", "meanwhile");
-  await source.succeed("backup /b");
+  for (const command of ["backup /b", "backup /b", "backup /b --check"])
+    expect((await source.odradek(command)).code).toBe(1);
+  expect(await target.odradek("restore /b")).toMatchObject(failure("ERR_BACKUP_INCOMPLETE", "They are in copy 2"));
+  await target.succeed("restore /b --topic t --copy 1 --dry-run");
   expect(await states()).toEqual(["replaced", "half-restored"]);
   await deleteTopic();
   for (const cluster of [source, target]) {
-    const { stderr } = await cluster.succeed("restore /b");
+    const { stderr } = await cluster.succeed("restore /b --allow-incomplete");
     expect(await stateOf(cluster)).toEqual(original);
     await cluster.succeed(`restore /b ${/--topic t --copy 2.*/.exec(stderr)[0]}`);
     expect(await cluster.values("NAME")).toContain("meanwhile");

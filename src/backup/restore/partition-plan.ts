@@ -17,6 +17,8 @@ export class PartitionPlan {
   readonly skipsDeleted: boolean;
   /** The source had deleted the records before this offset. */
   readonly sourceStart: number;
+  /** False for a copy of 0.6.0 or earlier. */
+  readonly knowsSourceStart: boolean;
   /** The position behind the last record to restore. */
   end: number;
   /** How many of the stored records before `end` the source had deleted. They come first. */
@@ -42,6 +44,7 @@ export class PartitionPlan {
     this.prunedRecords = start.prunedRecords ?? 0;
     this.skipsDeleted = start.skipDeleted ?? false;
     this.sourceStart = start.sourceStart ?? 0;
+    this.knowsSourceStart = start.sourceStart !== undefined;
     this.end = this.prunedRecords;
   }
 

@@ -1,8 +1,9 @@
 import { must } from "../../lib/assert.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { someOf } from "../../lib/text/wording.ts";
-import { fragmentProblem, noteDamage, problemLine, scanCopies, type FileProblem } from "../check.ts";
+import { noteDamage, problemLine, scanCopies, type FileProblem } from "../check.ts";
 import { readCredentials, type GroupOffset, type Manifest, type TopicCopy } from "../format/manifest.ts";
 import { metadataAt, versionTimes, type BackupMetadata } from "../format/metadata.ts";
 import { possibleLosses } from "../losses.ts";
@@ -12,6 +13,7 @@ import type { BackupReader, TransferOptions } from "../transfer.ts";
 import type { StoredAccess } from "./access.ts";
 import { chooseCopies, type CopySelection } from "./choose-copies.ts";
 import { noticeDeleted } from "./deleted-records.ts";
+import { findFragmentProblems } from "./fragments.ts";
 import { PartitionPlan } from "./partition-plan.ts";
 
 export interface RestoreOptions extends TransferOptions, CopySelection {
@@ -77,7 +79,7 @@ export async function planRestore(
     options.topics === undefined && earlier === undefined
       ? await readCredentials(host.disk, options.directory, manifest).catch(noteDamage(problems))
       : [];
-  for (const copy of chosen) if (isFragment(manifest, copy)) problems.push(fragmentProblem(options.directory, copy));
+  pushAll(problems, await findFragmentProblems(host, manifest, chosen, options));
   judge(reader, problems, options);
   for (const line of possibleLosses(manifest, copies)) reader.notice(line);
   const topics = [...plans.values()];

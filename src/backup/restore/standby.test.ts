@@ -3,6 +3,7 @@ import { backupClusters } from "../../../test/support/simulated/backup-clusters.
 import { deletePartitionRecords } from "../../admin/partitions.ts";
 import { joinGroup } from "../../kafka/protocol/messages/join-group.ts";
 import { prepareMetrics, renderMetrics } from "../../lib/metrics.ts";
+import { encodeJson, requireManifest } from "../format/manifest.ts";
 
 const failure = (code: number | string, text: string) => ({ code, stderr: expect.stringContaining(text) });
 
@@ -123,6 +124,16 @@ test("names deleted records, and --skip-deleted also leaves out those deleted be
   await add("f");
   for (let run = 0; run < 2; run++) await target.succeed("restore /b --skip-deleted");
   expect([await target.values("t"), await target.offsets("g")]).toEqual(["b c e f", "t-0@3"]);
+});
+
+test("--skip-deleted says that it cannot apply to a backup of 0.6.0", async () => {
+  const { target, world, operator, put } = await withStandby();
+  const notices = async () => (await target.succeed("restore /b --skip-deleted --dry-run")).stderr;
+  expect(await notices()).not.toContain("despite --skip-deleted");
+  const manifest = await world.settle(requireManifest(operator.host.disk, "/b"));
+  manifest.topics[0].partitions[0].sourceStart = undefined;
+  put("/b/backup.json", encodeJson(manifest));
+  expect(await notices()).toContain("despite --skip-deleted");
 });
 
 test("refills from a pruned backup, also after a run with other options that only moved the groups", async () => {

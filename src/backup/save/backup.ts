@@ -17,7 +17,7 @@ import { whatIsGone } from "../history.ts";
 import { fragmentLine, heldGroupsLine, tombstonesLine } from "../losses.ts";
 import { ageFiles, copiesToAge } from "../prune/expiry.ts";
 import { prune, type Pruned } from "../prune/prune.ts";
-import { soleFragments } from "../restore-marks.ts";
+import { currentFragments } from "../restore-marks.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
 import { readAccess, updateAccess, type Access } from "./access.ts";
 import { readConfigs, type TopicConfigs } from "./configs.ts";
@@ -109,7 +109,7 @@ async function copyCluster(
   const copied = work.length === 0 ? { records: 0, bytes: 0 } : await copyRecords(transfer, store, work);
   const incomplete = copies.flatMap(incompleteLines);
   if (isWhole && heldBack.length === 0 && incomplete.length === 0) acceptOffsets();
-  const fragments = soleFragments(manifest).filter((fragment) => copies.includes(fragment));
+  const fragments = currentFragments(manifest).filter((fragment) => copies.includes(fragment));
   pushAll(transfer.problems, [...incomplete, ...heldGroupsLine(copies), ...fragments.map(fragmentLine)]);
   return { copied, configs };
 }
