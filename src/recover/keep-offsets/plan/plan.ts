@@ -84,7 +84,8 @@ function isRestored({ metadata, logs }: TargetCluster, { id, topics }: Selection
   const names = new Set(lasting.map(({ name }) => name));
   const endOf = (topic: string, partition: number): number => {
     const replicas = logs.get(nameOf({ topic, partition })) ?? [];
-    return Math.max(0, ...replicas.map(({ offset }) => offset));
+    const ends = replicas.map(({ offset }) => offset);
+    return maxOf(ends, 0);
   };
   const isWhole = ({ name, partitions }: SelectedTopic): boolean =>
     partitions.every(({ endOffset }, partition) => endOf(name, partition) >= endOffset);
