@@ -1,4 +1,3 @@
-import { RESTORE_DIRECTORY } from "../../kafka/log/files/names.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { sizeText, someOf } from "../../lib/text/wording.ts";
 import { problem, warning, type Finding } from "../finding.ts";
@@ -83,12 +82,12 @@ function checkOwner({ key, path, exists, deniedUser }: DirectoryFacts): Finding[
   ];
 }
 
-function checkRestore({ path, isBeingRestored }: DirectoryFacts): Finding[] {
-  if (isBeingRestored !== true) return [];
+export function checkRestore({ unfinishedRestore }: Pick<DirectoryFacts, "unfinishedRestore">): Finding[] {
+  if (unfinishedRestore === undefined) return [];
   return [
     problem(
       "unfinished-restore",
-      `${path}/${RESTORE_DIRECTORY} keeps the broker from starting, because "odradek restore --keep-offsets" has not finished.`,
+      `${unfinishedRestore} keeps the broker from starting, because "odradek restore --keep-offsets" has not finished.`,
       "If that command has stopped, run it again. To give the restore up, see docs/operate/restore-offsets.md.",
     ),
   ];

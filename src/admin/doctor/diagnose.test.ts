@@ -275,7 +275,11 @@ test.each<[string, string, Change]>([
     "chown -R kafka: /opt/kafka/logs",
     (s) => (s.broker.directories[0]!.deniedUser = "kafka"),
   ],
-  ["problem unfinished-restore", "run it again", (s) => (s.broker.directories[0]!.isBeingRestored = true)],
+  [
+    "problem unfinished-restore",
+    "run it again",
+    (s) => (s.broker.directories[0]!.unfinishedRestore = "/logs/restore-in-progress"),
+  ],
   ["warning disk-space", "retention", (s) => (s.broker.directories[0]!.space!.freeBytes = 5 * GIB)],
   ["problem disk-space", "retention", (s) => (s.broker.directories[0]!.space!.freeBytes = 1000)],
   [

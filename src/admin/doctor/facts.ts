@@ -77,8 +77,8 @@ export interface DirectoryFacts {
   readonly missingMount?: string | undefined;
   /** The unit's user, if that user cannot write there. */
   readonly deniedUser: string | undefined;
-  /** Whether an unfinished `restore --keep-offsets` keeps the broker from starting. */
-  readonly isBeingRestored?: boolean;
+  /** The folder with which an unfinished `restore --keep-offsets` keeps the broker from starting. */
+  readonly unfinishedRestore?: string | undefined;
   /** In a log directory, the records that wait for an operator. */
   readonly setAside?: readonly { readonly topic: string; readonly partition: number; readonly sizeBytes: number }[];
 }

@@ -45,6 +45,8 @@ test("records go when --keep has passed since their deletion, and the format's v
   expect(await prunedAfter(1, 1, 1)).toEqual([2, 0, 0]);
   expect(version()).toBe(2);
   expect(recordFiles()).toHaveLength(1);
+  const early = await target.succeed("restore /b --until 1970-01-01T00:00:00Z --dry-run");
+  expect(early.stderr).toContain("has pruned its oldest 2 records");
   await target.succeed("restore /b");
   expect(await target.values("t")).toBe("c d");
   expect(await target.offsets("g")).toBe("t-0@1");

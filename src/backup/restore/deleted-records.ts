@@ -22,3 +22,13 @@ export function noticeDeleted(reader: BackupReader, topic: string, partitions: r
     `Topic ${topic}: the backup has ${counted(records, "record")} that had been deleted from the source (${someOf(places)}). ${outcome}`,
   );
 }
+
+/** For a restore with --until. The backup does not know which of the pruned records the source still had at that time. */
+export function noticePruned(reader: BackupReader, topic: string, partitions: readonly PartitionPlan[]): void {
+  const records = partitions.reduce((sum, { prunedRecords }) => sum + prunedRecords, 0);
+  if (records === 0) return;
+  reader.notice(
+    `Topic ${topic}: the backup has pruned its oldest ${counted(records, "record")}, so the restore may lack ` +
+      "some or all of what the topic had at the time of --until.",
+  );
+}

@@ -12,7 +12,7 @@ import { wasDescribed } from "../topic-configs.ts";
 import type { BackupReader, TransferOptions } from "../transfer.ts";
 import type { StoredAccess } from "./access.ts";
 import { chooseCopies, type CopySelection } from "./choose-copies.ts";
-import { noticeDeleted } from "./deleted-records.ts";
+import { noticeDeleted, noticePruned } from "./deleted-records.ts";
 import { findFragmentProblems } from "./fragments.ts";
 import { PartitionPlan } from "./partition-plan.ts";
 
@@ -84,6 +84,8 @@ export async function planRestore(
   for (const line of possibleLosses(manifest, copies)) reader.notice(line);
   const topics = [...plans.values()];
   for (const { copy, partitions } of topics) noticeDeleted(reader, copy.name, partitions);
+  if (options.untilMs !== undefined)
+    for (const { copy, partitions } of topics) noticePruned(reader, copy.name, partitions);
   const late = topics.flatMap(({ copy, partitions }) =>
     partitions.flatMap(({ hasLateRecords }, index) => (hasLateRecords ? `${copy.name}-${index}` : [])),
   );

@@ -21,6 +21,8 @@ export async function directoryFacts(key: string, path: string, user: Unit["user
   const disk = await statfs(nearest).catch(ignoreOperational);
   const space = await diskSpace(nearest).catch(ignoreOperational);
   const isDenied = status !== undefined && status.uid !== user?.uid && (status.mode & WRITABLE_BY_OTHERS) === 0;
+  const staging = `${path}/${RESTORE_DIRECTORY}`;
+  const isBeingRestored = (await stat(staging).catch(ignoreOperational)) !== undefined;
   return {
     key,
     path,
@@ -32,7 +34,7 @@ export async function directoryFacts(key: string, path: string, user: Unit["user
         ? undefined
         : { device: status.dev, freeBytes: space.usableBytes, totalBytes: space.totalBytes },
     missingMount: await missingMountOf(path),
-    isBeingRestored: (await stat(`${path}/${RESTORE_DIRECTORY}`).catch(ignoreOperational)) !== undefined,
+    unfinishedRestore: isBeingRestored ? staging : undefined,
     deniedUser: isDenied ? user?.name : undefined,
   };
 }

@@ -80,6 +80,11 @@ test.each<[string[], ClusterSpec, Situation]>([
     THREE,
     { facts: { b: withLogDir(RUNNING, { space: { device: 2, freeBytes: 1, totalBytes: 9 } }) } },
   ],
+  [
+    ["(unfinished-restore)"],
+    THREE,
+    { facts: { b: withLogDir(RUNNING, { unfinishedRestore: "/restore-in-progress" }) } },
+  ],
   [["ssh"], THREE, { dead: ["c"] }],
   [["(too-few-brokers)"], specOf("1=a 2=b"), {}],
   [["only-replica"], specOf("1=a 2=b 3=d"), { replicas: [3] }],

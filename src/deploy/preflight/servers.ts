@@ -1,4 +1,4 @@
-import { checkSpace, checkTemporary } from "../../admin/doctor/check-machine.ts";
+import { checkRestore, checkSpace, checkTemporary } from "../../admin/doctor/check-machine.ts";
 import { checkMounted } from "../../admin/doctor/mounts.ts";
 import { portFix, problem, warning, type Finding } from "../../admin/finding.ts";
 import { portErrorText } from "../../admin/health/wording.ts";
@@ -162,7 +162,9 @@ export function checkDisks(spec: ClusterSpec, { node, facts }: Server): Finding[
   const space = [...oneForEachDisk.values()]
     .flatMap(checkSpace)
     .map((finding): Finding => (hasData(facts, "kafka") ? { ...finding, severity: "warning" } : finding));
-  return [...used.flatMap(checkMounted), ...temporary, ...space];
+  // A problem would also stop the recovery that the restore may need first.
+  const restores = used.flatMap(checkRestore).map((finding): Finding => ({ ...finding, severity: "warning" }));
+  return [...used.flatMap(checkMounted), ...restores, ...temporary, ...space];
 }
 
 const SKEW_MS_NOTABLE = 2000;

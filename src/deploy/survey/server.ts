@@ -48,6 +48,7 @@ import { setupOf } from "./setup.ts";
 
 export const SYSTEMD_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const ENTRIES_MAX = 20;
+const RESTORE_ENTRY = "restore-in-progress";
 const CONNECT_SECONDS_MAX = 3;
 /** What deploying needs beyond the survey. */
 const TOOLS = ["systemctl", "journalctl", "tar", "gzip", "flock", "useradd", "groupadd", "getent", "find", "setpriv"];
@@ -354,7 +355,7 @@ export async function surveyDirectories(
       ${userPaths(spec)}
       entries() {
         inside "$1" sh -c 'ls -d "$@"; ls -A | head -n $0' \
-          ${ENTRIES_MAX} meta.properties .lock myid version-2 .deploy ${PROGRAM_ENTRIES}
+          ${ENTRIES_MAX} meta.properties .lock myid version-2 .deploy ${RESTORE_ENTRY} ${PROGRAM_ENTRIES}
       }
       unsettled() {
         inside "$1" sh -c '{ ls -d -- *-future */damage.json; grep -lE "damage.:|undecided.:.[{]" -- */odradek-state; } |
@@ -386,6 +387,7 @@ export async function surveyDirectories(
     const meta = (key: string): string | undefined => new RegExp(`^${key}=(\\S+)`, "m").exec(text("meta") ?? "")?.[1];
     const nodeId = meta("node.id");
     const brokerId = nodeId === undefined ? meta("broker.id") : hostIdOf(Number(nodeId));
+    const entries = [...new Set(text("entries")?.match(/.+/g))];
     return {
       path,
       exists: text("entries") !== undefined,
@@ -399,7 +401,8 @@ export async function surveyDirectories(
             }
           : undefined,
       missingMount: missingMount(text("target") ?? path, tables),
-      entries: [...new Set(text("entries")?.match(/.+/g))],
+      entries,
+      unfinishedRestore: entries.includes(RESTORE_ENTRY) ? `${path}/${RESTORE_ENTRY}` : undefined,
       unsettled: (text("unsettled")?.match(/.+/g) ?? []).map((name) => `${path}/${name}`),
       owner:
         brokerId === undefined
