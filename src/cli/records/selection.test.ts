@@ -250,6 +250,13 @@ test("a compressed topic is unpacked a part at a time", async () => {
     metadataMaxAgeMs: 60_000,
   });
   expect(await world.settle(consumer.poll(1000))).toHaveLength(4);
+  const events = [];
+  const polling = consumer.poll(1000).then(({ length }) => events.push(`${length} buffered records`));
+  // Promises alone must not complete a poll, or a loop of polls would hold up the event loop.
+  await new Promise((resolve) => setImmediate(resolve));
+  events.push("promises settled");
+  await world.settle(polling);
+  expect(events).toEqual(["promises settled", "4 buffered records"]);
   const wanted = [{ topic: "t", partition: 0, offset: 0, bytesMax }];
   const [result] = await world.settle(fetchOnce(client, wanted, { readCommitted: false, responseBytesMax: bytesMax }));
   expect(result.records).toHaveLength(16);

@@ -1,4 +1,4 @@
-import { Sleeper } from "../../host/wait.ts";
+import { nextTurn, Sleeper } from "../../host/wait.ts";
 import { assert, must } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import type { Long } from "../../lib/bytes/long.ts";
@@ -238,10 +238,12 @@ export class Consumer {
    * non-retriable error (a protocol error code's name, or ERR_NO_OFFSET), this and every later call reject with it.
    */
   async poll(timeoutMs: number): Promise<readonly ConsumedRecord[]> {
-    const { clock } = this.#client.host;
+    const { clock, timers } = this.#client.host;
     const untilMs = clock.monotonicMs() + timeoutMs;
     this.#polling = true;
     try {
+      // Buffered bytes can last for many polls. Heartbeats, signals and freeing the codecs' memory all need a turn.
+      await nextTurn(timers);
       for (;;) {
         if (this.#failure !== undefined) throw this.#failure;
         if (this.#closed) throw new OperationalError("ERR_CLOSED", "the consumer is closed");
