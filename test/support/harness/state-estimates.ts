@@ -256,9 +256,12 @@ const STATES: Record<string, () => State> = {
 };
 
 function liveBytes(): number {
-  // One collection can leave garbage of the build behind, which would then count as part of the state.
-  for (let round = 0; round < 3; round++) must(globalThis.gc, "--expose-gc")();
-  return getHeapStatistics().used_heap_size;
+  // A single reading can be too high, the first of a process by over 100 KB.
+  const readings = range(3).map(() => {
+    must(globalThis.gc, "--expose-gc")();
+    return getHeapStatistics().used_heap_size;
+  });
+  return Math.min(...readings);
 }
 
 const held = new Set<State>();
