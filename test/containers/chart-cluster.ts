@@ -89,7 +89,11 @@ export async function chartCluster(values: Record<string, unknown>) {
     async emptied(): Promise<string> {
       const processes = [...kubelet.containers.values()].map((each) => each.process);
       const servers = "pods?labelSelector=app.kubernetes.io/name=odradek";
-      await eventually("no pod is left", async () => (await plane.api("GET", "v1", servers)).items.length === 0);
+      await eventually(
+        "no pod is left",
+        async () => (await plane.api("GET", "v1", servers)).items.length === 0,
+        SLOW_MS,
+      );
       return processes.map(({ output }) => output).join("");
     },
 
