@@ -117,6 +117,8 @@ export const backupCase: Case = {
   cluster: {},
   peers: [],
   rounds: 1,
+  // Enough for --scale 10.
+  stepSecondsMax: 1200,
   figures: [...figuresOf("backup", "consume"), ...figuresOf("restore", "produce"), ...KEEP_OFFSETS],
   run: (cluster) => {
     const directory = temporaryDirectory();
