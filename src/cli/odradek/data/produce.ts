@@ -163,7 +163,7 @@ const UNACKNOWLEDGED_BYTES_MAX = 1_048_576;
 const LINGER_MS = 20;
 const RETRY_MS = 250;
 const TRANSACTION_TIMEOUT_MS = 60_000;
-/** The limits of the protocol's fields. Brokers have a lower one for the timeout: transaction.max.timeout.ms. */
+/** The limit of the protocol's field. */
 const ID_BYTES_MAX = 0x7fff;
 
 /** `run` provides the command's streams and exits the process with its exit code. */
