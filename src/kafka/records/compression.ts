@@ -1,9 +1,11 @@
-import { gunzipSync, gzipSync } from "node:zlib";
+import { gzipSync } from "node:zlib";
 import { AssertionFailure } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
+import { freeBuffer } from "../../lib/bytes/free-buffer.ts";
 import { ZSTD_LEVEL_MAX } from "../../lib/bytes/zstd-level.ts";
 import { Codec } from "./batch.ts";
+import { gunzip } from "./compression/gzip.ts";
 import { lz4, snappy, zstd } from "./compression/native.ts";
 import { descriptorChecksum, oldDescriptorChecksum, walkLz4Frame } from "./compression/lz4-frame.ts";
 import { XERIAL_BLOCK_BYTES, frameSnappy, snappyBlocks, decompressedLength } from "./compression/xerial.ts";
@@ -26,6 +28,7 @@ export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
 
 export type Decompressed = Buffer | "too large" | "corrupt";
 
+/** Returns a new buffer, which the caller may free. Without a codec, it returns `bytes` itself. */
 export function decompress(codec: number, bytes: Buffer, limits: UnpackLimits): Decompressed {
   try {
     const unpacked = unpack(codec, bytes, limits);
@@ -41,8 +44,7 @@ function unpack(codec: number, bytes: Buffer, { magic, bytesMax }: UnpackLimits)
     case Codec.none:
       return bytes;
     case Codec.gzip:
-      // zlib treats a maximum of 0 as no limit.
-      return gunzipSync(bytes, { maxOutputLength: Math.max(1, bytesMax) });
+      return gunzip(bytes, bytesMax);
     case Codec.snappy:
       return unpackSnappy(bytes, bytesMax);
     case Codec.lz4:
@@ -74,7 +76,10 @@ function unpackSnappy(bytes: Buffer, bytesMax: number): Decompressed {
   const unpacked = blocks.map(
     ({ start, end }) => snappy().uncompressSync(bytes.subarray(start, end), { asBuffer: true }) as Buffer,
   );
-  return unpacked.length === 1 ? (unpacked[0] as Buffer) : Buffer.concat(unpacked);
+  if (unpacked.length === 1) return unpacked[0] as Buffer;
+  const whole = Buffer.concat(unpacked);
+  for (const block of unpacked) freeBuffer(block);
+  return whole;
 }
 
 function unpackLz4(bytes: Buffer, magic: number, bytesMax: number): Decompressed {

@@ -1,4 +1,5 @@
 import { longMax } from "../../lib/config/key.ts";
+import { freeBuffer } from "../../lib/bytes/free-buffer.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
@@ -185,10 +186,8 @@ export function validateRecords(
   if (header !== undefined) return header;
 
   const codec = batchCodec(records, 0);
-  // Control batches are never compressed.
-  const storedCodec = batchIsControl(records, 0) ? codec : (rules.codec ?? codec);
-  const record = new RecordCursor();
-  if (codec === Codec.none && storedCodec === Codec.none) {
+  if (codec === Codec.none && storedCodecOf(records, rules) === Codec.none) {
+    const record = new RecordCursor();
     record.open(records, 0, size);
     return checkRecords(records, size, record, rules, wallMs);
   }
@@ -197,6 +196,28 @@ export function validateRecords(
   if (section === "too large") return tooLargeDecompressed(decompressedBytesMax);
   if (section === "corrupt" || !isPortable(codec, payload))
     return refused(ErrorCode.INVALID_RECORD, `The batch cannot be decompressed with codec ${codec}.`);
+  const validated = validateSection(records, size, section, rules, wallMs);
+  if (codec !== Codec.none) freeBuffer(section);
+  return validated;
+}
+
+function storedCodecOf(batch: Buffer, rules: ProduceRules): number {
+  const codec = batchCodec(batch, 0);
+  // Control batches are never compressed.
+  return batchIsControl(batch, 0) ? codec : (rules.codec ?? codec);
+}
+
+/** Checks a batch's decompressed records, and recompresses them if needed. The result holds no view of `section`. */
+function validateSection(
+  records: Buffer,
+  size: number,
+  section: Buffer,
+  rules: ProduceRules,
+  wallMs: number,
+): Validated {
+  const codec = batchCodec(records, 0);
+  const storedCodec = storedCodecOf(records, rules);
+  const record = new RecordCursor();
   record.openSection(records, 0, section, 0, section.length);
   const valid = checkRecords(records, size, record, rules, wallMs);
   if (valid.kind === "refused") return valid;
