@@ -92,7 +92,7 @@ const cached: readonly Case[] = [
     id: "consume-replay",
     title: "Consume from the page cache, replay",
     core: true,
-    figures: [throughput(1.05), cpuPerGigabyte(0.9)],
+    figures: [throughput(1), cpuPerGigabyte(1)],
   },
 ];
 

@@ -63,7 +63,7 @@ export function smallBatches({ bootstrap }: Contestant, more: Arguments = {}): P
 
 type Codec = keyof typeof smallRequests;
 
-function titleOf(size: number, codec: Codec, client: string): string {
+function titleOf(size: number, codec: string, client: string): string {
   return `Produce ${size === 1024 ? "1 KB" : `${size} B`}${codec === "none" ? "" : `, ${codec}`}, ${client}`;
 }
 
@@ -79,10 +79,29 @@ function replayed(size: number, codec: Codec, figures: readonly Figure[]): Case 
   };
 }
 
+/** The replay driver lacks these codecs. Compressing limits the client's rate, so only the servers' CPU time counts. */
+function compressedByClient(codec: "snappy" | "gzip"): Case {
+  const given = { codec, "set.batch.size": 65_536 };
+  return {
+    ...PRODUCING,
+    id: `produce-rdkafka-1024-${codec}`,
+    title: titleOf(1024, codec, "librdkafka"),
+    warmWith: [shortRound, (contestant) => smallBatches(contestant, { codec })],
+    figures: [cpuPerGigabyte(1)],
+    run: (contestant, meter) =>
+      withTopic(contestant, 12, (topic) => meter(() => produce(contestant, topic, 1024, given))),
+  };
+}
+
 export const produceCases: readonly Case[] = [
   { ...replayed(1024, "none", [throughput(2.5), cpuPerGigabyte(0.4)]), core: true },
   replayed(100, "none", [throughput(2.5), cpuPerGigabyte(0.4)]),
-  ...(["lz4", "zstd"] as const).map((codec) => replayed(1024, codec, [throughput(1.5), cpuPerGigabyte(1)])),
+  ...(["lz4", "zstd"] as const).map((codec) => ({
+    ...replayed(1024, codec, [throughput(1.6), cpuPerGigabyte(0.6)]),
+    core: true,
+  })),
+  compressedByClient("snappy"),
+  compressedByClient("gzip"),
   {
     ...PRODUCING,
     id: "produce-rdkafka-100-none",

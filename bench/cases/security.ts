@@ -21,6 +21,7 @@ const tlsProduceCase: Case = {
   ...PRODUCING,
   id: "tls-produce",
   title: "Produce 1 KB over TLS, librdkafka",
+  core: true,
   warmWith: [smallBatchesOverTls],
   figures: [throughput(1.2), cpuPerGigabyte(1)],
   run: (contestant, meter) =>
@@ -32,6 +33,7 @@ const tlsReplicationCase: Case = {
   peers: ["apache"],
   id: "tls-replication",
   title: "Produce 1 KB with TLS between brokers too, librdkafka",
+  core: false,
   topology: "tls",
 };
 
@@ -41,6 +43,7 @@ const tlsConsumeCase: Case = {
   ),
   id: "tls-consume",
   title: "Consume over TLS, librdkafka",
+  core: true,
   warmWith: [smallBatchesOverTls],
   figures: [throughput(1.2), cpuPerGigabyte(1)],
 };

@@ -23,6 +23,7 @@ export const transactionsCase: Case = {
   id: "transactions-16",
   title: "Transactions, 16 producers",
   topology: "three",
+  core: true,
   timed: true,
   warmWith: [warming],
   figures: [perSecond("transactionsPerSecond", 1.5), milliseconds("p99Ms", "p99")],

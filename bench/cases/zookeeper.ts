@@ -18,6 +18,7 @@ export const zookeeperCases: readonly Case[] = [
     ...usual,
     id: "zookeeper-get-replay",
     title: "ZooKeeper get, pipelined",
+    core: true,
     warmWith: [gets],
     figures: [perSecond("operationsPerSecond", 3)],
     run: (contestant, meter) => meter(() => replay(contestant, "get", { seconds: roundSeconds() })),
@@ -26,6 +27,7 @@ export const zookeeperCases: readonly Case[] = [
     ...usual,
     id: "zookeeper-mixed",
     title: "ZooKeeper set, pipelined, beside reads",
+    core: true,
     warmWith: [writes],
     figures: [
       perSecond("operationsPerSecond", 1),
