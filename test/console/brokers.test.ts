@@ -13,6 +13,12 @@ const leadersOf = async (topic) =>
   (await subject.admin.client.metadata([topic])).topics[0].partitions.map(({ leaderId }) => leaderId);
 
 test("a preferred election returns a leader", async () => {
+  // The controller's own election leaves a broker alone that leads nine tenths of its partitions.
+  await createTopic(
+    subject,
+    "balanced",
+    Array.from({ length: 10 }, () => [2]),
+  );
   await createTopic(subject, "orders", evenly(1));
   await alterReassignments(subject.admin.client, [{ topic: "orders", partition: 0, replicas: [2, 1, 3] }], 10_000);
   const page = await subject.open("/brokers");
@@ -20,6 +26,7 @@ test("a preferred election returns a leader", async () => {
   await confirm(page, "Elect preferred leaders");
   await page.getByText("Elected 1 preferred leader").waitFor();
   await expect.poll(() => leadersOf("orders"), { timeout: 20_000 }).toEqual([2]);
+  await subject.admin.cluster.deleteTopics(["balanced"]);
 });
 
 test("a rebalance shows its plan, survives a reload, can be cancelled, and removes its throttle", async () => {
