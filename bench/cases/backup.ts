@@ -20,9 +20,14 @@ const PARTITIONS = 6;
 const blocks = (): number => scaled(1e9 / BLOCK_BYTES);
 const SAMPLE_MS = 50;
 
-/** Runs a program, and returns its rate, its CPU time for each GB and its peak memory, with `name` in their keys. */
+const syncDisks = (): Promise<unknown> => run("sync", [], { timeoutMs: 600_000 });
+
+/**
+ * Runs a program, and returns its rate, its CPU time for each GB and its peak memory, with `name` in their keys. The
+ * "Synced" rate also counts the time until what it has left in the page cache is on the disk.
+ */
 async function measure(name: string, command: string, args: readonly string[]): Promise<[Measured, string]> {
-  await run("sync", [], { timeoutMs: 600_000 });
+  await syncDisks();
   const [cpuBefore, began] = [ownCpuSeconds(), performance.now()];
   const program = new ServerProcess(command, args);
   let kilobytes = 0;
@@ -34,12 +39,14 @@ async function measure(name: string, command: string, args: readonly string[]): 
   const code = await program.ended().finally(() => clearInterval(timer));
   if (code !== 0) throw new Error(`${name} ended with ${code}: ${program.output.slice(-2000)}`);
   const bytes = blocks() * BLOCK_BYTES;
+  const rate = (): number => bytes / 1e3 / (performance.now() - began);
   const measured = {
-    [name]: bytes / 1e3 / (performance.now() - began),
+    [name]: rate(),
     [`${name}Cpu`]: (ownCpuSeconds() - cpuBefore) / (bytes / 1e9),
     [`${name}Memory`]: kilobytes / 1000,
   };
-  return [measured, program.output];
+  await syncDisks();
+  return [{ ...measured, [`${name}Synced`]: rate() }, program.output];
 }
 
 async function round(cluster: Contestant, directory: string): Promise<Measured> {
@@ -97,6 +104,15 @@ const KEEP_OFFSETS: readonly Figure[] = [
     better: "more",
     goal: 1,
     against: { key: "restore", title: "restore" },
+  },
+  // An ordinary restore ends before its records are on the disk, so a slow disk limits only this one in the row above.
+  {
+    key: "keepOffsetsSynced",
+    title: "restore --keep-offsets, until synced",
+    unit: "MB/s",
+    better: "more",
+    goal: 1,
+    against: { key: "restoreSynced", title: "restore" },
   },
   {
     key: "keepOffsetsMemory",
