@@ -237,7 +237,10 @@ export const SUITES = [
     minutes: 60,
     packages: ["git"],
     setup: ["find_node24"],
-    gate: ["on_node24 suite e2e test/e2e/start-cluster.test.ts"],
+    gate: [
+      "on_node24 suite unit src/kafka/records/decoders.test.ts",
+      "on_node24 suite e2e test/e2e/start-cluster.test.ts",
+    ],
     full: [
       "on_node24 suite unit src/{host,lib,codec,cli,node,cluster} src/kafka/{records,protocol,client}",
       "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",

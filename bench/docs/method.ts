@@ -24,12 +24,13 @@ new processes on every side,
 - **The ratio** is Odradek ÷ the peer that did better in that row, Kafka ${versions.apache} or ${versions.kraft}: higher is better for MB/s
   and /s, lower for everything else. A row has no ratio if, in half of the rounds, that peer was compiling, or if it or
   Odradek was overloaded: ${100 * BACKLOG_SHARE_MAX} % of the records had not reached the consumer when the last one was sent, or a latency
-  was measured with the machine ${100 * PACED_SHARE_MAX} % busy or more.
+  was measured with the machine ${100 * PACED_SHARE_MAX} % busy or more. The ZooKeeper rows have three members and no brokers,
+  and their peer is ZooKeeper ${versions.zookeeper}.
 - **The sustained run** is one round of ${SUSTAINED_MINUTES} minutes. \`kafka-producer-perf-test\` of \
 ${versions.apache} sends 1 KB records at full speed
   (\`${PRODUCER_PROPS}\`), \`kafka-consumer-perf-test\` reads them, and retention keeps 200 MB
   of each partition. Every segment is written to the disk, which all three replicas share.
 - **Clients.** The replay driver sends prepared requests and discards the responses, so that the servers get nearly the
   whole machine. It also drives the single-record rows. "Client" is the client's share of the machine in Odradek's rounds.
-  "CPU" is the CPU time of all servers per GB of records.
+  "CPU" is the CPU time of all servers per GB of records. Rates and CPU time count the bytes before compression.
 `;

@@ -2,7 +2,6 @@ import { gzipSync } from "node:zlib";
 import { AssertionFailure } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
-import { freeBuffer } from "../../lib/bytes/free-buffer.ts";
 import { ZSTD_LEVEL_MAX } from "../../lib/bytes/zstd-level.ts";
 import { Codec } from "./batch.ts";
 import { gunzip } from "./compression/gzip.ts";
@@ -76,10 +75,7 @@ function unpackSnappy(bytes: Buffer, bytesMax: number): Decompressed {
   const unpacked = blocks.map(
     ({ start, end }) => snappy().uncompressSync(bytes.subarray(start, end), { asBuffer: true }) as Buffer,
   );
-  if (unpacked.length === 1) return unpacked[0] as Buffer;
-  const whole = Buffer.concat(unpacked);
-  for (const block of unpacked) freeBuffer(block);
-  return whole;
+  return unpacked.length === 1 ? (unpacked[0] as Buffer) : Buffer.concat(unpacked);
 }
 
 function unpackLz4(bytes: Buffer, magic: number, bytesMax: number): Decompressed {
