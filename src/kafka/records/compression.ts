@@ -2,6 +2,7 @@ import { gzipSync } from "node:zlib";
 import { AssertionFailure } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
+import { freeBuffer } from "../../lib/bytes/free-buffer.ts";
 import { ZSTD_LEVEL_MAX } from "../../lib/bytes/zstd-level.ts";
 import { Codec } from "./batch.ts";
 import { gunzip } from "./compression/gzip.ts";
@@ -27,7 +28,7 @@ export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
 
 export type Decompressed = Buffer | "too large" | "corrupt";
 
-/** Returns a new buffer, which the caller may free. Without a codec, it returns `bytes` itself. */
+/** Returns a new buffer, which the caller may pass to `freeDecompressed`. Without a codec, it returns `bytes` itself. */
 export function decompress(codec: number, bytes: Buffer, limits: UnpackLimits): Decompressed {
   try {
     const unpacked = unpack(codec, bytes, limits);
@@ -36,6 +37,16 @@ export function decompress(codec: number, bytes: Buffer, limits: UnpackLimits): 
     if (errorCode(error) === ERR_NATIVE_MODULE) throw error;
     return errorCode(error) === "ERR_BUFFER_TOO_LARGE" ? "too large" : "corrupt";
   }
+}
+
+/** When several larger results are freed together, glibc shrinks its heap, and the next ones fault every page in again. */
+const ZSTD_FREED_BYTES_MAX = 128 * 1024;
+
+/** Gives up a result of `decompress`. Neither it nor a view of it may be used afterwards. */
+export function freeDecompressed(codec: number, result: Buffer): void {
+  if (codec === Codec.none) return;
+  if (codec === Codec.zstd && result.length > ZSTD_FREED_BYTES_MAX) return;
+  freeBuffer(result);
 }
 
 function unpack(codec: number, bytes: Buffer, { magic, bytesMax }: UnpackLimits): Decompressed {

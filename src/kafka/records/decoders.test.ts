@@ -2,7 +2,7 @@ import { gunzipSync } from "node:zlib";
 import { Decoder } from "@toondepauw/node-zstd";
 import { compressFrameSync, decompressFrameSync } from "lz4-napi";
 import { compressSync, uncompressSync } from "snappy";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { Prng } from "../../lib/prng.ts";
 import { freeBuffer } from "../../lib/bytes/free-buffer.ts";
 import { BATCH_HEADER_BYTES, Codec } from "./batch.ts";
@@ -14,6 +14,14 @@ import { zstdDecompressedBytesMax } from "./compression/zstd-frame.ts";
 import { validateRecords } from "./validate.ts";
 
 const limits = { magic: 2, bytesMax: DECOMPRESSED_BYTES_MAX };
+const rules = {
+  origin: "client",
+  maxMessageBytes: 1_000_000,
+  compacted: false,
+  timestampType: "LogAppendTime",
+  timestampBeforeMaxMs: 0,
+  timestampAfterMaxMs: 0,
+};
 const SIZES = [0, 1, 100, 4095, 4096, 8192, 16_383, 16_384, 32_768, 32_769, 65_536, 65_537, 140_000];
 const canFree = "transfer" in ArrayBuffer.prototype;
 
@@ -80,28 +88,39 @@ describe.each(Object.keys(PLAIN_DECODERS))("%s", (name) => {
         const agrees = typeof kept === "string" ? expected === undefined : expected?.equals(kept);
         expect(agrees, `seed ${seed}, ${change}`).toBe(true);
         outcomes.add(expected === undefined ? "refused" : "accepted");
+        if (change !== "none" || expected.length === 0) continue;
+        const within = (bytesMax) => decompress(Codec[name], bytes, { ...limits, bytesMax });
+        expect(expected.equals(within(expected.length)), `seed ${seed}, at the limit`).toBe(true);
+        expect(within(expected.length - 1), `seed ${seed}, over the limit`).toBe("too large");
       }
     }
     expect(outcomes).toEqual(new Set(["accepted", "refused"]));
   });
 
-  test.runIf(canFree)("returns memory that can be freed at once", () => {
-    const result = decompress(Codec[name], compress(Codec[name], content(new Prng(1), 70_000), 2), limits);
-    expect(result.length).toBe(70_000);
-    freeBuffer(result);
-    expect(result.buffer.byteLength).toBe(0);
+  test.runIf(canFree).each([70_000, 900_000])("validation frees a batch of %i bytes, unless that is slower", (size) => {
+    const records = [{ key: null, value: content(new Prng(1), size), timestamp: 1 }];
+    const batch = buildBatch(records, { codec: Codec[name] });
+    const transfer = vi.spyOn(ArrayBuffer.prototype, "transfer");
+    onTestFinished(() => transfer.mockRestore());
+    expect(validateRecords(batch, rules, 1).kind).toBe("batch");
+    const isKept = name === "zstd" && size === 900_000;
+    expect(transfer.mock.contexts.map(({ detached }) => detached)).toEqual(isKept ? [] : [true]);
   });
 });
 
+test.each([
+  ["more than deflate can hold", 100, 1_000_000],
+  ["more than a chunk", 100_000, 60_000_000],
+])("gzip takes no memory for a stated size that is %s", (_name, size, stated) => {
+  // zlib ignores what follows a zero byte after the last member.
+  const bytes = Buffer.concat([compress(Codec.gzip, new Prng(1).bytes(size), 2), Buffer.alloc(5)]);
+  bytes.writeUInt32LE(stated, bytes.length - 4);
+  const result = decompress(Codec.gzip, bytes, limits);
+  expect(result.length).toBe(size);
+  expect(result.buffer.byteLength).toBeLessThan(stated);
+});
+
 test("validation frees neither the produced batch nor the one to store", () => {
-  const rules = {
-    origin: "client",
-    maxMessageBytes: 1_000_000,
-    compacted: false,
-    timestampType: "LogAppendTime",
-    timestampBeforeMaxMs: 0,
-    timestampAfterMaxMs: 0,
-  };
   for (const size of SIZES) {
     const records = [{ key: null, value: content(new Prng(size), size), timestamp: 1 }];
     const section = buildBatch(records).subarray(BATCH_HEADER_BYTES);

@@ -1,5 +1,4 @@
 import { longMax } from "../../lib/config/key.ts";
-import { freeBuffer } from "../../lib/bytes/free-buffer.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
@@ -23,7 +22,7 @@ import {
   type TimestampType,
 } from "./batch.ts";
 import { skipVarint } from "./batch-builder.ts";
-import { DECOMPRESSED_BYTES_MAX, compress, decompress, isPortable } from "./compression.ts";
+import { DECOMPRESSED_BYTES_MAX, compress, decompress, freeDecompressed, isPortable } from "./compression.ts";
 import { RecordCursor } from "./record-cursor.ts";
 
 /** The rules for an appended batch, which depend on the topic's config and the batch's origin. */
@@ -197,7 +196,7 @@ export function validateRecords(
   if (section === "corrupt" || !isPortable(codec, payload))
     return refused(ErrorCode.INVALID_RECORD, `The batch cannot be decompressed with codec ${codec}.`);
   const validated = validateSection(records, size, section, rules, wallMs);
-  if (codec !== Codec.none) freeBuffer(section);
+  freeDecompressed(codec, section);
   return validated;
 }
 

@@ -5,7 +5,7 @@ type Detachable = ArrayBufferLike & { readonly transfer?: (newLength: number) =>
 export const SPARE_BYTES_MAX = 1;
 
 /**
- * Returns a buffer's memory to the allocator without waiting for a garbage collection. The buffer and all its views
+ * Returns a buffer's memory to the allocator by the end of the event loop's turn. The buffer and all its views
  * become empty. A buffer that shares its memory, such as a small one from Node's pool, is left to the collector.
  */
 export function freeBuffer(bytes: Buffer): void {
