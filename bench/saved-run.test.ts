@@ -63,7 +63,7 @@ test.each(["", "null", '{"results":[]}'])("rejects a file that holds %j", (text)
 });
 
 test("publishes only the core cases of a complete run with the default method", () => {
-  expect(publishable(changed(resultOf("tls-produce")), allCases)).toEqual(complete);
+  expect(publishable(changed(resultOf("tls-replication")), allCases)).toEqual(complete);
   expect(() => publishable({ ...complete, changes: "--scale 0.1" }, allCases)).toThrow("made with --scale 0.1");
   expect(() => publishable(changed({ ...resultOf("start"), failures: ["hung"] }), allCases)).toThrow("start failed");
 });
@@ -85,7 +85,7 @@ test.each([{ compilerShare: 1 }, { backlogShare: 1 }])(
     const shown = (run: Run): boolean[] => {
       const pages = pagesOf(run);
       const texts = [pages["README.md"]!["results"]!, pages["README.zh.md"]!["results"]!, chartOf(run)];
-      return texts.map((text) => text.includes("p99"));
+      return texts.map((text) => /End-to-end latency|端到端延迟/.test(text));
     };
     expect(shown(complete)).toEqual([true, true, true]);
     expect(shown(changed(resultOf("latency-100", doubt)))).toEqual([false, false, false]);
