@@ -39,6 +39,20 @@ function indexedTopicsOf(request: {
   };
 }
 
+interface ShareStateTopic {
+  readonly topicId: string;
+  readonly partitions: readonly { readonly partition: number }[];
+}
+
+function shareStatesOf({ topics }: { readonly topics: readonly ShareStateTopic[] }): { results: ShareStateTopic[] } {
+  return {
+    results: topics.map(({ topicId, partitions }) => ({
+      topicId,
+      partitions: partitions.map(({ partition }) => ({ partition })),
+    })),
+  };
+}
+
 interface Resource {
   readonly resourceType: number;
   readonly resourceName: string;
@@ -188,8 +202,16 @@ const OUTLINERS: { readonly [Name in keyof typeof apis]: Outliner<(typeof apis)[
   listTransactions: noItems,
   listConfigResources: noItems,
   describeTopicPartitions: ({ topics }) => ({ topics: topics.map(({ name }) => ({ name })) }),
-  shareGroupHeartbeat: noItems,
+  shareGroupHeartbeat: () => ({ memberEpoch: 0, heartbeatIntervalMs: 0 }),
+  shareGroupDescribe: ({ groupIds }) => ({ groups: groupIds.map((groupId) => ({ groupId })) }),
+  shareFetch: noItems,
+  shareAcknowledge: noItems,
+  readShareGroupState: shareStatesOf,
+  writeShareGroupState: shareStatesOf,
   streamsGroupHeartbeat: noItems,
+  describeShareGroupOffsets: ({ groups }) => ({ groups: groups.map(({ groupId }) => ({ groupId })) }),
+  alterShareGroupOffsets: noItems,
+  deleteShareGroupOffsets: noItems,
 };
 
 const outlinerByKey = new Map(

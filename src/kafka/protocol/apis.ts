@@ -49,7 +49,15 @@ import { offsetDelete } from "./messages/offset-delete.ts";
 import { offsetFetch } from "./messages/offset-fetch.ts";
 import { offsetForLeaderEpoch } from "./messages/offset-for-leader-epoch.ts";
 import { produce } from "./messages/produce.ts";
-import { shareGroupHeartbeat, streamsGroupHeartbeat } from "./messages/refused-heartbeats.ts";
+import { shareAcknowledge, shareFetch } from "./messages/share-fetch.ts";
+import {
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
+  describeShareGroupOffsets,
+} from "./messages/share-group-offsets.ts";
+import { readShareGroupState, writeShareGroupState } from "./messages/share-group-state.ts";
+import { shareGroupDescribe, shareGroupHeartbeat } from "./messages/share-groups.ts";
+import { streamsGroupHeartbeat } from "./messages/streams-group-heartbeat.ts";
 import { saslAuthenticate } from "./messages/sasl-authenticate.ts";
 import { saslHandshake } from "./messages/sasl-handshake.ts";
 import { stopReplica } from "./messages/stop-replica.ts";
@@ -118,5 +126,13 @@ export const apis = {
   listConfigResources,
   describeTopicPartitions,
   shareGroupHeartbeat,
+  shareGroupDescribe,
+  shareFetch,
+  shareAcknowledge,
+  readShareGroupState,
+  writeShareGroupState,
   streamsGroupHeartbeat,
+  describeShareGroupOffsets,
+  alterShareGroupOffsets,
+  deleteShareGroupOffsets,
 } as const satisfies Record<string, Api>;

@@ -59,3 +59,9 @@ export function encodeOutcome(outcome: TransactionOutcome): number {
 export function decodeOutcome(producerEpoch: number): TransactionOutcome | undefined {
   return OUTCOMES[producerEpoch];
 }
+
+/**
+ * Tagged fields of ReadShareGroupState, WriteShareGroupState and the response of DescribeShareGroupOffsets.
+ * `share-state.ts` gives their meaning. Kafka numbers its own tags from 0, and every reader skips unknown ones.
+ */
+export const ShareTag = { redeliveries: 10_000, leaderEpoch: 10_001, nextStateEpoch: 10_002 } as const;

@@ -55,6 +55,7 @@ const fromBrokers = (brokerItemsMax: number): RequestLimits => ({ itemsMax: FEW_
 
 const partitionEntries = topics("topics", "name", by("partitions", "partitionIndex"));
 const partitionIndexes = topics("topics", "name", by("partitionIndexes"));
+const sharePartitions = topics("topics", "topicId", by("partitions", "partitionIndex"));
 const resources: DistinctList = {
   field: "resources",
   // A broker's id can be written in many ways.
@@ -134,8 +135,19 @@ const LIMITS: { readonly [Name in keyof typeof apis]: RequestLimits } = {
   listTransactions: upTo(PARTITIONS, by("stateFilters")),
   listConfigResources: upTo(FEW_ITEMS, by("resourceTypes")),
   describeTopicPartitions: upTo(PARTITIONS, by("topics", "name")),
-  shareGroupHeartbeat: few,
+  shareGroupHeartbeat: upTo(MEMBER_ITEMS),
+  shareGroupDescribe: upTo(PARTITIONS, by("groupIds")),
+  shareFetch: upTo(PARTITIONS, sharePartitions),
+  shareAcknowledge: upTo(PARTITIONS, sharePartitions),
+  readShareGroupState: fromBrokers(PARTITIONS),
+  writeShareGroupState: fromBrokers(PARTITION_DETAILS),
   streamsGroupHeartbeat: few,
+  describeShareGroupOffsets: upTo(PARTITIONS, {
+    ...by("groups", "groupId"),
+    inner: topics("topics", "topicName", by("partitions")),
+  }),
+  alterShareGroupOffsets: upTo(PARTITIONS, topics("topics", "topicName", by("partitions", "partitionIndex"))),
+  deleteShareGroupOffsets: upTo(PARTITIONS, by("topics", "topicName")),
 };
 
 const limitsByKey = new Map(Object.entries(apis).map(([name, { key }]) => [key, LIMITS[name as keyof typeof apis]]));

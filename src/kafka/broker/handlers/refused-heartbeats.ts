@@ -2,7 +2,8 @@ import { onGroup } from "../../network/authorizer.ts";
 import { missingFeatureMessage } from "../../network/missing-features.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { shareGroupHeartbeat, streamsGroupHeartbeat } from "../../protocol/messages/refused-heartbeats.ts";
+import { shareGroupHeartbeat } from "../../protocol/messages/share-groups.ts";
+import { streamsGroupHeartbeat } from "../../protocol/messages/streams-group-heartbeat.ts";
 
 /**
  * ShareGroupHeartbeat 1 and StreamsGroupHeartbeat 0 to 1 get UNSUPPORTED_VERSION, as from a Kafka 4 broker with these

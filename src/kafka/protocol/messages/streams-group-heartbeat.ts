@@ -15,7 +15,7 @@ import {
 } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
-/** The first request of a member of a share group (KIP-932) or a streams group (KIP-1071). Brokers only refuse them. */
+/** The first request of a member of a streams group (KIP-1071). Brokers only refuse it. */
 
 const orNull = { nullable: "0+", default: null } as const;
 const member = { groupId: string("0+"), memberId: string("0+"), memberEpoch: int32("0+") };
@@ -24,32 +24,6 @@ const outcome = {
   errorCode: int16("0+"),
   errorMessage: text("0+", orNull),
 };
-
-export const shareGroupHeartbeat = api({
-  key: 76,
-  name: "ShareGroupHeartbeat",
-  request: message(
-    "ShareGroupHeartbeatRequest",
-    { versions: "1", flexible: "0+" },
-    { ...member, rackId: string("0+", orNull), subscribedTopicNames: list("0+", string, orNull) },
-  ),
-  response: message(
-    "ShareGroupHeartbeatResponse",
-    { versions: "1", flexible: "0+" },
-    {
-      ...outcome,
-      memberId: string("0+", orNull),
-      memberEpoch: int32("0+"),
-      heartbeatIntervalMs: int32("0+"),
-      assignment: struct(
-        "0+",
-        "Assignment",
-        { topicPartitions: array("0+", "TopicPartitions", { topicId: uuid("0+"), partitions: list("0+", int32) }) },
-        orNull,
-      ),
-    },
-  ),
-});
 
 const keyValue = { key: string("0+"), value: string("0+") };
 const endpoint = { host: string("0+"), port: uint16("0+") };

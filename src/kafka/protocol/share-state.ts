@@ -1,0 +1,58 @@
+import type { ErrorCode } from "./error-codes.ts";
+
+/** What a partition's leader and a share group's coordinator exchange. See docs/internals/share-groups.md. */
+
+/** Accepted, rejected and abandoned records are all stored as `finished`, which is Kafka's "acknowledged". */
+export const DeliveryState = { available: 0, finished: 2 } as const;
+
+/** The start offset until the leader has applied `share.auto.offset.reset`. */
+export const UNRESOLVED_START_OFFSET = -1;
+
+/** No state has more batches. */
+export const STATE_BATCHES_MAX = 20_000;
+
+export interface SharePartitionKey {
+  readonly groupId: string;
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+export interface StateBatch {
+  readonly firstOffset: number;
+  readonly lastOffset: number;
+  readonly deliveryState: number;
+  readonly deliveryCount: number;
+}
+
+/** How far a share group has got in one partition. */
+export interface ShareProgress {
+  /** Every record below it is finished. */
+  readonly startOffset: number;
+  /** They ascend from the start offset without overlap. An offset in none of them has not been delivered. */
+  readonly stateBatches: readonly StateBatch[];
+  /** The deliveries other than a record's first, since the start offset was last set by an operator. */
+  readonly redeliveries: number;
+}
+
+export interface ShareState extends ShareProgress {
+  /** Identifies this version of the state. Whoever writes the state chooses it at random, from 0 to 2^31 - 1. */
+  readonly stateEpoch: number;
+  /** The epoch of the leader that wrote the state, or -1 if no leader did. */
+  readonly leaderEpoch: number;
+}
+
+/** Replaces the whole state, if its epoch is still `stateEpoch`. A repeated write finds `nextStateEpoch`, and also succeeds. */
+export interface ShareStateWrite extends ShareState {
+  readonly nextStateEpoch: number;
+}
+
+/**
+ * Both methods resolve with GROUP_ID_NOT_FOUND or UNKNOWN_TOPIC_OR_PARTITION if the group has no state for the partition.
+ * A write may also get FENCED_STATE_EPOCH or FENCED_LEADER_EPOCH. Any other error is temporary, and leaves open whether
+ * the write took effect.
+ */
+export interface ShareStateStore {
+  read(key: SharePartitionKey): Promise<ShareState | ErrorCode>;
+  /** Succeeds only when the write is replicated, even if it changes nothing but the epoch. */
+  write(key: SharePartitionKey, write: ShareStateWrite): Promise<ErrorCode>;
+}
