@@ -11,7 +11,6 @@ import {
   struct,
   text,
   uint16,
-  uuid,
 } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
