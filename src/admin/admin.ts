@@ -1,6 +1,7 @@
 import { ClusterAdmin, outcomeText, type AdminOutcome } from "../kafka/client/cluster-admin.ts";
 import { GroupAdmin } from "../kafka/client/group-admin.ts";
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
+import { ShareGroupAdmin } from "../kafka/client/share-group-admin.ts";
 import { TransactionAdmin } from "../kafka/client/transaction-admin.ts";
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
 import { OperationalError } from "../lib/error.ts";
@@ -10,6 +11,7 @@ export interface Admin {
   readonly client: KafkaClient;
   readonly cluster: ClusterAdmin;
   readonly groups: GroupAdmin;
+  readonly shareGroups: ShareGroupAdmin;
   readonly transactions: TransactionAdmin;
 }
 
@@ -19,6 +21,7 @@ export function adminOf(client: KafkaClient, changeTimeoutMs: number): Admin {
     client,
     cluster: new ClusterAdmin(client, { timeoutMs: changeTimeoutMs }),
     groups: new GroupAdmin(client),
+    shareGroups: new ShareGroupAdmin(client),
     transactions: new TransactionAdmin(client),
   };
 }

@@ -15,7 +15,7 @@ import { throwIfFailed } from "./admin.ts";
 
 export interface ConfigTarget {
   readonly type: ConfigResourceType;
-  /** If undefined: all topics, or all brokers and the cluster-wide default. */
+  /** If undefined: all topics, all groups that have configs, or all brokers and the cluster-wide default. */
   readonly name?: string | undefined;
 }
 
@@ -27,6 +27,7 @@ export async function describeConfigs(admin: ClusterAdmin, target: ConfigTarget)
 async function resourcesOf(admin: ClusterAdmin, { type, name }: ConfigTarget): Promise<ConfigResource[]> {
   if (name !== undefined) return [{ type, name }];
   if (type === "topic") return (await admin.topics({ internal: true })).map((topic) => ({ type, name: topic.name }));
+  if (type === "group") return (await admin.configuredGroups()).map((group) => ({ type, name: group }));
   const { brokers } = await admin.cluster();
   return [...brokers.map(({ id }) => ({ type, name: String(id) })), { type, name: "" }];
 }
@@ -68,6 +69,7 @@ export async function alterConfigs(
 /** The source of configs that are set on this resource itself, rather than inherited. */
 export function ownSource({ type, name }: ConfigResource): DescribedConfig["source"] {
   if (type === "topic") return "DYNAMIC_TOPIC_CONFIG";
+  if (type === "group") return "DYNAMIC_GROUP_CONFIG";
   return name === "" ? "DYNAMIC_DEFAULT_BROKER_CONFIG" : "DYNAMIC_BROKER_CONFIG";
 }
 

@@ -9,9 +9,10 @@ import { createTopics } from "../protocol/messages/create-topics.ts";
 import { deleteTopics } from "../protocol/messages/delete-topics.ts";
 import { describeConfigs } from "../protocol/messages/describe-configs.ts";
 import { incrementalAlterConfigs } from "../protocol/messages/incremental-alter-configs.ts";
+import { listConfigResources } from "../protocol/messages/list-config-resources.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { VersionBounds } from "./api-negotiation.ts";
-import { retryCause, type ClusterMetadata, type KafkaClient } from "./kafka-client.ts";
+import { brokerError, retryCause, type ClusterMetadata, type KafkaClient } from "./kafka-client.ts";
 import { partitionOffsets, type OffsetOptions, type OffsetSpec, type OffsetResult } from "./partition-offsets.ts";
 import { movesInProgress, type Reassignment } from "./reassignments.ts";
 
@@ -72,11 +73,11 @@ export interface AdminOutcome {
   readonly message: string | null;
 }
 
-export type ConfigResourceType = "topic" | "broker" | "broker-logger";
+export type ConfigResourceType = "topic" | "broker" | "broker-logger" | "group";
 
 export interface ConfigResource {
   readonly type: ConfigResourceType;
-  /** A topic name or broker ID; "" means the cluster-wide broker defaults. */
+  /** A topic name, group ID or broker ID; "" means the cluster-wide broker defaults. */
   readonly name: string;
 }
 
@@ -112,11 +113,18 @@ const SOURCES = [
   "STATIC_BROKER_CONFIG",
   "DEFAULT_CONFIG",
   "DYNAMIC_BROKER_LOGGER_CONFIG",
+  "DYNAMIC_CLIENT_METRICS_CONFIG",
+  "DYNAMIC_GROUP_CONFIG",
 ] as const;
 export type ConfigSourceName = (typeof SOURCES)[number];
 
 /** clients/…/common/config/ConfigResource.java, Type. */
-const RESOURCE_TYPES: Readonly<Record<ConfigResourceType, number>> = { topic: 2, broker: 4, "broker-logger": 8 };
+const RESOURCE_TYPES: Readonly<Record<ConfigResourceType, number>> = {
+  topic: 2,
+  broker: 4,
+  "broker-logger": 8,
+  group: 32,
+};
 /** clients/…/admin/AlterConfigOp.java, OpType. */
 const CHANGES: Readonly<Record<ConfigChange["kind"], number>> = { set: 0, delete: 1, append: 2, subtract: 3 };
 
@@ -126,6 +134,8 @@ const DEFAULTS_FROM = 4;
 const TOPIC_STATES_FROM = 6;
 /** The first DescribeConfigs version that returns sources and synonyms. */
 const SOURCES_FROM = 1;
+/** The first ListConfigResources version that lists more than client metrics. */
+const RESOURCE_TYPES_FROM = 1;
 const BROKERS_DEFAULT = -1;
 /** Added to the operation's timeout to get the request timeout. */
 const GRACE_MS = 5000;
@@ -278,6 +288,17 @@ export class ClusterAdmin {
     );
   }
 
+  /** The groups that have configs of their own, sorted. Rejects with ERR_UNSUPPORTED_VERSION before Kafka 4.1. */
+  async configuredGroups(): Promise<string[]> {
+    const { response } = await this.#client.retry({ again: () => false }, () =>
+      this.#client.send("any", listConfigResources, () => ({ resourceTypes: [RESOURCE_TYPES.group] }), {
+        versions: { first: RESOURCE_TYPES_FROM },
+      }),
+    );
+    if (response.errorCode !== ErrorCode.NONE) throw brokerError("failed to list group configs", response.errorCode);
+    return response.configResources.map(({ resourceName }) => resourceName).toSorted();
+  }
+
   /** Applies all of the changes or none. */
   async alterConfigs(
     resource: ConfigResource,
@@ -358,14 +379,15 @@ function isRetried(code: number): boolean {
 
 /** The broker to send to: a broker's own config is known only to that broker. */
 function brokerFor({ type, name }: ConfigResource): number | "any" {
-  return type === "topic" || name === "" ? "any" : Number(name);
+  const isOfBroker = type === "broker" || type === "broker-logger";
+  return isOfBroker && name !== "" ? Number(name) : "any";
 }
 
 function sourceName(source: number): ConfigSourceName {
   return SOURCES[source] ?? "UNKNOWN";
 }
 
-function outcomeOf({
+export function outcomeOf({
   errorCode: code,
   errorMessage: message = null,
 }: {

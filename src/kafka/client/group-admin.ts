@@ -228,7 +228,7 @@ function asClassic(group: ConsumerGroup): DescribedGroup {
 }
 
 /** Once a group has used up the time for retries, the later ones get one attempt, so that the waits do not add up. */
-function askForEach<R extends { readonly errorCode: number }>(
+export function askForEach<R extends { readonly errorCode: number }>(
   groupIds: readonly string[],
   ask: (groupId: string, options: RetryOptions) => Promise<R>,
 ): Promise<R[]> {
