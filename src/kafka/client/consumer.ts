@@ -761,6 +761,6 @@ const FATAL: ReadonlySet<string> = new Set([
   "ERR_NO_OFFSET",
 ]);
 
-function isRecoverable(error: unknown): boolean {
+export function isRecoverable(error: unknown): boolean {
   return !FATAL.has(errorCode(error) ?? "");
 }
