@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { covers, type Field, type Fields, type Type, type VersionRange } from "../../src/codec/model.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
+import { ShareTag } from "../../src/kafka/protocol/extensions.ts";
 import { mavenClassPath } from "../support/apache/apache-kafka.ts";
 import { run } from "../support/harness/processes.ts";
 
@@ -37,6 +38,9 @@ const BETWEEN_BROKERS = new Set([4, 5, 6, 7, 56]);
 /** ListConfigResources, whose fields have other names in 3.8.0. */
 const RENAMED = new Set([74]);
 
+/** The tagged fields that we add. Kafka skips them. */
+const OUR_TAGS = new Map<string, number>(Object.entries(ShareTag));
+
 /** The definitions in the kafka-clients jar: JSON with comments, one object after another. */
 async function load(version: string): Promise<SpecMessage[]> {
   const classPath = await mavenClassPath(`kafka-clients-${version}`, [`org.apache.kafka:kafka-clients:${version}`]);
@@ -56,6 +60,7 @@ const found = client.length > 0 && broker.length > 0;
 /** One line per field, indented by depth, so that a failure gives a readable diff. */
 function declaredLines(fields: Fields, indent = ""): string[] {
   return Object.entries(fields).flatMap(([name, field]) => {
+    if (OUR_TAGS.get(name) === field.tag) return [];
     const inner = structOf(field.type);
     return [
       line(indent, name, typeName(field.type), field),
@@ -114,6 +119,8 @@ function specLines(message: SpecMessage, fields: readonly SpecField[], indent = 
 function specDefaults(message: SpecMessage, fields: readonly SpecField[], declared: Fields, path: string): string[] {
   return fields.flatMap((field) => {
     const name = field.name.charAt(0).toLowerCase() + field.name.slice(1);
+    const isWithdrawn = specRange(field.versions).last < specRange(message.validVersions).first;
+    if (isWithdrawn) return [];
     const mine = declared[name];
     if (mine === undefined) return [`${path}${name} is not declared`];
     const inner =
