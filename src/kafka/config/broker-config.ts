@@ -11,7 +11,7 @@ import type { ApiVersion } from "./api-version.ts";
 import { compareApiVersions, latestApiVersion, parseApiVersion, recordVersion } from "./api-version.ts";
 import { isAuthorizerKey, readAuthorizerConfig, type AuthorizerConfig } from "./authorizer-config.ts";
 import { brokerKeys } from "./broker-keys.ts";
-import { checkConsumerGroupKeys } from "./group-config.ts";
+import { checkGroupKeys } from "./group-config.ts";
 import { whyKeyIsIgnored } from "./keys/ignored.ts";
 import { LEADER_SELECTOR, RACK_AWARE_SELECTOR } from "./keys/log.ts";
 import { ownKeys } from "./keys/own.ts";
@@ -135,7 +135,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
   const listenerOverrides = readListenerOverrides(properties, reading);
   checkSasl(reading, properties, endpoints, listenerOverrides);
   checkNumbers(reading);
-  checkConsumerGroupKeys(reading);
+  checkGroupKeys(reading);
   checkSslConfigs(properties, endpoints, reading);
   reading.expect(logDirs.length > 0, ["log.dirs", "log.dir"], "at least one log directory is required");
   reading.expect(

@@ -5,6 +5,7 @@ import { fetchKeys, logKeys, metricKeys, replicationKeys } from "./keys/log.ts";
 import { saslKeys } from "./keys/sasl.ts";
 import { securityKeys } from "./keys/security.ts";
 import { serverKeys } from "./keys/server.ts";
+import { shareGroupKeys } from "./keys/share-groups.ts";
 import { sslKeys } from "./keys/ssl.ts";
 
 /**
@@ -18,6 +19,7 @@ export const brokerKeys = {
   ...replicationKeys,
   ...groupKeys,
   ...consumerGroupKeys,
+  ...shareGroupKeys,
   ...transactionKeys,
   ...fetchKeys,
   ...metricKeys,

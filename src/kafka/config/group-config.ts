@@ -1,34 +1,30 @@
-import { int, type ConfigKey, type ConfigValues } from "../../lib/config/key.ts";
+import { int, type ConfigTable } from "../../lib/config/key.ts";
 import type { ConfigReading } from "../../lib/config/read.ts";
-import type { brokerKeys } from "./broker-keys.ts";
-import { consumerGroupKeys } from "./keys/consumer-groups.ts";
+import { brokerKeys } from "./broker-keys.ts";
+import { ALL_BOUNDED, BOUNDED, boundedValue, type GroupDefaults, type GroupOverrides } from "./group-bounds.ts";
+import { NO_DEAD_LETTER_TOPICS } from "./keys/later.ts";
+import { ownShareGroupKeys } from "./share-group-config.ts";
 
-/** Each timing of a consumer group: its name, and the fields of its default, minimum and maximum. */
-const TIMINGS = [
-  ["session.timeout.ms", "SessionTimeoutMs"],
-  ["heartbeat.interval.ms", "HeartbeatIntervalMs"],
-  ["assignment.interval.ms", "AssignmentIntervalMs"],
-] as const;
+/** Assignors always run on the event loop, so these may only be false. */
+const OFFLOAD_KEYS = new Set(["consumer.assignor.offload.enable", "share.assignor.offload.enable"]);
 
-export function checkConsumerGroupKeys(reading: ConfigReading<typeof brokerKeys>): void {
+export function checkGroupKeys(reading: ConfigReading<typeof brokerKeys>): void {
   const { values } = reading;
-  for (const [name, field] of TIMINGS) {
-    const [least, value, most] = [
-      values[`groupConsumerMin${field}`],
-      values[`groupConsumer${field}`],
-      values[`groupConsumerMax${field}`],
-    ];
+  for (const { fallback, min, max } of ALL_BOUNDED) {
+    const [least, value, most] = [values[min.field], values[fallback.field], values[max.field]];
     reading.expect(
       least <= value && value <= most,
-      [`group.consumer.${name}`, `group.consumer.min.${name}`, `group.consumer.max.${name}`],
-      `group.consumer.${name} must be from group.consumer.min.${name} (${least}) to group.consumer.max.${name} (${most})`,
+      [fallback.key, min.key, max.key],
+      `${fallback.key} must be from ${min.key} (${least}) to ${max.key} (${most})`,
     );
   }
-  reading.expect(
-    values.groupConsumerHeartbeatIntervalMs < values.groupConsumerSessionTimeoutMs,
-    ["group.consumer.heartbeat.interval.ms", "group.consumer.session.timeout.ms"],
-    "the heartbeat interval must be shorter than the session timeout",
-  );
+  for (const { heartbeatInterval, sessionTimeout } of Object.values(BOUNDED)) {
+    reading.expect(
+      values[heartbeatInterval.fallback.field] < values[sessionTimeout.fallback.field],
+      [heartbeatInterval.fallback.key, sessionTimeout.fallback.key],
+      "the heartbeat interval must be shorter than the session timeout",
+    );
+  }
   reading.expect(
     values.groupConsumerAssignors.length > 0,
     ["group.consumer.assignors"],
@@ -36,49 +32,28 @@ export function checkConsumerGroupKeys(reading: ConfigReading<typeof brokerKeys>
   );
 }
 
-type BrokerValues = ConfigValues<typeof consumerGroupKeys>;
-type Overrides = ReadonlyMap<string, string>;
-
-/** The configs of a group, with the broker's defaults and bounds. Source: GroupConfig at 4.3.1. */
-export function groupKeysOf(broker: BrokerValues): Readonly<Record<string, ConfigKey<number>>> {
-  return Object.fromEntries(
-    TIMINGS.map(([name, field]) => {
-      const [min, max] = [broker[`groupConsumerMin${field}`], broker[`groupConsumerMax${field}`]];
-      const { doc } = consumerGroupKeys[`group.consumer.${name}`];
-      return [`consumer.${name}`, int(broker[`groupConsumer${field}`], { min, max, doc })];
-    }),
-  );
+/** The configs of a group, with the broker's defaults and bounds. Source: GroupConfig at 4.4.0. */
+export function groupKeysOf(broker: GroupDefaults): ConfigTable {
+  const numbers = ALL_BOUNDED.map(({ name, fallback, min, max }) => {
+    const { doc } = brokerKeys[fallback.key];
+    const key = int(broker[fallback.field], { min: broker[min.field], max: broker[max.field], doc });
+    return [name, { ...key, allowed: `${key.allowed}, the bounds of the broker's ${min.key} and ${max.key}` }] as const;
+  });
+  return { ...Object.fromEntries(numbers), ...ownShareGroupKeys };
 }
 
-/** An override that another broker accepted is brought within this broker's bounds. */
-export function groupTiming(
-  broker: BrokerValues,
-  overrides: Overrides | undefined,
-): { sessionTimeoutMs: number; heartbeatIntervalMs: number; assignmentIntervalMs: number } {
-  const read = ([name, field]: (typeof TIMINGS)[number]): number => {
-    const value = Number.parseInt(overrides?.get(`consumer.${name}`) ?? "", 10);
-    if (Number.isNaN(value)) return broker[`groupConsumer${field}`];
-    return Math.min(Math.max(value, broker[`groupConsumerMin${field}`]), broker[`groupConsumerMax${field}`]);
-  };
-  return {
-    sessionTimeoutMs: read(TIMINGS[0]),
-    heartbeatIntervalMs: read(TIMINGS[1]),
-    assignmentIntervalMs: read(TIMINGS[2]),
-  };
-}
-
-export function groupConfigProblem(broker: BrokerValues, overrides: Overrides): string | undefined {
+export function groupConfigProblem(broker: GroupDefaults, overrides: GroupOverrides): string | undefined {
   const keys = groupKeysOf(broker);
   for (const [name, text] of overrides) {
-    // Assignors always run on the event loop.
-    if (name === "consumer.assignor.offload.enable" && text.trim().toLowerCase() === "false") continue;
+    if (OFFLOAD_KEYS.has(name) && text.trim().toLowerCase() === "false") continue;
+    if (name.startsWith("errors.deadletterqueue.")) return `${name} can't be set: ${NO_DEAD_LETTER_TOPICS}`;
     const key = Object.hasOwn(keys, name) ? keys[name] : undefined;
     if (key === undefined) return `unknown group config ${name}: expected one of ${Object.keys(keys).join(", ")}`;
-    if (key.parse(text) === undefined)
-      return `${name}=${text}: expected ${key.allowed}, the bounds of the broker's group.consumer.* configs`;
+    if (key.parse(text) === undefined) return `${name}=${text}: expected ${key.allowed}`;
   }
-  const { sessionTimeoutMs, heartbeatIntervalMs } = groupTiming(broker, overrides);
-  return heartbeatIntervalMs < sessionTimeoutMs
-    ? undefined
-    : "consumer.heartbeat.interval.ms must be less than consumer.session.timeout.ms";
+  for (const { heartbeatInterval, sessionTimeout } of Object.values(BOUNDED)) {
+    if (boundedValue(broker, overrides, heartbeatInterval) >= boundedValue(broker, overrides, sessionTimeout))
+      return `${heartbeatInterval.name} must be less than ${sessionTimeout.name}`;
+  }
+  return undefined;
 }

@@ -2,6 +2,7 @@ import type { ConfigNote } from "../../lib/config/read.ts";
 import type { Properties } from "../../lib/java/properties.ts";
 import { consumerGroupKeys } from "./keys/consumer-groups.ts";
 import { laterBrokerKeys } from "./keys/later.ts";
+import { shareGroupKeys } from "./keys/share-groups.ts";
 import { parseListenerKey } from "./listener-keys.ts";
 
 /**
@@ -25,5 +26,5 @@ export function withoutUnusableLaterKeys(
 
 function isLaterKey(name: string): boolean {
   const key = parseListenerKey(name)?.key ?? name;
-  return Object.hasOwn(laterBrokerKeys, key) || Object.hasOwn(consumerGroupKeys, key);
+  return [laterBrokerKeys, consumerGroupKeys, shareGroupKeys].some((table) => Object.hasOwn(table, key));
 }

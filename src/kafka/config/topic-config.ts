@@ -21,7 +21,7 @@ import {
   parseApiVersion,
 } from "./api-version.ts";
 import type { BrokerKey } from "./broker-keys.ts";
-import { NO_SHARE_GROUPS, NO_TIERED_STORAGE, sharedLaterKeys, timestampBound } from "./keys/later.ts";
+import { NO_DEAD_LETTER_TOPICS, NO_TIERED_STORAGE, sharedLaterKeys, timestampBound } from "./keys/later.ts";
 import { oneFormat } from "./keys/log.ts";
 
 const throttled = {
@@ -90,7 +90,7 @@ const topicOnlyKeys = {
       since: "4.4",
       importance: "low",
       doc: "Whether share groups may write undeliverable records to the topic",
-      refused: NO_SHARE_GROUPS,
+      refused: NO_DEAD_LETTER_TOPICS,
     }),
   ),
   "internal.segment.bytes": from(

@@ -1,6 +1,6 @@
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
-import { groupTiming } from "../../config/group-config.ts";
+import { groupTiming } from "../../config/group-bounds.ts";
 import { sanitizeName } from "../../znodes/names.ts";
 import type { EntityConfigs } from "../settings/entity-configs.ts";
 import type { ConsumerEnvironment } from "../../coordinators/group/consumer/types.ts";
@@ -29,7 +29,7 @@ export function consumerEnvironment({
     maxSize: config.groupConsumerMaxSize,
     assignors: config.groupConsumerAssignors,
     migrationPolicy: config.groupConsumerMigrationPolicy,
-    timingOf: (groupId) => groupTiming(settings.config, groupConfigs.get(sanitizeName(groupId))),
+    timingOf: (groupId) => groupTiming("consumer", settings.config, groupConfigs.get(sanitizeName(groupId))),
     topics: {
       get version() {
         return metadata.version + topicIds.version;

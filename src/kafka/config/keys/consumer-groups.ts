@@ -6,7 +6,7 @@ export const consumerGroupKeys = {
     ["classic", "consumer", "share", "streams"],
     ["classic", "consumer"],
     {
-      doc: "Group protocols that the broker serves; classic is always served, share and streams never",
+      doc: "Group protocols that the broker serves; classic and share are always served, and streams never",
     },
   ),
   "group.consumer.session.timeout.ms": int(45_000, {

@@ -1,4 +1,4 @@
-import { NO_SHARE_GROUPS, NO_TIERED_STORAGE } from "./later.ts";
+import { NO_DEAD_LETTER_TOPICS, NO_TIERED_STORAGE } from "./later.ts";
 
 /**
  * The broker configs of Kafka 3 and 4 that tune something which this broker does not have. They are accepted with any
@@ -33,7 +33,16 @@ export const IGNORED_KEYS: readonly { readonly reason: string; readonly names: r
     reason: NO_TIERED_STORAGE,
     names: ["remote.*", "log.local.retention.*", "log.remote.*", "follower.fetch.last.tiered.offset.enable"],
   },
-  { reason: NO_SHARE_GROUPS, names: ["group.share.*", "share.*", "errors.deadletterqueue.*"] },
+  { reason: NO_DEAD_LETTER_TOPICS, names: ["errors.deadletterqueue.*", "group.share.dlq.*"] },
+  {
+    reason: "the group coordinator keeps the state of share groups, in __consumer_offsets",
+    names: ["share.coordinator.*", "group.share.persister.*", "group.share.initialize.*"],
+  },
+  {
+    reason: "share groups are always served, with the assignor simple",
+    names: ["group.share.enable", "group.share.assignors"],
+  },
+  { reason: "a waiting share fetch is removed when it ends", names: ["share.fetch.purgatory.*"] },
   { reason: "streams groups are not implemented", names: ["group.streams.*"] },
   {
     reason: "the group coordinator runs on the event loop, and appends each change at once",
@@ -44,6 +53,7 @@ export const IGNORED_KEYS: readonly { readonly reason: string; readonly names: r
       "group.coordinator.cached.buffer.max.bytes",
       "group.coordinator.new.enable",
       "group.consumer.assignor.offload.enable",
+      "group.share.assignor.offload.enable",
     ],
   },
   {
