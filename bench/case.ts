@@ -6,6 +6,7 @@ import type { Better } from "./statistics.ts";
 /**
  * What a run of a case measured, by figure. A load that does not wait for responses adds `backlogShare`: the fraction of
  * its records that had not arrived when the last one was sent. One at a fixed rate adds its `busyShare` as `pacedShare`.
+ * A driver that outlives the run adds its own `driverCpuSeconds`.
  */
 export type Measured = Readonly<Record<string, number>>;
 

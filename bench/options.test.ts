@@ -22,7 +22,7 @@ test("runs a named case against one peer, unless it continues the saved run", ()
 });
 
 test("keeps results of another method out of the published run", () => {
-  const core = ["", "--continue", "start --continue", "--warm-up 400"];
+  const core = ["", "--continue", "start --continue", "queue --amend", "--warm-up 400"];
   const partial = ["start", "--alone", "--scale 0.1", "--rounds 1 --continue", "--set a=b", "--profile"];
   expect([...core, ...partial].filter((line) => options(line).isCore)).toEqual(core);
 });

@@ -9,6 +9,7 @@ Runs the published cases, or those whose id is NAME or begins with NAME-.
   --list           list the cases
   --only PATTERN   run the cases whose id matches this regular expression
   --continue       add to the saved run: the cases that are named, or else those that lack a result or a ratio
+  --amend          the same at a later commit, which the table then states for those rows
   --peers NAMES    compare with these: apache, kraft (the newest Kafka) or apache,kraft
   --alone          compare with neither
   --set KEY=VALUE  add a config to Odradek's brokers
@@ -22,7 +23,7 @@ Results go to .cache/bench/ after each case: core.json, or partial.json if optio
 const WARM_UP_SECONDS_MAX = { published: 210, quick: 30 } as const;
 
 export interface Options {
-  readonly action: "help" | "list" | "run" | "continue";
+  readonly action: "help" | "list" | "run" | "continue" | "amend";
   readonly cases: readonly Case[];
   /** Whether the command line chose the cases. */
   readonly named: boolean;
@@ -49,6 +50,7 @@ export function optionsOf(args: readonly string[], all: readonly Case[]): Option
       list: { type: "boolean" },
       only: { type: "string" },
       continue: { type: "boolean" },
+      amend: { type: "boolean" },
       peers: { type: "string" },
       alone: { type: "boolean" },
       set: { type: "string", multiple: true },
@@ -74,14 +76,15 @@ export function optionsOf(args: readonly string[], all: readonly Case[]): Option
   );
   if (cases.length === 0) throw invalid("--only matches no case; see --list");
 
-  const isQuick = named && values.continue !== true;
+  const addsToSavedRun = values.continue === true || values.amend === true;
+  const isQuick = named && !addsToSavedRun;
   const changes = Object.entries({ peers, alone, set, rounds, scale, profile })
     .flatMap(([name, value]) =>
       value === undefined ? [] : value === true ? `--${name}` : `--${name} ${String(value)}`,
     )
     .join(" ");
   return {
-    action: (["help", "list", "continue"] as const).find((flag) => values[flag] === true) ?? "run",
+    action: (["help", "list", "amend", "continue"] as const).find((flag) => values[flag] === true) ?? "run",
     cases,
     named,
     changes,

@@ -43,8 +43,16 @@ export function table({ commit, machine, minutes, results }: Run, { goals = true
     row(COLUMNS.map(() => "---")),
     ...lines,
     ...notes,
+    ...amendmentsOf(results),
     "",
   ].join("\n");
+}
+
+function amendmentsOf(results: Run["results"]): string[] {
+  return [...new Set(results.flatMap(({ commit }) => commit ?? []))].flatMap((commit) => {
+    const titles = results.filter((result) => result.commit === commit).map(({ title }) => `"${title}"`);
+    return ["", `These cases were measured later on all sides, at commit ${commit}: ${titles.join(", ")}.`];
+  });
 }
 
 function cellsOf({ title, figure, ours, peers, ratio, met, clientShare }: Row, isZooKeeper: boolean): string[] {

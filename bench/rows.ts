@@ -10,6 +10,8 @@ export type Rounds = Partial<Record<ContestantName, readonly Measured[]>>;
 export interface Result {
   readonly id: string;
   readonly title: string;
+  /** Set if `--amend` measured the case at another commit than the run's. */
+  readonly commit?: string;
   readonly seconds: number;
   readonly rows: readonly Row[];
   readonly failures: readonly string[];

@@ -48,13 +48,14 @@ async function measure(options: Options): Promise<number> {
   const file = join(packageRoot, ".cache/bench", options.isCore ? "core.json" : "partial.json");
   let run: Run = { ...(await aboutThisRun(node.version)), changes: options.changes, minutes: 0, results: [] };
   let { cases } = options;
-  if (options.action === "continue") {
+  const { commit } = run;
+  if (options.action !== "run") {
     const saved = readRun(file);
-    assertSameTerms(saved, run);
+    assertSameTerms(saved, run, { anyCommit: options.action === "amend" });
     run = saved;
     if (!options.named) cases = unfinished(saved, cases);
   }
-  say(`Commit ${run.commit}: ${cases.map(({ id }) => id).join(", ") || "nothing is left to measure"}`);
+  say(`Commit ${commit}: ${cases.map(({ id }) => id).join(", ") || "nothing is left to measure"}`);
 
   setScale(options.scale);
   configure("odradek", { settings: settingsOf(options.set), env: node.env });
@@ -71,7 +72,9 @@ async function measure(options: Options): Promise<number> {
   const minutesBefore = run.minutes;
   try {
     for await (const result of resultsOf(cases, options)) {
-      run = { ...withResult(run, result, allCases), minutes: minutesBefore + process.uptime() / 60 };
+      if (commit === run.commit)
+        run = { ...withResult(run, result, allCases), minutes: minutesBefore + process.uptime() / 60 };
+      else run = withResult(run, { ...result, commit }, allCases);
       writeRun(file, run);
     }
   } finally {

@@ -56,6 +56,18 @@ test("continues a run only on the same terms", () => {
   expect(() => assertSameTerms(dirty, dirty)).toThrow("uncommitted changes");
 });
 
+test("amends a run at a later commit of the same machine, and says so in the manual", () => {
+  const later = { ...complete, commit: "def5678" };
+  const amend = (now: Run) => () => assertSameTerms(complete, now, { anyCommit: true });
+  expect(amend(later)).not.toThrow();
+  expect(amend({ ...later, machine: "4 cores" })).toThrow('the machine "2 cores"');
+  expect(amend({ ...later, commit: "def5678 with changes" })).toThrow("uncommitted changes");
+  const pages = pagesOf(changed({ ...resultOf("transactions-16"), commit: later.commit }));
+  expect(pages["docs/reference/benchmarks.md"]!["results"]).toContain(
+    'at commit def5678: "Transactions, 16 producers".',
+  );
+});
+
 test.each(["", "null", '{"results":[]}'])("rejects a file that holds %j", (text) => {
   const file = join(directory(), "core.json");
   writeFileSync(file, text);

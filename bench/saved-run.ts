@@ -52,14 +52,15 @@ export function writeRun(file: string, run: Run): void {
 }
 
 /** Throws unless results that are measured `now` belong with the saved ones. */
-export function assertSameTerms(saved: Run, now: Run): void {
+export function assertSameTerms(saved: Run, now: Run, { anyCommit = false } = {}): void {
+  const expected = anyCommit ? { ...saved, commit: now.commit } : saved;
   if (now.commit.endsWith(UNCOMMITTED)) throw invalid("a run cannot be continued with uncommitted changes");
   for (const [key, name] of [
     ["commit", "commit"],
     ["machine", "machine"],
     ["changes", "options"],
   ] as const)
-    if (saved[key] !== now[key])
+    if (expected[key] !== now[key])
       throw invalid(
         `the saved run has the ${name} "${saved[key]}", and this one "${now[key]}"; use the same, or omit --continue`,
       );

@@ -6,13 +6,19 @@ export type Settings = Readonly<Record<string, string | number | boolean>>;
  * `one`, `plain`: one or three brokers, each with a member. `three`: like `plain`, with a second listener for TLS clients.
  * `acls`: like `plain`, with the ACL authorizer. `ensemble`: three members without brokers. `one-apart`, `apart`: like
  * `one` and `plain`, but with broker and member in separate processes on every side, as in docs/operate/servers.md. `tls`:
- * like `apart`, with TLS for clients and between brokers.
+ * like `apart`, with TLS for clients and between brokers. `queues`: like `plain`, with share groups that form quickly.
  */
-export type Topology = "three" | "plain" | "one" | "ensemble" | "one-apart" | "apart" | "tls" | "acls";
+export type Topology = "three" | "plain" | "one" | "ensemble" | "one-apart" | "apart" | "tls" | "acls" | "queues";
 
 export function nodesOf(topology: Topology): number {
   return topology === "one" || topology === "one-apart" ? 1 : 3;
 }
+
+/** Each pass has a new group, which needs a few heartbeats to get its partitions. */
+const QUICK_SHARE_HEARTBEATS: Settings = {
+  "group.share.heartbeat.interval.ms": 1000,
+  "group.share.min.heartbeat.interval.ms": 1000,
+};
 
 /** Every broker's server.properties. Other keys keep Kafka's defaults. */
 export function brokerSettings(topology: Topology): Settings {
@@ -32,6 +38,7 @@ export function brokerSettings(topology: Topology): Settings {
     // Followers must start fetching a new topic quickly. The topologies that measure restarts and failover
     // keep the default.
     ...(topology === "plain" || topology === "apart" ? {} : { "replica.fetch.backoff.ms": 100 }),
+    ...(topology === "queues" ? QUICK_SHARE_HEARTBEATS : {}),
     "auto.create.topics.enable": false,
   };
 }

@@ -9,6 +9,7 @@ import { latencyCases } from "./latency.ts";
 import { loopCases } from "./loop.ts";
 import { memoryCase } from "./memory.ts";
 import { produceCases } from "./produce.ts";
+import { queueCases } from "./queues.ts";
 import { registryCase } from "./registry.ts";
 import { repairCase } from "./repair.ts";
 import { restartCase } from "./restart.ts";
@@ -30,6 +31,7 @@ export const allCases: readonly Case[] = [
   sustainedCase,
   ...securityCases,
   transactionsCase,
+  ...queueCases,
   ...twoBrokersCases,
   ...zookeeperCases,
   failoverCase,

@@ -1,9 +1,7 @@
-import { readdirSync } from "node:fs";
-import { join } from "node:path";
-import { run } from "../../test/support/harness/processes.ts";
 import { cpuPerGigabyte, throughput, type Case, type Load } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { drive, type Arguments, type Printed } from "../drivers/run.ts";
+import { dropFromCache, readIntoCache } from "../page-cache.ts";
 import { roundSeconds, scaled, scaledSeconds } from "../scale.ts";
 import { createTopic } from "../topics.ts";
 import { WARM_TOPIC } from "../warm-up.ts";
@@ -36,23 +34,6 @@ async function fill(contestant: Contestant): Promise<void> {
   filled.set(contestant, (await drive("replay", given))["records"] ?? 0);
 }
 
-/** Runs a shell script with the filled topic's segments as its arguments. */
-async function withSegments(contestant: Contestant, script: string): Promise<void> {
-  const segments = contestant.logDirs.flatMap((directory) =>
-    readdirSync(directory)
-      .filter((name) => name.startsWith(`${FILLED_TOPIC}-`))
-      .flatMap((partition) => readdirSync(join(directory, partition)).map((name) => join(directory, partition, name))),
-  );
-  const args = ["-ec", script, "sh", ...segments.filter((path) => path.endsWith(".log"))];
-  const { code, stderr } = await run("sh", args, { timeoutMs: 600_000 });
-  if (code !== 0) throw new Error(`the segments of ${FILLED_TOPIC} can't be read: ${stderr}`);
-}
-
-/** The kernel may evict pages that are idle for a minute (DAMON). */
-const READ_INTO_CACHE = 'cat "$@" > /dev/null';
-/** It drops only pages that have been synced, which the harness does before each round. */
-const DROP_FROM_CACHE = 'for file; do dd if="$file" iflag=nocache count=0 status=none; done';
-
 export const smallFetches: Load = ({ bootstrap }) =>
   drive("replay", { op: "fetch", bootstrap, topic: WARM_TOPIC, partitionBytes: 65_536, seconds: 1 });
 
@@ -67,7 +48,7 @@ export function fromPageCache(
     fillsGigabytes: () => scaled(500) / 1000,
     prepare: fill,
     run: async (contestant, meter) => {
-      await withSegments(contestant, READ_INTO_CACHE);
+      await readIntoCache(contestant, FILLED_TOPIC);
       return meter(() => consume(contestant, filled.get(contestant) ?? 0));
     },
   };
@@ -111,7 +92,7 @@ const catchUp: Case = {
     await prepareLiveTopic(contestant);
   },
   run: async (contestant, meter) => {
-    await withSegments(contestant, DROP_FROM_CACHE);
+    await dropFromCache(contestant, FILLED_TOPIC);
     const live = await startLiveTraffic(contestant, 500, 60);
     try {
       await live.ready;

@@ -4,7 +4,12 @@ import { versions } from "../settings.ts";
 import { startChild } from "./run.ts";
 
 /** The JVM options that kafka-run-class.sh gives to tools. */
-const JVM = ["-Xmx512M", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"];
+export const JVM = [
+  "-Xmx512M",
+  "-XX:+UseG1GC",
+  "-XX:MaxGCPauseMillis=20",
+  "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+];
 
 /** The tools end after a number of records, not after a time. */
 const ENDLESS = 2_000_000_000;
