@@ -11,6 +11,7 @@ import { errorCode, OperationalError, UsageError } from "../lib/error.ts";
 import type { Long } from "../lib/bytes/long.ts";
 import type { Admin } from "./admin.ts";
 import type { PlannedOffset } from "./csv.ts";
+import { groupPositions, type GroupKind } from "./group-positions.ts";
 import {
   requiredOffsets,
   planReset,
@@ -18,6 +19,7 @@ import {
   type ResetScenario,
   type ResetWarning,
 } from "./reset-plan.ts";
+import { describeShareGroups, isShareGroup } from "./share-groups.ts";
 
 /** The logic of the consumer group commands. Source: core/…/admin/ConsumerGroupCommand.scala of Apache Kafka 2.7.1. */
 
@@ -65,7 +67,7 @@ export interface StateRow {
   readonly state: string;
   readonly members: number;
   /** These three are undefined for a classic group. */
-  readonly type?: "consumer";
+  readonly type?: "consumer" | "share";
   readonly groupEpoch?: number;
   readonly assignmentEpoch?: number;
 }
@@ -95,9 +97,14 @@ export interface DeletedOffset {
  */
 export async function listGroups(
   { groups }: Admin,
-  { states }: { readonly states?: readonly GroupState[] } = {},
+  {
+    states,
+    withShareGroups = false,
+  }: { readonly states?: readonly GroupState[]; readonly withShareGroups?: boolean } = {},
 ): Promise<ListedGroup[]> {
-  const listed = (await groups.list()).filter(({ protocolType }) => protocolType === "consumer" || protocolType === "");
+  const listed = (await groups.list()).filter(({ type, protocolType }) =>
+    type === "share" ? withShareGroups : ["consumer", ""].includes(protocolType),
+  );
   if (states === undefined) return listed;
   const withoutState = listed.filter(({ state }) => state === "").map(({ groupId }) => groupId);
   const describedStates = new Map(
@@ -230,11 +237,13 @@ export async function deleteListedGroups({ client }: Admin, listed: readonly Lis
 }
 
 /** What `deleteGroups` would return to a user who may delete them. */
-export async function previewDeletion({ groups }: Admin, groupIds: readonly string[]): Promise<DeletedGroup[]> {
-  const described = await groups.describe(groupIds);
+export async function previewDeletion(admin: Admin, groupIds: readonly string[]): Promise<DeletedGroup[]> {
+  const described = await admin.groups.describe(groupIds);
+  const unknown = described.filter(({ groupState }) => groupState === "Dead").map(({ groupId }) => groupId);
+  const shareStates = new Map((await describeShareGroups(admin, unknown)).map(({ group, state }) => [group, state]));
   return described.map((one) => ({
     group: one.groupId,
-    error: errorOf(one.errorCode) ?? deletionError(one.groupState),
+    error: errorOf(one.errorCode) ?? deletionError(shareStates.get(one.groupId) ?? one.groupState),
   }));
 }
 
@@ -273,6 +282,28 @@ export async function deleteOffsets(admin: Admin, group: string, topics: readonl
   }
 }
 
+/** Like `deleteOffsets`, for a share group too. Such a group can forget only whole topics. */
+export async function deleteOffsetsOfAnyGroup(
+  admin: Admin,
+  group: string,
+  topics: readonly string[],
+): Promise<DeletedOffsets> {
+  const result = await deleteOffsets(admin, group, topics);
+  const isShare = result.error === "GROUP_ID_NOT_FOUND" && (await isShareGroup(admin, group));
+  if (!isShare) return result;
+  const partial = topics.find((topic) => topic.includes(":"));
+  if (partial !== undefined)
+    throw new UsageError(
+      `--topic ${partial}: share group ${group} can only forget a whole topic: leave out the partitions`,
+    );
+  const names = [...new Set(topics)];
+  const outcomes = await admin.shareGroups.deleteOffsets(group, names);
+  const rows = result.rows.map((row) =>
+    row.partition === undefined ? row : { ...row, error: errorOf(outcomes[names.indexOf(row.topic)]?.code) },
+  );
+  return { error: rows.find(({ error }) => error !== undefined)?.error, rows };
+}
+
 export type ResetScope =
   | { readonly kind: "committed" }
   /** Topic names, optionally with partitions (`t:0,1`). */
@@ -296,27 +327,30 @@ export interface GroupReset {
 
 /**
  * Computes the group's new offsets, and commits them if `execute` is set. Throws ERR_USAGE when asked to shift a
- * partition without a committed offset. Broker errors are thrown with the error code's name.
+ * partition without a committed offset. Broker errors are thrown with the error code's name. With `kind`, a group
+ * of the other kind is refused. Without it, a group that does not exist is created as a consumer group.
  */
 export async function resetGroup(
   admin: Admin,
   group: string,
   scope: ResetScope,
   scenario: ResetScenario,
-  { execute }: { readonly execute: boolean },
+  { execute, kind }: { readonly execute: boolean; readonly kind?: GroupKind | undefined },
 ): Promise<GroupReset> {
-  const [described] = await describe(admin, [group]);
-  const state = must(described, `group ${group}`).groupState;
+  const found = await findGroup(admin, group);
+  const actualKind = found?.kind ?? kind ?? "consumer";
+  if (kind !== undefined && kind !== actualKind) throw wrongKindError(group, actualKind);
+  const positions = groupPositions(admin, group, actualKind);
   const nothing = { group, active: undefined, unplanned: false, rows: [], warnings: [] };
-  if (state !== "Empty" && state !== "Dead") return { ...nothing, active: state };
+  if (found !== undefined && found.state !== "Empty") return { ...nothing, active: found.state };
   const planned = scope.kind === "plan" ? scope.plan.filter((one) => (one.group ?? group) === group) : [];
   if (scope.kind === "plan" && planned.length === 0) return { ...nothing, unplanned: true };
-  const committed = new Map(
-    (await admin.groups.offsets(group)).filter(({ offset }) => offset >= 0).map((one) => [nameOf(one), one]),
-  );
+  const stored = await positions.read();
+  const committed = new Map(stored.filter(({ offset }) => offset >= 0).map((one) => [nameOf(one), one]));
+  const movable = scenario.kind === "shift-by" ? [...committed.values()] : stored;
   const partitions =
     scope.kind === "committed"
-      ? [...committed.values()]
+      ? movable
       : scope.kind === "topics"
         ? await knownPartitions(admin, scope.topics)
         : planned;
@@ -333,12 +367,29 @@ export async function resetGroup(
   if (first !== undefined)
     throw new UsageError(`${nameOf(first)} can't be shifted: group ${group} has no committed offset for it`);
   if (execute && rows.length > 0) {
-    const codes = await admin.groups.resetOffsets(group, rows);
+    const codes = await positions.write(rows);
     const refused = codes.findIndex((code) => code !== ErrorCode.NONE);
     if (refused >= 0)
       throw brokerError(`the offset of ${nameOf(must(rows[refused], "row"))}`, must(codes[refused], "code"));
   }
   return { group, active: undefined, unplanned: false, rows: rows.map((row) => ({ group, ...row })), warnings };
+}
+
+/** Undefined if the group does not exist. */
+export async function findGroup(admin: Admin, group: string): Promise<{ kind: GroupKind; state: string } | undefined> {
+  const [described] = await describe(admin, [group]);
+  const state = must(described, `group ${group}`).groupState;
+  if (state !== "Dead") return { kind: "consumer", state };
+  const [share] = await describeShareGroups(admin, [group]);
+  return share && { kind: "share", state: share.state };
+}
+
+export function wrongKindError(group: string, actual: GroupKind): OperationalError {
+  const other = actual === "share" ? "consumer" : "share";
+  return new OperationalError(
+    "ERR_GROUP_TYPE",
+    `group ${group} is a ${actual} group, not a ${other} group: manage it with kafka-${actual}-groups.sh or odradek groups`,
+  );
 }
 
 async function partitionOffsetsOf(

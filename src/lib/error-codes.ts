@@ -120,7 +120,7 @@ export const ERROR_CODES = {
     ERR_LINE: "A line of a producer's input lacks a separator or has a malformed header.",
     ERR_FORMAT: "A key or value does not match the chosen format.",
     ERR_NO_OFFSET: "A consumer has neither a committed offset nor a reset policy.",
-    ERR_GROUP_TYPE: "The group is not a consumer group.",
+    ERR_GROUP_TYPE: "The group is of another type than the command needs.",
     ERR_PLAN: "No partition assignment meets the request.",
     ERR_MOVE: "A partition move was refused, cancelled or replaced.",
     ERR_TRANSACTION_ABORTED: "The record's transaction was aborted.",

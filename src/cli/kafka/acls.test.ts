@@ -3,7 +3,7 @@ import { AclCluster } from "../../../test/support/clusters/acl-cluster.ts";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { addCommand, listCommand, removeCommand, type AclsOptions } from "../odradek/access/acls.ts";
-import { describeGroups } from "../odradek/data/groups.ts";
+import { describeGroups } from "../odradek/data/describe-groups.ts";
 import { kafkaAcls } from "./acls.ts";
 
 let cluster: AclCluster;

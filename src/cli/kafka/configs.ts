@@ -22,6 +22,7 @@ const TYPES: ReadonlyMap<string, ConfigResourceType> = new Map([
   ["topics", "topic"],
   ["brokers", "broker"],
   ["broker-loggers", "broker-logger"],
+  ["groups", "group"],
 ]);
 const NO_CLIENT_METRICS = "client metrics are not supported";
 
@@ -35,6 +36,7 @@ interface Entity {
 /** Shorthand flags that give both the entity type and its name. */
 const SHORT: readonly { readonly flag: string; readonly type: ConfigResourceType }[] = [
   { flag: "topic", type: "topic" },
+  { flag: "group", type: "group" },
   { flag: "broker", type: "broker" },
   { flag: "broker-logger", type: "broker-logger" },
   { flag: "broker-defaults", type: "broker" },
@@ -45,10 +47,16 @@ export const CONFIGS_SPECS: readonly OptionSpec[] = [
   ...CONNECTION_OR_ZOOKEEPER_SPECS,
   { name: "describe", arg: "none", help: "Show configs." },
   { name: "alter", arg: "none", help: "Change configs." },
-  { name: "entity-type", arg: "required", list: true, help: "topics, brokers, broker-loggers, users, clients or ips." },
-  { name: "entity-name", arg: "required", list: true, help: "Topic name, broker id, user, client id or IP." },
+  {
+    name: "entity-type",
+    arg: "required",
+    list: true,
+    help: "topics, brokers, broker-loggers, groups, users, clients or ips.",
+  },
+  { name: "entity-name", arg: "required", list: true, help: "Topic name, broker id, group, user, client id or IP." },
   { name: "entity-default", arg: "none", help: "Select the defaults of brokers, users, clients or addresses." },
   { name: "topic", arg: "required", help: "Select the topic with this name." },
+  { name: "group", arg: "required", help: "Select the group with this id." },
   { name: "broker", arg: "required", help: "Select the broker with this id." },
   { name: "broker-defaults", arg: "none", help: "Select the cluster-wide broker defaults." },
   { name: "broker-logger", arg: "required", help: "Select the loggers of the broker with this id." },
@@ -103,7 +111,8 @@ function nameProblem({ type, name }: Entity, options: GivenOptions): string | un
     return `--alter requires a ${type} name${type === "broker" ? " or --entity-default" : ""}`;
   if (name === undefined || name === "")
     return type === "broker-logger" ? "broker-loggers requires a broker id" : undefined;
-  return type === "topic" || /^\d+$/.test(name) ? undefined : `"${name}" is not a broker id`;
+  if (type === "topic" || type === "group") return undefined;
+  return /^\d+$/.test(name) ? undefined : `"${name}" is not a broker id`;
 }
 
 /** Returns the selected entity, or an error message. */

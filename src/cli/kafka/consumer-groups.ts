@@ -9,10 +9,12 @@ import {
   listGroups,
   parseGroupStates,
   resetGroup,
+  wrongKindError,
   type GroupReset,
   type ResetScope,
 } from "../../admin/groups.ts";
 import { warningText, type ResetScenario } from "../../admin/reset-plan.ts";
+import { describeShareGroups } from "../../admin/share-groups.ts";
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { errorCode, errorText, OperationalError, toError, UsageError } from "../../lib/error.ts";
 import { formatted, type Formatted } from "../../lib/text/printable.ts";
@@ -198,6 +200,7 @@ function listing(options: GivenOptions, { out }: AdminIo): (admin: Admin) => Pro
       .split(",")
       .map((word) => word.trim())
       .filter((word) => word !== "");
+    if (types.includes("share")) throw new UsageError("--type share: use kafka-share-groups.sh --list");
     const unknown = types.find((type) => type !== "classic" && type !== "consumer");
     if (unknown !== undefined)
       throw new UsageError(`--type: "${unknown}" is not a group type: expected classic or consumer`);
@@ -221,7 +224,9 @@ async function describe(
   options: GivenOptions,
   { out, err }: AdminIo,
 ): Promise<void> {
+  const missing: string[] = [];
   const show = (group: string, state: string, table: () => Formatted | undefined): void => {
+    if (state === "Dead") missing.push(group);
     const notice = stateNotice(group, state);
     printText(out, notice.out);
     printText(err, notice.err);
@@ -238,9 +243,15 @@ async function describe(
     for (const { group, state, rows } of await groupOffsetRows(admin, groups))
       show(group, state, () => (rows.length === 0 ? undefined : groupOffsets(rows)));
   }
+  await pointOutShareGroups(admin, missing, err);
 }
 
-async function deletion(admin: Admin, group: string, topics: readonly string[], { out }: AdminIo): Promise<void> {
+/** The APIs of consumer groups report that a share group does not exist. */
+async function pointOutShareGroups(admin: Admin, missing: readonly string[], err: AdminIo["err"]): Promise<void> {
+  for (const { group } of await describeShareGroups(admin, missing)) err(wrongKindError(group, "share").message);
+}
+
+async function deletion(admin: Admin, group: string, topics: readonly string[], { out, err }: AdminIo): Promise<void> {
   const { error, rows } = await deleteOffsets(admin, group, topics);
   printText(
     out,
@@ -249,6 +260,7 @@ async function deletion(admin: Admin, group: string, topics: readonly string[], 
       : errorLine(deletionProblem(error, group)),
   );
   printText(out, deletedOffsetRows(rows));
+  if (error === "GROUP_ID_NOT_FOUND") await pointOutShareGroups(admin, [group], err);
 }
 
 function deletionProblem(error: string, group: string): string {
@@ -270,7 +282,7 @@ function deletionProblem(error: string, group: string): string {
   }
 }
 
-async function scopeOf(options: GivenOptions, { host, err }: AdminIo): Promise<ResetScope> {
+export async function scopeOf(options: GivenOptions, { host, err }: AdminIo): Promise<ResetScope> {
   if (options.has("all-topics") && options.has("topic")) err("--topic has no effect with --all-topics");
   const path = options.one("from-file");
   if (path === undefined)
@@ -300,7 +312,10 @@ async function reset(
   if (!execute && !options.has("dry-run")) err("WARN: dry run: add --execute to commit these offsets");
   const results: GroupReset[] = [];
   for (const group of groups) {
-    const result = await resetGroup(admin, group, scope, scenario ?? { kind: "to-current" }, { execute });
+    const result = await resetGroup(admin, group, scope, scenario ?? { kind: "to-current" }, {
+      execute,
+      kind: "consumer",
+    });
     results.push(result);
     if (result.active !== undefined)
       printText(

@@ -30,7 +30,7 @@ export function selectionOf(options: GivenOptions): Selection | string | undefin
   if (first === undefined) return undefined;
   const longFlag = ["entity-type", "entity-name", "entity-default"].find((flag) => options.has(flag));
   if (short[0] !== undefined && longFlag !== undefined) return `--${longFlag} can't be used with --${short[0].flag}`;
-  const hasOther = ["topic", "broker", "broker-defaults", "broker-logger"].some((flag) => options.has(flag));
+  const hasOther = ["topic", "group", "broker", "broker-defaults", "broker-logger"].some((flag) => options.has(flag));
   if (hasOther || long.includes(undefined) || (parts.length > 1 && parts.includes("ip")))
     return "only users and clients can be selected together";
   if (new Set(parts).size < parts.length) return "an entity type is given more than once";

@@ -82,6 +82,7 @@ function* requireStopped({ name }: ConfigEntity, keys: readonly string[]): Step<
 
 function typeOf({ type }: ConfigTarget): "topics" | "brokers" {
   if (type === "broker-logger") throw new UsageError("loggers are not in ZooKeeper: use --bootstrap-server");
+  if (type === "group") throw new UsageError("group configs need a running broker: use --bootstrap-server");
   return type === "topic" ? "topics" : "brokers";
 }
 

@@ -1,3 +1,4 @@
+import type { GroupKind } from "../../admin/group-positions.ts";
 import type { DeletedGroup, DeletedOffset, MemberRow, OffsetRow, PlannedReset, StateRow } from "../../admin/groups.ts";
 import type { ListedGroup } from "../../kafka/client/group-admin.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
@@ -37,13 +38,13 @@ export function groupTypes(rows: readonly ListedGroup[], { withState }: { readon
   return text(
     tableLines(
       [grows("GROUP", 15), ...(withState ? [fixed("TYPE", 15), fixed("STATE", 0)] : [fixed("TYPE", 0)])],
-      rows.map(({ groupId, type, state }) => [
-        groupId,
-        type.charAt(0).toUpperCase() + type.slice(1),
-        ...(withState ? [state] : []),
-      ]),
+      rows.map(({ groupId, type, state }) => [groupId, typeName(type), ...(withState ? [state] : [])]),
     ),
   );
+}
+
+function typeName(type: string): string {
+  return type.charAt(0).toUpperCase() + type.slice(1);
 }
 
 /** The offsets table of one group. */
@@ -99,7 +100,7 @@ function assignmentText(partitions: readonly TopicPartition[]): string {
 /** The state table of one group. As in Apache's tool, the first column is sized by the second column's value. */
 export function groupState(row: StateRow): Formatted {
   const { group, coordinator, strategy, state, members, type } = row;
-  const epochs = type === undefined ? [] : ["Consumer", String(row.groupEpoch), String(row.assignmentEpoch)];
+  const epochs = type === undefined ? [] : [typeName(type), String(row.groupEpoch), String(row.assignmentEpoch)];
   const columns = [
     fixed("GROUP", Math.max(25, coordinator.length)),
     fixed("COORDINATOR (ID)", 25),
@@ -135,14 +136,14 @@ export function deletedOffsetRows(rows: readonly DeletedOffset[]): Formatted {
   return formatted`\n${text(tableLines(columns, cells, { padLast: true }))}`;
 }
 
-export function deletedGroups(results: readonly DeletedGroup[]): Formatted {
+export function deletedGroups(results: readonly DeletedGroup[], kind: GroupKind = "consumer"): Formatted {
   const names = (all: typeof results): string => all.map(({ group }) => `'${group}'`).join(", ");
   const done = results.filter(({ error }) => error === undefined);
   const failed = results.filter(({ error }) => error !== undefined);
-  if (failed.length === 0) return formatted`Deletion of requested consumer groups (${names(done)}) was successful.\n`;
+  if (failed.length === 0) return formatted`Deletion of requested ${kind} groups (${names(done)}) was successful.\n`;
   const lines = failed.map(({ group, error = "" }) => `* Group '${group}' could not be deleted due to: ${error}`);
-  const rest = done.length === 0 ? "" : formatted`\nThese consumer groups were deleted successfully: ${names(done)}\n`;
-  return formatted`${errorLine("Deletion of some consumer groups failed:")}${text(lines)}${rest}`;
+  const rest = done.length === 0 ? "" : formatted`\nThese ${kind} groups were deleted successfully: ${names(done)}\n`;
+  return formatted`${errorLine(`Deletion of some ${kind} groups failed:`)}${text(lines)}${rest}`;
 }
 
 /** Apache's tool prints all errors to stdout in this form. */

@@ -1,10 +1,12 @@
 import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
 import { GroupAdmin } from "../../kafka/client/group-admin.ts";
+import { ShareGroupAdmin } from "../../kafka/client/share-group-admin.ts";
 import { TransactionAdmin } from "../../kafka/client/transaction-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../kafka/protocol/internal-topics.ts";
 import { initProducerId } from "../../kafka/protocol/messages/init-producer-id.ts";
 import { leaveGroup } from "../../kafka/protocol/messages/leave-group.ts";
+import { shareGroupHeartbeat } from "../../kafka/protocol/messages/share-groups.ts";
 import { untilHealthy } from "./health.ts";
 import type { Session } from "./session.ts";
 import { createTopics, deleteAllTopics } from "./topics.ts";
@@ -12,6 +14,7 @@ import { createTopics, deleteAllTopics } from "./topics.ts";
 const UNFINISHED = ["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"];
 /** The first LeaveGroup version that takes several members. */
 const MEMBERS_FROM = 3;
+const LEAVE_EPOCH = -1;
 
 /** Empties a cluster whose nodes all run, and creates `topics`. */
 export async function resetData(session: Session, topics: readonly NewTopic[]): Promise<void> {
@@ -49,7 +52,10 @@ function deleteGroups(session: Session): Promise<void> {
   const { client } = session;
   const admin = new GroupAdmin(client);
   return session.until(async () => {
-    const ids = (await admin.list()).map(({ groupId }) => groupId);
+    const listed = await admin.list();
+    const ids = listed.map(({ groupId }) => groupId);
+    const shareIds = listed.filter(({ type }) => type === "share").map(({ groupId }) => groupId);
+    await removeShareMembers(session, shareIds);
     await Promise.all(
       (await admin.describe(ids))
         .filter(({ members }) => members.length > 0)
@@ -71,4 +77,16 @@ function deleteGroups(session: Session): Promise<void> {
     const left = ids.find((_, at) => codes[at] !== ErrorCode.NONE && codes[at] !== ErrorCode.GROUP_ID_NOT_FOUND);
     return left === undefined ? undefined : `group ${left} still has members: close its consumers first`;
   });
+}
+
+/** Kafka has no request that removes a share group's member, so this leaves in the member's name. */
+async function removeShareMembers({ client }: Session, groupIds: readonly string[]): Promise<void> {
+  for (const { groupId, members } of await new ShareGroupAdmin(client).describe(groupIds))
+    for (const { memberId } of members)
+      await client.sendToCoordinator(
+        groupId,
+        shareGroupHeartbeat,
+        () => ({ groupId, memberId, memberEpoch: LEAVE_EPOCH }),
+        ({ errorCode }) => errorCode,
+      );
 }

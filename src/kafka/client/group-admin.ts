@@ -19,7 +19,7 @@ export interface ListedGroup {
   readonly protocolType: string;
   /** "" if the broker is too old to report it. */
   readonly state: string;
-  /** The rebalance protocol: classic or consumer, or on Kafka 4 also share or streams. */
+  /** classic, consumer or share, or on Kafka 4 also streams. */
   readonly type: string;
   readonly coordinator: number;
 }
@@ -68,24 +68,26 @@ export class GroupAdmin {
   async list(): Promise<ListedGroup[]> {
     const client = this.#client;
     await client.metadata([]);
-    const perBroker = await Promise.all(
-      client.brokerIds.map(async (id) => {
-        const what = `failed to list the groups of broker ${id}`;
-        const { response } = await client.retry(
-          { again: (reply) => retryCause(what, [reply.response.errorCode], isCoordinatorMoving) },
-          () => client.send(id, listGroups, () => ({ statesFilter: [], typesFilter: [] })),
-        );
-        if (response.errorCode !== ErrorCode.NONE) throw brokerError(what, response.errorCode);
-        return response.groups.map(({ groupId, protocolType, groupState: state, groupType }): ListedGroup => ({
-          groupId,
-          protocolType,
-          state,
-          type: groupType.toLowerCase() || "classic",
-          coordinator: id,
-        }));
-      }),
-    );
+    const perBroker = await Promise.all(client.brokerIds.map((id) => this.listOn(id)));
     return perBroker.flat().toSorted((a, b) => (a.groupId < b.groupId ? -1 : 1));
+  }
+
+  /** The groups that one broker coordinates. */
+  async listOn(id: number): Promise<ListedGroup[]> {
+    const client = this.#client;
+    const what = `failed to list the groups of broker ${id}`;
+    const { response } = await client.retry(
+      { again: (reply) => retryCause(what, [reply.response.errorCode], isCoordinatorMoving) },
+      () => client.send(id, listGroups, () => ({ statesFilter: [], typesFilter: [] })),
+    );
+    if (response.errorCode !== ErrorCode.NONE) throw brokerError(what, response.errorCode);
+    return response.groups.map(({ groupId, protocolType, groupState: state, groupType }): ListedGroup => ({
+      groupId,
+      protocolType,
+      state,
+      type: groupType.toLowerCase() || "classic",
+      coordinator: id,
+    }));
   }
 
   /** The broker that coordinates the group. */

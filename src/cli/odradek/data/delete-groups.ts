@@ -2,7 +2,7 @@ import type { Admin } from "../../../admin/admin.ts";
 import {
   deleteGroups,
   deleteListedGroups,
-  deleteOffsets,
+  deleteOffsetsOfAnyGroup,
   deletionError,
   listGroups,
   previewDeletion,
@@ -71,7 +71,7 @@ function wholeName(text: string): RegExp {
 }
 
 async function deleteMatching(admin: Admin, patterns: readonly RegExp[], dryRun: boolean): Promise<DeletedGroup[]> {
-  const listed = await listGroups(admin, { states: [] });
+  const listed = await listGroups(admin, { states: [], withShareGroups: true });
   const matching = listed.filter(({ groupId }) => patterns.some((pattern) => pattern.test(groupId)));
   if (dryRun) return matching.map(({ groupId, state }) => ({ group: groupId, error: deletionError(state) }));
   return deleteListedGroups(admin, matching);
@@ -84,7 +84,7 @@ async function deleteGroupOffsets(
 ): Promise<number> {
   if (others.length > 0) throw new UsageError("--offsets requires exactly one group");
   const { error, rows } = await withCluster(options, io, (admin) =>
-    deleteOffsets(admin, must(group, "group"), options.topic ?? []),
+    deleteOffsetsOfAnyGroup(admin, must(group, "group"), options.topic ?? []),
   );
   if (options.json === true) io.out(JSON.stringify(rows));
   else printText(io.out, deletedOffsetRows(rows));

@@ -1,14 +1,6 @@
 import type { Command } from "commander";
 import { parseResetPlan } from "../../../admin/csv.ts";
-import {
-  groupMemberRows,
-  groupOffsetRows,
-  groupStateRows,
-  listGroups,
-  resetGroup,
-  unlistedPartitions,
-  type ResetScope,
-} from "../../../admin/groups.ts";
+import { listGroups, resetGroup, unlistedPartitions, type ResetScope } from "../../../admin/groups.ts";
 import { warningText, type ResetScenario } from "../../../admin/reset-plan.ts";
 import { USER_FILE_BYTES_MAX } from "../../../host/disk.ts";
 import { errorCode, isOperational, toError, UsageError } from "../../../lib/error.ts";
@@ -16,9 +8,10 @@ import { decodeText } from "../../../lib/text/text-file.ts";
 import { exactJson } from "../../../lib/text/long-text.ts";
 import { printText, type AdminIo } from "../../connection/admin-session.ts";
 import { resetScenario, SCENARIO_FLAGS } from "../../options/reset-scenario.ts";
-import { groupMembers, groupOffsets, groupState, groupStates, groupTypes, resetRows } from "../../print/groups.ts";
+import { groupStates, groupTypes, resetRows } from "../../print/groups.ts";
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { deleteNamedGroups, type DeleteGroupsOptions } from "./delete-groups.ts";
+import { describeGroups, type DescribeGroupsOptions } from "./describe-groups.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { TIME_EXAMPLES } from "../../options/quantities.ts";
 import { parseDuration } from "../../../lib/text/duration.ts";
@@ -31,11 +24,11 @@ export interface ListGroupsOptions extends ClusterOptions {
   readonly type?: boolean;
 }
 
-/** Prints consumer group ids, one per line, optionally with their states. Exits with 1 if some may be missing. */
+/** Prints group ids, one per line, optionally with their states. Exits with 1 if some may be missing. */
 export async function listNamedGroups(options: ListGroupsOptions, io: AdminIo): Promise<number> {
   const states = options.state === true || options.json === true;
   const { listed, unlisted } = await withCluster(options, io, async (admin) => ({
-    listed: await listGroups(admin, states ? { states: [] } : {}),
+    listed: await listGroups(admin, { withShareGroups: true, ...(states && { states: [] }) }),
     unlisted: await unlistedPartitions(admin),
   }));
   const rows = listed.map(({ groupId: group, state, type }) => ({
@@ -55,62 +48,6 @@ export async function listNamedGroups(options: ListGroupsOptions, io: AdminIo): 
   return ExitCode.failed;
 }
 
-export interface DescribeGroupsOptions extends ClusterOptions {
-  readonly members?: boolean;
-  readonly verbose?: boolean;
-  readonly state?: boolean;
-}
-
-/** Prints committed offsets, members or state; JSON output has all three. Exits with 1 if a group does not exist. */
-export async function describeGroups(
-  names: readonly string[],
-  options: DescribeGroupsOptions,
-  io: AdminIo,
-): Promise<number> {
-  if (options.members === true && options.state === true)
-    throw new UsageError("--members and --state can't be used together");
-  return withCluster(options, io, async (admin) => {
-    const states = await groupStateRows(admin, names);
-    const existing = states.filter(({ state }) => state !== "Dead").map(({ group }) => group);
-    if (options.json === true) {
-      const [members, offsets] = await Promise.all([
-        groupMemberRows(admin, existing),
-        groupOffsetRows(admin, existing),
-      ]);
-      const rows = <Row>(
-        views: readonly { readonly group: string; readonly rows: readonly Row[] }[],
-        of: string,
-      ): readonly Omit<Row, "group">[] =>
-        (views.find(({ group }) => group === of)?.rows ?? []).map((row) => ({ ...row, group: undefined }));
-      io.out(
-        exactJson(
-          states.map((state) => ({
-            ...state,
-            members: rows(members, state.group),
-            offsets: rows(offsets, state.group),
-          })),
-        ),
-      );
-    } else if (options.state === true) {
-      for (const row of states) if (row.state !== "Dead") printText(io.out, groupState(row));
-    } else if (options.members === true) {
-      for (const { rows } of await groupMemberRows(admin, existing))
-        if (rows.length > 0) printText(io.out, groupMembers(rows, { verbose: options.verbose === true }));
-    } else {
-      for (const { rows } of await groupOffsetRows(admin, existing))
-        if (rows.length > 0) printText(io.out, groupOffsets(rows));
-    }
-    for (const { group, state } of states) {
-      if (state === "Dead") io.err(`group ${group} does not exist`);
-      else if (state === "Empty" && options.json !== true) io.err(`group ${group} has no members`);
-      else if (state !== "Stable" && options.json !== true) io.err(`group ${group} is rebalancing`);
-    }
-    if (existing.length === states.length) return ExitCode.ok;
-    printAdvice(io, ["GROUP_ID_NOT_FOUND"]);
-    return ExitCode.failed;
-  });
-}
-
 export interface ResetGroupOptions extends ClusterOptions {
   readonly topic?: readonly string[];
   readonly allTopics?: boolean;
@@ -122,6 +59,7 @@ export interface ResetGroupOptions extends ClusterOptions {
   readonly toLatest?: boolean;
   readonly toCurrent?: boolean;
   readonly fromFile?: string;
+  readonly share?: boolean;
   readonly execute?: boolean;
 }
 
@@ -131,7 +69,7 @@ export async function resetNamedGroup(group: string, options: ResetGroupOptions,
   const scope = await scopeOf(options, io);
   const execute = options.execute === true;
   const { active, unplanned, rows, warnings } = await withCluster(options, io, (admin) =>
-    resetGroup(admin, group, scope, scenario, { execute }),
+    resetGroup(admin, group, scope, scenario, { execute, kind: options.share === true ? "share" : undefined }),
   );
   for (const warning of warnings) io.err(warningText(warning));
   if (active !== undefined) io.err(`group ${group} has active members (state ${active}): stop them first`);
@@ -222,12 +160,12 @@ async function scopeOf({ topic, allTopics, fromFile }: ResetGroupOptions, { host
 }
 
 export function addGroups(program: Command, directory: string, run: RunAdmin): void {
-  const groups = program.command("groups").description("list, describe, reset or delete consumer groups");
-  clusterCommand(groups, "list", "list consumer groups", directory)
+  const groups = program.command("groups").description("list, describe, reset or delete consumer and share groups");
+  clusterCommand(groups, "list", "list consumer groups and share groups", directory)
     .option("--state", "also show each group's state")
-    .option("--type", "also show each group's rebalance protocol: classic or consumer")
+    .option("--type", "also show each group's type: classic, consumer or share")
     .action((options: ListGroupsOptions) => run((io) => listNamedGroups(options, io)));
-  clusterCommand(groups, "describe <group...>", "show committed offsets and lag", directory)
+  clusterCommand(groups, "describe <group...>", "show offsets and lag, and a share group's redeliveries", directory)
     .option("--members", "show members instead of offsets")
     .option("--verbose", "with --members: show each member's assigned partitions")
     .option("--state", "show state, coordinator and assignment strategy instead of offsets")
@@ -248,6 +186,7 @@ export function addGroups(program: Command, directory: string, run: RunAdmin): v
     .option("--to-latest", "reset to the log end offset")
     .option("--to-current", "keep the committed offset; use the log end offset if there is none")
     .option("--from-file <file>", "reset to the offsets in a CSV file with lines of topic,partition,offset")
+    .option("--share", "if the group does not exist, create it as a share group")
     .option("--execute", "commit the new offsets (default: only print them)")
     .action((name: string, options: ResetGroupOptions) => run((io) => resetNamedGroup(name, options, io)));
   clusterCommand(groups, "delete <group...>", "delete groups that have no active members", directory)

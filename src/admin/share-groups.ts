@@ -1,0 +1,98 @@
+import { brokerError } from "../kafka/client/kafka-client.ts";
+import type { DescribedShareGroup } from "../kafka/client/share-group-admin.ts";
+import { ErrorCode } from "../kafka/protocol/error-codes.ts";
+import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
+import { ignoreCodes } from "../lib/error.ts";
+import type { Admin } from "./admin.ts";
+import { comparePartitions } from "./partitions.ts";
+
+/** What the commands and the console show of share groups. groups.ts lists, resets and deletes groups of every type. */
+
+export interface ShareMemberRow {
+  readonly consumerId: string;
+  readonly host: string;
+  readonly clientId: string;
+  readonly epoch: number;
+  /** Other members may have the same partitions. */
+  readonly partitions: readonly TopicPartition[];
+}
+
+export interface ShareGroupView {
+  readonly group: string;
+  readonly state: string;
+  readonly strategy: string;
+  readonly groupEpoch: number;
+  readonly assignmentEpoch: number;
+  /** Sorted by id. */
+  readonly members: readonly ShareMemberRow[];
+}
+
+/** A number is undefined if it is unknown. */
+export interface ShareOffsetRow extends TopicPartition {
+  /** Every record below it is finished. */
+  readonly start: number | undefined;
+  readonly end: number | undefined;
+  /** The records between the start and the end that are not finished. */
+  readonly lag: number | undefined;
+  readonly redeliveries: number | undefined;
+  readonly leaderEpoch: number | undefined;
+}
+
+const NO_SHARE_GROUP: ReadonlySet<number> = new Set([ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.INVALID_GROUP_ID]);
+
+/** Sorted by name. Omits the names that are not share groups, which is all of them on a cluster that serves none. */
+export async function describeShareGroups(
+  { shareGroups }: Admin,
+  groupIds: readonly string[],
+): Promise<ShareGroupView[]> {
+  const names = [...new Set(groupIds)].toSorted();
+  const described = (await shareGroups.describe(names).catch(ignoreCodes("ERR_UNSUPPORTED_VERSION"))) ?? [];
+  return described.filter(({ errorCode }) => !NO_SHARE_GROUP.has(errorCode)).map(shareGroupView);
+}
+
+export async function isShareGroup(admin: Admin, group: string): Promise<boolean> {
+  return (await describeShareGroups(admin, [group])).length > 0;
+}
+
+/** Throws the group's error, if it has one. */
+export function shareGroupView(described: DescribedShareGroup): ShareGroupView {
+  const { groupId: group, errorCode, errorMessage, groupEpoch, assignmentEpoch } = described;
+  if (errorCode !== ErrorCode.NONE) throw brokerError(`group ${group}`, errorCode, errorMessage);
+  const members = described.members.map((member): ShareMemberRow => ({
+    consumerId: member.memberId,
+    host: member.clientHost,
+    clientId: member.clientId,
+    epoch: member.memberEpoch,
+    partitions: member.assignment.topicPartitions
+      .flatMap(({ topicName: topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
+      .toSorted(comparePartitions),
+  }));
+  return {
+    group,
+    state: described.groupState,
+    strategy: described.assignorName,
+    groupEpoch,
+    assignmentEpoch,
+    members: members.toSorted((a, b) => (a.consumerId < b.consumerId ? -1 : 1)),
+  };
+}
+
+/** Sorted by topic and partition. */
+export async function shareOffsetRows({ shareGroups, cluster }: Admin, group: string): Promise<ShareOffsetRow[]> {
+  const offsets = (await shareGroups.offsetsOrErrors(group)).toSorted(comparePartitions);
+  const ends = await cluster.offsets(offsets, "latest");
+  return offsets.map(({ topic, partition, errorCode, startOffset, lag, redeliveries, leaderEpoch }, index) => {
+    const hasStart = errorCode === ErrorCode.NONE && startOffset >= 0;
+    const known = (value: number): number | undefined => (hasStart && value >= 0 ? value : undefined);
+    const end = ends[index];
+    return {
+      topic,
+      partition,
+      start: known(startOffset),
+      end: end?.code === ErrorCode.NONE ? end.offset : undefined,
+      lag: known(lag),
+      redeliveries: known(redeliveries),
+      leaderEpoch: known(leaderEpoch),
+    };
+  });
+}
