@@ -24,8 +24,8 @@ export class PartitionEnds {
   readonly #peers: Peers;
   readonly #replicas: Pick<ReplicaManager, "find">;
   readonly #requests: PeerRequests<PartitionMetadata, number>;
-  /** The leaders that have yet to respond. They are not asked again meanwhile. */
-  readonly #awaited = new Set<number>();
+  /** The leaders that did not respond in time. They are not asked again until that request has ended. */
+  readonly #overdue = new Set<number>();
 
   constructor(peers: Peers, replicas: Pick<ReplicaManager, "find">) {
     this.#peers = peers;
@@ -44,10 +44,15 @@ export class PartitionEnds {
     for (const each of partitions) {
       if (each.leader === this.#peers.brokerId) this.#readLocal(each, ends);
       else if (byLeader.has(each.leader)) byLeader.get(each.leader)?.push(each);
-      else if (!this.#awaited.has(each.leader)) byLeader.set(each.leader, [each]);
+      else if (!this.#overdue.has(each.leader)) byLeader.set(each.leader, [each]);
     }
-    const asked = Array.from(byLeader, ([leader, led]) => this.#ask(leader, led, ends));
+    const asked = Array.from(byLeader, async ([leader, led]) => {
+      await this.#ask(leader, led, ends);
+      byLeader.delete(leader);
+      this.#overdue.delete(leader);
+    });
     await within(this.#peers.host.timers, WAIT_MS_MAX, Promise.all(asked));
+    for (const leader of byLeader.keys()) this.#overdue.add(leader);
     // Late responses must not change a result that is being read.
     return new Map(ends);
   }
@@ -62,14 +67,12 @@ export class PartitionEnds {
   }
 
   async #ask(leader: number, partitions: readonly PartitionMetadata[], ends: Map<string, number>): Promise<void> {
-    this.#awaited.add(leader);
     await Promise.all(
       partitions.map(async (partition) => {
         const end = await this.#requests.send(leader, partition);
         if (end !== undefined) ends.set(partitionKey(partition), end);
       }),
     );
-    this.#awaited.delete(leader);
   }
 }
 

@@ -15,6 +15,13 @@ export const Bytes = {
   activeGroup: 600,
   member: 550,
   consumerMember: 1200,
+  shareMember: 700,
+  /** The members of a share group that have the same subscription. */
+  cohort: 1000,
+  /** A partition in a share group's assignment. */
+  sharedPartition: 12,
+  /** What a share partition adds to its offset, without its batches. */
+  shareState: 200,
   pendingMember: 270,
   protocol: 200,
   subscribedTopic: 250,

@@ -6,11 +6,6 @@ const TO_KAFKA_4 = "or move the cluster to Apache Kafka 4 (docs/reference/compat
 
 /** What clients of Kafka 4 may ask for, and this broker lacks. `keys` are the API keys that belong to it. */
 const FEATURES = {
-  shareGroups: {
-    reason: "share groups (KIP-932) are not implemented",
-    action: `Use a consumer group, ${TO_KAFKA_4}`,
-    keys: [76, 77, 78, 79, 83, 84, 85, 86, 87, 90, 91, 92],
-  },
   streamsGroups: {
     reason: "streams groups (KIP-1071) are not implemented",
     action: `Set group.protocol=classic in the Kafka Streams application, ${TO_KAFKA_4}`,

@@ -280,6 +280,11 @@ export function* readAssignments(topics: readonly string[]): Step<Map<string, To
   return assignments;
 }
 
+/** Identifies a znode's creation. A zxid alone can repeat after ZooKeeper is restored from a backup. */
+export function creationOf(stat: { readonly czxid: number; readonly ctime: number }): string {
+  return `${stat.czxid}@${stat.ctime}`;
+}
+
 /** For the topics that exist: when their znodes and the cluster's were created. */
 export function* readTopicIdentities(
   topics: readonly string[],
@@ -287,8 +292,7 @@ export function* readTopicIdentities(
   const reads = [paths.clusterId, ...topics.map((topic) => paths.topic(topic))].map((path) => exists(path));
   const [cluster, ...created] = (yield* sendAfterSync(reads)).map((reply, index) => {
     const { code, stat } = expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE);
-    // A zxid alone can repeat after ZooKeeper is restored from a backup.
-    return code === ZkCode.OK && stat !== undefined ? `${stat.czxid}@${stat.ctime}` : undefined;
+    return code === ZkCode.OK && stat !== undefined ? creationOf(stat) : undefined;
   });
   const identities = new Map<string, { cluster: string; topic: string }>();
   for (const [index, topic] of created.entries())

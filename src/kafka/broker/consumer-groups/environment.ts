@@ -4,6 +4,7 @@ import { groupTiming } from "../../config/group-bounds.ts";
 import { sanitizeName } from "../../znodes/names.ts";
 import type { EntityConfigs } from "../settings/entity-configs.ts";
 import type { ConsumerEnvironment } from "../../coordinators/group/consumer/types.ts";
+import type { ShareEnvironment } from "../../coordinators/group/share/types.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 
@@ -17,19 +18,16 @@ interface Sources {
   readonly zookeeperTasks: TaskGroup;
 }
 
-export function consumerEnvironment({
-  config,
-  settings,
-  groupConfigs,
-  metadata,
-  topicIds,
-  zookeeperTasks,
-}: Sources): ConsumerEnvironment {
+export function consumerEnvironment(
+  { config, settings, groupConfigs, metadata, topicIds, zookeeperTasks }: Sources,
+  shares: ShareEnvironment,
+): ConsumerEnvironment {
   return {
     maxSize: config.groupConsumerMaxSize,
     assignors: config.groupConsumerAssignors,
     migrationPolicy: config.groupConsumerMigrationPolicy,
     timingOf: (groupId) => groupTiming("consumer", settings.config, groupConfigs.get(sanitizeName(groupId))),
+    shares,
     topics: {
       get version() {
         return metadata.version + topicIds.version;

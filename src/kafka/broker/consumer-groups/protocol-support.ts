@@ -1,14 +1,44 @@
 import { Condition } from "../../../host/condition.ts";
 import type { Logger } from "../../../host/log.ts";
 import { consumerGroupHeartbeat } from "../../protocol/messages/consumer-group-heartbeat.ts";
+import { writeShareGroupState } from "../../protocol/messages/share-group-state.ts";
 import { PeerRequests, type Peers } from "../producers/peer-requests.ts";
 
 /** A broker can be replaced under the same id and address, so a verdict is renewed after this time. */
 const VERDICT_MS = { supported: 5000, lacking: 500 } as const;
 /** A broker that takes longer to answer is probably dead, and must not stop the groups. */
 const PROBE_WAIT_MS = 1000;
-/** Kafka 3.9 on ZooKeeper lists version 0, but refuses it. */
-const VERSION_MIN = 1;
+
+interface GroupProtocol {
+  /** A broker has the protocol if it serves this API in this version or a later one. */
+  readonly apiKey: number;
+  readonly versionMin: number;
+  readonly name: string;
+  /** What users can do instead. */
+  readonly alternative: string;
+  readonly refusingMessage: string;
+  readonly servingMessage: string;
+}
+
+export const CONSUMER_PROTOCOL: GroupProtocol = {
+  apiKey: consumerGroupHeartbeat.key,
+  // Kafka 3.9 on ZooKeeper lists version 0, but refuses it.
+  versionMin: 1,
+  name: "group.protocol=consumer",
+  alternative: "set group.protocol=classic in the consumers",
+  refusingMessage: "Refusing consumers with group.protocol=consumer",
+  servingMessage: "Serving consumers with group.protocol=consumer",
+};
+
+export const SHARE_PROTOCOL: GroupProtocol = {
+  // Earlier releases list ShareGroupHeartbeat only to refuse it.
+  apiKey: writeShareGroupState.key,
+  versionMin: 0,
+  name: "share groups",
+  alternative: "use a consumer group",
+  refusingMessage: "Refusing share groups",
+  servingMessage: "Serving share groups",
+};
 
 interface Verdict {
   isLacking: boolean;
@@ -18,17 +48,19 @@ interface Verdict {
 }
 
 /**
- * Finds out whether every live broker has the consumer protocol. A group's coordinator can move to any of them, and one
+ * Finds out whether every live broker has a group protocol. A group's coordinator can move to any of them, and one
  * without the protocol would leave the members without a coordinator. Nothing is sent before the first heartbeat.
  */
 export class ProtocolSupport {
   readonly #peers: Peers;
+  readonly #protocol: GroupProtocol;
   readonly #isEnabled: boolean;
   readonly #probes: PeerRequests<number, boolean>;
   readonly #verdicts = new Map<number, Verdict>();
   readonly #condition: Condition;
 
-  constructor(peers: Peers, log: Logger, isEnabled: boolean) {
+  constructor(peers: Peers, log: Logger, protocol: GroupProtocol, isEnabled = true) {
+    this.#protocol = protocol;
     this.#peers = peers;
     this.#isEnabled = isEnabled;
     this.#condition = new Condition(peers.host, log, { level: "warn" });
@@ -36,7 +68,7 @@ export class ProtocolSupport {
       name: "group-protocols",
       keyOf: (id) => id,
       exchange: ({ served }, ids) => {
-        const isSupported = (served.get(consumerGroupHeartbeat.key)?.last ?? -1) >= VERSION_MIN;
+        const isSupported = (served.get(protocol.apiKey)?.last ?? -1) >= protocol.versionMin;
         return Promise.resolve(new Map(ids.map((id) => [id, isSupported])));
       },
     });
@@ -55,7 +87,7 @@ export class ProtocolSupport {
     }
     if (lacking.length > 0)
       return this.#refuse(`these live brokers lack the protocol: ${lacking.join(", ")}`, "upgrade or stop them");
-    this.#condition.end("Serving consumers with group.protocol=consumer");
+    this.#condition.end(this.#protocol.servingMessage);
     return undefined;
   }
 
@@ -84,8 +116,9 @@ export class ProtocolSupport {
   }
 
   #refuse(reason: string, remedy: string): string {
-    const action = `${remedy}, or set group.protocol=classic in the consumers`;
-    this.#condition.holds(() => ({ message: "Refusing consumers with group.protocol=consumer", reason, action }));
-    return `Can't use group.protocol=consumer, because ${reason}; ${action}.`;
+    const { name, alternative, refusingMessage } = this.#protocol;
+    const action = `${remedy}, or ${alternative}`;
+    this.#condition.holds(() => ({ message: refusingMessage, reason, action }));
+    return `Can't use ${name}, because ${reason}; ${action}.`;
   }
 }

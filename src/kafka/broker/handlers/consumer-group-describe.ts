@@ -3,7 +3,8 @@ import { idOf, nameOf, type Assignment } from "../../coordinators/group/consumer
 import type { DescribedConsumer, GroupRefusal } from "../../coordinators/group/consumer/types.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import { onGroup, onTopic, permits } from "../../network/authorizer.ts";
-import { eachItem, route, type Route } from "../../network/request.ts";
+import { eachItem, route, type RequestContext, type Route } from "../../network/request.ts";
+import type { Api } from "../../protocol/api.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { consumerGroupDescribe, MemberType } from "../../protocol/messages/consumer-group-describe.ts";
 import { authorizedOperations, NOT_REQUESTED } from "../security/authorized-operations.ts";
@@ -25,19 +26,10 @@ export function consumerGroupDescribeRoute(groups: Pick<GroupCoordinator, "descr
     const { pace } = context;
     const describe = async (groupId: string): Promise<Described> => {
       const group = groups.describeConsumerGroup(groupId);
-      if ("error" in group) return failed(groupId, group);
-      const topics = await pace.flatMap(group.members, ({ assignment, target }) => [
-        ...assignment.keys(),
-        ...target.keys(),
-      ]);
-      for (const topic of new Set(topics)) {
-        if (!permits(context, consumerGroupDescribe, onTopic("Describe", nameOf(topic))))
-          return failed(groupId, {
-            error: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
-            message: "The group is assigned a topic that this client may not describe.",
-          });
-        if (pace.spend(1)) await pace.pause();
-      }
+      if ("error" in group) return undescribedGroup(groupId, group);
+      const assignments = group.members.flatMap(({ assignment, target }) => [assignment, target]);
+      const denial = await refuseHiddenTopics(context, consumerGroupDescribe, assignments);
+      if (denial !== undefined) return undescribedGroup(groupId, denial);
       return {
         errorCode: ErrorCode.NONE,
         groupId,
@@ -55,6 +47,23 @@ export function consumerGroupDescribeRoute(groups: Pick<GroupCoordinator, "descr
   });
 }
 
+export async function refuseHiddenTopics(
+  context: RequestContext,
+  api: Api,
+  assignments: readonly Assignment[],
+): Promise<GroupRefusal | undefined> {
+  const { pace } = context;
+  for (const topic of new Set(await pace.flatMap(assignments, (assignment) => [...assignment.keys()]))) {
+    if (!permits(context, api, onTopic("Describe", nameOf(topic))))
+      return {
+        error: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+        message: "The group is assigned a topic that this client may not describe.",
+      };
+    if (pace.spend(1)) await pace.pause();
+  }
+  return undefined;
+}
+
 function memberOf(member: DescribedConsumer): DescribedMember {
   return {
     memberId: member.memberId,
@@ -65,13 +74,13 @@ function memberOf(member: DescribedConsumer): DescribedMember {
     clientHost: member.clientHost,
     subscribedTopicNames: member.topicNames,
     subscribedTopicRegex: member.pattern,
-    assignment: partitionsOf(member.assignment),
-    targetAssignment: partitionsOf(member.target),
+    assignment: describedAssignment(member.assignment),
+    targetAssignment: describedAssignment(member.target),
     memberType: member.classic === null ? MemberType.consumer : MemberType.classic,
   };
 }
 
-function partitionsOf(assignment: Assignment): DescribedMember["assignment"] {
+export function describedAssignment(assignment: Assignment): DescribedMember["assignment"] {
   return {
     topicPartitions: Array.from(assignment, ([topic, partitions]) => ({
       topicId: idOf(topic),
@@ -81,7 +90,7 @@ function partitionsOf(assignment: Assignment): DescribedMember["assignment"] {
   };
 }
 
-function failed(groupId: string, { error, message }: GroupRefusal): Described {
+export function undescribedGroup(groupId: string, { error, message }: GroupRefusal): Described {
   return {
     errorCode: error,
     errorMessage: message,

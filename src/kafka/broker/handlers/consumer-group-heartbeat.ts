@@ -3,7 +3,11 @@ import type { Random } from "../../../host/random.ts";
 import { compileRe2 } from "../../../lib/text/re2.ts";
 import { randomUuid } from "../../../lib/bytes/uuid.ts";
 import { idOf } from "../../coordinators/group/consumer/assignment.ts";
-import { MemberEpoch, type PatternMatch } from "../../coordinators/group/consumer/types.ts";
+import {
+  MemberEpoch,
+  type ConsumerHeartbeatResult,
+  type PatternMatch,
+} from "../../coordinators/group/consumer/types.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import { isAuthorized, onGroup, onTopic, permits } from "../../network/authorizer.ts";
 import { route, type RequestContext, type Route } from "../../network/request.ts";
@@ -77,23 +81,7 @@ export function consumerGroupHeartbeatRoute(services: ConsumerGroupHeartbeatServ
         },
         context,
       );
-      if ("error" in result) return failed(result.error, result.message);
-      const { assignment } = result;
-      return {
-        errorCode: ErrorCode.NONE,
-        memberId: result.memberId,
-        memberEpoch: result.memberEpoch,
-        heartbeatIntervalMs: result.heartbeatIntervalMs,
-        assignment:
-          assignment === undefined
-            ? null
-            : {
-                topicPartitions: Array.from(assignment, ([topic, partitions]) => ({
-                  topicId: idOf(topic),
-                  partitions,
-                })),
-              },
-      };
+      return heartbeatResponseOf(result);
     },
   );
 
@@ -111,6 +99,27 @@ export function consumerGroupHeartbeatRoute(services: ConsumerGroupHeartbeatServ
     });
     return { pattern, version, topics: new Set(topics) };
   }
+}
+
+/** ShareGroupHeartbeat has the same response. */
+export function heartbeatResponseOf(result: ConsumerHeartbeatResult): Input<typeof consumerGroupHeartbeat.response> {
+  if ("error" in result) return failed(result.error, result.message);
+  const { assignment } = result;
+  return {
+    errorCode: ErrorCode.NONE,
+    memberId: result.memberId,
+    memberEpoch: result.memberEpoch,
+    heartbeatIntervalMs: result.heartbeatIntervalMs,
+    assignment:
+      assignment === undefined
+        ? null
+        : {
+            topicPartitions: Array.from(assignment, ([topic, partitions]) => ({
+              topicId: idOf(topic),
+              partitions,
+            })),
+          },
+  };
 }
 
 function failed(errorCode: ErrorCode, errorMessage: string | null): Input<typeof consumerGroupHeartbeat.response> {

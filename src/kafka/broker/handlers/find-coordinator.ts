@@ -2,7 +2,6 @@ import type { Input } from "../../../codec/schema.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { partitionForKey } from "../../protocol/internal-topics.ts";
 import { onGroup, onTransactionalId, type Action } from "../../network/authorizer.ts";
-import { missingFeatureMessage } from "../../network/missing-features.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { findCoordinator, type findCoordinatorResponse } from "../../protocol/messages/find-coordinator.ts";
@@ -64,8 +63,6 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
     // A client that is denied every key must not cause the internal topic to be created.
     if (context.apiVersion >= KEYS_FROM && request.coordinatorKeys.length === 0)
       return { ...noCoordinator("", ErrorCode.NONE, null), coordinators: [] };
-    if (request.keyType === SHARE)
-      context.missingFeatures?.report("shareGroups", context, { request: findCoordinator.name });
     const location = await locationOf(request.keyType);
     const locate = (key: string): Coordinator => {
       if ("errorCode" in location) return noCoordinator(key, location.errorCode, location.message);
@@ -107,7 +104,7 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
       errorCode: ErrorCode.INVALID_REQUEST,
       message:
         keyType === SHARE
-          ? missingFeatureMessage("shareGroups")
+          ? "the state of a share group is at the group's coordinator, which key type 0 finds"
           : `key type ${keyType} is neither group (0) nor transaction (1)`,
     };
   }

@@ -48,10 +48,10 @@ test("concurrent lookups share one sync, and cached ids need none", async () => 
   const { requested, ids, make } = setUp();
   for (const topic of ["a", "b", "c"]) make(topic);
   expect(new Set(await Promise.all(["a", "b", "c"].map((topic) => ids.idOf(topic)))).size).toBe(3);
-  expect(requested).toEqual(["sync", "getData", "getData", "getData"]);
+  expect(requested).toEqual(["sync", "exists", "getData", "getData", "getData"]);
   await ids.idOf("a");
   expect(await ids.idOf("d")).toBeUndefined();
-  expect(requested.slice(4)).toEqual(["sync", "getData"]);
+  expect(requested.slice(5)).toEqual(["sync", "exists", "getData"]);
 });
 
 test("concurrent lookups of the same topic read its znode once", async () => {
@@ -62,7 +62,7 @@ test("concurrent lookups of the same topic read its znode once", async () => {
     Array.from({ length: 50 }, () => Promise.all(topics.map((topic) => ids.idOf(topic)))),
   );
   expect(new Set(responses.flat()).size).toBe(3);
-  expect(requested).toEqual(["sync", "getData", "getData", "getData"]);
+  expect(requested).toEqual(["sync", "exists", "getData", "getData", "getData"]);
 });
 
 test("scans the metadata for unknown ids once per request, and not at all if every id is known", async () => {
@@ -78,11 +78,11 @@ test("scans the metadata for unknown ids once per request, and not at all if eve
   };
   const gone = Array.from({ length: 100 }, (_, index) => ({ topicId: `gone${index}` }));
   await ids.learn(gone, metadata);
-  expect([walks, requested]).toEqual([1, ["sync", "getData", "getData"]]);
+  expect([walks, requested]).toEqual([1, ["sync", "exists", "getData", "getData"]]);
   const known = await Promise.all(topics.map(async (topic) => ({ topicId: (await ids.idOf(topic)) ?? "" })));
   expect(known.map(({ topicId }) => ids.nameOf(topicId))).toEqual(topics);
   await ids.learn(known, metadata);
-  expect([walks, requested.length]).toEqual([1, 3]);
+  expect([walks, requested.length]).toEqual([1, 4]);
 });
 
 test("retries a failed lookup", async () => {

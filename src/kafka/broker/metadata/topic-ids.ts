@@ -1,10 +1,17 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
+import type { TopicIdentity } from "../../log/files/topic-identity.ts";
+import { creationOf } from "../../znodes/operations.ts";
 import { decodeTopic } from "../../znodes/topic.ts";
 import { topicId } from "../../znodes/topic-id.ts";
 import { paths } from "../../znodes/paths.ts";
-import { sendOne, getData, ZkCode } from "../../znodes/requests.ts";
+import { exists, sendAfterSync, sendOne, getData, ZkCode } from "../../znodes/requests.ts";
 import { isOutage, type RunOptions, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+
+interface FoundTopic {
+  readonly id: string;
+  readonly identity: TopicIdentity | undefined;
+}
 
 /**
  * Topic ids exist only for clients. Each broker derives a topic's id from its znode, and caches it while the topic is
@@ -13,11 +20,11 @@ import { isOutage, type RunOptions, type ZooKeeperSession } from "../../znodes/z
 export class TopicIds {
   readonly #zookeeper: ZooKeeperSession;
   readonly #clusterId: string;
-  readonly #ids = new Map<string, string>();
+  readonly #ids = new Map<string, FoundTopic>();
   readonly #names = new Map<string, string>();
   /** ZooKeeper lookups in flight, by topic. Concurrent callers share one. */
-  readonly #lookups = new Map<string, Promise<string | undefined>>();
-  #synced: Promise<void> | undefined;
+  readonly #lookups = new Map<string, Promise<FoundTopic | undefined>>();
+  #synced: Promise<string | undefined> | undefined;
   #version = 0;
 
   constructor(zookeeper: ZooKeeperSession, clusterId: string) {
@@ -33,27 +40,27 @@ export class TopicIds {
   /** Resolves with undefined if the topic has no znode, or if its id is not cached and ZooKeeper is down. */
   idOf(topic: string): Promise<string | undefined> {
     const known = this.#ids.get(topic);
-    if (known !== undefined) return Promise.resolve(known);
+    if (known !== undefined) return Promise.resolve(known.id);
     const inFlight = this.#lookups.get(topic);
-    if (inFlight !== undefined) return inFlight;
+    if (inFlight !== undefined) return inFlight.then((found) => found?.id);
     this.#synced ??= this.#sync();
     const lookup = this.#synced
-      .then(() => this.#lookUp(topic, { unlessStalled: true }))
+      .then((cluster) => this.#lookUp(topic, cluster, { unlessStalled: true }))
       .catch((error: unknown) => {
         if (isOutage(error)) return undefined;
         throw error;
       });
     this.#lookups.set(topic, lookup);
-    const keep = (id?: string): void => {
+    const keep = (found?: FoundTopic): void => {
       // A topic that was deleted during the lookup may have been recreated with another id.
       if (this.#lookups.get(topic) !== lookup) return;
       this.#lookups.delete(topic);
-      if (id === undefined) return;
-      this.#ids.set(topic, id);
-      this.#names.set(id, topic);
+      if (found === undefined) return;
+      this.#ids.set(topic, found);
+      this.#names.set(found.id, topic);
     };
     lookup.then(keep, () => keep());
-    return lookup;
+    return lookup.then((found) => found?.id);
   }
 
   /** Caches ids before clients ask, when ZooKeeper may be down. A lookup that fails is repeated on first use. */
@@ -64,7 +71,12 @@ export class TopicIds {
 
   /** Undefined until `idOf` has found it. */
   cachedIdOf(topic: string): string | undefined {
-    return this.#ids.get(topic);
+    return this.#ids.get(topic)?.id;
+  }
+
+  /** It is cached with the id. Unlike the id, it stays the same when another controller gives the topic a new one. */
+  cachedIdentityOf(topic: string): TopicIdentity | undefined {
+    return this.#ids.get(topic)?.identity;
   }
 
   /** Knows only the ids that have been looked up. */
@@ -81,20 +93,23 @@ export class TopicIds {
     await Promise.all(metadata.topics.filter((topic) => !this.#ids.has(topic)).map((topic) => this.idOf(topic)));
   }
 
-  async #lookUp(topic: string, options?: RunOptions): Promise<string | undefined> {
+  async #lookUp(topic: string, cluster?: string, options?: RunOptions): Promise<FoundTopic | undefined> {
     const node = await this.#zookeeper.run(sendOne(getData(paths.topic(topic))), options);
     if (node.code !== ZkCode.OK || node.stat === undefined) return undefined;
-    return topicId(this.#clusterId, topic, node.stat.czxid, decodeTopic(topic, node.data).rest);
+    const id = topicId(this.#clusterId, topic, node.stat.czxid, decodeTopic(topic, node.data).rest);
+    return { id, identity: cluster === undefined ? undefined : { cluster, topic: creationOf(node.stat) } };
   }
 
   /**
    * The ZooKeeper server may lag behind the controller, and a stale id would stay cached. Lookups in the same turn
-   * share one sync.
+   * share one sync. Resolves with the creation of /cluster/id.
    */
-  async #sync(): Promise<void> {
+  async #sync(): Promise<string | undefined> {
     await Promise.resolve();
     this.#synced = undefined;
-    await this.#zookeeper.run(sendOne({ op: "sync", path: "/" }), { unlessStalled: true });
+    const replies = await this.#zookeeper.run(sendAfterSync([exists(paths.clusterId)]), { unlessStalled: true });
+    const stat = replies[0]?.stat;
+    return stat && creationOf(stat);
   }
 
   /** Drops the cached ids that no longer match ZooKeeper. All stay available during the check. */
@@ -102,8 +117,8 @@ export class TopicIds {
     const cached = [...this.#ids];
     await this.#zookeeper.run(sendOne({ op: "sync", path: "/" }));
     await Promise.all(
-      cached.map(async ([topic, id]) => {
-        if ((await this.#lookUp(topic)) !== id) this.forget(topic);
+      cached.map(async ([topic, { id }]) => {
+        if ((await this.#lookUp(topic))?.id !== id) this.forget(topic);
       }),
     );
   }
@@ -118,7 +133,7 @@ export class TopicIds {
 
   forget(topic: string): void {
     this.#lookups.delete(topic);
-    const id = this.#ids.get(topic);
+    const id = this.#ids.get(topic)?.id;
     if (id === undefined) return;
     this.#version++;
     this.#ids.delete(topic);

@@ -5,7 +5,8 @@ import {
   type TransactionConfig,
 } from "../../coordinators/transaction/transaction-coordinator.ts";
 import { consumerEnvironment } from "../consumer-groups/environment.ts";
-import { ProtocolSupport } from "../consumer-groups/protocol-support.ts";
+import { CONSUMER_PROTOCOL, ProtocolSupport, SHARE_PROTOCOL } from "../consumer-groups/protocol-support.ts";
+import { PartitionEnds } from "../partition-ends.ts";
 import { MarkerSender } from "../producers/marker-sender.ts";
 import { MarkerWriter } from "../producers/marker-writer.ts";
 import { PartitionVerifier } from "../producers/partition-verifier.ts";
@@ -15,10 +16,14 @@ import type { TopicAdmin } from "../topics/topic-admin.ts";
 import type { StartupContext } from "./context.ts";
 import { peersOf } from "./links.ts";
 import type { Replication } from "./replication.ts";
+import { readLeaderEpoch, shareEnvironment } from "./share-environment.ts";
 
 export interface Coordinators {
   readonly groups: GroupCoordinator;
   readonly consumerProtocol: ProtocolSupport;
+  readonly shareProtocol: ProtocolSupport;
+  /** For the lag of groups. */
+  readonly partitionEnds: PartitionEnds;
   readonly offsetsTopic: CoordinatorTopic;
   readonly transactions: TransactionCoordinator;
   readonly transactionTopic: CoordinatorTopic;
@@ -42,7 +47,8 @@ export function createCoordinators(
     host,
     statePool,
     config: groupConfigOf(config),
-    consumers: consumerEnvironment(context),
+    consumers: consumerEnvironment(context, shareEnvironment(context)),
+    currentLeaderEpoch: (key) => readLeaderEpoch(context, key),
     replicas: () => replicas,
     inSyncMin,
     partitionCount: () => offsetsTopic.partitionCount(),
@@ -79,12 +85,17 @@ export function createCoordinators(
   const consumerProtocol = new ProtocolSupport(
     peers,
     log,
+    CONSUMER_PROTOCOL,
     config.groupCoordinatorRebalanceProtocols.includes("consumer"),
   );
+  const shareProtocol = new ProtocolSupport(peers, log, SHARE_PROTOCOL);
+  const partitionEnds = new PartitionEnds(peers, replicas);
 
   return {
     groups,
     consumerProtocol,
+    shareProtocol,
+    partitionEnds,
     offsetsTopic,
     transactions,
     transactionTopic,
@@ -100,6 +111,8 @@ export function createCoordinators(
       transactionTopic.close();
       verifier.close();
       consumerProtocol.close();
+      shareProtocol.close();
+      partitionEnds.close();
       markerSender.close();
       await Promise.all([transactions.close(), groups.close()]);
     },

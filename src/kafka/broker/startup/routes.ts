@@ -19,6 +19,7 @@ import { alterConfigsRoute } from "../handlers/alter-configs.ts";
 import { alterReplicaLogDirsRoute } from "../handlers/alter-replica-log-dirs.ts";
 import { alterUserScramCredentialsRoute } from "../handlers/alter-user-scram-credentials.ts";
 import { apiVersionsRoute } from "../handlers/api-versions.ts";
+import { changeShareGroupOffsetsRoutes } from "../handlers/change-share-group-offsets.ts";
 import { clientQuotaRoutes } from "../handlers/client-quotas.ts";
 import { clusterControlRoutes } from "../handlers/cluster-control.ts";
 import { consumerGroupDescribeRoute } from "../handlers/consumer-group-describe.ts";
@@ -34,6 +35,7 @@ import { describeConfigsRoute } from "../handlers/describe-configs.ts";
 import { describeGroupsRoute } from "../handlers/describe-groups.ts";
 import { describeLogDirsRoute } from "../handlers/describe-log-dirs.ts";
 import { describeProducersRoute } from "../handlers/describe-producers.ts";
+import { describeShareGroupOffsetsRoute } from "../handlers/describe-share-group-offsets.ts";
 import { describeTopicPartitionsRoute } from "../handlers/describe-topic-partitions.ts";
 import { describeTransactionsRoute } from "../handlers/describe-transactions.ts";
 import { describeUserScramCredentialsRoute } from "../handlers/describe-user-scram-credentials.ts";
@@ -58,8 +60,11 @@ import { offsetFetchRoute } from "../handlers/offset-fetch.ts";
 import { offsetForLeaderEpochRoute } from "../handlers/offset-for-leader-epoch.ts";
 import { produceRoute } from "../handlers/produce.ts";
 import { reassignmentRoutes } from "../handlers/reassignments.ts";
-import { refusedHeartbeatRoutes } from "../handlers/refused-heartbeats.ts";
 import { saslRoutes } from "../handlers/sasl.ts";
+import { shareGroupDescribeRoute } from "../handlers/share-group-describe.ts";
+import { shareGroupHeartbeatRoute } from "../handlers/share-group-heartbeat.ts";
+import { shareGroupStateRoutes } from "../handlers/share-group-state.ts";
+import { streamsGroupHeartbeatRoute } from "../handlers/streams-group-heartbeat.ts";
 import { syncGroupRoute } from "../handlers/sync-group.ts";
 import { txnOffsetCommitRoute } from "../handlers/txn-offset-commit.ts";
 import { writeTxnMarkersRoute } from "../handlers/write-txn-markers.ts";
@@ -121,6 +126,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
       ...dataRoutes(context, services, topicIds),
       ...adminRoutes(context, services, topicIds),
       ...groupRoutes(context, services),
+      ...shareGroupRoutes(context, services),
       ...transactionRoutes(context, services),
     ]),
     {
@@ -134,7 +140,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
   );
   const all: readonly Route[] = [
     apiVersionsRoute(() => all, context),
-    ...refusedHeartbeatRoutes(),
+    streamsGroupHeartbeatRoute(),
     ...saslRoutes(),
     ...controlRoutes(context, services, topicIds, missedDeletions),
     ...gate.routes,
@@ -290,6 +296,17 @@ function groupRoutes(
     describeGroupsRoute(groups),
     listGroupsRoute(groups),
     deleteGroupsRoute(groups),
+  ];
+}
+
+function shareGroupRoutes({ metadata, topicIds }: StartupContext, { coordinators }: RouteServices): Route[] {
+  const { groups, shareProtocol: support, partitionEnds: ends } = coordinators;
+  return [
+    shareGroupHeartbeatRoute({ groups, metadata, topicIds, support }),
+    shareGroupDescribeRoute(groups),
+    ...shareGroupStateRoutes(groups.shareStates),
+    describeShareGroupOffsetsRoute({ groups, metadata, topicIds, ends }),
+    ...changeShareGroupOffsetsRoutes({ groups, metadata, topicIds, support }),
   ];
 }
 

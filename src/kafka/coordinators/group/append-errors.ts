@@ -29,6 +29,14 @@ export function commitAppendError(error: ErrorCode): ErrorCode {
   }
 }
 
+/** Maps the outcome of a share group's append. Every failure but MESSAGE_TOO_LARGE makes clients retry. */
+export function shareAppendError(error: ErrorCode): ErrorCode {
+  if (error === ErrorCode.NONE) return error;
+  if (commitAppendError(error) === ErrorCode.INVALID_COMMIT_OFFSET_SIZE) return ErrorCode.MESSAGE_TOO_LARGE;
+  const hasMoved = leadershipError(error) === ErrorCode.NOT_COORDINATOR;
+  return hasMoved ? ErrorCode.NOT_COORDINATOR : ErrorCode.COORDINATOR_NOT_AVAILABLE;
+}
+
 /** Tells the client either to retry or to find the new coordinator. */
 function leadershipError(error: ErrorCode): ErrorCode {
   switch (error) {

@@ -10,6 +10,8 @@ import type { GroupBase } from "./group-base.ts";
 import type { Group } from "./group.ts";
 import type { OffsetEntry, StagedOffset } from "./group-offsets.ts";
 import { noBytes, type Member } from "./member.ts";
+import type { ShareGroup, ShareMember } from "./share/share-group.ts";
+import type { ShareEnvironment, WaitingHeartbeat } from "./share/types.ts";
 import type {
   CommittedOffset,
   GroupEffect,
@@ -38,6 +40,7 @@ export type DeadlineEvent =
   | { readonly kind: "pending member"; readonly group: ClassicGroup; readonly memberId: string }
   | { readonly kind: "join"; readonly group: ClassicGroup }
   | { readonly kind: "sync"; readonly group: ClassicGroup }
+  | { readonly kind: "share session"; readonly group: ShareGroup; readonly member: ShareMember }
   | { readonly kind: "consumer session"; readonly group: ConsumerGroup; readonly member: ConsumerMember }
   | {
       readonly kind: "consumer rebalance";
@@ -61,8 +64,25 @@ export interface Replacement {
   };
 }
 
+/** The next state of a share partition, or null to delete it. */
+export interface StateChange {
+  readonly entry: OffsetEntry;
+  readonly value: CommittedOffset | null;
+}
+
+/** A save of a share group's members, a leader's write, or an operator's change of offsets. */
+export type ShareAppend = {
+  readonly kind: "share";
+  readonly group: ShareGroup;
+  readonly changes: readonly StateChange[];
+} & (
+  | { readonly cause: "save"; readonly heartbeats: readonly WaitingHeartbeat[] }
+  | { readonly cause: "write" | "operator"; readonly ticket: number }
+);
+
 /** The purpose of an append, kept until its outcome is known. */
 export type PendingAppend =
+  | ShareAppend
   | { readonly kind: "assignments"; readonly group: ClassicGroup; readonly assignments: ReadonlyMap<string, Buffer> }
   | { readonly kind: "replacement"; readonly replacement: Replacement }
   | { readonly kind: "consumer group"; readonly group: ConsumerGroup }
@@ -89,6 +109,7 @@ export type PendingAppend =
 export class GroupContext {
   readonly rules: GroupRules;
   readonly consumers: ConsumerEnvironment;
+  readonly shares: ShareEnvironment;
   readonly effects: GroupEffect[] = [];
   readonly deadlines = new Deadlines<DeadlineEvent>();
   readonly usage = { groupBytes: 0, memberBytes: 0 };
@@ -97,6 +118,7 @@ export class GroupContext {
 
   constructor(rules: GroupRules, consumers: ConsumerEnvironment) {
     this.consumers = consumers;
+    this.shares = consumers.shares;
     this.rules = rules;
   }
 
@@ -117,7 +139,8 @@ export class GroupContext {
     producer?: OffsetProducer,
   ): void {
     this.#appends.set(token, purpose);
-    this.effects.push({ kind: "append", partition, records, acks: "required", token, ...(producer && { producer }) });
+    const acks = purpose.kind === "share" ? "all" : "required";
+    this.effects.push({ kind: "append", partition, records, acks, token, ...(producer && { producer }) });
   }
 
   pendingAppend(token: number): PendingAppend | undefined {
@@ -179,6 +202,10 @@ export class GroupContext {
         break;
       case "consumer":
         this.endConsumerGroup(group, ErrorCode.NOT_COORDINATOR);
+        break;
+      case "share":
+        // Its waiting heartbeats get their responses when the pending save ends.
+        for (const member of group.members.values()) this.deadlines.cancel(member.sessionDeadline);
         break;
       default:
         assertNever(group);

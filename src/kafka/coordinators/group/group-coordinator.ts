@@ -3,11 +3,12 @@ import type { Logger } from "../../../host/log.ts";
 import { SLICE_ITEMS } from "../../../host/request-pacer.ts";
 import type { StateClient } from "../../../host/state-holders.ts";
 import type { StatePool } from "../../../host/state-limits.ts";
-import { assert, assertNever } from "../../../lib/assert.ts";
+import { assert, assertNever, must } from "../../../lib/assert.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { randomUuidText } from "../../../lib/bytes/uuid.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../../protocol/internal-topics.ts";
+import type { SharePartitionKey, ShareStateStore } from "../../protocol/share-state.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { Codec } from "../../records/batch.ts";
 import { buildBatch } from "../../records/build.ts";
@@ -29,12 +30,16 @@ import { GroupLimits } from "./group-limits.ts";
 import { GroupLoad } from "./group-load.ts";
 import { encodeRecord } from "./group-records.ts";
 import { MissedDeletions } from "./missed-deletions.ts";
+import type { ShareCore } from "./share/share-core.ts";
+import { localShareStates } from "./share/state-store.ts";
+import type { OffsetsChange, ShareHeartbeat } from "./share/types.ts";
 import type {
   CommitRequest,
   GroupEffect,
   JoinRequest,
   JoinResult,
   MemberRef,
+  Now,
   OffsetProducer,
   StoredRecord,
   SyncRequest,
@@ -67,10 +72,14 @@ export interface GroupCoordinatorOptions {
    * rejects with an operational error.
    */
   partitionCount(): Promise<number>;
+  /** Reads a partition's leader epoch from ZooKeeper, after a sync. */
+  currentLeaderEpoch(key: SharePartitionKey): Promise<number | undefined>;
 }
 
 /** An offset's record without its names and metadata. */
 const OFFSET_RECORD_BYTES_MIN = 41;
+
+const ACKS = { all: -1, none: 0 } as const;
 
 /** A request that is waiting for its response. */
 type Waiting =
@@ -85,6 +94,12 @@ type Waiting =
  * Kafka 2.7.1 (their logic is in the core).
  */
 export class GroupCoordinator {
+  readonly shareStates: ShareStateStore = localShareStates({
+    read: (key) => this.#core.shares.read(key),
+    write: (key, write, isLeaderConfirmed) =>
+      this.#changeShareState((ticket, now) => this.#core.shares.write(key, write, isLeaderConfirmed, ticket, now)),
+    currentLeaderEpoch: (key) => this.#options.currentLeaderEpoch(key),
+  });
   readonly #options: GroupCoordinatorOptions;
   readonly #log: Logger;
   readonly #tasks: TaskGroup;
@@ -260,6 +275,43 @@ export class GroupCoordinator {
     this.#driver.run((now) => this.#core.partitionsDeleted(partitions, now));
   }
 
+  // ---- share groups
+
+  shareHeartbeat(request: ShareHeartbeat, client?: StateClient): Promise<ConsumerHeartbeatResult> {
+    const { groupId, memberId } = request;
+    const isJoining = request.memberEpoch === MemberEpoch.join;
+    const refusal = isJoining ? this.#limits.refuseJoin({ groupId, memberId, instanceId: null }, client) : undefined;
+    if (refusal !== undefined) return Promise.resolve(refusal);
+    const admitsPartitions = (partitions: readonly TopicPartition[]): boolean =>
+      this.#limits.admitsShareStates(groupId, partitions, client);
+    return new Promise((settle) =>
+      this.#driver.submit({ kind: "heartbeat", settle }, (ticket, now) =>
+        this.#core.shares.heartbeat({ request, ticket, admitsPartitions }, now),
+      ),
+    );
+  }
+
+  describeShareGroup(groupId: string): ReturnType<ShareCore["describe"]> {
+    return this.#core.shares.describe(groupId);
+  }
+
+  sharePositions(groupId: string): ReturnType<ShareCore["positions"]> {
+    return this.#core.shares.positions(groupId);
+  }
+
+  /** The change is one append, so it takes effect as a whole or not at all. */
+  changeShareOffsets(groupId: string, change: OffsetsChange, client?: StateClient): Promise<ErrorCode> {
+    if (change.kind === "reset" && !this.#limits.admitsShareStates(groupId, change.partitions, client))
+      return Promise.resolve(ErrorCode.POLICY_VIOLATION);
+    return this.#changeShareState((ticket, now) => this.#core.shares.changeOffsets(groupId, change, ticket, now));
+  }
+
+  #changeShareState(input: (ticket: number, now: Now) => void): Promise<ErrorCode> {
+    return new Promise((resolve) =>
+      this.#driver.submit({ kind: "committed", settle: (errors) => resolve(must(errors[0], "outcome")) }, input),
+    );
+  }
+
   // ---- effects
 
   #apply(effect: GroupEffect): void {
@@ -303,7 +355,7 @@ export class GroupCoordinator {
       return;
     }
     const waits = {
-      acks: acks === "none" ? 0 : config.requiredAcks,
+      acks: acks === "required" ? config.requiredAcks : ACKS[acks],
       timeoutMs: config.commitTimeoutMs,
       origin: "coordinator",
     } as const;

@@ -28,6 +28,8 @@ import type { MissedDeletion } from "./missed-deletions.ts";
 import { commitOffsets, fetchOffsets, onCommitStored, rejectCommit } from "./offset-commits.ts";
 import { deleteGroup, deleteOffsets, expireOffsets, Removal, removeMissed, TopicDeletions } from "./offset-removal.ts";
 import { onJoinDeadline, onSessionDeadline, onSyncDeadline, removePending } from "./rebalance.ts";
+import { ShareCore } from "./share/share-core.ts";
+import { saveShareGroup } from "./share/storage.ts";
 import { onReplacementStored } from "./static-member.ts";
 import { onAssignmentsStored, syncGroup } from "./sync.ts";
 import type {
@@ -77,6 +79,7 @@ export interface GroupDescription {
  * lists the differences.
  */
 export class GroupCore {
+  readonly shares: ShareCore;
   readonly #context: GroupContext;
   readonly #partitionCount: number;
   readonly #sweeps = new Sweeps();
@@ -87,6 +90,7 @@ export class GroupCore {
 
   constructor(options: { rules: GroupRules; consumers: ConsumerEnvironment; partitionCount: number }) {
     this.#context = new GroupContext(options.rules, options.consumers);
+    this.shares = new ShareCore(this.#context, (groupId) => this.#partitionOrError(groupId, "named"));
     this.#deletions = new TopicDeletions(this.#context);
     this.#partitionCount = options.partitionCount;
   }
@@ -156,6 +160,7 @@ export class GroupCore {
           waiting += this.#unloadClassic(group);
           break;
         case "consumer":
+        case "share":
           this.#context.dropGroup(group);
           break;
         default:
@@ -200,6 +205,12 @@ export class GroupCore {
         if (converted !== undefined) joinGroup(this.#context, converted, request, ticket, now);
         break;
       }
+      case "share":
+        return void effects.push({
+          kind: "joined",
+          ticket,
+          result: joinError(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, ""),
+        });
       default:
         assertNever(group);
     }
@@ -221,6 +232,8 @@ export class GroupCore {
         return syncGroup(this.#context, group, request, ticket, now);
       case "consumer":
         return classicSync({ context: this.#context, group, now }, request, ticket);
+      case "share":
+        return reject(ErrorCode.UNKNOWN_MEMBER_ID);
       default:
         return assertNever(group);
     }
@@ -237,6 +250,8 @@ export class GroupCore {
         return heartbeat(this.#context, group, request, now);
       case "consumer":
         return classicHeartbeat({ context: this.#context, group, now }, request);
+      case "share":
+        return ErrorCode.UNKNOWN_MEMBER_ID;
       default:
         return assertNever(group);
     }
@@ -290,6 +305,8 @@ export class GroupCore {
           return leaveGroup(this.#context, group, leaving, now);
         case "consumer":
           return classicLeave({ context: this.#context, group, now }, leaving);
+        case "share":
+          return ErrorCode.UNKNOWN_MEMBER_ID;
         default:
           return assertNever(group);
       }
@@ -356,6 +373,7 @@ export class GroupCore {
     const home = this.#partitionOrError(groupId, "any");
     if (typeof home === "number") return { error: home, offsets: [] };
     const group = home.groups.get(groupId);
+    if (group?.kind === "share") return { error: ErrorCode.NONE, offsets: fetchOffsets(undefined, wanted, false) };
     const error = member && group ? checkFetch(group, member.memberId, member.memberEpoch) : ErrorCode.NONE;
     return { error, offsets: error === ErrorCode.NONE ? fetchOffsets(group, wanted, requireStable) : [] };
   }
@@ -467,6 +485,7 @@ export class GroupCore {
     const context = this.#context;
     if (append.kind === "commit" || append.kind === "transactional commit")
       return onCommitStored(context, append, error, baseOffset);
+    if (append.kind === "share") return this.shares.onStored(append, error, baseOffset, now);
     if (append.kind === "consumer group") return onChangesStored({ context, group: append.group, now }, error);
     const { group } = append.kind === "replacement" ? append.replacement : append;
     const clientError = groupAppendError(error);
@@ -507,6 +526,7 @@ export class GroupCore {
   *#expireOffsets(home: GroupsPartition, now: Now, removal: Removal): Steps<void> {
     yield* expireOffsets(this.#context, home, now, removal, (group) => {
       if (group.kind === "consumer") keepRecordFresh({ context: this.#context, group, now });
+      if (group.kind === "share") saveShareGroup({ context: this.#context, group, now });
     });
     this.#expiring.delete(home);
   }
@@ -547,6 +567,9 @@ export class GroupCore {
         case "consumer session":
           onConsumerSessionDeadline({ context, group: event.group, now }, event.member);
           break;
+        case "share session":
+          this.shares.onSessionDeadline(event.group, event.member, now);
+          break;
         case "consumer rebalance":
           fence({ context, group: event.group, now }, event.member, event.reason);
           break;
@@ -584,6 +607,7 @@ export class GroupCore {
 function checkFetch(group: Group, memberId: string | null, memberEpoch: number): ErrorCode {
   switch (group.kind) {
     case "classic":
+    case "share":
       return ErrorCode.NONE;
     case "consumer":
       return checkConsumerFetch(group, memberId, memberEpoch);

@@ -2,9 +2,11 @@ import type { StateClient, StateEntry } from "../../../host/state-holders.ts";
 import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
 import { textBytes } from "../../../lib/bytes/heap-bytes.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { Bytes, protocolBytes } from "../sizes.ts";
 import type { GroupRefusal } from "./consumer/types.ts";
 import type { GroupCore } from "./group-core.ts";
+import type { Group } from "./group.ts";
 import type { CommitRequest, JoinRequest } from "./types.ts";
 
 /** An offset's metadata may always grow by this much, because that of Kafka Streams varies a little. */
@@ -55,6 +57,18 @@ export class GroupLimits {
       if (entry === undefined) addedBytes += Bytes.offset + addedChars;
       else if (addedChars > METADATA_GROWTH_CHARS) addedBytes += addedChars;
     }
+    return this.#admitsOffsets(groupId, group, addedBytes, client);
+  }
+
+  admitsShareStates(groupId: string, partitions: readonly TopicPartition[], client?: StateClient): boolean {
+    const group = this.#core().find(groupId);
+    if (typeof group === "number") return true;
+    const added = partitions.filter(({ topic, partition }) => group?.offsets.find(topic, partition) === undefined);
+    return this.#admitsOffsets(groupId, group, added.length * (Bytes.offset + Bytes.shareState), client);
+  }
+
+  #admitsOffsets(groupId: string, group: Group | undefined, offsetBytes: number, client?: StateClient): boolean {
+    let addedBytes = offsetBytes;
     if (group === undefined) addedBytes += groupBytes(groupId);
     if (addedBytes === 0) return true;
     const demand = group === undefined ? "new" : "more";

@@ -3,6 +3,7 @@ import { LazyMap } from "../../../lib/collections/lazy-map.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { Bytes } from "../sizes.ts";
+import type { StoredShareState } from "./share/types.ts";
 import type { CommittedOffset, LoadedGroup, LoadedOffset } from "./types.ts";
 
 /** A group's offset state for one topic partition. A broker may have millions, so the commit is not a separate object. */
@@ -15,7 +16,8 @@ export class OffsetEntry implements TopicPartition {
   pendingCommits = 0;
   #offset: Long | undefined;
   #leaderEpoch = -1;
-  #metadata = "";
+  /** The metadata, or the state of a share partition. One field for both keeps the entry small. */
+  #attachment: string | StoredShareState = "";
   #commitWallMs: Long = 0;
   #expireWallMs: Long | undefined;
 
@@ -27,23 +29,30 @@ export class OffsetEntry implements TopicPartition {
   /** What OffsetFetch returns: the latest commit whose append succeeded. */
   get committed(): CommittedOffset | undefined {
     if (this.#offset === undefined) return undefined;
-    return {
+    const attachment = this.#attachment;
+    const committed = {
       offset: this.#offset,
       leaderEpoch: this.#leaderEpoch,
-      metadata: this.#metadata,
+      metadata: typeof attachment === "string" ? attachment : "",
       commitWallMs: this.#commitWallMs,
       expireWallMs: this.#expireWallMs,
     };
+    return typeof attachment === "string" ? committed : Object.assign(committed, { share: attachment });
   }
 
   get bytes(): number {
-    return Bytes.offset + stringBytes(this.#metadata) + (this.#expireWallMs === undefined ? 0 : Bytes.time);
+    const attachment = this.#attachment;
+    const attachedBytes =
+      typeof attachment === "string"
+        ? stringBytes(attachment)
+        : Bytes.shareState + stringBytes(attachment.packedBatches);
+    return Bytes.offset + attachedBytes + (this.#expireWallMs === undefined ? 0 : Bytes.time);
   }
 
   commit(committed: CommittedOffset, appendedOffset: number): void {
     this.#offset = committed.offset;
     this.#leaderEpoch = committed.leaderEpoch;
-    this.#metadata = committed.metadata;
+    this.#attachment = committed.share ?? committed.metadata;
     this.#commitWallMs = committed.commitWallMs;
     this.#expireWallMs = committed.expireWallMs;
     this.appendedOffset = appendedOffset;
@@ -153,7 +162,7 @@ export class GroupOffsets {
     if (appendedOffset !== undefined && appendedOffset > entry.appendedOffset) {
       this.#commit(entry, committed, appendedOffset);
     }
-    if (entry.pendingCommits === 0 && entry.committed === undefined) this.#forget(entry);
+    if (entry.pendingCommits === 0 && entry.committed === undefined) this.forget(entry);
   }
 
   /** Whether a pending commit or an open transaction may still change the offset. */
@@ -180,7 +189,7 @@ export class GroupOffsets {
       for (const topic of (gone.size < topics.size ? gone : topics).keys())
         if (gone.has(topic))
           for (const entry of topics.get(topic)?.values() ?? []) if (isGone(entry)) removed.push(entry);
-    for (const entry of removed) this.#forget(entry);
+    for (const entry of removed) this.forget(entry);
     return removed;
   }
 
@@ -191,7 +200,7 @@ export class GroupOffsets {
       if (entry.committed === undefined || this.isUnstable(entry.topic, entry.partition)) continue;
       if (isExpired(entry, entry.committed)) expired.push(entry);
     }
-    for (const entry of expired) this.#forget(entry);
+    for (const entry of expired) this.forget(entry);
     return expired;
   }
 
@@ -202,7 +211,7 @@ export class GroupOffsets {
     if (grown !== 0 && this.find(entry.topic, entry.partition) === entry) this.#bytes += grown;
   }
 
-  #forget(entry: OffsetEntry): void {
+  forget(entry: OffsetEntry): void {
     if (this.find(entry.topic, entry.partition) !== entry) return;
     this.#size--;
     const partitions = this.#topics?.get(entry.topic);

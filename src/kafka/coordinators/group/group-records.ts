@@ -7,6 +7,7 @@ import {
   encodeMemberSuffixes,
   memberStrings,
 } from "./consumer/records.ts";
+import { decodeMembersSuffix, decodeStateSuffix, encodeMembersSuffix, encodeStateSuffix } from "./share/records.ts";
 import type { CommittedOffset, StoredGroup, StoredRecord } from "./types.ts";
 
 /**
@@ -106,18 +107,20 @@ export function encodeRecord(record: StoredRecord): EncodedRecord | undefined {
     };
   }
   if (record.value === null) return { key, value: null };
-  const { consumer } = record.value;
+  const { consumer, shareMembers } = record.value;
   const value = encodeGroup(record.value);
+  if (shareMembers !== undefined) return { key, value: Buffer.concat([value, encodeMembersSuffix(shareMembers)]) };
   return { key, value: consumer === undefined ? value : Buffer.concat([value, encodeGroupSuffix(consumer)]) };
 }
 
-function encodeOffset({ offset, leaderEpoch, metadata, commitWallMs, expireWallMs }: CommittedOffset): Buffer {
+function encodeOffset({ offset, leaderEpoch, metadata, commitWallMs, expireWallMs, share }: CommittedOffset): Buffer {
   const version = expireWallMs === undefined ? OFFSET_VALUE_VERSION.plain : OFFSET_VALUE_VERSION.expiring;
-  return encode(
+  const value = encode(
     offsetValue,
     { offset, leaderEpoch, metadata, commitTimestamp: commitWallMs, expireTimestamp: expireWallMs ?? NO_TIME },
     version,
   );
+  return share === undefined ? value : Buffer.concat([value, encodeStateSuffix(share)]);
 }
 
 function encodeGroup(group: StoredGroup): Buffer {
@@ -193,7 +196,14 @@ function decodeOffset(key: Buffer, value: Buffer | null): ReturnType<typeof deco
     commitWallMs: commitTimestamp,
     expireWallMs: expireTimestamp === NO_TIME ? undefined : expireTimestamp,
   };
-  return { kind: "offset", groupId, topic, partition, value: committed };
+  const share = decodeStateSuffix(decoded.rest);
+  return {
+    kind: "offset",
+    groupId,
+    topic,
+    partition,
+    value: share === undefined ? committed : { ...committed, share },
+  };
 }
 
 function decodeGroup(key: Buffer, value: Buffer | null): ReturnType<typeof decodeRecord> {
@@ -208,6 +218,7 @@ function decodeGroup(key: Buffer, value: Buffer | null): ReturnType<typeof decod
   }
   if (decoded === null) return { kind: "group", groupId, value: null };
   const consumer = decodeGroupSuffix(decoded.rest);
+  const shareMembers = decodeMembersSuffix(decoded.rest);
   const { protocolType, generation, protocol: protocolName, leader: leaderId, currentStateTimestamp } = decoded.fields;
   const members = decoded.fields.members.map((member) => ({
     memberId: member.memberId,
@@ -224,7 +235,16 @@ function decodeGroup(key: Buffer, value: Buffer | null): ReturnType<typeof decod
   return {
     kind: "group",
     groupId,
-    value: { protocolType, generation, protocolName, leaderId, stateWallMs, members, ...(consumer && { consumer }) },
+    value: {
+      protocolType,
+      generation,
+      protocolName,
+      leaderId,
+      stateWallMs,
+      members,
+      ...(consumer && { consumer }),
+      ...(shareMembers && { shareMembers }),
+    },
   };
 }
 

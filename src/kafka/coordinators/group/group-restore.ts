@@ -5,6 +5,8 @@ import { newIdentity, type GroupIdentity } from "./group-base.ts";
 import type { Group, GroupsPartition } from "./group.ts";
 import { Member } from "./member.ts";
 import { prepareRebalance } from "./rebalance.ts";
+import { isShareGroup } from "./share/records.ts";
+import { restoreShareGroup } from "./share/storage.ts";
 import type { LoadedGroup, Now, StoredMember } from "./types.ts";
 
 /** Installs a group that was read from the log. Its record decides its kind. */
@@ -12,6 +14,7 @@ export function restoreGroup(context: GroupContext, home: GroupsPartition, loade
   const identity = newIdentity(loaded.groupId, home);
   identity.offsets.restore(loaded);
   if (loaded.group?.consumer !== undefined) return restoreConsumerGroup(context, identity, loaded, now);
+  if (isShareGroup(loaded.group)) return restoreShareGroup(context, identity, loaded, now);
   return restoreClassicGroup(context, identity, loaded, now);
 }
 

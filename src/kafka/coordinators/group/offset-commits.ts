@@ -47,6 +47,8 @@ function check(context: GroupContext, group: Group, request: CommitRequest): Err
       return checkClassicCommit(context, group, request);
     case "consumer":
       return checkConsumerCommit(group, request);
+    case "share":
+      return ErrorCode.GROUP_ID_NOT_FOUND;
     default:
       return assertNever(group);
   }

@@ -118,6 +118,7 @@ export function deleteOffsets(
   group: Group,
   partitions: readonly TopicPartition[],
 ): { error: ErrorCode; partitions: readonly ErrorCode[] } {
+  if (group.kind === "share") return { error: ErrorCode.GROUP_ID_NOT_FOUND, partitions: [] };
   if (group.hasMembers && group.protocolType !== "consumer")
     return { error: ErrorCode.NON_EMPTY_GROUP, partitions: [] };
   const errors = partitions.map(({ topic }) =>
@@ -299,6 +300,8 @@ function expiryOf(group: Group): Expiry | undefined {
       return classicExpiry(group);
     case "consumer":
       return consumerExpiry(group);
+    case "share":
+      return undefined;
     default:
       return assertNever(group);
   }

@@ -3,6 +3,7 @@ import type { LogFields } from "../../../host/log.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import type { ConsumerHeartbeatResult, LoadedMember, MemberRecord, StoredConsumerGroup } from "./consumer/types.ts";
+import type { StoredCohort, StoredShareState } from "./share/types.ts";
 
 /** Inputs and outputs of the group coordinator's core, independent of the wire and disk formats. */
 
@@ -112,8 +113,10 @@ export interface CommittedOffset {
   readonly leaderEpoch: number;
   readonly metadata: string;
   readonly commitWallMs: Long;
-  /** Set only if the client requested its own retention time (OffsetCommit versions 2 to 4). */
+  /** Set if the client requested its own retention time (OffsetCommit versions 2 to 4), and for share groups. */
   readonly expireWallMs: Long | undefined;
+  /** Set for a partition of a share group. `offset` is then its start offset, and `metadata` is empty. */
+  readonly share?: StoredShareState | undefined;
 }
 
 export interface StoredMember {
@@ -139,6 +142,8 @@ export interface StoredGroup {
   readonly members: readonly StoredMember[];
   /** Set for a group of the consumer protocol. `generation` is then its epoch, and its members have their own records. */
   readonly consumer?: StoredConsumerGroup;
+  /** Set for a share group. `generation` is then its epoch. */
+  readonly shareMembers?: readonly StoredCohort[];
 }
 
 /** A record of `__consumer_offsets`; a null value is a tombstone. */
@@ -185,7 +190,8 @@ export type GroupEffect =
       readonly kind: "append";
       readonly partition: number;
       readonly records: readonly StoredRecord[];
-      readonly acks: "required" | "none";
+      /** "required" stands for offsets.commit.required.acks. */
+      readonly acks: "all" | "required" | "none";
       readonly token: number;
       /** Makes the batch transactional. The driver then calls `staged` in the same turn, before `appended`. */
       readonly producer?: OffsetProducer;

@@ -59,6 +59,8 @@ function findGroup(
       return upgradeOnJoin(context, group, request, now);
     case "consumer":
       return { context, group, now };
+    case "share":
+      return notAConsumerGroup(groupId, group);
     default:
       return assertNever(group);
   }

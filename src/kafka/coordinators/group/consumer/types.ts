@@ -1,4 +1,5 @@
 import type { ErrorCode } from "../../../protocol/error-codes.ts";
+import type { ShareEnvironment } from "../share/types.ts";
 import type { Assignment, TopicKey } from "./assignment.ts";
 import type { AssignorName } from "./assignors.ts";
 
@@ -28,6 +29,7 @@ export interface ConsumerEnvironment {
   readonly assignors: readonly AssignorName[];
   readonly migrationPolicy: "bidirectional" | "upgrade" | "downgrade" | "disabled";
   readonly topics: TopicCatalog;
+  readonly shares: ShareEnvironment;
   timingOf(groupId: string): ConsumerTiming;
 }
 

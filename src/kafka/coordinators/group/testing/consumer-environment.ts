@@ -2,6 +2,7 @@ import type { ConsumerEnvironment } from "../consumer/types.ts";
 
 /** A cluster with these topics and partition counts. */
 export function testEnvironment(topics: Readonly<Record<string, number>> = {}): ConsumerEnvironment {
+  let stateEpoch = 100;
   return {
     maxSize: 10_000,
     assignors: ["uniform", "range"],
@@ -9,6 +10,13 @@ export function testEnvironment(topics: Readonly<Record<string, number>> = {}): 
     topics: {
       version: 0,
       find: (name) => (topics[name] === undefined ? undefined : { id: name.padEnd(22, "A"), partitions: topics[name] }),
+    },
+    shares: {
+      maxSize: 200,
+      timingOf: () => ({ sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5000, assignmentIntervalMs: 0 }),
+      topicNameOf: (id) => Object.keys(topics).find((name) => name.padEnd(22, "A") === id),
+      identityOf: () => ({ cluster: "1@1", topic: "2@2" }),
+      randomStateEpoch: () => stateEpoch++,
     },
     timingOf: () => ({ sessionTimeoutMs: 45_000, heartbeatIntervalMs: 5000, assignmentIntervalMs: 0 }),
   };

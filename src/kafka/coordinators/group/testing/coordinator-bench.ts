@@ -74,6 +74,7 @@ export class CoordinatorBench {
       inSyncMin: () => this.inSyncMin,
       replicas: () => ({ find: (topic, partition) => this.#find(topic, partition) }),
       partitionCount,
+      currentLeaderEpoch: () => Promise.resolve(undefined),
     });
   }
 

@@ -1,0 +1,56 @@
+import { onCluster } from "../../network/authorizer.ts";
+import { route, type Route } from "../../network/request.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { readShareGroupState, writeShareGroupState } from "../../protocol/messages/share-group-state.ts";
+import { STATE_BATCHES_MAX, UNRESOLVED_START_OFFSET, type ShareStateStore } from "../../protocol/share-state.ts";
+
+const NO_STATE = { stateEpoch: -1, startOffset: UNRESOLVED_START_OFFSET, stateBatches: [] };
+/** Once a response has this many batches, its other partitions get a temporary error. */
+const RESPONSE_BATCHES_MAX = 5 * STATE_BATCHES_MAX;
+/** The work for a batch and for an append, in the pacer's items. */
+const ITEMS = { batch: 0.1, append: 4 } as const;
+
+/** ReadShareGroupState 0 and WriteShareGroupState 0 to 1, from the leaders of partitions. See protocol/share-state.ts. */
+export function shareGroupStateRoutes(states: ShareStateStore): Route[] {
+  return [readRoute(states), writeRoute(states)];
+}
+
+function readRoute(states: ShareStateStore): Route {
+  return route(
+    readShareGroupState,
+    () => [onCluster("ClusterAction")],
+    async ({ groupId, topics }, { pace }) => {
+      let batchesLeft = RESPONSE_BATCHES_MAX;
+      const read = async (topicId: string, partition: number) => {
+        if (batchesLeft <= 0) return { partition, errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ...NO_STATE };
+        const state = await states.read({ groupId, topicId, partition });
+        if (typeof state === "number") return { partition, errorCode: state, ...NO_STATE };
+        batchesLeft -= state.stateBatches.length;
+        pace.spend(state.stateBatches.length * ITEMS.batch);
+        return { partition, errorCode: ErrorCode.NONE, ...state };
+      };
+      const readTopic = async ({ topicId, partitions }: (typeof topics)[number]) => ({
+        topicId,
+        partitions: await pace.map(partitions, ({ partition }) => read(topicId, partition), 1),
+      });
+      return { results: await pace.map(topics, readTopic, 1) };
+    },
+  );
+}
+
+function writeRoute(states: ShareStateStore): Route {
+  return route(
+    writeShareGroupState,
+    () => [onCluster("ClusterAction")],
+    async ({ groupId, topics }, { pace }) => ({
+      results: await pace.map(topics, async ({ topicId, partitions }) => ({
+        topicId,
+        partitions: await pace.map(partitions, async (write) => {
+          const { partition } = write;
+          pace.spend(ITEMS.append + write.stateBatches.length * ITEMS.batch);
+          return { partition, errorCode: await states.write({ groupId, topicId, partition }, write) };
+        }),
+      })),
+    }),
+  );
+}

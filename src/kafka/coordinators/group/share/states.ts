@@ -1,0 +1,80 @@
+import { isOtherTopic } from "../../../log/files/topic-identity.ts";
+import { ErrorCode } from "../../../protocol/error-codes.ts";
+import type { ShareStateWrite } from "../../../protocol/share-state.ts";
+import type { GroupContext, ShareAppend, StateChange } from "../context.ts";
+import type { OffsetEntry } from "../group-offsets.ts";
+import type { CommittedOffset, StoredRecord } from "../types.ts";
+import { NO_LEADER_EPOCH, startOffsetOf, stateValue, suffixOf } from "./records.ts";
+import type { ShareScope } from "./scope.ts";
+import type { ShareGroup } from "./share-group.ts";
+import { isValidProgress } from "./state-batches.ts";
+import type { SharePosition, StartOffset } from "./types.ts";
+
+/** The states of a group's share partitions. A change takes effect in memory only when its append has succeeded. */
+
+/** Undefined if the entry has no stored state, or only that of an earlier topic of the same name. */
+export function storedState(context: GroupContext, entry: OffsetEntry | undefined): CommittedOffset | undefined {
+  if (entry === undefined) return undefined;
+  const value = entry.committed;
+  return isOtherTopic(value?.share?.identity, context.shares.identityOf(entry.topic)) ? undefined : value;
+}
+
+export function positionOf(context: GroupContext, entry: OffsetEntry): SharePosition | undefined {
+  const value = storedState(context, entry);
+  if (value === undefined) return undefined;
+  const { topic, partition } = entry;
+  const { leaderEpoch, finishedRecords, redeliveries } = suffixOf(value);
+  return { topic, partition, startOffset: startOffsetOf(value), leaderEpoch, finishedRecords, redeliveries };
+}
+
+/** A state that no leader has seen. Its random epoch fences whoever still has an earlier one. */
+export function freshState(
+  { context, group, now }: ShareScope,
+  { topic, partition, startOffset }: StartOffset,
+): StateChange {
+  const stateEpoch = context.shares.randomStateEpoch();
+  const state = { startOffset, stateBatches: [], redeliveries: 0, stateEpoch, leaderEpoch: NO_LEADER_EPOCH };
+  const value = stateValue(state, context.shares.identityOf(topic), now.wallMs);
+  return { entry: group.offsets.entry(topic, partition), value };
+}
+
+/** `isLeaderConfirmed` says that ZooKeeper has the write's leader epoch as the partition's current one. */
+export function checkWrite(
+  { entry, value }: { readonly entry: OffsetEntry; readonly value: CommittedOffset },
+  write: ShareStateWrite,
+  isLeaderConfirmed: boolean,
+): ErrorCode {
+  const hasValidEpochs = write.leaderEpoch >= 0 && write.nextStateEpoch >= 0;
+  if (!hasValidEpochs || !isValidProgress(write)) return ErrorCode.INVALID_REQUEST;
+  // The pending change decides which epoch this write must have.
+  if (entry.pendingCommits > 0) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+  const { stateEpoch, leaderEpoch } = suffixOf(value);
+  if (write.leaderEpoch < leaderEpoch && !isLeaderConfirmed) return ErrorCode.FENCED_LEADER_EPOCH;
+  const isExpected = stateEpoch === write.stateEpoch || stateEpoch === write.nextStateEpoch;
+  return isExpected ? ErrorCode.NONE : ErrorCode.FENCED_STATE_EPOCH;
+}
+
+/** Appends the changes in one batch, after the group's record if that is given. */
+export function appendChanges(context: GroupContext, append: ShareAppend, groupRecord?: StoredRecord): void {
+  const { group, changes } = append;
+  const records = groupRecord === undefined ? [] : [groupRecord];
+  for (const { entry, value } of changes) {
+    entry.pendingCommits++;
+    records.push({ kind: "offset", groupId: group.id, topic: entry.topic, partition: entry.partition, value });
+  }
+  context.append(group.home.partition, records, context.newToken(), append);
+}
+
+/** `appendedOffset` is undefined if the append failed. Returns false if the state was deleted during the append. */
+export function settleChange(
+  { offsets }: ShareGroup,
+  { entry, value }: StateChange,
+  appendedOffset: number | undefined,
+): boolean {
+  if (offsets.find(entry.topic, entry.partition) !== entry) return false;
+  // A failed append may be in the log. So even an entry without state stays, and gets a tombstone with its group.
+  if (appendedOffset === undefined) entry.pendingCommits--;
+  else if (value === null) offsets.forget(entry);
+  else offsets.settle(entry, value, appendedOffset);
+  return true;
+}
