@@ -146,7 +146,7 @@ function inMemory(broker: Broker, partition: number): LoadedGroup[] {
     );
     const common = { groupId: group.id, offsets, transactional: [] };
     if (group.kind === "consumer") loaded.push({ ...common, group: storedGroup(group), members: membersOf(group) });
-    else
+    else if (group.kind === "classic")
       loaded.push({
         ...common,
         group: group.generation === 0 ? undefined : group.stored(({ assignment }) => assignment),

@@ -187,13 +187,6 @@ describe.runIf(reference !== "" && tools !== "")("on three brokers", () => {
           /Partition: \d/g,
         ),
       ).toHaveLength(PARTITIONS);
-      // Its poll() throws only when the timeout ends.
-      expect((await tool("consumer.ConsoleShareConsumer", `--topic ${topic} --timeout-ms 10000`)).stderr).toContain(
-        "UnsupportedVersionException",
-      );
-      expect(cluster.brokers.map(({ history }) => history).join("")).toContain(
-        "share groups (KIP-932) are not implemented",
-      );
     },
     3 * JVM_MS_MAX,
   );

@@ -2,7 +2,9 @@ import type { Timers } from "../../host/clock.ts";
 import { runInTurns } from "../../host/wait.ts";
 import { family, labels, single, type Family, type Sample } from "../../lib/metrics.ts";
 import type { Steps } from "../../lib/async/steps.ts";
+import type { GroupCoordinator } from "../coordinators/group/group-coordinator.ts";
 import type { Group } from "../coordinators/group/group.ts";
+import type { SharePosition } from "../coordinators/group/share/types.ts";
 import { isRestoreGroup } from "../protocol/restore-groups.ts";
 import type { MetadataCache, PartitionMetadata } from "./metadata/metadata-cache.ts";
 import { partitionKey, type PartitionEnds } from "./partition-ends.ts";
@@ -10,6 +12,7 @@ import { partitionKey, type PartitionEnds } from "./partition-ends.ts";
 export interface GroupLagSources {
   /** The groups that this broker coordinates. */
   groups(): Iterable<Group>;
+  readonly sharePositions: GroupCoordinator["sharePositions"];
   readonly timers: Timers;
   readonly metadata: Pick<MetadataCache, "partition">;
   readonly ends: Pick<PartitionEnds, "find">;
@@ -23,6 +26,8 @@ const GROUP_ID_CHARS_MAX = 512;
 interface Commit {
   readonly partition: PartitionMetadata;
   readonly offset: number;
+  /** Set for a share group, whose start offset stands for the commit. */
+  readonly share?: SharePosition;
 }
 
 interface GroupCommits {
@@ -63,14 +68,24 @@ export function groupLagFamilies(sources: GroupLagSources): Family[] {
     });
   return [
     {
-      ...gauge("lag", "High watermark minus the group's committed offset", partitionLags),
+      ...gauge(
+        "lag",
+        "High watermark minus the group's committed offset; for a share group, its unfinished records",
+        partitionLags,
+      ),
       prepare: () => (preparing ??= refresh().finally(() => (preparing = undefined))),
     },
     gauge("lag_sum", "The group's lag on all partitions of a topic; absent if one of them is unknown", topicLags),
-    gauge("current_offset", "The group's committed offset", ({ label, commits }) =>
+    gauge("current_offset", "The group's committed offset, or a share group's start offset", ({ label, commits }) =>
       commits.map((commit) => [commitLabels(label, commit), commit.offset]),
     ),
     gauge("members", "Members of the group", ({ label, members }) => [[label, members]]),
+    family(
+      "counter",
+      "odradek_share_group_redeliveries_total",
+      "Deliveries to a share group other than a record's first, since its offset was last reset",
+      () => redeliveries(report),
+    ),
     single(
       "gauge",
       "odradek_group_lag_unknown_offsets",
@@ -104,20 +119,40 @@ function* readCommits(sources: GroupLagSources): Steps<Pick<Report, "groups" | "
         continue;
       }
       room -= offsets.size;
-      const commits: Commit[] = [];
-      for (const { topic, partition: index, committed } of offsets.entries()) {
-        const partition = sources.metadata.partition(topic, index);
-        if (partition !== undefined && committed !== undefined && committed.offset >= 0)
-          commits.push({ partition, offset: Number(committed.offset) });
-      }
+      const commits = group.kind === "share" ? shareCommitsOf(sources, id) : commitsOf(sources, group);
       taken.set(label, { label, members: members.size, commits });
     }
   return { groups: [...taken.values()], omitted };
 }
 
-function lagOf({ partition, offset }: Commit, { ends }: Report): number | undefined {
+function commitsOf({ metadata }: GroupLagSources, { offsets }: Group): Commit[] {
+  const commits: Commit[] = [];
+  for (const { topic, partition: index, committed } of offsets.entries()) {
+    const partition = metadata.partition(topic, index);
+    const offset = Number(committed?.offset ?? -1);
+    if (partition !== undefined && offset >= 0) commits.push({ partition, offset });
+  }
+  return commits;
+}
+
+function shareCommitsOf({ metadata, sharePositions }: GroupLagSources, groupId: string): Commit[] {
+  const positions = sharePositions(groupId);
+  if ("error" in positions) return [];
+  return positions.flatMap((share) => {
+    const partition = metadata.partition(share.topic, share.partition);
+    return partition !== undefined && share.startOffset >= 0 ? { partition, offset: share.startOffset, share } : [];
+  });
+}
+
+function* redeliveries({ groups }: Report): Iterable<Sample> {
+  for (const { label, commits } of groups)
+    for (const commit of commits)
+      if (commit.share !== undefined) yield [commitLabels(label, commit), commit.share.redeliveries];
+}
+
+function lagOf({ partition, offset, share }: Commit, { ends }: Report): number | undefined {
   const end = ends.get(partitionKey(partition));
-  return end === undefined ? undefined : Math.max(0, end - offset);
+  return end === undefined ? undefined : Math.max(0, end - offset - (share?.finishedRecords ?? 0));
 }
 
 function commitLabels(group: string, { partition: { topic, partition } }: Commit): string {

@@ -120,12 +120,13 @@ test("ListTransactions filters the ids by a pattern", async () => {
 });
 
 test("a missing feature is logged once for many requests, and again only if they go on", async () => {
-  const beat = () => send(apis.shareGroupHeartbeat, 1, { groupId: "queue", memberId: "m", memberEpoch: 0 });
-  expect(await beat()).toMatchObject({ errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage: /share groups/ });
+  const beat = () =>
+    send(apis.streamsGroupHeartbeat, 0, { groupId: "app", memberId: "m", memberEpoch: 0, endpointInformationEpoch: 0 });
+  expect(await beat()).toMatchObject({ errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage: /streams groups/ });
   await brokers.world.run({ forMs: 60_000 });
-  expect(logged("share groups")).toEqual([expect.stringMatching(/A client needs a feature.*group: 'queue'/)]);
+  expect(logged("streams groups")).toEqual([expect.stringMatching(/A client needs a feature.*group: 'app'/)]);
   for (let count = 0; count < 5; count++) await beat();
-  expect(logged("share groups")).toHaveLength(2);
+  expect(logged("streams groups")).toHaveLength(2);
 
   await expect(send(describeQuorum, 2, { topics: [] })).rejects.toMatchObject({ code: "ECONNRESET" });
   expect(logged("KRaft")).toEqual([expect.stringContaining("apiKey: 55")]);

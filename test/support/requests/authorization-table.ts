@@ -198,6 +198,16 @@ const control = {
   ungroupedPartitionStates: [],
   topicStates: [],
 };
+const shareTopics = <P>(partition: P) => ["t", "u"].map((topicName) => ({ topicName, partitions: [partition] }));
+const shareState = {
+  groupId: "h",
+  topics: [
+    {
+      topicId: "A".repeat(22),
+      partitions: [{ partition: 0, stateEpoch: 0, leaderEpoch: 0, startOffset: 0, stateBatches: [] }],
+    },
+  ],
+};
 const member = { groupId: "g", memberId: "m", generationId: 1 };
 const configResources = [
   { resourceType: 2, resourceName: "t", configurationKeys: null, configs: [] },
@@ -500,7 +510,42 @@ export const NEWER_ROWS: readonly Row[] = [
       "DescribeConfigs Group:g": "g",
     },
   ),
-  row(apis.shareGroupHeartbeat, 1, { ...member, memberEpoch: 0 }, GROUP, { "Read Group:g": "UNSUPPORTED_VERSION" }),
+  row(
+    apis.shareGroupHeartbeat,
+    1,
+    { groupId: "h", memberId: "m", memberEpoch: 1, subscribedTopicNames: ["t"] },
+    GROUP,
+    { "Read Group:h": TOPIC, "Describe Topic:t": "GROUP_ID_NOT_FOUND" },
+  ),
+  row(
+    apis.shareGroupDescribe,
+    1,
+    { groupIds: ["g", "h"], includeAuthorizedOperations: false },
+    `g ${GROUP}, h ${GROUP}`,
+    { "Describe Group:h": `g ${GROUP}, h GROUP_ID_NOT_FOUND` },
+  ),
+  row(
+    apis.alterShareGroupOffsets,
+    0,
+    { groupId: "q", topics: shareTopics({ partitionIndex: 0, startOffset: 0 }) },
+    GROUP,
+    { "Read Group:q": both(TOPIC), "Read Topic:t": ONLY_T },
+  ),
+  row(apis.describeShareGroupOffsets, 1, { groups: [{ groupId: "q", topics: shareTopics(0) }] }, `q ${GROUP}`, {
+    "Describe Group:q": both(TOPIC),
+    "Describe Topic:t": ONLY_T,
+  }),
+  row(apis.describeShareGroupOffsets, 0, { groups: [{ groupId: "q", topics: null }] }, `q ${GROUP}`, {
+    "Describe Group:q": "q",
+    "Describe Topic:t": "t",
+  }),
+  row(apis.deleteShareGroupOffsets, 0, { groupId: "q", topics: shareTopics(0) }, GROUP, {
+    "Delete Group:q": both(TOPIC),
+    "Read Topic:t": ONLY_T,
+  }),
+  row(apis.deleteGroups, 2, { groupsNames: ["q"] }, `q ${GROUP}`, { "Delete Group:q": "q" }),
+  row(apis.readShareGroupState, 0, shareState, CLUSTER, { "ClusterAction Cluster": "GROUP_ID_NOT_FOUND" }),
+  row(apis.writeShareGroupState, 1, shareState, CLUSTER, { "ClusterAction Cluster": "GROUP_ID_NOT_FOUND" }),
   row(apis.streamsGroupHeartbeat, 0, { ...member, memberEpoch: 0, endpointInformationEpoch: 0 }, GROUP, {
     "Read Group:g": "UNSUPPORTED_VERSION",
   }),

@@ -135,7 +135,13 @@ export const WORST_ROWS: readonly WorstRow[] = [
   row(apis.consumerGroupDescribe, 1, { includeAuthorizedOperations: true }),
   row(apis.listConfigResources, 1),
   row(apis.describeTopicPartitions, 0),
-  row(apis.shareGroupHeartbeat, 1),
+  row(apis.shareGroupHeartbeat, 1, { groupId: "workers", memberId: "m" }),
+  row(apis.shareGroupDescribe, 1, { includeAuthorizedOperations: true }),
+  row(apis.alterShareGroupOffsets, 0, { groupId: "queue" }),
+  row(apis.describeShareGroupOffsets, 1, { groupId: "queue" }),
+  row(apis.readShareGroupState, 0, { groupId: "queue" }, fromBroker),
+  row(apis.writeShareGroupState, 1, { groupId: "queue" }, fromBroker),
+  row(apis.deleteShareGroupOffsets, 0, { groupId: "queue" }),
   row(apis.streamsGroupHeartbeat, 1),
 ];
 

@@ -207,7 +207,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   // These close before the listeners do, so that waiting requests still get their error responses.
   shutdown.add(() => coordinators.close());
   shutdown.add(() => logs.work.close());
-  const groupLag = createGroupLag(context, replicas, groups, shutdown);
+  const groupLag = createGroupLag(context, coordinators);
 
   listeners.start(() => advertiser.update());
   log.info("Broker started", {
