@@ -19,6 +19,7 @@ export const STATE_KINDS = {
   },
   partitions: { minimum: 0.01, action: "Delete unused topics, add brokers" },
   fetch_sessions: { minimum: 0.01, action: "Make the client close the consumers that it no longer uses" },
+  share_sessions: { minimum: 0.01, action: "Make the client close the share consumers that it no longer uses" },
   // Most of their memory is outside the heap.
   connections: { minimum: 0.1, action: "Make the client close its connections, lower connections.max.idle.ms" },
   acls: { minimum: 0.01, action: "Delete unused ACLs, use prefixed ones" },

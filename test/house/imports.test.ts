@@ -82,6 +82,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka/log",
     "kafka/replication",
   ],
+  "kafka/share": ["lib", "host", "kafka/protocol", "kafka/config", "kafka/records", "kafka/log", "kafka/replication"],
   "kafka/broker": [
     "lib",
     "host",
@@ -97,6 +98,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka/replication",
     "kafka/controller",
     "kafka/coordinators",
+    "kafka/share",
     "kafka/security",
     "zookeeper/client",
   ],

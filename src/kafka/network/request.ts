@@ -17,6 +17,7 @@ export interface RequestContext extends AuthorizationContext {
   readonly connectionId: string;
   /** Increases with each connection that the broker accepts, on any listener. */
   readonly connectionNumber: number;
+  readonly connection?: ConnectionLife;
   /** A handler passes every loop over the request's items, or over what the cluster holds, through this. */
   readonly pace: Pace;
   /** The items that the request named more than once. Its lists now hold each of them once (`RequestLimits`). */
@@ -26,6 +27,13 @@ export interface RequestContext extends AuthorizationContext {
   readonly acceptsRange?: ((bytes: number) => boolean) | undefined;
   /** Undefined if no quota applies to the request. */
   meter?: RequestMeter | undefined;
+}
+
+/** For state that ends with a connection. */
+export interface ConnectionLife {
+  readonly isClosed: boolean;
+  /** Returns an unsubscribe function. */
+  watchClose(onClose: () => void): () => void;
 }
 
 /** What a connection needs of the client quotas. */

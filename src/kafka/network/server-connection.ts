@@ -27,6 +27,7 @@ import type { RequestQueueLimit } from "./request-queue-limit.ts";
 import {
   closeConnection,
   noResponse,
+  type ConnectionLife,
   type RequestMeters,
   type Reply,
   type RequestContext,
@@ -126,7 +127,7 @@ class Slot {
  * Kafka achieves by muting the channel (SocketServer.scala, KafkaChannel.java). Consecutive pipelined requests are the
  * exception: they are handled at once, and their responses are still sent in order.
  */
-export class ServerConnection {
+export class ServerConnection implements ConnectionLife {
   readonly #options: ConnectionOptions;
   readonly #session: SaslSession | undefined;
   readonly #reader: RequestReader;
@@ -152,6 +153,7 @@ export class ServerConnection {
    * Source: Selector.close (closingChannels).
    */
   #isClosed = false;
+  #closeWatchers: Set<() => void> | undefined;
   /** Set while the client is throttled: no request begins until it fires (KIP-219). */
   #muteTimer: Timer | undefined;
   #mutedUntilMs = 0;
@@ -207,6 +209,7 @@ export class ServerConnection {
         this.#session?.close();
         if (this.#ended || this.#slots.some((slot) => slot.retryWindow < Infinity)) this.#dropPending();
         for (const release of this.#unreleased) release(false);
+        for (const onClose of this.#closeWatchers ?? []) onClose();
         this.#options.onClose();
         this.#advance();
       },
@@ -221,6 +224,16 @@ export class ServerConnection {
 
   close(): void {
     this.#end();
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  watchClose(onClose: () => void): () => void {
+    const watchers = (this.#closeWatchers ??= new Set());
+    watchers.add(onClose);
+    return () => watchers.delete(onClose);
   }
 
   get hasRequested(): boolean {
@@ -453,6 +466,7 @@ export class ServerConnection {
       apiVersion: version,
       connectionId: this.#options.id,
       connectionNumber: this.#options.number,
+      connection: this,
       pace,
       repeated: request.repeated,
       acceptsRange: this.#options.connection.fileSender?.accepts,

@@ -140,7 +140,7 @@ const LIMITS: { readonly [Name in keyof typeof apis]: RequestLimits } = {
   shareFetch: upTo(PARTITIONS, sharePartitions),
   shareAcknowledge: upTo(PARTITIONS, sharePartitions),
   readShareGroupState: fromBrokers(PARTITIONS),
-  writeShareGroupState: fromBrokers(PARTITION_DETAILS),
+  writeShareGroupState: fromBrokers(CLUSTER_STATE),
   streamsGroupHeartbeat: few,
   describeShareGroupOffsets: upTo(PARTITIONS, {
     ...by("groups", "groupId"),

@@ -1,4 +1,4 @@
-import type { ErrorCode } from "./error-codes.ts";
+import { ErrorCode } from "./error-codes.ts";
 
 /** What a partition's leader and a share group's coordinator exchange. See docs/internals/share-groups.md. */
 
@@ -55,4 +55,16 @@ export interface ShareStateStore {
   read(key: SharePartitionKey): Promise<ShareState | ErrorCode>;
   /** Succeeds only when the write is replicated, even if it changes nothing but the epoch. */
   write(key: SharePartitionKey, write: ShareStateWrite): Promise<ErrorCode>;
+}
+
+const DEFINITE_RESULTS: ReadonlySet<ErrorCode> = new Set([
+  ErrorCode.NONE,
+  ErrorCode.GROUP_ID_NOT_FOUND,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.FENCED_STATE_EPOCH,
+  ErrorCode.FENCED_LEADER_EPOCH,
+]);
+
+export function isTemporaryStateError(error: ErrorCode): boolean {
+  return !DEFINITE_RESULTS.has(error);
 }

@@ -1,3 +1,4 @@
+import type { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
 import type { RecordsLease } from "../../replication/fetch.ts";
 
 /** What a fetch gets while the memory is used up: the default of max.partition.fetch.bytes. */
@@ -46,4 +47,44 @@ export class FetchLease implements RecordsLease {
     this.hold(0);
     this.#memory.leases--;
   }
+}
+
+/** Keeps each response's lease until the response has been sent. */
+export class FetchLeases<Response> {
+  readonly #memory: FetchMemory;
+  readonly #leases = new Map<Response, FetchLease>();
+
+  constructor(memory: FetchMemory) {
+    this.#memory = memory;
+  }
+
+  /** `respond` must resolve with a new object. */
+  lend(respond: (lease: FetchLease) => Promise<Response>): Promise<Response> {
+    const lease = new FetchLease(this.#memory);
+    return respond(lease).then(
+      (response) => {
+        this.#leases.set(response, lease);
+        return response;
+      },
+      (error: unknown) => {
+        lease.end();
+        throw error;
+      },
+    );
+  }
+
+  end(response: Response): void {
+    this.#leases.get(response)?.end();
+    this.#leases.delete(response);
+  }
+}
+
+interface RecordsResponse {
+  readonly responses: readonly { readonly partitions: readonly { readonly records: readonly unknown[] | null }[] }[];
+}
+
+export function releaseRecords(buffers: BufferPool, { responses }: RecordsResponse): void {
+  for (const { partitions } of responses)
+    for (const { records } of partitions)
+      for (const chunk of records ?? []) if (Buffer.isBuffer(chunk)) buffers.release(chunk);
 }

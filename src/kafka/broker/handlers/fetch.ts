@@ -23,7 +23,7 @@ import {
   type PartitionKey,
   type ViewServices,
 } from "../fetch/consumer-view.ts";
-import { FetchLease, FetchMemory } from "../fetch/fetch-memory.ts";
+import { FetchLeases, FetchMemory, releaseRecords, type FetchLease } from "../fetch/fetch-memory.ts";
 import { fetchMessages } from "../fetch/fetch-messages.ts";
 
 export interface FetchServices extends ViewServices {
@@ -34,8 +34,6 @@ export interface FetchServices extends ViewServices {
   readonly work: RecordWork;
   /** The pool that a response's record buffers come from. */
   readonly buffers: BufferPool;
-  /** For the records of consumers' unsent responses. */
-  readonly responseBytesMax?: number;
   /** fetch.max.bytes */
   readonly fetchBytesMax: number;
 }
@@ -63,33 +61,18 @@ type TopicResponse = Input<typeof fetchResponse>["responses"][number];
  * inter.broker.protocol.version 2.7.
  * Source: KafkaApis.handleFetchRequest, ReplicaManager.fetchMessages.
  */
-export function fetchRoute(services: FetchServices): Route {
-  const memory = new FetchMemory(services.responseBytesMax ?? RESPONSE_BYTES_MAX);
-  const leases = new Map<Input<typeof fetchResponse>, FetchLease>();
+export function fetchRoute(services: FetchServices, memory = new FetchMemory(RESPONSE_BYTES_MAX)): Route {
+  const leases = new FetchLeases<Input<typeof fetchResponse>>(memory);
   const handle: Handler<typeof fetch> = (request, context) => {
     if (replicaIdOf(request) >= 0) return fetchAsReplica(services, request, context);
-    const lease = new FetchLease(memory);
-    return fetchAsConsumer(services, request, context, lease).then(
-      (response) => {
-        leases.set(response, lease);
-        return response;
-      },
-      (error: unknown) => {
-        lease.end();
-        throw error;
-      },
-    );
+    return leases.lend((lease) => fetchAsConsumer(services, request, context, lease));
   };
   return route(fetch, "byHandler", handle, {
     purposeOf: (request) => (replicaIdOf(request) >= 0 ? "FetchFollower" : "FetchConsumer"),
     releaseResponse: (response, apiVersion, wasSent) => {
-      leases.get(response)?.end();
-      leases.delete(response);
+      leases.end(response);
       // Down-converted chunks do not map one to one to pooled buffers, so they are not released.
-      if (apiVersion < BATCHES_FROM || !wasSent) return;
-      for (const { partitions } of response.responses)
-        for (const { records } of partitions)
-          for (const chunk of records ?? []) if (Buffer.isBuffer(chunk)) services.buffers.release(chunk);
+      if (apiVersion >= BATCHES_FROM && wasSent) releaseRecords(services.buffers, response);
     },
   });
 }

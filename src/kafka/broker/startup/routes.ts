@@ -12,6 +12,7 @@ import { anyTopicInMetadata } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { listChildren } from "../../znodes/requests.ts";
 import { ConsumerSessions } from "../fetch/consumer-sessions.ts";
+import { FetchMemory } from "../fetch/fetch-memory.ts";
 import { aclRoutes } from "../handlers/acls.ts";
 import { addOffsetsToTxnRoute } from "../handlers/add-offsets-to-txn.ts";
 import { addPartitionsToTxnRoute } from "../handlers/add-partitions-to-txn.ts";
@@ -61,6 +62,8 @@ import { offsetForLeaderEpochRoute } from "../handlers/offset-for-leader-epoch.t
 import { produceRoute } from "../handlers/produce.ts";
 import { reassignmentRoutes } from "../handlers/reassignments.ts";
 import { saslRoutes } from "../handlers/sasl.ts";
+import { shareAcknowledgeRoute } from "../handlers/share-acknowledge.ts";
+import { shareFetchRoute } from "../handlers/share-fetch.ts";
 import { shareGroupDescribeRoute } from "../handlers/share-group-describe.ts";
 import { shareGroupHeartbeatRoute } from "../handlers/share-group-heartbeat.ts";
 import { shareGroupStateRoutes } from "../handlers/share-group-state.ts";
@@ -73,6 +76,7 @@ import { gateUntilMetadata, isFromReplica } from "../lifecycle/start-gate.ts";
 import { StrayReplicas } from "../lifecycle/stray-replicas.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 import { ConfigAdmin } from "../settings/config-admin.ts";
+import type { ShareServices } from "../share-fetch/share-view.ts";
 import type { TopicAdmin } from "../topics/topic-admin.ts";
 import type { StartupContext } from "./context.ts";
 import type { Coordinators } from "./coordinators.ts";
@@ -84,6 +88,7 @@ export interface RouteServices {
   readonly logs: LogManager;
   readonly replication: Replication;
   readonly coordinators: Coordinators;
+  readonly shares: ShareServices;
   readonly topics: TopicAdmin;
 }
 
@@ -196,6 +201,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
     localPartitions: () => replicas.partitions.length,
     limit,
   });
+  const fetchMemory = new FetchMemory(scaledTo(host.memory, RESPONSE_BYTES_MAX));
   return [
     metadataRoute({
       clusterId,
@@ -221,19 +227,23 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       verifier,
       membership: context.membership,
     }),
-    fetchRoute({
-      metadata,
-      replicas,
-      topicIds,
-      sessions,
-      clock: host.clock,
-      timers: host.timers,
-      work,
-      buffers: host.buffers,
-      configOf: (topic) => topicConfigs.of(topic),
-      responseBytesMax: scaledTo(host.memory, RESPONSE_BYTES_MAX),
-      fetchBytesMax: config.fetchMaxBytes,
-    }),
+    fetchRoute(
+      {
+        metadata,
+        replicas,
+        topicIds,
+        sessions,
+        clock: host.clock,
+        timers: host.timers,
+        work,
+        buffers: host.buffers,
+        configOf: (topic) => topicConfigs.of(topic),
+        fetchBytesMax: config.fetchMaxBytes,
+      },
+      fetchMemory,
+    ),
+    shareFetchRoute(services.shares, fetchMemory),
+    shareAcknowledgeRoute(services.shares),
     listOffsetsRoute(replicas),
     offsetForLeaderEpochRoute(replicas),
   ];

@@ -29,6 +29,7 @@ import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { TopicIds } from "../metadata/topic-ids.ts";
 import { brokerFamilies } from "../metrics.ts";
 import { PartitionLimit } from "../topics/partition-limit.ts";
+import { shareFetchFamilies } from "../share-fetch/metrics.ts";
 import { transactionFamilies } from "../transaction-metrics.ts";
 import { startAuthorizer } from "./authorizer.ts";
 import { createConfigWatcher, loadConfigs } from "./configs.ts";
@@ -46,6 +47,7 @@ import { createReplication } from "./replication.ts";
 import { createRoutes } from "./routes.ts";
 import { RunState } from "./run-state.ts";
 import { loadSecurity } from "./security.ts";
+import { createShareServices } from "./share-fetch.ts";
 import type { ShutdownSteps } from "./shutdown-steps.ts";
 import { openStorage } from "./storage.ts";
 import { createTopicAdmin } from "./topics.ts";
@@ -158,8 +160,9 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const topics = createTopicAdmin(context, partitionLimit);
   const coordinators = createCoordinators(context, replication, topics);
   const { groups, transactions, verifier } = coordinators;
+  const shares = createShareServices(context, replication, coordinators);
 
-  const routes = await createRoutes(context, { logs, replication, coordinators, topics });
+  const routes = await createRoutes(context, { logs, replication, coordinators, shares, topics });
   shutdown.add(() => routes.close());
   shutdown.add(() => storage.failureReports.settled());
   shutdown.add(() => replication.close());
@@ -206,6 +209,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   coordinators.start();
   // These close before the listeners do, so that waiting requests still get their error responses.
   shutdown.add(() => coordinators.close());
+  shutdown.add(() => shares.close());
   shutdown.add(() => logs.work.close());
   const groupLag = createGroupLag(context, coordinators);
 
@@ -250,6 +254,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     replication.families,
     quotas.families,
     groupLag,
+    shareFetchFamilies(shares),
     backupFamilies(host.timers, zookeeper),
     single(
       "gauge",

@@ -79,7 +79,7 @@ export class ClientQuotas implements RequestMeters {
     const strictFrom = STRICT_FROM.get(api.key);
     const accounts: Accounts = {
       produce: accountOf("producer_byte_rate", isProduce),
-      fetch: accountOf("consumer_byte_rate", api.key === apis.fetch.key),
+      fetch: accountOf("consumer_byte_rate", api.key === apis.fetch.key || api.key === apis.shareFetch.key),
       time: accountOf("request_percentage", !isUnanswered),
       mutations: accountOf("controller_mutation_rate", strictFrom !== undefined),
     };
@@ -96,6 +96,8 @@ function isInterBroker(api: Api, request: unknown, version: number): boolean {
     case apis.controlledShutdown.key:
     case apis.alterIsr.key:
     case apis.writeTxnMarkers.key:
+    case apis.readShareGroupState.key:
+    case apis.writeShareGroupState.key:
       return true;
     case apis.addPartitionsToTxn.key:
       return version >= VERIFICATION_FROM;
