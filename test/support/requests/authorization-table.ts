@@ -208,6 +208,7 @@ const shareState = {
     },
   ],
 };
+const shareSession = { groupId: "g", memberId: "m", shareSessionEpoch: 1, topics: [] };
 const member = { groupId: "g", memberId: "m", generationId: 1 };
 const configResources = [
   { resourceType: 2, resourceName: "t", configurationKeys: null, configs: [] },
@@ -546,6 +547,15 @@ export const NEWER_ROWS: readonly Row[] = [
   row(apis.deleteGroups, 2, { groupsNames: ["q"] }, `q ${GROUP}`, { "Delete Group:q": "q" }),
   row(apis.readShareGroupState, 0, shareState, CLUSTER, { "ClusterAction Cluster": "GROUP_ID_NOT_FOUND" }),
   row(apis.writeShareGroupState, 1, shareState, CLUSTER, { "ClusterAction Cluster": "GROUP_ID_NOT_FOUND" }),
+  // The ACLs of topics need a topic id, so share-fetch.test.ts has them.
+  row(
+    apis.shareFetch,
+    2,
+    { ...shareSession, maxWaitMs: 0, minBytes: 0, maxRecords: 1, batchSize: 1, forgottenTopicsData: [] },
+    GROUP,
+    { "Read Group:g": "SHARE_SESSION_NOT_FOUND" },
+  ),
+  row(apis.shareAcknowledge, 2, shareSession, GROUP, { "Read Group:g": "SHARE_SESSION_NOT_FOUND" }),
   row(apis.streamsGroupHeartbeat, 0, { ...member, memberEpoch: 0, endpointInformationEpoch: 0 }, GROUP, {
     "Read Group:g": "UNSUPPORTED_VERSION",
   }),

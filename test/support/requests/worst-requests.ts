@@ -139,6 +139,8 @@ export const WORST_ROWS: readonly WorstRow[] = [
   row(apis.shareGroupDescribe, 1, { includeAuthorizedOperations: true }),
   row(apis.alterShareGroupOffsets, 0, { groupId: "queue" }),
   row(apis.describeShareGroupOffsets, 1, { groupId: "queue" }),
+  row(apis.shareFetch, 2, { groupId: "queue", memberId: "m", maxRecords: 1, acknowledgementBatches: [] }),
+  row(apis.shareAcknowledge, 2, { groupId: "queue", memberId: "m", shareSessionEpoch: 1 }),
   row(apis.readShareGroupState, 0, { groupId: "queue" }, fromBroker),
   row(apis.writeShareGroupState, 1, { groupId: "queue" }, fromBroker),
   row(apis.deleteShareGroupOffsets, 0, { groupId: "queue" }),
