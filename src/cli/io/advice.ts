@@ -9,6 +9,8 @@ const ADVICE: Readonly<Record<string, string>> = {
   ERR_UNREACHABLE: "Check the address, that the brokers are running, and that no firewall blocks their ports.",
   UNKNOWN_TOPIC_OR_PARTITION: "To see the cluster's topics and their partitions: odradek topics describe",
   GROUP_ID_NOT_FOUND: "To see the groups: odradek groups list",
+  INCONSISTENT_GROUP_PROTOCOL:
+    "If it is a share group, join it with --share-group. To see the groups' types: odradek groups list --type",
   NON_EMPTY_GROUP: "Stop the group's consumers first. To see them: odradek groups describe GROUP --members",
   TRANSACTIONAL_ID_NOT_FOUND: "To see the transactional IDs: odradek transactions list",
   ERR_NOTHING_TO_ABORT: "To see the open transactions: odradek transactions list --open",

@@ -9,7 +9,7 @@ import {
   readProperties,
   readTextProperties,
 } from "../connection/client-properties.ts";
-import { consume, type ConsumeRequest } from "../records/consume.ts";
+import { consume, type ConsumeOutcome, type ConsumeRequest } from "../records/consume.ts";
 import { deserializerNamed } from "../records/deserializers.ts";
 import { INTERNAL_FORMATTERS } from "../print/internal-records.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat, type FieldFormatter } from "../print/records.ts";
@@ -56,7 +56,7 @@ export const CONSOLE_CONSUMER_OPTIONS: readonly OptionSpec[] = [
     arg: "required",
     list: true,
     help:
-      "Formatter property, as key=value. Keys: print.timestamp, print.partition, print.offset, " +
+      "Formatter property, as key=value. Keys: print.timestamp, print.partition, print.offset, print.delivery, print.epoch, " +
       "print.headers, print.key, print.value, key.separator, line.separator, headers.separator, " +
       "null.literal, key.deserializer, value.deserializer, headers.deserializer.",
   },
@@ -104,14 +104,17 @@ const GENERATED_GROUPS = 100_000;
 
 const SCRIPT: Script<ToolIo> = { name: "kafka-console-consumer.sh", specs: CONSOLE_CONSUMER_OPTIONS };
 
+export const consoleConsumer = streamingScript(SCRIPT, async (options, io) =>
+  reportEnd(await consume(await requestOf(options, io), io), options, io),
+);
+
 /** Exits with 0 on --max-messages, on --timeout-ms, or when the output is closed. Prints the count to stderr. */
-export const consoleConsumer = streamingScript(SCRIPT, async (options, io) => {
-  const { ended, count } = await consume(await requestOf(options, io), io);
+export async function reportEnd({ ended, count }: ConsumeOutcome, options: GivenOptions, io: ToolIo): Promise<number> {
   io.err(`Processed a total of ${count} messages`);
   if (options.has("enable-systest-events")) await io.output.write(Buffer.from("shutdown_complete\n"));
   if (ended === "interrupt") return interruptExitCode(io.interrupt);
   return ended === "failure" ? ScriptExit.failed : ScriptExit.ok;
-});
+}
 
 async function requestOf(options: GivenOptions, io: ToolIo): Promise<ConsumeRequest> {
   const settings = new ClientConfig(
@@ -134,8 +137,6 @@ async function requestOf(options: GivenOptions, io: ToolIo): Promise<ConsumeRequ
     options.one("isolation-level") ?? settings.word("isolation.level", ["read_uncommitted", "read_committed"]);
   if (isolation !== undefined && isolation !== "read_uncommitted" && isolation !== "read_committed")
     throw new UsageError(`--isolation-level ${isolation}: expected read_uncommitted or read_committed`);
-  const max = options.number("max-messages") ?? -1;
-  const timeoutMs = options.number("timeout-ms") ?? -1;
   return {
     bootstrap: parseBootstrap(options.one("bootstrap-server") ?? "", "--bootstrap-server"),
     security: await settings.security(io.host),
@@ -152,10 +153,18 @@ async function requestOf(options: GivenOptions, io: ToolIo): Promise<ConsumeRequ
       metadataMaxAgeMs: settings.number("metadata.max.age.ms") ?? 300_000,
       createTopics: settings.flag("allow.auto.create.topics") ?? true,
     },
+    ...limitsOf(options),
+    format: await formatOf(options, io, "property"),
+    skipErrors: options.has("skip-message-on-error"),
+  };
+}
+
+export function limitsOf(options: GivenOptions): Pick<ConsumeRequest, "recordsMax" | "idleMs"> {
+  const max = options.number("max-messages") ?? -1;
+  const timeoutMs = options.number("timeout-ms") ?? -1;
+  return {
     recordsMax: max === -1 ? Infinity : max,
     idleMs: timeoutMs < 0 ? undefined : timeoutMs,
-    format: await formatOf(options, io),
-    skipErrors: options.has("skip-message-on-error"),
   };
 }
 
@@ -164,7 +173,7 @@ async function sourceOf(options: GivenOptions, settings: ClientConfig, io: ToolI
   const included = options.has("include") ? "include" : "whitelist";
   const pattern = options.one(included);
   if (topic === undefined && pattern === undefined) throw new UsageError("--topic or --include is required");
-  const groupId = await groupOf(options, settings, io);
+  const groupId = await groupOf(options, settings, io, { file: "consumer.config", pairs: "consumer-property" });
   const partition = options.number("partition");
   if (topic !== undefined && partition !== undefined) {
     if (groupId !== undefined)
@@ -202,9 +211,14 @@ function assignorsOf(text: string): Assignor[] | undefined {
 }
 
 /** The group id from the options and properties, or undefined if none is given. */
-async function groupOf(options: GivenOptions, settings: ClientConfig, io: ToolIo): Promise<string | undefined> {
-  const inFile = await readLiteralProperties({ disk: io.host.disk, file: fileOption(options, "consumer.config") });
-  const inPairs = await readLiteralProperties({ disk: io.host.disk, pairs: pairOption(options, "consumer-property") });
+export async function groupOf(
+  options: GivenOptions,
+  settings: ClientConfig,
+  io: ToolIo,
+  optionNames: { readonly file: string; readonly pairs: string },
+): Promise<string | undefined> {
+  const inFile = await readLiteralProperties({ disk: io.host.disk, file: fileOption(options, optionNames.file) });
+  const inPairs = await readLiteralProperties({ disk: io.host.disk, pairs: pairOption(options, optionNames.pairs) });
   const given = [options.one("group"), inPairs.get("group.id")?.value.trim(), inFile.get("group.id")?.value.trim()];
   const groups = new Set(given.filter((group) => group !== undefined));
   if (groups.size > 1) throw new UsageError(`conflicting group ids: ${[...groups].join(", ")}`);
@@ -222,7 +236,7 @@ function offsetOf(options: GivenOptions): number | "earliest" | "latest" {
 
 const FORMATTER = /^(?:kafka\.tools|org\.apache\.kafka\.tools\.consumer)\.(Default|Logging|NoOp)MessageFormatter$/;
 const NOTHING = Buffer.alloc(0);
-const PRINTED = ["timestamp", "partition", "offset", "headers", "key", "value"] as const;
+const PRINTED = ["timestamp", "partition", "offset", "delivery", "epoch", "headers", "key", "value"] as const;
 const FORMAT_PROPERTIES = [
   ...PRINTED.map((field) => `print.${field}`),
   "key.separator",
@@ -234,7 +248,11 @@ const FORMAT_PROPERTIES = [
   "headers.deserializer",
 ];
 
-async function formatOf(options: GivenOptions, io: ToolIo): Promise<(record: ConsumedRecord) => Buffer> {
+export async function formatOf(
+  options: GivenOptions,
+  io: ToolIo,
+  propertyOption: string,
+): Promise<(record: ConsumedRecord) => Buffer> {
   const named = options.one("formatter") ?? "kafka.tools.DefaultMessageFormatter";
   const internal = INTERNAL_FORMATTERS.get(named);
   if (internal !== undefined)
@@ -250,7 +268,7 @@ async function formatOf(options: GivenOptions, io: ToolIo): Promise<(record: Con
         `${[...INTERNAL_FORMATTERS.keys()].join(", ")}. In a shell, put a name with a $ in single quotes`,
     );
   const properties = await readTextProperties(
-    { disk: io.host.disk, file: fileOption(options, "formatter-config"), pairs: pairOption(options, "property") },
+    { disk: io.host.disk, file: fileOption(options, "formatter-config"), pairs: pairOption(options, propertyOption) },
     FORMAT_PROPERTIES,
     io.err,
   );

@@ -9,7 +9,7 @@ import type { ScriptRun } from "./script.ts";
 export interface Tool {
   /** The tool's script is kafka-NAME.sh. Undefined if it has none. */
   readonly name: string | undefined;
-  /** Its classes in Apache Kafka 2.7.1 and 3.8.0. */
+  /** Its classes in Apache Kafka 2.7.1 and later. */
   readonly classes: readonly string[];
   /** Runs the tool on this process's streams, and sets the exit code. */
   readonly run: (argv: readonly string[]) => Promise<void>;
@@ -55,6 +55,11 @@ export const TOOLS: readonly Tool[] = [
     name: "console-producer",
     classes: ["kafka.tools.ConsoleProducer"],
     run: streaming(async () => (await import("./console-producer.ts")).consoleProducer),
+  },
+  {
+    name: "console-share-consumer",
+    classes: ["org.apache.kafka.tools.consumer.ConsoleShareConsumer"],
+    run: streaming(async () => (await import("./console-share-consumer.ts")).consoleShareConsumer),
   },
   {
     name: "consumer-groups",
@@ -105,6 +110,11 @@ export const TOOLS: readonly Tool[] = [
     name: "reassign-partitions",
     classes: ["kafka.admin.ReassignPartitionsCommand", "org.apache.kafka.tools.reassign.ReassignPartitionsCommand"],
     run: admin(async () => (await import("./reassign-partitions.ts")).kafkaReassignPartitions),
+  },
+  {
+    name: "share-groups",
+    classes: ["org.apache.kafka.tools.consumer.group.ShareGroupCommand"],
+    run: admin(async () => (await import("./share-groups.ts")).kafkaShareGroups),
   },
   {
     name: "topics",

@@ -26,6 +26,7 @@ export const EXAMPLES: readonly string[] = [
   "consume orders --to-end --json --raw > orders.jsonl",
   "consume orders --from-beginning --max 10",
   "consume orders --group billing --print offset,key,value",
+  "consume jobs --share-group workers --max 1",
   "groups describe billing",
   "groups reset billing --topic orders --to-earliest --execute",
   "transactions find-hanging",

@@ -15,9 +15,15 @@ const MESSAGES: ReadonlyMap<number, string> = new Map([
   [ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE, "Eligible topic partition leaders are not available."],
 ]);
 
+/** The exceptions that are not named after their error code. */
+const CLASS_WORDS: ReadonlyMap<number, string> = new Map([
+  [ErrorCode.REQUEST_TIMED_OUT, "TIMEOUT"],
+  [ErrorCode.NON_EMPTY_GROUP, "GROUP_NOT_EMPTY"],
+]);
+
 /** The class of the exception that Apache's client throws for an error code of the admin APIs. */
 export function exceptionClass(code: number): string {
-  const words = code === ErrorCode.REQUEST_TIMED_OUT ? "TIMEOUT" : errorName(code);
+  const words = CLASS_WORDS.get(code) ?? errorName(code);
   const name = words
     .replace(/_(?:EXCEPTION|ERROR|FAILED)$/, "")
     .split("_")

@@ -7,6 +7,8 @@ export interface RecordFormat {
   readonly timestamp: boolean;
   readonly partition: boolean;
   readonly offset: boolean;
+  readonly delivery: boolean;
+  readonly epoch: boolean;
   readonly headers: boolean;
   readonly key: boolean;
   readonly value: boolean;
@@ -25,6 +27,8 @@ export const DEFAULT_FORMAT: RecordFormat = {
   timestamp: false,
   partition: false,
   offset: false,
+  delivery: false,
+  epoch: false,
   headers: false,
   key: false,
   value: true,
@@ -40,7 +44,7 @@ export const DEFAULT_FORMAT: RecordFormat = {
  * Source: core/…/tools/ConsoleConsumer.scala of Apache Kafka 2.7.1, DefaultMessageFormatter.
  */
 export function formatRecord(record: ConsumedRecord, format: RecordFormat): Buffer {
-  const { timestamp, timestampType, partition, offset, headers, key, value } = record;
+  const { timestamp, timestampType, partition, offset, deliveryCount, leaderEpoch, headers, key, value } = record;
   const show = (bytes: Buffer | null, how: FieldFormatter | undefined): Buffer => {
     const present = bytes ?? format.nullLiteral;
     return how === undefined ? present : how(present);
@@ -49,6 +53,8 @@ export function formatRecord(record: ConsumedRecord, format: RecordFormat): Buff
   if (format.timestamp) fields.push([Buffer.from(timestamp < 0 ? "NO_TIMESTAMP" : `${timestampType}:${timestamp}`)]);
   if (format.partition) fields.push([Buffer.from(`Partition:${partition}`)]);
   if (format.offset) fields.push([Buffer.from(`Offset:${offset}`)]);
+  if (format.delivery) fields.push([Buffer.from(`Delivery:${deliveryCount ?? "NOT_PRESENT"}`)]);
+  if (format.epoch) fields.push([Buffer.from(`Epoch:${leaderEpoch < 0 ? "NOT_PRESENT" : leaderEpoch}`)]);
   if (format.headers)
     fields.push(
       headers.length === 0

@@ -23,7 +23,7 @@ export interface Selection {
 /** Rejects if a topic or the partition does not exist. */
 export async function selectedPartitions(
   client: KafkaClient,
-  { topics, partition }: Selection,
+  { topics, partition }: Pick<Selection, "topics" | "partition">,
 ): Promise<TopicPartition[]> {
   const found = await Promise.all([...new Set(topics)].map((topic) => partitionsIn({ client }, { topic, partition })));
   return found.flat();

@@ -33,6 +33,8 @@ export class Printer {
   count = 0;
   /** Told the last record that is wholly in the output, after each write. */
   onWritten: ((last: ConsumedRecord) => void) | undefined;
+  /** Told of each record that `skipErrors` passes over, before `onWritten` covers it. */
+  onSkipped: ((record: ConsumedRecord) => void) | undefined;
 
   constructor(rules: PrintRules, io: ToolIo) {
     this.#rules = rules;
@@ -75,6 +77,7 @@ export class Printer {
       if (errorCode(error) !== "ERR_FORMAT") throw error;
       this.#io.err(toError(error).message);
       if (!skipErrors) return false;
+      this.onSkipped?.(record);
     }
     this.#pending.push({ record, end: this.#bytes });
     return true;

@@ -27,10 +27,10 @@ export function jsonPart(bytes: Buffer | null, decoder: RecordDecoder | undefine
 }
 
 export function jsonLine(
-  { topic, partition, offset, timestamp, timestampType, key, value, headers }: ConsumedRecord,
+  { topic, partition, offset, deliveryCount, timestamp, timestampType, key, value, headers }: ConsumedRecord,
   decoder: RecordDecoder | undefined,
 ): Buffer {
-  const place = JSON.stringify({ topic, partition, offset });
+  const place = JSON.stringify({ topic, partition, offset, deliveryCount });
   const content = [
     `"timestampType":${JSON.stringify(timestampType)}`,
     `"key":${jsonPart(key, decoder)}`,
@@ -42,7 +42,7 @@ export function jsonLine(
 }
 
 const READ_FIELDS = ["key", "value", "headers", "timestamp", "partition"];
-const KNOWN_FIELDS = new Set([...READ_FIELDS, "topic", "offset", "timestampType"]);
+const KNOWN_FIELDS = new Set([...READ_FIELDS, "topic", "offset", "deliveryCount", "timestampType"]);
 const NO_TIMESTAMP = -1;
 
 type Fail = (problem: string) => OperationalError;

@@ -24,6 +24,8 @@ export interface ConsumedRecord extends TopicPartition {
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
+  /** Only a share group counts deliveries. */
+  readonly deliveryCount?: number;
 }
 
 export interface FetchedBytes extends TopicPartition {

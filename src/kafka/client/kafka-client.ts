@@ -81,7 +81,7 @@ export type ClusterMetadata = Decoded<typeof metadataApi.response>;
 
 const RETRY_MS = 100;
 /** Shorter waits are part of an election or of creating a topic, and are not reported. */
-const USUAL_WAIT_MS = 2000;
+export const USUAL_WAIT_MS = 2000;
 
 /** Retriable partition errors: the leader has moved, is about to, or may succeed later. */
 const LEADER_ELSEWHERE = new Set<number>([

@@ -124,6 +124,8 @@ export class ShareConsumer {
 
   /** Whether it has partitions, and two rounds of fetches found nothing. A leader may use the first to load the group's state. */
   get isDrained(): boolean {
+    // Fetches are also empty while the coordinator is away.
+    if (this.#member.isFailing) return false;
     const byLeader = this.#byLeader();
     const canFetchAll = byLeader.size > 0 && !byLeader.has(-1);
     return canFetchAll && this.#emptyFetches >= 2 * byLeader.size;

@@ -1,10 +1,10 @@
 import type { Decoded } from "../../codec/schema.ts";
 import { Backoff, Sleeper } from "../../host/wait.ts";
 import { randomUuid } from "../../lib/bytes/uuid.ts";
-import { isOperational, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode as codeOf, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { shareGroupHeartbeat } from "../protocol/messages/share-groups.ts";
-import { brokerError, type KafkaClient } from "./kafka-client.ts";
+import { brokerError, USUAL_WAIT_MS, type KafkaClient } from "./kafka-client.ts";
 import { sendToShareCoordinator } from "./share-group-admin.ts";
 
 export interface ShareMemberOptions {
@@ -21,6 +21,11 @@ const JOIN_EPOCH = 0;
 const LEAVE_EPOCH = -1;
 const RETRY_MS = 100;
 const RETRY_MS_MAX = 1000;
+const MOVING: ReadonlySet<string> = new Set([
+  "COORDINATOR_NOT_AVAILABLE",
+  "COORDINATOR_LOAD_IN_PROGRESS",
+  "NOT_COORDINATOR",
+]);
 /** The coordinator has forgotten the member, or has another epoch for it. */
 const REJOIN: ReadonlySet<number> = new Set([ErrorCode.UNKNOWN_MEMBER_ID, ErrorCode.FENCED_MEMBER_EPOCH]);
 
@@ -33,6 +38,7 @@ export class ShareMember {
   #assignment: ShareAssignment = [];
   #epoch = JOIN_EPOCH;
   #isStopped = false;
+  #failingSinceMs: number | undefined;
 
   constructor(client: KafkaClient, options: ShareMemberOptions) {
     this.id = randomUuid(client.host.random);
@@ -43,6 +49,10 @@ export class ShareMember {
 
   get assignment(): ShareAssignment {
     return this.#assignment;
+  }
+
+  get isFailing(): boolean {
+    return this.#failingSinceMs !== undefined;
   }
 
   /** Sends heartbeats until `stop`. */
@@ -85,6 +95,7 @@ export class ShareMember {
       );
     if (errorCode !== ErrorCode.NONE) throw brokerError(`cannot join share group ${groupId}`, errorCode, errorMessage);
     this.#epoch = memberEpoch;
+    this.#failingSinceMs = undefined;
     if (assignment !== null) {
       this.#assignment = assignment.topicPartitions;
       onAssignment();
@@ -108,6 +119,9 @@ export class ShareMember {
   #fail(error: unknown): undefined {
     if (!isOperational(error)) throw error;
     this.#client.forgetCoordinator(this.#options.groupId);
-    this.#options.onError(toError(error));
+    const nowMs = this.#client.host.clock.monotonicMs();
+    this.#failingSinceMs ??= nowMs;
+    const isUsualWait = MOVING.has(codeOf(error) ?? "") && nowMs - this.#failingSinceMs < USUAL_WAIT_MS;
+    if (!isUsualWait) this.#options.onError(toError(error));
   }
 }

@@ -51,6 +51,8 @@ const LOCAL = "It contacts no cluster.";
 const SERVES = "A server keeps serving when it cannot print.";
 const NEEDS_SERVERS = "It succeeds only on servers with SSH and systemd. It prints as init does.";
 
+const CONSUMERS = ["t --from-beginning --max 1", "t --from-beginning --max 1 --share-group q"];
+
 /** A client of the brokers. `args` would succeed, and make it print something. */
 function client(args: string, denied: RegExp | string, missing: Cell): Row {
   return {
@@ -122,7 +124,14 @@ export const FAILURES: Readonly<Record<string, Row>> = {
     ...client("t", TOPIC_DENIED, simulated("none", NO_TOPIC)),
     full: "It prints nothing to the standard output.",
   },
-  consume: client("t --from-beginning --max 1", TOPIC_DENIED, simulated("none", NO_TOPIC)),
+  consume: {
+    missing: ["none", "none --share-group q", "none --share-group q --from-beginning"].map((args) =>
+      simulated(args, NO_TOPIC),
+    ),
+    unreachable: CONSUMERS.map((args) => simulated(args, NO_BROKER)),
+    denied: CONSUMERS.map((args) => simulated(args, TOPIC_DENIED)),
+    full: CONSUMERS.map((args) => cluster(args, OUTPUT_FULL)),
+  },
 
   "groups list": client("", HIDDEN, NAMES_NOTHING),
   "groups describe": client("g", GROUP_DENIED, simulated("none", NO_GROUP)),

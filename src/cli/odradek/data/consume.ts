@@ -8,10 +8,11 @@ import { bootstrapOf, type BootstrapOptions } from "../../connection/bootstrap.t
 import { securityOf } from "../../connection/client-security.ts";
 import { addRegistryAddressOptions, registryOf, type RegistryOptions } from "../../connection/registry-address.ts";
 import { recordDecoder } from "../../records/schema-records.ts";
-import { consume } from "../../records/consume.ts";
+import { consume, type ConsumeOutcome, type ConsumeRequest } from "../../records/consume.ts";
 import type { Selection } from "../../records/offset-ranges.ts";
 import { jsonLine, jsonPart } from "../../records/record-json.ts";
 import { RecordSearch } from "../../records/record-search.ts";
+import { consumeShared } from "../../records/share-consume.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat } from "../../print/records.ts";
 import { interruptExitCode, type ToolIo, type ToolRun } from "../../io/tool-io.ts";
 import { addBootstrapOptions } from "../bootstrap-options.ts";
@@ -23,6 +24,7 @@ import { printAdvice } from "../../io/advice.ts";
 export interface ConsumeOptions extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa"> {
   readonly raw?: boolean;
   readonly group?: string;
+  readonly shareGroup?: string;
   readonly fromBeginning?: boolean;
   readonly partition?: number;
   readonly offset?: number;
@@ -40,7 +42,7 @@ export interface ConsumeOptions extends BootstrapOptions, Pick<RegistryOptions, 
   readonly json?: boolean;
 }
 
-const FIELDS = ["timestamp", "partition", "offset", "headers", "key", "value"] as const;
+const FIELDS = ["timestamp", "partition", "offset", "delivery", "headers", "key", "value"] as const;
 export type Field = (typeof FIELDS)[number];
 
 /**
@@ -48,6 +50,8 @@ export type Field = (typeof FIELDS)[number];
  * 1 only on failure: reaching --timeout is a normal end if there was nothing more to read.
  */
 export async function consumeCommand(topics: readonly string[], options: ConsumeOptions, io: ToolIo): Promise<number> {
+  if (options.shareGroup !== undefined) return consumeQueue(topics, options.shareGroup, options, io);
+  if (options.print.includes("delivery")) throw new UsageError("--print delivery requires --share-group");
   const selection = selectionOf(topics, options);
   const { raw = false, filter = [] } = options;
   const filters = parseFilters(filter);
@@ -59,12 +63,9 @@ export async function consumeCommand(topics: readonly string[], options: Consume
   const isInTimeRange = (record: ConsumedRecord): boolean => search?.isInTimeRange(record) ?? true;
   const { stopsAtEnd, since, last } = selection;
   const hasRange = stopsAtEnd || (since ?? last) !== undefined;
-  const { ended, count, hasCommitFailed, failureCode } = await consume(
+  const outcome = await consume(
     {
-      bootstrap: await bootstrapOf(options),
-      security: await securityOf(options, io),
-      clientId: "odradek-consume",
-      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      ...(await connectionOf(options, io)),
       consumer: {
         source: sourceOf(topics, options),
         reset: options.fromBeginning === true || hasRange ? "earliest" : "latest",
@@ -80,18 +81,85 @@ export async function consumeCommand(topics: readonly string[], options: Consume
       selection,
       matches: search && ((record) => search.matches(record)),
       prepare: decoder && ((records) => decoder.decode(records.filter(isInTimeRange))),
-      format: options.json === true ? (record) => jsonLine(record, printDecoder) : formatter(options, printDecoder),
+      format: formatter(options, printDecoder),
       skipErrors: false,
     },
     io,
   );
-  if (search?.problem !== undefined) io.err(search.problem);
+  return reportEnd(outcome, search?.problem, io);
+}
+
+async function consumeQueue(
+  topics: readonly string[],
+  groupId: string,
+  options: ConsumeOptions,
+  io: ToolIo,
+): Promise<number> {
+  checkQueueOptions(groupId, options);
+  const registry = options.raw === true ? undefined : await registryOf(options, io.host.disk);
+  const decoder = registry && recordDecoder(registry, io.host);
+  const outcome = await consumeShared(
+    {
+      ...(await connectionOf(options, io)),
+      consumer: { groupId, topics: [...new Set(topics)] },
+      acknowledgeAs: "accept",
+      fromBeginning: options.fromBeginning === true,
+      recordsMax: options.max ?? Infinity,
+      idleMs: options.timeout,
+      prepare: decoder && ((records) => decoder.decode(records)),
+      format: formatter(options, decoder),
+      skipErrors: false,
+    },
+    io,
+  );
+  return reportEnd(outcome, undefined, io);
+}
+
+function checkQueueOptions(groupId: string, options: ConsumeOptions): void {
+  if (groupId.trim() === "") throw new UsageError("--share-group requires a group's name");
+  const refuse = (flag: string, value: unknown, advice: string): void => {
+    if (value !== undefined) throw new UsageError(`${flag} can't be used with --share-group: ${advice}`);
+  };
+  const toLook = "To look at records without taking them, leave out --share-group";
+  const hasOwnStart = "the group starts at its unfinished records. Move its start with odradek groups reset";
+  const hasNoEnd = "a queue has no fixed end. To exit when no record is left, use --timeout";
+  refuse("--group", options.group, "a consumer joins one group");
+  refuse("--partition", options.partition, `the group assigns partitions. ${toLook}`);
+  refuse("--filter", options.filter, `the records that do not match would be lost to the group. ${toLook}`);
+  refuse("--last", options.last, `the group delivers its oldest records first. ${toLook}`);
+  refuse("--offset", options.offset, hasOwnStart);
+  refuse("--since", options.since, hasOwnStart);
+  refuse("--to-end", options.toEnd, hasNoEnd);
+  refuse("--until", options.until, hasNoEnd);
+  refuse(
+    "--isolation",
+    options.isolation,
+    `set it for the whole group, with kafka-configs.sh --alter --group ${groupId} --add-config share.isolation.level=${options.isolation}`,
+  );
+}
+
+async function connectionOf(
+  options: ConsumeOptions,
+  io: ToolIo,
+): Promise<Pick<ConsumeRequest, "bootstrap" | "security" | "clientId" | "requestTimeoutMs">> {
+  return {
+    bootstrap: await bootstrapOf(options),
+    security: await securityOf(options, io),
+    clientId: "odradek-consume",
+    requestTimeoutMs: REQUEST_TIMEOUT_MS,
+  };
+}
+
+/** Returns the exit code. */
+function reportEnd(outcome: ConsumeOutcome, searchProblem: string | undefined, io: ToolIo): number {
+  const { ended, count, hasCommitFailed, failureCode } = outcome;
+  if (searchProblem !== undefined) io.err(searchProblem);
   if (ended === "interrupt") {
     io.err(`${count} ${count === 1 ? "record" : "records"}`);
     return interruptExitCode(io.interrupt);
   }
   printAdvice(io, [failureCode]);
-  const isIncomplete = ended === "failure" || search?.problem !== undefined;
+  const isIncomplete = ended === "failure" || searchProblem !== undefined;
   return isIncomplete || hasCommitFailed ? ExitCode.failed : ExitCode.ok;
 }
 
@@ -150,9 +218,10 @@ function sourceOf(
 }
 
 function formatter(
-  { print, separator }: ConsumeOptions,
+  { print, separator, json = false }: ConsumeOptions,
   decoder: RecordDecoder | undefined,
 ): (record: ConsumedRecord) => Buffer {
+  if (json) return (record) => jsonLine(record, decoder);
   const show = (bytes: Buffer): Buffer => {
     const decoded = decoder?.get(bytes);
     if (decoded === undefined) return bytes;
@@ -207,7 +276,8 @@ export function addConsume(program: Command, directory: string, run: (command: T
   addRegistryAddressOptions(addBootstrapOptions(command, directory))
     .option("--raw", "print records without decoding them; filters still use the schema registry")
     .option("-g, --group <id>", "join this consumer group, and commit what was printed or filtered out")
-    .option("--from-beginning", "start at the earliest offset, unless the group has a committed one")
+    .option("--share-group <id>", "take records from this share group's queue, and accept each once it is printed")
+    .option("--from-beginning", "start at the earliest offset, unless the group already has a position")
     .option("-p, --partition <n>", "read only this partition", wholeNumber)
     .option("-o, --offset <n>", "start at this offset (requires --partition)", startOffset)
     .addOption(
@@ -229,9 +299,10 @@ export function addConsume(program: Command, directory: string, run: (command: T
     )
     .option("--filter <condition>", "print only records that match (see below); repeat it to require several", collect)
     .addOption(
-      new Option("--isolation <level>", "read_committed skips aborted records and waits for open transactions")
-        .choices(["read_uncommitted", "read_committed"])
-        .default("read_uncommitted"),
+      new Option(
+        "--isolation <level>",
+        "read_committed skips aborted records and waits for open transactions; read_uncommitted is the default",
+      ).choices(["read_uncommitted", "read_committed"]),
     )
     .option("-n, --max <n>", "exit after printing this many records", wholeNumber)
     .option(
