@@ -1,3 +1,4 @@
+import { shareStateOf } from "../../kafka/coordinators/group/share/records.ts";
 import type { StoredGroup } from "../../kafka/coordinators/group/types.ts";
 import { decodeAssignment } from "../../kafka/protocol/consumer-protocol.ts";
 import { javaHashMapOrder } from "../../lib/java/java-hash.ts";
@@ -51,9 +52,10 @@ export function decodeOffsetsRecord(key: Buffer | null, value: Buffer | null): D
     case "offset": {
       const { groupId, topic, partition, value: committed } = record;
       const metadata = committed === null || committed.metadata === "" ? "" : `,metadata=${committed.metadata}`;
+      const share = committed?.share === undefined ? "" : `,share=${JSON.stringify(shareStateOf(committed))}`;
       return {
         key: `offset_commit::group=${groupId},partition=${topic}-${partition}`,
-        payload: committed === null ? DELETED : `offset=${committed.offset}${metadata}`,
+        payload: committed === null ? DELETED : `offset=${committed.offset}${metadata}${share}`,
       };
     }
   }
@@ -74,7 +76,7 @@ export function decodeTransactionRecord(key: Buffer | null, value: Buffer | null
   };
 }
 
-function groupText({ protocolType, protocolName, generation, members }: StoredGroup): string {
+function groupText({ protocolType, protocolName, generation, members, shareMembers }: StoredGroup): string {
   const texts = new Map(
     members.map(({ memberId, assignment }) => [memberId, assignmentText(protocolType, assignment)]),
   );
@@ -84,6 +86,7 @@ function groupText({ protocolType, protocolName, generation, members }: StoredGr
     protocol: protocolName,
     generationId: generation,
     assignment: `{${assignments.join(",")}}`,
+    shareMembers,
   });
 }
 
