@@ -10,6 +10,8 @@ import { drawRounds, FAULT_KINDS } from "./nodes-draw.ts";
 import { runNodes } from "./nodes.ts";
 import { drawOperations, OPERATION_KINDS, runOperators } from "./operators.ts";
 import { drawOutages, OUTAGE_KINDS, runOutages } from "./outages.ts";
+import { runQueues } from "./queues.ts";
+import { drawQueues } from "./queues/draw.ts";
 import { drawMistakes, MISTAKE_KINDS, runRecoveries } from "./recoveries.ts";
 import { runTwins } from "./twins.ts";
 import { drawFaults, TWIN_KINDS } from "./twins/draw.ts";
@@ -24,6 +26,7 @@ export const WORLDS: ReadonlyMap<string, WorldDefinition> = new Map([
   ],
   ["cluster", defineWorld({ kinds: broker.FAULT_KINDS, run: runCluster, plan: (seed) => drawCluster(seed).plan })],
   ["groups", defineWorld({ kinds: broker.FAULT_KINDS, run: runGroups, plan: (seed) => drawGroups(seed).plan })],
+  ["queues", defineWorld({ kinds: broker.FAULT_KINDS, run: runQueues, plan: (seed) => drawQueues(seed).plan })],
   ["backups", defineWorld({ kinds: broker.FAULT_KINDS, run: runBackups, plan: (seed) => drawGroups(seed).plan })],
   ["ensemble", defineWorld({ kinds: member.FAULT_KINDS, run: runEnsemble, plan: (seed) => drawEnsemble(seed).plan })],
   ["operators", defineWorld({ kinds: OPERATION_KINDS, run: runOperators, plan: drawOperations })],

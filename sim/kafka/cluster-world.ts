@@ -46,6 +46,8 @@ export interface ClusterShape {
   readonly brokerSettings: readonly string[];
   /** In order of broker id. Undefined for no rack. */
   readonly racks?: readonly (string | undefined)[];
+  /** Wraps the host of each broker's process, to observe it. */
+  readonly brokerHost?: (host: Host, id: number) => Host;
 }
 
 /** One line that a broker has logged. */
@@ -405,7 +407,7 @@ export class ClusterWorld {
     const disk = descriptors === undefined ? tapped.disk : new FileCache(descriptors).over(tapped.disk);
     const instrumented: Host = { ...tapped, disk, log };
     Broker.start({
-      host: instrumented,
+      host: this.shape.brokerHost?.(instrumented, id) ?? instrumented,
       config,
       layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
       tailBytesMax: this.shape.tailBytesMax ?? TAILS_BYTES_MAX[id % TAILS_BYTES_MAX.length],

@@ -160,7 +160,7 @@ export function keyOf({ topicId, partition }: OwnedPartition): string {
   return `${topicId}-${partition}`;
 }
 
-function byTopic(owned: Iterable<OwnedPartition>): { topicId: string; partitions: number[] }[] {
+export function byTopic(owned: Iterable<OwnedPartition>): { topicId: string; partitions: number[] }[] {
   const topics = new Map<string, number[]>();
   for (const { topicId, partition } of owned) topics.set(topicId, [...(topics.get(topicId) ?? []), partition]);
   return Array.from(topics, ([topicId, partitions]) => ({ topicId, partitions }));

@@ -1,5 +1,5 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
-import { Consumer, type ConsumerSource } from "../../src/kafka/client/consumer.ts";
+import { Consumer, type ConsumerOptions, type ConsumerSource } from "../../src/kafka/client/consumer.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { Producer } from "../../src/kafka/client/producer.ts";
 import { TransactionalProducer } from "../../src/kafka/client/transactional-producer.ts";
@@ -54,6 +54,10 @@ export function transactionalProducer(
 }
 
 export function committedConsumer(client: KafkaClient, source: ConsumerSource, partitionBytesMax = 100_000): Consumer {
+  return consumerOf(client, source, { partitionBytesMax });
+}
+
+export function consumerOf(client: KafkaClient, source: ConsumerSource, options: Partial<ConsumerOptions>): Consumer {
   return new Consumer(client, {
     source,
     reset: "earliest",
@@ -61,8 +65,9 @@ export function committedConsumer(client: KafkaClient, source: ConsumerSource, p
     fetchBytesMin: 1,
     fetchBytesMax: 1_000_000,
     fetchWaitMs: 2000,
-    partitionBytesMax,
+    partitionBytesMax: 100_000,
     requestTimeoutMs: TIMEOUT_MS,
     metadataMaxAgeMs: 60_000,
+    ...options,
   });
 }

@@ -1,0 +1,69 @@
+import { withTripwires } from "../src/host/sim/tripwires.ts";
+import { groupPartition } from "../src/kafka/coordinators/group/group-core.ts";
+import { partitionName } from "../src/kafka/log/files/names.ts";
+import { GROUP_METADATA_TOPIC } from "../src/kafka/protocol/internal-topics.ts";
+import { must } from "../src/lib/assert.ts";
+import { partOf, planEndMs } from "./fault-plan.ts";
+import { BrokerFaultInjector, type FaultKind } from "./kafka/faults.ts";
+import { Harness } from "./kafka/harness.ts";
+import { drawQueues } from "./queues/draw.ts";
+import { JOBS, LOOSE, QUEUE_TOPICS, RECREATED } from "./queues/producers.ts";
+import { tapShareRequests } from "./queues/tap.ts";
+import { QueuesWork } from "./queues/work.ts";
+import type { RunOptions, RunResult } from "./seed-runner.ts";
+
+/** The `queues` world: the cluster and the kinds of faults of `groups`, with two share groups. */
+
+export interface Outcome extends RunResult {
+  readonly counts: Readonly<Record<string, number>>;
+}
+
+const AMBUSHES = ["Loaded groups", "Unloaded groups", "Compacted log"];
+
+export function runQueues(seed: string, options: RunOptions<FaultKind> = {}): Promise<Outcome> {
+  return withTripwires(() => run(seed, options));
+}
+
+async function run(seed: string, { print, onEvent, ...part }: RunOptions<FaultKind>): Promise<Outcome> {
+  const drawn = drawQueues(seed);
+  const harness: Harness = new Harness({
+    ...drawn,
+    seed,
+    shape: {
+      ...drawn.shape,
+      brokerHost: (host, id) => tapShareRequests(host, id, (request) => work.observer(request)),
+    },
+    topics: [...QUEUE_TOPICS.filter((topic) => topic !== RECREATED.name), GROUP_METADATA_TOPIC],
+    mayBeUnclean: (topic) => topic === LOOSE.name,
+    print,
+    onEvent,
+  });
+  const { world, convergence } = harness;
+  const work = new QueuesWork(harness, drawn.groups);
+  await work.start();
+  harness.startMetadataRefresh(JOBS.name);
+
+  const leaderOf = (topic: string, partition: number) => (): number | undefined => {
+    const name = partitionName(topic, partition);
+    return convergence.running.find(({ partitions }) =>
+      partitions.some(({ log, isLeader }) => isLeader && log.name === name),
+    )?.id;
+  };
+  const coordinator = leaderOf(
+    GROUP_METADATA_TOPIC,
+    groupPartition(must(drawn.groups[0], "group").id, drawn.offsetsPartitions),
+  );
+  const faults = new BrokerFaultInjector(
+    harness.faultContext({ leader: leaderOf(JOBS.name, 0), coordinator, ambushes: AMBUSHES }),
+  );
+  faults.begin(partOf(drawn.plan, part), world.nowMs);
+  await world.run({ forMs: planEndMs(drawn.plan) });
+  harness.endAmbushes();
+  faults.heal();
+  await work.finish();
+
+  harness.stopMetadataRefresh();
+  await world.settle(harness.checkerClient.close());
+  await convergence.stopAll();
+  return { hash: world.hash, events: world.events, endedMs: world.nowMs, counts: work.counts };
+}
