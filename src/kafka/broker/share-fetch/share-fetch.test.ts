@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { aclOf } from "../../../../test/support/requests/authorization-table.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
-import { AclAdmin } from "../../../admin/acls.ts";
+import { aclsThroughBrokers } from "../../../admin/acls.ts";
 import { TransactionalProducer } from "../../client/transactional-producer.ts";
 import { apis } from "../../protocol/apis.ts";
 import { AcknowledgeType, AcquireMode } from "../../protocol/messages/share-fetch.ts";
@@ -127,7 +127,7 @@ test("malformed, oversized and repeated acknowledgements change nothing", async 
 test("read_committed skips aborted records, and waits for an open transaction", async () => {
   const queue = await newQueue();
   await queue.configure("share.isolation.level", "read_committed");
-  const producer = new TransactionalProducer(brokers.client(), { transactionalId: "x" });
+  const producer = new TransactionalProducer(brokers.client(), { transactionalId: "x", transactionTimeoutMs: 60_000 });
   const send = async () => {
     await producer.begin();
     await producer.send({ topic: queue.name, key: null, value: Buffer.from("job") });
@@ -207,7 +207,9 @@ test("a member that loses the right to read a topic can neither fetch nor acknow
   await queue.produce(2);
   const worker = await queue.worker("a");
   expect(await worker.fetch({ maxRecords: 1, shareAcquireMode: AcquireMode.recordLimit })).toBe("0:0-0#1");
-  await secured.world.settle(new AclAdmin(secured.client()).add([aclOf("Describe Topic:q", "User:ANONYMOUS", "*")]));
+  await secured.world.settle(
+    aclsThroughBrokers(secured.client()).add([aclOf("Describe Topic:q", "User:ANONYMOUS", "*")]),
+  );
   expect(await worker.fetch({ topics: [] })).toBe("TOPIC_AUTHORIZATION_FAILED");
   expect(await worker.acknowledge(0, 0, [accept])).toBe("TOPIC_AUTHORIZATION_FAILED");
 });

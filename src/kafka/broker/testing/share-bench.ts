@@ -40,7 +40,7 @@ export class Queue {
     const client = this.brokers.client();
     const offsets = this.partitions.map((partition) => ({ topic: this.name, partition, startOffset }));
     await this.brokers.world.settle(new ShareGroupAdmin(client).alterOffsets(this.name, offsets));
-    client.close();
+    await this.brokers.world.settle(client.close());
   }
 
   async configure(name: string, value: string): Promise<void> {
