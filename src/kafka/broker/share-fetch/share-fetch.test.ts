@@ -2,6 +2,7 @@ import { beforeAll, expect, test } from "vitest";
 import { aclOf } from "../../../../test/support/requests/authorization-table.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { aclsThroughBrokers } from "../../../admin/acls.ts";
+import { renderMetrics } from "../../../lib/metrics.ts";
 import { TransactionalProducer } from "../../client/transactional-producer.ts";
 import { apis } from "../../protocol/apis.ts";
 import { AcknowledgeType, AcquireMode } from "../../protocol/messages/share-fetch.ts";
@@ -127,7 +128,19 @@ test("malformed, oversized and repeated acknowledgements change nothing", async 
 test("read_committed skips aborted records, and waits for an open transaction", async () => {
   const queue = await newQueue();
   await queue.configure("share.isolation.level", "read_committed");
-  const producer = new TransactionalProducer(brokers.client(), { transactionalId: "x", transactionTimeoutMs: 60_000 });
+  const producer = new TransactionalProducer(brokers.client(), {
+    codec: Codec.none,
+    lingerMs: 0,
+    batchBytes: 1000,
+    bufferBytes: 1000,
+    recordBytesMax: 1000,
+    retries: 10,
+    retryBackoffMs: 100,
+    requestTimeoutMs: 5000,
+    metadataTimeoutMs: 5000,
+    transactionalId: "x",
+    transactionTimeoutMs: 60_000,
+  });
   const send = async () => {
     await producer.begin();
     await producer.send({ topic: queue.name, key: null, value: Buffer.from("job") });
@@ -212,6 +225,28 @@ test("a member that loses the right to read a topic can neither fetch nor acknow
   );
   expect(await worker.fetch({ topics: [] })).toBe("TOPIC_AUTHORIZATION_FAILED");
   expect(await worker.acknowledge(0, 0, [accept])).toBe("TOPIC_AUTHORIZATION_FAILED");
+});
+
+test("sessions count against the pool, which refuses new ones and lets a running queue go on", async () => {
+  const small = new SimulatedBrokers(1);
+  small.node(1).kill();
+  small.node(1).memory = { ...small.node(1).memory, heapBytes: 2 ** 21 };
+  await small.start(1);
+  const queue = await new Queue(small, "q").create();
+  await queue.produce(3);
+  const [worker, careless] = [await queue.worker("a"), await queue.worker("b")];
+  expect(await worker.fetch()).toBe("0:0-2#1");
+  const open = (index: number) => careless.fetch({ shareSessionEpoch: 0, groupId: `${index}`.padEnd(5000, "g") });
+  let opened = 0;
+  while (opened < 500 && (await open(opened)) === "") opened++;
+  expect(await open(opened)).toBe("SHARE_SESSION_LIMIT_REACHED");
+  expect(await worker.fetch({ topics: worker.answering(0, 2, [release]) })).toBe("0:0-2#2");
+  careless.connection.close();
+  await worker.fetch({ shareSessionEpoch: -1 });
+  await queue.pass(1000);
+  expect([...renderMetrics(small.broker(1).families)].join("")).toContain(
+    'odradek_state_bytes{kind="share_sessions"} 0\n',
+  );
 });
 
 test("a session beyond the broker's limit is refused until another has ended", async () => {
