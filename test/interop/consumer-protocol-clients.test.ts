@@ -165,7 +165,7 @@ describe.runIf(reference !== "" && tools !== "")("on three brokers", () => {
   );
 
   test(
-    "the newest Kafka's tools list the groups, and a share consumer is told that it can't work",
+    "the newest Kafka's tools list the groups and describe their topics",
     async () => {
       const tool = (name: string, line: string) =>
         run(
