@@ -5,6 +5,7 @@ import { CallbackTimes } from "../../src/host/real/process/callbacks.ts";
 import { diskFamilies } from "../../src/host/real/files/disk-metrics.ts";
 import { loopFamilies } from "../../src/host/real/process/process-metrics.ts";
 import { createTopics } from "../../src/kafka/protocol/messages/create-topics.ts";
+import { alterShareGroupOffsets } from "../../src/kafka/protocol/messages/share-group-offsets.ts";
 import { reportBackups } from "../../src/kafka/znodes/backup.ts";
 import { ZooKeeperSession } from "../../src/kafka/znodes/zookeeper-session.ts";
 import { prepareMetrics, type Family } from "../../src/lib/metrics.ts";
@@ -64,6 +65,8 @@ test.runIf(HAS_PROC)("docs/reference/metrics.md lists every metric (npm run docs
   await world.settle(client.send(1, createTopics, () => ({ topics, timeoutMs: 10_000, validateOnly: false })));
   await world.settle(appendRecords(client, "t", [2]));
   await world.settle(commitOffsets(client, "g", "t", [1]));
+  const startOffsets = [{ topicName: "t", partitions: [{ partitionIndex: 0, startOffset: 1 }] }];
+  await cluster.send(1, alterShareGroupOffsets, 0, { groupId: "q", topics: startOffsets });
   const backup = reportBackups({ nowMs: 0, maxAgeMs: 1, hasRemote: false, completeMs: { local: 0 } });
   await world.settle(
     withZooKeeper("zookeeper:2181", 5000, clientNode.host, (zk) => new ZooKeeperSession(zk).run(backup)),

@@ -48,6 +48,40 @@ async function fill(add, error) {
   return names;
 }
 
+test("at the limit, new share groups are refused, and stored states may still grow", async () => {
+  const cluster = await smallCluster();
+  const topics = [{ topicName: "t", partitions: [{ partitionIndex: 0, startOffset: 0 }] }];
+  const reset = (groupId) => cluster.send(OFFSETS, apis.alterShareGroupOffsets, 0, { groupId, topics });
+  const names = await fill(async (name) => errorName((await reset(name)).errorCode), "POLICY_VIOLATION");
+  const joining = { groupId: job("new"), memberId: "m", memberEpoch: 0, subscribedTopicNames: ["t"] };
+  expect(errorName((await cluster.send(OFFSETS, apis.shareGroupHeartbeat, 1, joining)).errorCode)).toBe(
+    "POLICY_VIOLATION",
+  );
+
+  const [{ topicId }] = (await reset(job(0))).responses;
+  const send = async (api, fields) => {
+    const request = {
+      groupId: job(0),
+      topics: [{ topicId, partitions: [{ ...fields, partition: 0, leaderEpoch: 0 }] }],
+    };
+    return (await cluster.send(OFFSETS, api, 0, request)).results[0].partitions[0];
+  };
+  const stateBatches = Array.from({ length: 10_000 }, (_, at) => ({
+    firstOffset: at,
+    lastOffset: at,
+    deliveryState: 0,
+    deliveryCount: 1,
+  }));
+  const bytes = stateMetric(cluster, "groups");
+  const state = await send(apis.readShareGroupState, {});
+  expect(await send(apis.writeShareGroupState, { ...state, stateBatches, nextStateEpoch: 1 })).toMatchObject({
+    errorCode: 0,
+  });
+  expect(stateMetric(cluster, "groups")).toBeGreaterThan(bytes + 30_000);
+  await cluster.send(OFFSETS, apis.deleteGroups, 2, { groupsNames: names });
+  expect(stateMetric(cluster, "groups")).toBe(0);
+});
+
 test("at the limit, new groups are refused, and stored ones commit, load, and can be listed and deleted", async () => {
   const cluster = await smallCluster();
   await cluster.createTopic("u", [1]);

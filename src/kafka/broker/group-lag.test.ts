@@ -9,6 +9,7 @@ import { toBrokerId } from "../protocol/ids.ts";
 import { createTopics } from "../protocol/messages/create-topics.ts";
 import { deleteGroups } from "../protocol/messages/delete-groups.ts";
 import { joinGroup } from "../protocol/messages/join-group.ts";
+import { alterShareGroupOffsets } from "../protocol/messages/share-group-offsets.ts";
 
 const LAG = "kafka_consumergroup_lag";
 const OFFSETS_TOPIC = ["offsets.topic.num.partitions=1", "offsets.topic.replication.factor=3"];
@@ -55,6 +56,23 @@ test("only the coordinator reports a group's lag, for partitions on any broker, 
 
   await world.settle(client.send(coordinator, deleteGroups, () => ({ groupsNames: ["g"] })));
   expect([...(await scrape()).keys()].filter((name) => name.startsWith("kafka_consumergroup"))).toEqual([]);
+});
+
+test("a share group's lag leaves out its finished records, and only it has redeliveries", async () => {
+  const cluster = await SimulatedBrokers.start(3, OFFSETS_TOPIC);
+  const { world, coordinator, scrape } = await scene(cluster);
+  const topics = [{ topicName: "t", partitions: [{ partitionIndex: 0, startOffset: 2 }] }];
+  const { responses } = await cluster.send(coordinator, alterShareGroupOffsets, 0, { groupId: "q", topics });
+  const key = { groupId: "q", topicId: responses[0].topicId, partition: 0 };
+  const { shareStates } = cluster.broker(coordinator).groups;
+  const stateBatches = [{ firstOffset: 4, lastOffset: 6, deliveryState: 2, deliveryCount: 1 }];
+  const state = await shareStates.read(key);
+  await world.settle(
+    shareStates.write(key, { ...state, stateBatches, redeliveries: 6, leaderEpoch: 0, nextStateEpoch: 1 }),
+  );
+  const families = await scrape();
+  expect(valuesOf(families, LAG)).toEqual([9, 18, 27, 5]);
+  expect(valuesOf(families, "odradek_share_group_redeliveries_total")).toEqual([6]);
 });
 
 test("the series move with the coordinator", async () => {

@@ -86,7 +86,7 @@ function groups(count: number, steps: readonly GroupStep[], { name = usual, isLo
     offsetMetadataCharsMax: 4096,
     offsetsRetentionMs: 900_000,
   };
-  const core = new GroupCore({ rules, consumers: testEnvironment({ events: 48 }), partitionCount: 1 });
+  const core = new GroupCore({ rules, consumers: testEnvironment({ events: 48, jobs: 1 }), partitionCount: 1 });
   core.loading(0, 0);
   core.loaded(0, 0, [], now());
   const load = new GroupLoad();
@@ -194,6 +194,21 @@ function heartbeat(members: number, memberEpoch = 0): GroupStep {
   };
 }
 
+function shareHeartbeat(members: number, topic: string, memberEpoch = 0): GroupStep {
+  return (core, groupId) => {
+    for (const index of range(members)) {
+      const details = {
+        memberId: decoded(`${index}`.padEnd(22, "x")),
+        rackId: null,
+        clientId: usual(index),
+        clientHost: decoded("/10.0.0.1"),
+      };
+      const request = { ...details, groupId, memberEpoch, topicNames: [decoded(topic)] };
+      core.shares.heartbeat({ request, ticket: 1, admitsPartitions: () => true }, now());
+    }
+  };
+}
+
 function acls(each: number, name = usual): State {
   const index = new AclIndex();
   const stored = encodeAcls(
@@ -242,6 +257,11 @@ const STATES: Record<string, () => State> = {
   "consumer protocol groups with one member": () => groups(100, [heartbeat(1)]),
   "consumer protocol members": () => groups(20, [heartbeat(24)]),
   "empty consumer protocol groups": () => groups(200, [heartbeat(1), heartbeat(1, -1), commit(1)]),
+  "share groups with one member": () => groups(400, [shareHeartbeat(1, "jobs")]),
+  "share group members": () => groups(50, [shareHeartbeat(48, "jobs")]),
+  "empty share groups": () => groups(750, [shareHeartbeat(1, "jobs"), shareHeartbeat(1, "jobs", -1)]),
+  "share partitions": () => groups(100, [shareHeartbeat(1, "events")]),
+  "loaded share partitions": () => groups(100, [shareHeartbeat(1, "events")], { isLoaded: true }),
   "resources with one ACL": () => acls(1),
   "resources with ten ACLs": () => acls(10),
   "resources with many ACLs": () => acls(100),

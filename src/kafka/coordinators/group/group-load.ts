@@ -1,4 +1,5 @@
 import { LazyMap } from "../../../lib/collections/lazy-map.ts";
+import { isSameTopic, type TopicIdentity } from "../../log/files/topic-identity.ts";
 import { batchBaseOffset, batchIsControl, batchIsTransactional, batchProducerId } from "../../records/batch.ts";
 import { DECOMPRESSED_BYTES_MAX, type Decompressed } from "../../records/compression.ts";
 import { readEndTxnMarker } from "../../records/control.ts";
@@ -6,6 +7,7 @@ import { RecordReader } from "../../records/record-reader.ts";
 import type { PartitionLoader } from "../internal-topic.ts";
 import type { LoadedMember, MemberRecord } from "./consumer/types.ts";
 import { decodeRecord } from "./group-records.ts";
+import type { StoredShareState } from "./share/types.ts";
 import type { CommittedOffset, LoadedGroup, LoadedOffset, StoredGroup } from "./types.ts";
 
 /** By topic and partition. */
@@ -30,6 +32,7 @@ export class GroupLoad implements PartitionLoader {
   readonly #groups = new Map<string, ReplayedGroup>();
   /** Interns topic names, so that all records of a topic share one string. */
   readonly #topics = new Map<string, string>();
+  readonly #identities = new Map<string, TopicIdentity | undefined>();
   /** Groups that a producer's open transaction has offsets for. */
   readonly #open = new Map<number, Set<ReplayedGroup>>();
   /** The number of skipped records and batches. */
@@ -104,7 +107,14 @@ export class GroupLoad implements PartitionLoader {
       return;
     }
     if (partitions === undefined) offsets.set(topic, (partitions = new Map()));
+    if (committed.share !== undefined) this.#internIdentity(topic, committed.share);
     partitions.set(partition, { topic, partition, committed, appendedOffset });
+  }
+
+  #internIdentity(topic: string, state: StoredShareState): void {
+    const known = this.#identities.get(topic);
+    if (isSameTopic(known, state.identity)) state.identity = known;
+    else this.#identities.set(topic, state.identity);
   }
 
   #endTransaction(bytes: Buffer, at: number, size: number): void {

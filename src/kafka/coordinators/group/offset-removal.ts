@@ -53,6 +53,12 @@ class Tombstones {
   /** Call before the group is dropped. */
   group(group: Group): void {
     this.removal.groups++;
+    // After a failed append, the log still has members that have left. They must not outlive their group.
+    const leftBehind = group.kind === "consumer" ? new Set(group.unsaved.memberIds) : [];
+    for (const memberId of leftBehind) {
+      this.#add({ kind: "subscription", groupId: group.id, memberId, value: null });
+      this.#add({ kind: "assignment", groupId: group.id, memberId, value: null });
+    }
     if (group.isStored) this.#add({ kind: "group", groupId: group.id, value: null });
   }
 

@@ -16,7 +16,7 @@ import { setSessionDeadline, type ShareScope } from "./scope.ts";
 import { ShareGroup, type ShareMember } from "./share-group.ts";
 import { appendChanges, checkWrite, freshState, positionOf, settleChange, storedState } from "./states.ts";
 import { onShareGroupSaved, saveShareGroup, shareGroupRecord } from "./storage.ts";
-import type { OffsetsChange, ShareMemberDetails, SharePosition, WaitingHeartbeat } from "./types.ts";
+import type { OffsetsChange, ShareMemberDetails, SharePosition, StartOffset, WaitingHeartbeat } from "./types.ts";
 
 export interface ShareGroupDescription {
   readonly state: ShareGroup["state"];
@@ -101,6 +101,10 @@ export class ShareCore {
   changeOffsets(groupId: string, change: OffsetsChange, ticket: number, now: Now): void {
     const context = this.#context;
     if (!fits(groupId)) return this.#respond(ticket, ErrorCode.INVALID_GROUP_ID);
+    // A state without its topic's identity could pass to a later topic of that name.
+    const isIdentified = ({ topic }: StartOffset): boolean => typeof context.consumers.topics.find(topic) === "object";
+    if (change.kind === "reset" && !change.partitions.every(isIdentified))
+      return this.#respond(ticket, ErrorCode.COORDINATOR_NOT_AVAILABLE);
     const group = this.#group(groupId, change.kind === "reset" ? "create" : "refuse");
     if ("error" in group) return this.#respond(ticket, group.error);
     if (group.hasMembers) return this.#respond(ticket, ErrorCode.NON_EMPTY_GROUP);

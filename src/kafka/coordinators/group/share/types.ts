@@ -55,7 +55,8 @@ export type OffsetsChange =
 
 /** What a share partition adds to the offset commit that holds its start offset. */
 export interface StoredShareState {
-  readonly identity: TopicIdentity | undefined;
+  /** A load replaces it with an equal one that the topic's states share. */
+  identity: TopicIdentity | undefined;
   readonly stateEpoch: number;
   readonly leaderEpoch: number;
   readonly redeliveries: number;

@@ -15,7 +15,7 @@ import type {
   StoredMember,
   StoredRecord,
 } from "../types.ts";
-import { testEnvironment } from "./consumer-environment.ts";
+import { ShareScript, showHeartbeat, showShareRecord } from "./share-script.ts";
 
 /**
  * Runs a text script against the group core. Each line is an input, and the lines indented below it are its outputs.
@@ -34,10 +34,11 @@ import { testEnvironment } from "./consumer-environment.ts";
  *
  * The first word after join, sync and commit names the ticket, and makes a new member's id unique: the member of
  * `join a` is c-a. A metadata of ~x+y is a subscription to the topics x and y. What is appended is kept as a log:
- * `loaded` and `reload` give the core what is in it.
+ * `loaded` and `reload` give the core what is in it. `ShareScript` has the inputs for share groups.
  */
 export class GroupScript {
   readonly core: GroupCore;
+  readonly #shares = new ShareScript();
   readonly #tickets: string[] = [""];
   readonly #log: { records: readonly StoredRecord[]; baseOffset: number }[] = [];
   readonly #appends = new Map<number, { records: readonly StoredRecord[]; baseOffset: number }>();
@@ -48,7 +49,7 @@ export class GroupScript {
 
   constructor(rules: Partial<GroupRules> = {}) {
     this.core = new GroupCore({
-      consumers: testEnvironment(),
+      consumers: this.#shares.environment,
       rules: {
         minSessionTimeoutMs: 6000,
         maxSessionTimeoutMs: 1_800_000,
@@ -93,6 +94,14 @@ export class GroupScript {
       played.push(...[...effects, ...said].map((output) => `  ${output}`));
     }
     return played;
+  }
+
+  /** Plays each line, and lets its appends succeed. */
+  settle(...lines: readonly string[]): void {
+    for (const line of lines) {
+      this.play([line]);
+      for (const token of this.#appends.keys()) this.play([`done ${token}`]);
+    }
   }
 
   #run(line: string): string[] {
@@ -248,7 +257,7 @@ export class GroupScript {
         core.loaded(0, this.#epoch, this.stored(), now);
         return [];
       default:
-        throw new Error(`no such input: ${line}`);
+        return this.#shares.run(core.shares, { command, plain, options, now, ticket: (name) => this.#ticket(name) });
     }
   }
 
@@ -258,6 +267,7 @@ export class GroupScript {
 
   #done(token: number, error: string): void {
     const append = must(this.#appends.get(token), `append ${token}`);
+    this.#appends.delete(token);
     if (error === "NONE") this.#log.push(append);
     this.core.appended(
       token,
@@ -270,7 +280,7 @@ export class GroupScript {
   #show(effect: GroupEffect): string {
     switch (effect.kind) {
       case "heartbeat":
-        throw new Error("scripts cover only the classic protocol");
+        return `${this.#tickets[effect.ticket]} <- ${showHeartbeat(effect.result)}`;
       case "joined":
         return `${this.#tickets[effect.ticket]} <- ${showJoin(effect.result)}`;
       case "synced": {
@@ -393,6 +403,8 @@ function showMember({ subscription, assignment, sessionTimeoutMs, rebalanceTimeo
 }
 
 function showRecord(record: StoredRecord): string {
+  const shown = showShareRecord(record);
+  if (shown !== undefined) return shown;
   if (record.kind === "offset") {
     const { topic, partition, value } = record;
     return value === null
