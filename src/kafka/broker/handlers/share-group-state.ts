@@ -9,6 +9,8 @@ const NO_STATE = { stateEpoch: -1, startOffset: UNRESOLVED_START_OFFSET, stateBa
 const RESPONSE_BATCHES_MAX = 5 * STATE_BATCHES_MAX;
 /** The work for a batch and for an append, in the pacer's items. */
 const ITEMS = { batch: 0.1, append: 4 } as const;
+/** One connection carries several groups, which must not wait for each other's replication. */
+const PIPELINED = { pipelinedFrom: 0 };
 
 /** ReadShareGroupState 0 and WriteShareGroupState 0 to 1, from the leaders of partitions. See protocol/share-state.ts. */
 export function shareGroupStateRoutes(states: ShareStateStore): Route[] {
@@ -35,6 +37,7 @@ function readRoute(states: ShareStateStore): Route {
       });
       return { results: await pace.map(topics, readTopic, 1) };
     },
+    PIPELINED,
   );
 }
 
@@ -52,5 +55,6 @@ function writeRoute(states: ShareStateStore): Route {
         }),
       })),
     }),
+    PIPELINED,
   );
 }

@@ -252,9 +252,11 @@ test("a member that joins during a reset does not overwrite it", () => {
   `);
 });
 
-test("a reset waits until its topic is identified", () => {
+test("a reset creates no group without a partition, or before its topic is identified", () => {
   const play = after("topic t pending");
   play(`
+    reset
+      reset <- NONE
     reset t-0=2
       reset <- COORDINATOR_NOT_AVAILABLE
     list

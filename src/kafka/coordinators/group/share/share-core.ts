@@ -105,6 +105,9 @@ export class ShareCore {
     const isIdentified = ({ topic }: StartOffset): boolean => typeof context.consumers.topics.find(topic) === "object";
     if (change.kind === "reset" && !change.partitions.every(isIdentified))
       return this.#respond(ticket, ErrorCode.COORDINATOR_NOT_AVAILABLE);
+    // A request with only a mistyped topic must not take the group's name.
+    const isEmptyReset = change.kind === "reset" && change.partitions.length === 0;
+    if (isEmptyReset && this.#isFreeName(groupId)) return this.#respond(ticket, ErrorCode.NONE);
     const group = this.#group(groupId, change.kind === "reset" ? "create" : "refuse");
     if ("error" in group) return this.#respond(ticket, group.error);
     if (group.hasMembers) return this.#respond(ticket, ErrorCode.NON_EMPTY_GROUP);
@@ -155,6 +158,11 @@ export class ShareCore {
 
   #respond(ticket: number, error: ErrorCode): void {
     this.#context.effects.push({ kind: "committed", ticket, errors: [error] });
+  }
+
+  #isFreeName(groupId: string): boolean {
+    const home = this.#homeOf(groupId);
+    return typeof home === "object" && !home.groups.has(groupId);
   }
 
   #group(groupId: string, ifMissing: "create" | "refuse"): ShareGroup | GroupRefusal {

@@ -97,8 +97,8 @@ function storedCohorts(group: ShareGroup): StoredCohort[] {
 }
 
 /**
- * Installs a share group in its partition, and starts its members' sessions. The group counts as unsaved, because the end
- * of the log may not be replicated yet. It is after the next save, which the first heartbeat waits for.
+ * Installs a share group in its partition, and starts its members' sessions. With members it counts as unsaved, because the
+ * end of the log may not be replicated yet. It is after the next save, which the first heartbeat waits for.
  */
 export function restoreShareGroup(
   context: GroupContext,
