@@ -6,6 +6,7 @@ import { cachedRuntime } from "../support/deploy/pinned-runtime.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
+import { Queue } from "./queue.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
 const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
@@ -43,7 +44,11 @@ describe.runIf(missing === undefined)("a cluster that was set up by hand", () =>
     site.edit((file) => Object.assign(file, { engine: "apache", tarball, environment }));
     expect(await site.odradek("deploy", "--yes")).toMatchObject({ code: 1, stdout: expect.stringContaining("Java 8") });
     await installJava(site.network.servers);
-    await site.deploy();
+    await new Queue(site).setUp(async () => {
+      const refusal = expect.stringContaining("share groups, which these groups use: workers");
+      expect(await site.odradek("deploy", "--yes")).toMatchObject({ code: 1, stdout: refusal });
+    });
+    expect(await site.succeed("deploy", "--yes")).toContain("these empty groups have used: workers");
     expect(await programs()).toEqual(["java"]);
     await site.expectNoChange();
     await site.expectClientProgress();
@@ -69,5 +74,6 @@ describe.runIf(missing === undefined)("a cluster that was set up by hand", () =>
     expect(await site.status()).toMatchObject({ healthy: true });
     await site.expectClientProgress();
     await site.expectNothingLost();
+    await new Queue(site).expectKept();
   });
 });

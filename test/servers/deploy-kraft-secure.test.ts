@@ -5,6 +5,7 @@ import { run } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { Deployment } from "./deployment.ts";
+import { Queue } from "./queue.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
 const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
@@ -61,6 +62,7 @@ describe.runIf(missing === undefined)("a secured cluster on its way to Kafka 4",
     expect(await shell("echo one | kcat -F cluster-secrets/admin.librdkafka.properties -P -t orders")).toMatchObject({
       code: 0,
     });
+    await new Queue(site, AS_ADMIN).setUp();
 
     const environment = { kafka: SMALL_JVM, zookeeper: SMALL_JVM, controller: SMALL_JVM };
     site.edit((file) => Object.assign(file, { engine: "apache", tarball, environment }));
@@ -88,6 +90,7 @@ describe.runIf(missing === undefined)("a secured cluster on its way to Kafka 4",
     await site.deploy();
     site.edit((file) => (file.metadataVersion = "4.4"));
     await site.succeed(...CONSENT);
+    await new Queue(site, AS_ADMIN).expectKept();
     await expectUserAndAcls();
   });
 

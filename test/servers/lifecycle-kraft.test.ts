@@ -3,6 +3,7 @@ import { eventually } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { COMMAND_MS_MAX, Deployment } from "./deployment.ts";
+import { Queue } from "./queue.ts";
 import { ADDRESSES, SPARE_ADDRESSES, TestNetwork } from "./test-network.ts";
 
 const missing = await TestNetwork.missingRequirement(["kcat", "jlink"]);
@@ -37,6 +38,7 @@ describe.runIf(missing === undefined)("the way to Kafka 4, under load", () => {
     await site.startClients();
     const swap = () => site.edit((file) => Object.assign(file, { engine: "apache", tarball, environment }));
     const revert = swap();
+    await new Queue(site).setUp(() => expectRefusal("share groups, which these groups use: workers"));
     await site.deploy();
     await site.expectClientProgress();
     revert();
@@ -99,7 +101,8 @@ describe.runIf(missing === undefined)("the way to Kafka 4, under load", () => {
     await site.deploy();
     await site.expectClientProgress();
     site.edit((file) => Object.assign(file, { metadataVersion: "4.4" }));
-    await site.succeed(...CONSENT);
+    expect(await site.succeed(...CONSENT)).toContain("Keep their queue consumers stopped");
+    await new Queue(site).expectKept();
     await site.expectNoChange();
     const revert = site.edit((file) => Object.assign(file, { metadataVersion: "3.9" }));
     await expectRefusal("The cluster has metadata.version 4.4");

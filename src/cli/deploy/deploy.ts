@@ -5,12 +5,16 @@ import { readerOf, withNamedFiles } from "../../deploy/adopt/named-files.ts";
 import { planBackupTimer } from "../../deploy/backup-timer/plan.ts";
 import { checkBackupHost } from "../../deploy/backup-timer/preflight.ts";
 import { surveyBackupHost } from "../../deploy/backup-timer/survey.ts";
+import { checkWaitingGroups } from "../../deploy/kraft/groups/plan.ts";
+import { surveyWaitingGroups } from "../../deploy/kraft/groups/survey.ts";
 import { checkUpgrade, pointOfNoReturn } from "../../deploy/kraft/preflight.ts";
+import { progressOf } from "../../deploy/kraft/progress.ts";
 import { withKraft } from "../../deploy/kraft/stages.ts";
 import { readUnitTemplates } from "../../deploy/node-files/units.ts";
 import { planDeploy } from "../../deploy/plan/plan.ts";
 import { withSafeMinIsr } from "../../deploy/plan/replicas.ts";
 import { withMemoryShares } from "../../deploy/plan/shared-hosts.ts";
+import { checkGroupTypes } from "../../deploy/preflight/groups.ts";
 import { preflight } from "../../deploy/preflight/preflight.ts";
 import type { FetchOptions } from "../../deploy/downloads/fetch.ts";
 import { sourceOf, type Source } from "../../deploy/roll/source.ts";
@@ -62,11 +66,21 @@ export async function prepareDeploy(
   const plain = [{ title: undefined, spec, secretFiles: undefined, access: undefined }];
   // Kafka's tools would take an id that begins with a dash for an option.
   const newClusterId = Buffer.concat([Buffer.of(0), randomBytes(15)]).toString("base64url");
-  const stages = spec.kraft ? withKraft(security?.stages ?? plain, survey, newClusterId) : security?.stages;
+  const waiting = await surveyWaitingGroups(site, survey);
+  const stages = spec.kraft ? withKraft(security?.stages ?? plain, survey, newClusterId, waiting) : security?.stages;
   const target = { spec: security?.checkedSpec ?? spec, units, stages };
   const isRead = survey.servers.every(({ facts, failure }) => facts !== undefined || failure?.kind === "skipped");
   const release = isRead ? source.offer?.release : undefined;
   const upgrade = release && checkUpgrade(site.spec, survey, release, site.rotation !== undefined);
+  const groups = {
+    name: "groups",
+    title: "Groups",
+    skipped: undefined,
+    findings: [
+      ...(release === undefined ? [] : await checkGroupTypes(site, survey, release)),
+      ...checkWaitingGroups(spec, progressOf(spec, survey), waiting),
+    ],
+  };
   // Trouble with the backups must not hold up a recovery, so that leaves the timer to the next deploy.
   const backupHost = survey.isRecovered === true ? undefined : await surveyBackupHost(site, survey);
   const backups = backupHost && {
@@ -82,6 +96,7 @@ export async function prepareDeploy(
     source,
     checks: [
       ...preflight(target, survey, source, findings, upgrade),
+      ...(groups.findings.length > 0 ? [groups] : []),
       ...(isAdopted ? [adoption] : []),
       ...(backups ? [backups] : []),
     ],

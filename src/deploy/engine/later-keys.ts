@@ -3,7 +3,7 @@ import { isTopicKey, topicKeys } from "../../kafka/config/topic-config.ts";
 import { refusalOf, type ConfigTable } from "../../lib/config/key.ts";
 import type { Property } from "../../lib/java/properties.ts";
 import type { Engine } from "../cluster-file/spec.ts";
-import { isOlder } from "../kraft/versions.ts";
+import { BRIDGE, isOlder, lineOf } from "../kraft/versions.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
 
 /**
@@ -17,6 +17,22 @@ export function newerThanApache(table: ConfigTable, { key }: Property, version: 
   return since !== undefined && isOlder(version, since)
     ? warning(`Apache Kafka ${version} ignores this, because it is a config of ${since} and later`)
     : undefined;
+}
+
+/** Kafka 3.9 has no share groups, but checks these settings, and more strictly than Kafka 4. Source: the ConfigDef of 3.9.2. */
+const BRIDGE_RANGES = new Map([
+  ["group.share.record.lock.duration.ms", { min: 1000, max: 60_000 }],
+  ["group.share.max.size", { min: 10, max: 1000 }],
+]);
+
+export function outOfBridgeRange({ key, value }: Property, version: string): EngineProblem | undefined {
+  const range = BRIDGE_RANGES.get(key);
+  if (range === undefined || lineOf(version) !== BRIDGE) return undefined;
+  if (range.min <= Number(value) && Number(value) <= range.max) return undefined;
+  return error(
+    `Apache Kafka ${version} would not start, because it allows only ${range.min} to ${range.max}: ` +
+      "remove this until the cluster runs Kafka 4",
+  );
 }
 
 /** For a topic's own config, in a cluster that changes to this engine. */

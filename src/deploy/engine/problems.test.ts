@@ -85,18 +85,6 @@ test("a topic with tiered storage can't move to Odradek", () => {
   ]);
 });
 
-test("names the groups of the consumer protocol before a change to Apache", () => {
-  const consumerProtocolGroups = [
-    { groupId: "busy", state: "Stable" },
-    { groupId: "idle", state: "Empty" },
-  ];
-  expect(problems("apache", "", { ...NOTHING, consumerProtocolGroups })).toEqual([
-    expect.stringMatching(/^error .* these groups use: busy: /),
-    expect.stringMatching(/^warning .* have used: idle: /),
-  ]);
-  expect(problems("odradek", "", { ...NOTHING, consumerProtocolGroups })).toEqual([]);
-});
-
 test("stored settings count too", () => {
   const topics = [
     { name: "single", replicationFactor: 1, config: {} },

@@ -17,10 +17,9 @@ import { hostOfBroker } from "../cluster-file/brokers.ts";
 import { membersOf, type BaseService, type ClusterSpec, type Engine } from "../cluster-file/spec.ts";
 import { hasZooKeeper, isOlder, lineOf, SHARED_PROTOCOL, TESTED_LINES } from "../kraft/versions.ts";
 import { brokerSettings, memberSettings } from "../node-files/settings.ts";
-import { consumerProtocolProblems, type ConsumerProtocolGroups } from "./consumer-protocol.ts";
 import { idempotentWriteProblem } from "./idempotent-write.ts";
 import type { TarballFacts } from "./inspect-tarball.ts";
-import { laterTopicConfig, newerThanApache } from "./later-keys.ts";
+import { laterTopicConfig, newerThanApache, outOfBridgeRange } from "./later-keys.ts";
 import { error, warning, type EngineProblem } from "./problem.ts";
 import { apacheBrokerSecurity, apacheMemberSecurity, odradekSecurity } from "./security-problems.ts";
 
@@ -41,7 +40,6 @@ export interface StoredSettings {
   /** Whether the configs of some topics or brokers could not be read. */
   readonly lacksConfigs?: boolean;
   readonly hasAddressQuotas?: boolean;
-  readonly consumerProtocolGroups?: ConsumerProtocolGroups;
 }
 
 export function tarballProblems(spec: ClusterSpec, { path, engine, version }: TarballFacts): EngineProblem[] {
@@ -109,6 +107,7 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
         engine === "apache"
           ? (apacheBrokerSecurity(property, context) ??
             unusableByApache(property, version) ??
+            outOfBridgeRange(property, version) ??
             newerThanApache(brokerKeys, property, version))
           : odradekSecurity(property, context);
       const difference = changing
@@ -158,9 +157,6 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
       "quotas",
       warning("Apache Kafka 2.7 ignores the quotas of IP addresses (odradek quotas list): use a firewall instead"),
     );
-  if (engine === "apache" && hasZooKeeper(version))
-    for (const problem of consumerProtocolProblems(stored.consumerProtocolGroups ?? [], version))
-      found.set(problem.message, problem);
   for (const topic of stored.topics) {
     const own = storedProperties(`topic ${topic.name}`, topic.config);
     for (const property of own.values())

@@ -1,14 +1,18 @@
 import { describe, expect, test } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { KraftWorld } from "../../../test/support/deploy/kraft-world.ts";
-import { RELEASE, specOf, UNITS } from "../../../test/support/deploy/surveys.ts";
+import { RELEASE, specOf, surveyOf, UNITS } from "../../../test/support/deploy/surveys.ts";
 import { CONTROLLER, type ClusterSpec } from "../cluster-file/spec.ts";
 import { nodeFiles } from "../node-files/files.ts";
 import { planDeploy } from "../plan/plan.ts";
+import { widenings } from "../plan/replicas.ts";
 import { planRestart } from "../plan/restart.ts";
 import { preflight } from "../preflight/preflight.ts";
 import type { Release } from "../survey/facts.ts";
+import { checkWaitingGroups, NO_WAITING_GROUPS } from "./groups/plan.ts";
 import { checkUpgrade, pointOfNoReturn } from "./preflight.ts";
+import { progressOf } from "./progress.ts";
+import { kraftBrokerSettings } from "./settings.ts";
 import { withKraft } from "./stages.ts";
 
 const THREE = "1=a 2=b 3=c";
@@ -45,9 +49,14 @@ function findings(world: KraftWorld, { spec, release }: Wish, severity = "proble
     .map(({ code, message, fix }) => `${code}: ${message} ${fix}`);
 }
 
-function plan(world: KraftWorld, { spec, release }: Wish) {
+function plan(world: KraftWorld, { spec, release }: Wish, waiting = NO_WAITING_GROUPS) {
   const survey = world.survey(spec);
-  const stages = withKraft([{ title: undefined, spec, secretFiles: undefined, access: undefined }], survey, "one");
+  const stages = withKraft(
+    [{ title: undefined, spec, secretFiles: undefined, access: undefined }],
+    survey,
+    "one",
+    waiting,
+  );
   return planDeploy({ spec, units: UNITS, release, stages }, survey);
 }
 
@@ -248,5 +257,51 @@ describe("a KRaft cluster", () => {
     expect(findings(running("b", "c"), four("1=a 2=d 3=e"))).toContainEqual(
       expect.stringMatching(/^quorum-lost: Only 1 of 3/),
     );
+  });
+});
+
+describe("groups on the way to Kafka 4", () => {
+  const some = { shareGroups: ["workers"], configured: ["readers"], isComplete: true };
+  const unknown = { ...NO_WAITING_GROUPS, isComplete: false };
+  const BOTH = ["share-groups-waiting", "group-configs-waiting"];
+
+  test.each([
+    ["raised", "migrated", some, ["save-group-configs", "await-copy"], BOTH],
+    ["raised", "migrated", unknown, ["save-group-configs", "await-copy"], []],
+    ["raised", "migrated", NO_WAITING_GROUPS, ["await-copy"], []],
+    ["migrated", "upgraded", some, [], BOTH],
+    ["upgraded", "final", some, ["raise-version", "carry-groups-over"], ["share-groups-waiting"]],
+    ["upgraded", "final", unknown, ["raise-version", "carry-groups-over"], []],
+    ["upgraded", "final", NO_WAITING_GROUPS, ["raise-version"], []],
+    ["final", "final", some, ["carry-groups-over"], ["share-groups-waiting"]],
+    ["final", "final", unknown, [], ["groups-unread"]],
+  ] as const)("from %s to %s with %j", (from, to, waiting, steps, warnings) => {
+    const world = worldAt(from);
+    const { spec } = WAY[to];
+    const planned = plan(world, WAY[to], waiting).filter(({ kind }) => /quorum|group/.test(kind));
+    expect(planned.map((step) => (step.kind === "quorum" ? step.action.name : step.kind))).toEqual(steps);
+    expect(checkWaitingGroups(spec, progressOf(spec, world.survey(spec)), waiting).map(({ code }) => code)).toEqual(
+      warnings,
+    );
+  });
+
+  test("a setting of theirs that would stop Kafka 3.9 is refused only for that release", () => {
+    const setting = "settings: { group.share.max.size: 5 }";
+    expect(findings(worldAt("odradek"), apache("3.9.2", setting))).toEqual([
+      expect.stringContaining("only 10 to 1000"),
+    ]);
+    expect(findings(worldAt("migrated"), apache("4.4.0", `kraft: true\n${setting}`))).toEqual([]);
+  });
+
+  test("their state topic fits a small cluster, and grows with it", () => {
+    const factors = ({ spec }: Wish) =>
+      spec.nodes.map(
+        (node) => kraftBrokerSettings(spec, node).get("share.coordinator.state.topic.replication.factor")?.value,
+      );
+    expect(factors(four("1=a 2=b"))).toEqual(["2", "2"]);
+    expect(factors(four(THREE))).toEqual([undefined, undefined, undefined]);
+    const survey = surveyOf(specOf(THREE), { running: specOf("1=a") });
+    Object.assign(survey.cluster.brokers.get("a")?.topics[0] ?? {}, { name: "__share_group_state" });
+    expect(widenings(four(THREE).spec, survey)).toEqual([{ topic: "__share_group_state", factor: 3, minIsr: 2 }]);
   });
 });

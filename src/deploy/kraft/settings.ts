@@ -14,6 +14,7 @@ import {
 } from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
 import { brokerSettings } from "../node-files/settings.ts";
+import { shareStateSettings } from "./groups/state-topic.ts";
 import { BRIDGE } from "./versions.ts";
 
 /** The properties files of a KRaft cluster, which are derived from those that it would have with ZooKeeper. */
@@ -101,6 +102,7 @@ function inRole(spec: ClusterSpec, node: HostSpec, base: Properties, role: "brok
   const values = {
     "process.roles": role,
     "node.id": role === "broker" ? node.id : controllerId(node.id),
+    ...(role === "broker" && shareStateSettings(spec.nodes.length, base)),
     ...(isZooKeeperAuthorizer(base.get(AUTHORIZER)?.value) && {
       [AUTHORIZER]: "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     }),

@@ -3,6 +3,7 @@ import { MIGRATION_STAGES, type ClusterSpec, type KraftSpec, type MigrationStage
 import type { Stage } from "../plan/stages.ts";
 import type { Step } from "../plan/steps.ts";
 import type { Survey } from "../survey/facts.ts";
+import { planCarryOver, planSaving, type WaitingGroups } from "./groups/plan.ts";
 import { progressOf, type Progress } from "./progress.ts";
 import { withMembers } from "./settings.ts";
 import { BRIDGE, levelOf, versionOfLevel, type MetadataVersion } from "./versions.ts";
@@ -25,7 +26,12 @@ export function raisedVersion({ kraft }: ClusterSpec, progress: Progress): Metad
  * Adds what KRaft needs to the stages of a deploy, of which there is at least one. `newClusterId` is for a cluster
  * without data. Preflight has seen to it that a migration does not meet another change of several stages.
  */
-export function withKraft(stages: readonly Stage[], survey: Survey, newClusterId: string): Stage[] {
+export function withKraft(
+  stages: readonly Stage[],
+  survey: Survey,
+  newClusterId: string,
+  waiting: WaitingGroups,
+): Stage[] {
   const last = must(stages.at(-1), "stage");
   const { spec } = last;
   if (spec.kraft === undefined) return [...stages];
@@ -43,17 +49,22 @@ export function withKraft(stages: readonly Stage[], survey: Survey, newClusterId
   if (migration === undefined) {
     const version = raisedVersion(spec, progress);
     const raise: Step[] = version === undefined ? [] : [{ kind: "quorum", action: { name: "raise-version", version } }];
+    const final = [...raise, ...planCarryOver(spec, progress, waiting)];
     return stages.map((stage) => ({
       ...stage,
       spec: { ...stage.spec, kraft },
-      after: [...(stage.after ?? []), ...(stage === last ? raise : [])],
+      after: [...(stage.after ?? []), ...(stage === last ? final : [])],
     }));
   }
+  const after: Partial<Record<MigrationStage, Step[]>> = {
+    controllers: planSaving(waiting),
+    copy: [{ kind: "quorum", action: { name: "await-copy" } }],
+  };
   const migrating = MIGRATION_STAGES.slice(MIGRATION_STAGES.indexOf(migration)).map((name): Stage => ({
     ...last,
     title: TITLES[name],
     spec: { ...withMembers(spec), kraft: { ...kraft, migration: name } },
-    after: name === "copy" ? [{ kind: "quorum", action: { name: "await-copy" } }] : [],
+    after: after[name] ?? [],
   }));
   return [...migrating, { ...last, title: "remove ZooKeeper", spec: { ...spec, kraft } }];
 }

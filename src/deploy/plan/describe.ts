@@ -86,6 +86,10 @@ export function stepTitle(step: Step): string | undefined {
         : `Wait until broker ${step.gate.vacant} is no longer registered`;
     case "quorum":
       return quorumTitle(step.action);
+    case "save-group-configs":
+      return "Save the group configs, which the migration does not copy";
+    case "carry-groups-over":
+      return "Carry the share groups and group configs over, and raise share.version if they need it";
     case "stage-registry":
       return `Upload the schema registry's programs to ${step.places.map(placeText).join(", ")}`;
     case "registry-unit":
@@ -183,6 +187,7 @@ export function planJson(steps: readonly Step[]): object[] {
     if (kind === "record") return [];
     if (kind === "begin") return step.stage.title === undefined ? [] : [{ kind, title: step.stage.title }];
     if (kind === "check" || kind === "protect" || kind === "store-topic-ids") return [{ kind }];
+    if (kind === "save-group-configs" || kind === "carry-groups-over") return [{ kind }];
     if (kind === "stop") return [{ kind, service: step.service, nodes: step.places.map(placeJson) }];
     if (kind === "quorum") return [{ kind, action: step.action.name, title: stepTitle(step) }];
     if (kind === "replicate" || kind === "abandon") return [step];

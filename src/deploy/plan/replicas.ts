@@ -8,6 +8,7 @@ import { maxOf, minOf } from "../../lib/collections/lists.ts";
 import { decodeProperties } from "../../lib/java/properties.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
+import { SHARE_STATE_DEFAULTS, SHARE_STATE_TOPIC, shareStateSettings } from "../kraft/groups/state-topic.ts";
 import { settingsPath } from "../layout.ts";
 import { brokerSettings } from "../node-files/settings.ts";
 import { commonView, hasData, skippedIds, type Survey } from "../survey/facts.ts";
@@ -24,6 +25,7 @@ const INTERNAL_TOPICS = [
     factorKey: "transaction.state.log.replication.factor",
     minKey: "transaction.state.log.min.isr",
   },
+  SHARE_STATE_TOPIC,
 ] as const;
 
 const topicsOf = ({ cluster }: Survey): readonly TopicFacts[] => commonView(cluster)?.topics ?? [];
@@ -31,7 +33,11 @@ const isNarrower = ({ partitions }: TopicFacts, factor: number): boolean =>
   partitions.some((partition) => replicationFactor(partition) < factor);
 
 function valuesOf(spec: ClusterSpec, key: string): number[] {
-  return spec.nodes.map((node) => Number(brokerSettings(spec, node, membersOf(spec)).get(key)?.value ?? 1));
+  return spec.nodes.map((node) => {
+    const settings = brokerSettings(spec, node, membersOf(spec));
+    const defaults = { ...SHARE_STATE_DEFAULTS, ...shareStateSettings(spec.nodes.length, settings) };
+    return Number(settings.get(key)?.value ?? defaults[key] ?? 1);
+  });
 }
 
 /** The internal topics that were created when there were fewer brokers. */

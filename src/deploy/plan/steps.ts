@@ -115,6 +115,10 @@ export type Step =
     }
   /** `voters` are where the leader may be, besides the cluster file's controllers. */
   | { readonly kind: "quorum"; readonly action: QuorumAction; readonly voters?: readonly MemberSpec[] }
+  /** Copies the group configs from ZooKeeper into a topic. */
+  | { readonly kind: "save-group-configs" }
+  /** Gives Kafka 4 those configs, and the positions of Odradek's share groups. */
+  | { readonly kind: "carry-groups-over" }
   /** Uploads and unpacks Odradek for the registries that run beside Apache's brokers. */
   | { readonly kind: "stage-registry"; readonly places: readonly Place[] }
   /** Writes the registries' units, which take effect when their brokers restart. */

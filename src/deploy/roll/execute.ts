@@ -1,13 +1,16 @@
 import { createReadStream } from "node:fs";
 import { sleep } from "../../host/wait.ts";
+import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode, ignoreOperational, OperationalError, toError } from "../../lib/error.ts";
-import { joined, multiline, type Printable } from "../../lib/text/printable.ts";
+import { errorCode, ignoreOperational, isOperational, OperationalError, toError } from "../../lib/error.ts";
+import { joined, multiline, printable, type Printable } from "../../lib/text/printable.ts";
 import { expectBackups, expectNoBackups } from "../backup-timer/expectation.ts";
 import { installTimerScript, removeTimerScript, stopTimerScript } from "../backup-timer/scripts.ts";
 import { brokersAmong, type Broker } from "../cluster-file/brokers.ts";
 import { keepTopicIds } from "../engine/topic-ids.ts";
 import { attemptAction } from "../kraft/actions.ts";
+import { carryGroupsOver } from "../kraft/groups/carry-over.ts";
+import { readGroupConfigs, saveGroupConfigs } from "../kraft/groups/save-configs.ts";
 import { ALL_SERVICES, backupHome, registryHome, servicesWith, STEP_SECONDS_MAX } from "../layout.ts";
 import { actionText, stageHeading, stepTitle } from "../plan/describe.ts";
 import { absence, nextInRoll, obstacle } from "../plan/gate.ts";
@@ -16,7 +19,7 @@ import { placeText, type Place } from "../remote/fleet.ts";
 import type { Script } from "../remote/script.ts";
 import type { RunOptions } from "../remote/ssh.ts";
 import { closeZnodes } from "../security/znodes.ts";
-import { viewCluster } from "../survey/cluster-view.ts";
+import { viewCluster, withBrokers } from "../survey/cluster-view.ts";
 import { isStarted, unitOf, type ClusterView } from "../survey/facts.ts";
 import { unitStates } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
@@ -119,6 +122,10 @@ export class Executor {
         return this.#drainAgain(brokersAmong(step.place, step.services));
       case "quorum":
         return this.#askControllers(step);
+      case "save-group-configs":
+        return this.#askBrokers(step, async (client) => saveGroupConfigs(client, await readGroupConfigs(this.#site)));
+      case "carry-groups-over":
+        return this.#askBrokers(step, carryGroupsOver);
       case "stage-registry":
         return this.#stageOwnRelease(step.places, this.#options.source?.registry, registryHome(spec));
       case "registry-unit":
@@ -285,6 +292,24 @@ export class Executor {
       `The step "${stepTitle(step)}" is not done: ${reason}`,
       `Nothing further was changed. odradek logs --file ${this.#site.spec.file} shows the controllers' logs. ` +
         "Run the command again to go on.",
+    ]);
+  }
+
+  /** Repeats `attempt` until it succeeds. */
+  async #askBrokers(step: Step, attempt: (client: KafkaClient) => Promise<void>): Promise<void> {
+    const reason = await this.#wait("waiting", async () => {
+      try {
+        await withBrokers(this.#site, await this.#view(this.#site.spec.nodes), attempt);
+        return { reason: undefined, isFinal: true };
+      } catch (error) {
+        if (!isOperational(error)) throw error;
+        return { reason: printable(toError(error).message), isFinal: false };
+      }
+    });
+    if (reason === undefined) return;
+    throw deployError([
+      `The step "${stepTitle(step)}" is not done: ${reason}`,
+      "Keep the queue consumers stopped, and run the command again to go on. docs/operate/kafka-4.md lists the usual causes.",
     ]);
   }
 

@@ -2,12 +2,11 @@ import { aclsThroughBrokers } from "../../admin/acls.ts";
 import { takeSnapshot } from "../../admin/health/snapshot.ts";
 import { listQuotas } from "../../admin/quotas.ts";
 import { ClusterAdmin, type ConfigResult } from "../../kafka/client/cluster-admin.ts";
-import { GroupAdmin } from "../../kafka/client/group-admin.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { fullDirectoriesOf } from "../../kafka/client/log-dirs.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { Address } from "../../lib/network/address.ts";
-import { ignoreOperational } from "../../lib/error.ts";
+import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { minOf } from "../../lib/collections/lists.ts";
 import { memberState, type MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import { brokerAt, brokersOf, portOf, type Broker } from "../cluster-file/brokers.ts";
@@ -56,6 +55,22 @@ function responding({ spec }: Reach, { brokers }: ClusterView): Address[] {
     const { address: host = key, service } = further.get(key) ?? {};
     return isHost(host) ? { host, port: portOf(spec.ports.kafka, service) } : [];
   });
+}
+
+/** Runs `work` with a client of the brokers that have responded. */
+export async function withBrokers<T>(
+  reach: Reach,
+  cluster: ClusterView,
+  work: (client: KafkaClient) => Promise<T>,
+): Promise<T> {
+  const bootstrap = responding(reach, cluster);
+  if (bootstrap.length === 0) throw new OperationalError("ERR_DEPLOY", "no broker responds");
+  const client = clientOf(reach, bootstrap, 4 * RESPONSE_MS_MAX);
+  try {
+    return await work(client);
+  } finally {
+    await client.close();
+  }
 }
 
 async function brokerView(reach: Reach, { address, service }: Omit<Broker, "id">): Promise<BrokerView | undefined> {
@@ -123,14 +138,13 @@ export async function storedSettings(reach: Reach, cluster: ClusterView): Promis
     );
   try {
     const ids = view.brokers.filter(({ address }) => cluster.brokers.has(address)).map(({ id }) => String(id));
-    const [topics, [defaults, ...brokers], quotas, groups, acls] = await Promise.all([
+    const [topics, [defaults, ...brokers], quotas, acls] = await Promise.all([
       describe(
         "topic",
         view.topics.map(({ name }) => name),
       ),
       describe("broker", ["", ...ids]),
       listQuotas(client),
-      new GroupAdmin(client).list().catch(ignoreOperational),
       // Without an authorizer this fails. The preflight reports unknown ACLs where they matter.
       aclsThroughBrokers(client).find({}).catch(ignoreOperational),
     ]);
@@ -147,7 +161,6 @@ export async function storedSettings(reach: Reach, cluster: ClusterView): Promis
       lacksConfigs: [...topics, defaults, ...brokers].some((result) => result?.code !== ErrorCode.NONE),
       acls: acls ?? "unknown",
       hasAddressQuotas: quotas.some(({ entity }) => entity.ip !== undefined),
-      consumerProtocolGroups: groups?.filter(({ type }) => type === "consumer") ?? "unknown",
     };
   } finally {
     await client.close();

@@ -26,6 +26,7 @@ export async function startNewestKafka(
   directory: string,
   settings: Settings,
   jvmOptions: readonly string[] = ["-Xmx512m"],
+  formatOptions: readonly string[] = [],
 ): Promise<{ readonly bootstrap: string; readonly server: ServerProcess }> {
   const [bootstrap, controller] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
   const file = writeProperties(join(directory, "server.properties"), {
@@ -38,7 +39,15 @@ export async function startNewestKafka(
     ...settings,
   });
   const java = (name: string): string[] => jvm(classPath, name, jvmOptions);
-  const format = [...java("kafka.tools.StorageTool"), "format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", file];
+  const format = [
+    ...java("kafka.tools.StorageTool"),
+    "format",
+    "-t",
+    "MkU3OEVBNTcwNTJENDM2Qg",
+    "-c",
+    file,
+    ...formatOptions,
+  ];
   const { code, stdout, stderr } = await run("java", format, { timeoutMs: JVM_MS_MAX });
   if (code !== 0) throw new Error(`Failed to format ${directory}: ${stdout}${stderr}`);
   const server = new ServerProcess("java", [...java("kafka.Kafka"), file]);

@@ -78,7 +78,7 @@ export class ClusterBroker implements BrokerAt {
   readonly address: string;
   readonly port: number;
   readonly logDir: string;
-  readonly #place: BrokerPlace;
+  #place: BrokerPlace;
   readonly #config: string;
   #kind: BrokerKind;
   #process: ServerProcess | undefined;
@@ -180,7 +180,8 @@ export class ClusterBroker implements BrokerAt {
   }
 
   /** Switches the implementation at the next start, keeping the directory. */
-  switchTo(kind: BrokerKind): void {
+  switchTo(kind: BrokerKind, release: Partial<Pick<BrokerPlace, "classPath" | "installation">> = {}): void {
+    this.#place = { ...this.#place, ...release };
     this.#kind = kind;
   }
 

@@ -2,7 +2,7 @@ import { realHost } from "../../../src/host/real/host.ts";
 import { KafkaClient } from "../../../src/kafka/client/kafka-client.ts";
 
 /** Creates our own client for `host:port,…`. The caller closes it. */
-export function ownClient(bootstrap: string): KafkaClient {
+export function ownClient(bootstrap: string, clientId = "own"): KafkaClient {
   const endpoints = bootstrap.split(",").map((address) => {
     const colon = address.lastIndexOf(":");
     return { host: address.slice(0, colon), port: Number(address.slice(colon + 1)) };
@@ -10,7 +10,7 @@ export function ownClient(bootstrap: string): KafkaClient {
   return new KafkaClient({
     host: realHost({ logLevel: "silent" }),
     bootstrap: endpoints,
-    clientId: "own",
+    clientId,
     requestTimeoutMs: 5000,
     random: { below: (bound) => Math.floor(Math.random() * bound) },
   });
