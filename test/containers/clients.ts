@@ -52,3 +52,15 @@ export class Client {
     return (await this.#host.run([...this.command, "-L", "-m", "2"])).code === 0;
   }
 }
+
+/** Reads a topic from its start as a new share group, with the container's own command. The records are sorted. */
+export async function takeFromQueue(
+  engine: Engine,
+  container: string,
+  topic: string,
+  count: number,
+): Promise<string[]> {
+  const odradek = (args: string) => engine.docker("exec", container, "odradek", ...args.split(" "));
+  await odradek(`groups reset workers --share --topic ${topic} --to-earliest --execute`);
+  return (await odradek(`consume ${topic} --share-group workers --max ${count}`)).split("\n").toSorted();
+}

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { StoreFactory } from "../support/security/tutorial-stores.ts";
-import { Client } from "./clients.ts";
+import { Client, takeFromQueue } from "./clients.ts";
 import { Engine } from "./engine.ts";
 import { engineWithImage } from "./fixture.ts";
 
@@ -41,12 +41,14 @@ describe.runIf(await Engine.isAvailable("compose files for other images"))("a co
     readonly inside?: string;
     readonly logged?: RegExp;
     readonly declaresTopic?: true;
+    readonly configuresShareGroups?: true;
   }
   const expectations: Readonly<Record<string, Expected>> = {
     "apache-kraft": {
       client: () => Client.onHost(engine, "localhost:9092"),
       inside: "kafka:19092",
       logged: /Set aside KAFKA_PROCESS_ROLES, KAFKA_CONTROLLER_QUORUM_VOTERS, .*CLUSTER_ID/,
+      configuresShareGroups: true,
     },
     "apache-mapped-port": { client: () => Client.onHost(engine, "localhost:39092") },
     "apache-three-nodes": { client: () => Client.onHost(engine, "localhost:29092"), inside: "kafka3:9094" },
@@ -96,6 +98,12 @@ describe.runIf(await Engine.isAvailable("compose files for other images"))("a co
     if (expected.inside !== undefined)
       expect(await Client.inContainer(engine, expected.inside).consume("orders")).toEqual([name]);
     if (expected.declaresTopic) expect(await client.metadata()).toContain('"declared" with 4 partitions');
+    if (expected.configuresShareGroups) {
+      expect(await takeFromQueue(engine, "test-kafka-1", "orders", 1)).toEqual([name]);
+      const options = "--bootstrap-server kafka:19092 --describe --all --entity-type groups --entity-name workers";
+      const configs = await engine.docker("exec", "test-kafka-1", "kafka-configs.sh", ...options.split(" "));
+      expect(configs).toContain(" share.delivery.count.limit=3 ");
+    }
     if (expected.logged !== undefined) expect(await engine.logs("test-kafka-1")).toMatch(expected.logged);
     if (expected.refused !== undefined) expect(await expected.refused().isServed()).toBe(false);
     expect(await engine.logs("test-kafka-1")).not.toMatch(/-secret|hunter2/);

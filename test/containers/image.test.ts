@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually } from "../support/harness/processes.ts";
-import { Client, NETWORK } from "./clients.ts";
+import { Client, NETWORK, takeFromQueue } from "./clients.ts";
 import { Engine, IMAGE } from "./engine.ts";
 import { engineWithImage } from "./fixture.ts";
 
@@ -31,6 +31,7 @@ describe.runIf(await Engine.isAvailable("the container image"))("the container i
     expect(await Client.inContainer(engine, "kafka:9092").brokers()).toEqual([expect.stringMatching(/^kafka[.:]/)]);
     expect(await engine.docker("exec", "kafka", "odradek", "topics", "list")).toContain("orders");
     await engine.docker("exec", "kafka", "odradek", "status");
+    expect(await takeFromQueue(engine, "kafka", "orders", 2)).toEqual(records);
 
     const token = await engine.docker("exec", "kafka", "cat", "/dev/shm/odradek/console.token");
     const get = `fetch("http://localhost:8080/api/topics", { headers: { authorization: process.argv[1] } })

@@ -1,0 +1,119 @@
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
+import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
+import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
+import { ShareGroupAdmin } from "../../src/kafka/client/share-group-admin.ts";
+import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { KafkaCluster, type ClusterBroker } from "../support/clusters/kafka-cluster.ts";
+import { ownClient } from "../support/clusters/own-client.ts";
+import { append, jobs, takeJobs } from "../support/clusters/queue.ts";
+import { earlierRelease } from "../support/harness/earlier-release.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { eventually, run } from "../support/harness/processes.ts";
+import { hasKcat } from "../support/client-matrix/drivers/kcat.ts";
+import { reportSkipped } from "../support/harness/skipped.ts";
+
+/** Brokers without share groups run on a directory in which ours has stored some, and ours then takes it back. */
+
+const oldest = (await apacheKafkaClassPath("2.7.1")) ?? "";
+const bridge = (await apacheKafkaClassPath("3.9.2")) ?? "";
+const able = hasKcat && ![oldest, bridge].includes("");
+if (!able) reportSkipped("share groups under other engines: they need kcat, and Apache Kafka 2.7.1 and 3.9.2");
+
+const ENGINES = [
+  { name: "apache-2.7.1", kind: "apache", release: async () => ({ classPath: oldest }) },
+  { name: "apache-3.9.2", kind: "apache", release: async () => ({ classPath: bridge }) },
+  { name: "odradek-0.6.0", kind: "odradek", release: async () => ({ installation: await earlierRelease("0613c27") }) },
+] as const;
+const SETTINGS = {
+  "inter.broker.protocol.version": "2.7",
+  "min.insync.replicas": 1,
+  "offsets.topic.num.partitions": 1,
+  "offsets.topic.replication.factor": 1,
+  "offsets.retention.minutes": 1,
+  "offsets.retention.check.interval.ms": 200,
+  "group.initial.rebalance.delay.ms": 0,
+};
+const JOBS = { topic: "jobs", partition: 0 };
+const UNFINISHED = [2, 5];
+
+describe.runIf(able)("stored share groups", () => {
+  let cluster: KafkaCluster;
+  let client: KafkaClient;
+  let groups: GroupAdmin;
+
+  const groupIds = async () => (await groups.list()).map(({ groupId }) => groupId);
+
+  async function switchTo(...engine: Parameters<ClusterBroker["switchTo"]>): Promise<void> {
+    const broker = cluster.broker(1);
+    await broker.stop();
+    await cluster.waitForDeregistration(broker.id);
+    broker.switchTo(...engine);
+    await broker.start();
+    await cluster.inSync(JOBS.topic);
+  }
+
+  beforeAll(async () => {
+    cluster = await KafkaCluster.plan(["odradek"], oldest, { settings: SETTINGS });
+    await cluster.broker(1).start();
+    client = ownClient(cluster.bootstrap);
+    groups = new GroupAdmin(client);
+    await cluster.createTopic(JOBS.topic, 1);
+    await append(client, JOBS, jobs(8));
+    // Each engine gets a group of its name to delete.
+    for (const groupId of ["workers", ...ENGINES.map(({ name }) => name)]) {
+      await new ClusterAdmin(client).alterConfigs({ type: "group", name: groupId }, [
+        { kind: "set", name: "share.delivery.count.limit", value: "4" },
+      ]);
+      await new ShareGroupAdmin(client).alterOffsets(groupId, [{ ...JOBS, startOffset: 0 }]);
+      await takeJobs(client, { groupId, topic: JOBS.topic, count: 8 }, ({ offset }) => !UNFINISHED.includes(offset));
+    }
+    await groups.resetOffsets("younger", [{ ...JOBS, offset: 1 }]);
+  });
+
+  afterAll(async () => {
+    await client?.close();
+    await cluster?.close();
+  });
+
+  test.for(ENGINES)(
+    "$name serves records and ordinary groups, keeps one share group and deletes another",
+    async ({ name, kind, release }) => {
+      await switchTo(kind, await release());
+      expect(await groups.offsets("workers")).toMatchObject([{ ...JOBS, offset: 2 }]);
+      await eventually(
+        "a younger ordinary offset has expired",
+        async () => !(await groupIds()).includes("younger"),
+        90_000,
+      );
+
+      const readers = `readers-${name}`;
+      const read = await run("kcat", [
+        "-b",
+        cluster.bootstrap,
+        ..."-X auto.offset.reset=earliest -e -q -f %o -G".split(" "),
+        readers,
+        JOBS.topic,
+      ]);
+      expect(read).toMatchObject({ code: 0, stdout: "01234567" });
+      expect(await groups.offsets(readers)).toMatchObject([{ offset: 8 }]);
+
+      // A group without offsets goes at the next check for expiry, which shows that this engine has made one.
+      expect(await groups.deleteOffsets(readers, [JOBS])).toEqual([0]);
+      await eventually("offsets have been checked for expiry", async () => !(await groupIds()).includes(readers));
+      expect(await groups.offsets("workers")).toMatchObject([{ ...JOBS, offset: 2 }]);
+      expect(await groups.list()).toContainEqual(
+        expect.objectContaining({ groupId: "workers", type: "classic", protocolType: "share", state: "Empty" }),
+      );
+      expect(await groups.delete([name])).toEqual([0]);
+    },
+  );
+
+  test("our broker finds the position, the finished records and the delivery counts, and no deleted group", async () => {
+    await switchTo("odradek", { installation: packageRoot });
+    expect(await new ShareGroupAdmin(client).offsets("workers")).toMatchObject([{ ...JOBS, startOffset: 2, lag: 2 }]);
+    expect(await groups.list()).toMatchObject([{ groupId: "workers", type: "share" }]);
+    const records = await takeJobs(client, { groupId: "workers", topic: JOBS.topic, count: 2 });
+    expect(records).toMatchObject(UNFINISHED.map((offset) => ({ offset, deliveryCount: 2 })));
+  });
+});
