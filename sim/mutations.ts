@@ -1,6 +1,7 @@
 import { BACKUP_MUTATIONS } from "./backup-mutations.ts";
 import { LATE_REQUEST_MUTATIONS } from "./late-request-mutations.ts";
 import { CONSUMER_GROUP_MUTATIONS } from "./consumer-group-mutations.ts";
+import { SHARE_GROUP_MUTATIONS } from "./share-group-mutations.ts";
 import { ZOOKEEPER_OUTAGE_MUTATIONS } from "./zookeeper-outage-mutations.ts";
 import { OUTAGE_MUTATIONS } from "./outage-mutations.ts";
 import { FULL_DISK_MUTATIONS } from "./full-disk-mutations.ts";
@@ -16,7 +17,17 @@ export interface Mutation {
   /** A change in another file, for a fault that two defenses would each stop. */
   readonly also?: Edit;
   /** What must catch it: one of a world's first seeds, or a scenario if it needs a history that seeds rarely have. */
-  readonly by: "nodes" | "cluster" | "groups" | "backups" | "ensemble" | "operators" | "outages" | "twins" | Scenario;
+  readonly by:
+    | "nodes"
+    | "cluster"
+    | "groups"
+    | "queues"
+    | "backups"
+    | "ensemble"
+    | "operators"
+    | "outages"
+    | "twins"
+    | Scenario;
   /** Where the search starts, to save time: a seed that has caught it. Default: 1. */
   readonly firstSeed?: number;
 }
@@ -47,6 +58,7 @@ export interface Scenario {
     | "outage-scenarios"
     | "reassignment-scenarios"
     | "reconfig-scenarios"
+    | "share-group-scenarios"
     | "transaction-scenarios"
     | "zookeeper-resignation"
     | "zookeeper-incidents";
@@ -80,6 +92,7 @@ const LEARNER = "zookeeper/quorum/zab/learner-core.ts";
 export const MUTATIONS: readonly Mutation[] = [
   ...ZOOKEEPER_OUTAGE_MUTATIONS,
   ...CONSUMER_GROUP_MUTATIONS,
+  ...SHARE_GROUP_MUTATIONS,
   ...FULL_DISK_MUTATIONS,
   ...BACKUP_MUTATIONS,
   ...LATE_REQUEST_MUTATIONS,

@@ -18,7 +18,7 @@ export interface Outcome extends RunResult {
   readonly counts: Readonly<Record<string, number>>;
 }
 
-const AMBUSHES = ["Loaded groups", "Unloaded groups", "Compacted log"];
+export const QUEUE_AMBUSHES = ["Computed a share assignment", "Loaded groups", "Unloaded groups", "Compacted log"];
 
 export function runQueues(seed: string, options: RunOptions<FaultKind> = {}): Promise<Outcome> {
   return withTripwires(() => run(seed, options));
@@ -54,7 +54,7 @@ async function run(seed: string, { print, onEvent, ...part }: RunOptions<FaultKi
     groupPartition(must(drawn.groups[0], "group").id, drawn.offsetsPartitions),
   );
   const faults = new BrokerFaultInjector(
-    harness.faultContext({ leader: leaderOf(JOBS.name, 0), coordinator, ambushes: AMBUSHES }),
+    harness.faultContext({ leader: leaderOf(JOBS.name, 0), coordinator, ambushes: QUEUE_AMBUSHES }),
   );
   faults.begin(partOf(drawn.plan, part), world.nowMs);
   await world.run({ forMs: planEndMs(drawn.plan) });

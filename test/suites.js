@@ -25,7 +25,7 @@ const EXHAUSTIVE_IN_FULL = [
 ];
 const EXHAUSTIVE = [...EXHAUSTIVE_IN_GATE, ...EXHAUSTIVE_IN_FULL];
 const LONG_SIMULATIONS = [
-  "sim/{nodes,cluster,groups,backups,ensemble}.test.ts",
+  "sim/{nodes,cluster,groups,queues,backups,ensemble}.test.ts",
   "sim/{operator,recover,moves,registry,address,full-disk,windows,groups,outage,keep-offsets}-scenarios.test.ts",
   "sim/{hostile-requests,missing-files-repair,zookeeper-outages}.test.ts",
 ];
@@ -107,6 +107,7 @@ export const SUITES = [
       `suite_except sim ${LONG_SIMULATIONS.join(" ")}`,
       `${SWEEP} --sweep 2`,
       `${SWEEP} --world twins --seed 2..3`,
+      `${SWEEP} --world queues --sweep 2`,
     ],
     full: [
       `${SWEEP} --seed 3..120`,
@@ -114,6 +115,7 @@ export const SUITES = [
       `${SWEEP} --windows --sweep 20`,
       `${SWEEP} --windows --world operators --sweep 20`,
       `${SWEEP} --windows --world backups --sweep 10`,
+      `${SWEEP} --world queues --seed 3..200`,
       `${SWEEP} --world recoveries --sweep 100`,
       `${SWEEP} --world outages --sweep 200`,
       `${SWEEP} --world twins --sweep 100`,

@@ -69,8 +69,13 @@ export function drawQueues(seed: string): QueuesDraw {
   const times = { fromMs: 1500, untilMs: draws.pick([9000, 14_000]), pauseMsMax: draws.pick([1300, 2500, 4000]) };
   return {
     shape: { ...shape, brokerSettings },
-    // As on a real host. With smaller pooled buffers, the tail cache's evictions depend on memory that runs share.
-    world: { ...world, pooledBytesMin: 4096 },
+    world: {
+      ...world,
+      // As on a real host. With smaller pooled buffers, the tail cache's evictions depend on memory that runs share.
+      pooledBytesMin: 4096,
+      // As in Kafka, a broker that is 15 minutes ahead deletes config notifications before the others have read them.
+      clockSkewMsMax: Math.min(world.clockSkewMsMax ?? 0, 300_000),
+    },
     synced,
     offsetsPartitions,
     groups: [group("strict", true), group("eager", false)],

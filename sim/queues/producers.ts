@@ -21,7 +21,11 @@ const COMPACTED: TopicSpec = {
   settings: { ...SMALL_SEGMENTS, "cleanup.policy": "compact" },
 };
 /** Retention and DeleteRecords remove its records. */
-const TRIMMED: TopicSpec = { ...SAFE, name: "trimmed", settings: { ...SMALL_SEGMENTS, "retention.bytes": "3000" } };
+export const TRIMMED: TopicSpec = {
+  ...SAFE,
+  name: "trimmed",
+  settings: { ...SMALL_SEGMENTS, "retention.bytes": "3000" },
+};
 export const LOOSE: TopicSpec = {
   ...SAFE,
   name: "loose",

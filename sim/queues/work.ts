@@ -15,7 +15,7 @@ import { Violation } from "../zookeeper/violation.ts";
 import { runClientWorker } from "./client-worker.ts";
 import type { QueueGroup } from "./draw.ts";
 import { QueueLedger, type LedgerContext } from "./ledger.ts";
-import { JOBS, LOOSE, QUEUE_TOPICS, QueueProducers, RECREATED, topicOf } from "./producers.ts";
+import { JOBS, LOOSE, QUEUE_TOPICS, QueueProducers, RECREATED, topicOf, TRIMMED } from "./producers.ts";
 import type { ShareObserver } from "./tap.ts";
 import { WireWorker } from "./wire-worker.ts";
 
@@ -28,6 +28,8 @@ export class QueuesWork {
   readonly #producers: QueueProducers;
   readonly #ledgers: readonly QueueLedger[];
   readonly #workers: TaskGroup;
+  /** The highest log start offset that any leader of `TRIMMED` has had. A failover can bring records below it back. */
+  #trimmedOffset = 0;
   #phase: "calm" | "disturbed" | "stopped" = "calm";
 
   constructor(harness: Harness, groups: readonly QueueGroup[]) {
@@ -43,6 +45,7 @@ export class QueuesWork {
       count: this.#count,
       fail: (violation) => harness.fail(violation),
     };
+    for (const id of harness.cluster.brokerIds) harness.cluster.node(id).afterEvent.push(() => this.#noteTrimming(id));
     this.#ledgers = groups.map((group) => new QueueLedger(group, context));
   }
 
@@ -130,6 +133,11 @@ export class QueuesWork {
     }
   }
 
+  #noteTrimming(broker: number): void {
+    const replica = this.#harness.cluster.running(broker)?.partitions.find(({ topic }) => topic === TRIMMED.name);
+    if (replica?.isLeader === true) this.#trimmedOffset = Math.max(this.#trimmedOffset, replica.log.startOffset);
+  }
+
   #termOf(broker: number, topic: string, partition: number): string | undefined {
     const { cluster } = this.#harness;
     const replica = cluster
@@ -170,6 +178,7 @@ export class QueuesWork {
     for (const leader of this.#leaders()) {
       let mayStartLater = leader.topic === RECREATED.name && group.offsetReset === "latest";
       for (const record of await this.#read(leader, group.readsCommitted)) {
+        if (leader.topic === TRIMMED.name && record.offset < this.#trimmedOffset) continue;
         const value = identityOf(must(record.value, "value"));
         stored.add(value);
         if (delivered.has(value)) mayStartLater = false;

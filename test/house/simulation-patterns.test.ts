@@ -9,6 +9,7 @@ import { DAMAGE_REPORTS, COVERAGE_POINTS } from "../../sim/kafka/log-coverage.ts
 import { MOVE_AMBUSHES } from "../../sim/kafka/moves-work.ts";
 import { TRANSACTION_AMBUSHES } from "../../sim/kafka/transactions-work.ts";
 import { applyMutation, editsOf, MUTATIONS } from "../../sim/mutations.ts";
+import { QUEUE_AMBUSHES } from "../../sim/queues.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 
 /** The simulation matches source text and log messages. A pattern that no longer matches would weaken it silently. */
@@ -51,6 +52,7 @@ test("brokers log every message that the simulation looks for", () => {
     ...GROUP_AMBUSHES,
     ...TRANSACTION_AMBUSHES,
     ...MOVE_AMBUSHES,
+    ...QUEUE_AMBUSHES,
     ...compared,
   ];
   expect(messages.filter((message) => !broker.includes(`"${message}"`))).toEqual([]);
