@@ -1,6 +1,11 @@
 // Prints, as JSON, the estimate of each shape of client state divided by the heap that it takes. It needs
 // `node --expose-gc --single-threaded`, since V8's background threads allocate and keep objects alive.
 import { getHeapStatistics } from "node:v8";
+import { ZERO_UUID } from "../../../src/codec/model.ts";
+import { World } from "../../../src/host/sim/world.ts";
+import { StatePool } from "../../../src/host/state-limits.ts";
+import { ShareSessions } from "../../../src/kafka/broker/share-fetch/share-sessions.ts";
+import type { ShareGroupSettings } from "../../../src/kafka/config/share-group-config.ts";
 import type { Now } from "../../../src/kafka/coordinators/deadlines.ts";
 import { GroupCore } from "../../../src/kafka/coordinators/group/group-core.ts";
 import { GroupLoad } from "../../../src/kafka/coordinators/group/group-load.ts";
@@ -9,9 +14,15 @@ import { testEnvironment } from "../../../src/kafka/coordinators/group/testing/c
 import { TransactionCore } from "../../../src/kafka/coordinators/transaction/transaction-core.ts";
 import { decodeSnapshot, encodeSnapshot } from "../../../src/kafka/log/producers/producer-snapshot.ts";
 import { ProducerState } from "../../../src/kafka/log/producers/producer-state.ts";
+import type { RequestContext } from "../../../src/kafka/network/request.ts";
 import { ErrorCode } from "../../../src/kafka/protocol/error-codes.ts";
+import { AcknowledgeType } from "../../../src/kafka/protocol/messages/share-fetch.ts";
+import type { ShareStateStore } from "../../../src/kafka/protocol/share-state.ts";
 import { buildBatch } from "../../../src/kafka/records/build.ts";
+import type { Partition } from "../../../src/kafka/replication/partition.ts";
 import { AclIndex } from "../../../src/kafka/security/acl/acl-index.ts";
+import { SharePartitions } from "../../../src/kafka/share/share-partitions.ts";
+import { ShareWindow } from "../../../src/kafka/share/share-window.ts";
 import { decodeAcls, encodeAcls } from "../../../src/kafka/znodes/acl.ts";
 import { must } from "../../../src/lib/assert.ts";
 import { ZXID_ZERO } from "../../../src/zookeeper/protocol/ids.ts";
@@ -209,6 +220,58 @@ function shareHeartbeat(members: number, topic: string, memberEpoch = 0): GroupS
   };
 }
 
+const { host } = new World({ seed: 1, eventsMax: 1, expected: () => false }).addNode("broker");
+
+function shareSessions(count: number, partitions: number): State {
+  const sessions = new ShareSessions(count, new StatePool(host).add("share_sessions", { bytes: () => 0 }));
+  const watchers = new Set<() => void>();
+  const connection = {
+    isClosed: false,
+    watchClose: (onClose: () => void) => watchers.add(onClose).delete.bind(watchers, onClose),
+  };
+  for (const index of range(count)) {
+    const session = sessions.open({ groupId: usual(0), memberId: usual(index) }, {
+      connection,
+    } as unknown as RequestContext);
+    const topicId = decoded(ZERO_UUID);
+    if ("add" in session) for (const partition of range(partitions)) session.add({ topicId, partition }, 1);
+  }
+  return sessions;
+}
+
+/** In each window, every other record was released. Nothing is read or saved. */
+function sharePartitions(count: number, records: number): State {
+  const settings = { deliveryLimit: 5, lockDurationMs: 1, recordLocksMax: 2000 } as ShareGroupSettings;
+  const shares = new SharePartitions({
+    host,
+    logger: host.log,
+    store: {} as ShareStateStore,
+    settingsOf: () => settings,
+  });
+  const watchers = new Set<unknown>();
+  const watch = (wake: unknown) => watchers.add(wake).delete.bind(watchers, wake);
+  const log = { startOffset: 0 };
+  const acknowledgeTypes = range(records).map((offset) =>
+    offset % 2 === 0 ? AcknowledgeType.release : AcknowledgeType.accept,
+  );
+  for (const partition of range(count)) {
+    const window = new ShareWindow({ startOffset: 0, stateBatches: [], redeliveries: 0 }, 0);
+    window.acquire(
+      [{ from: 0, to: records, hasRecords: true }],
+      { memberId: "m", recordsMax: 1, finishesBatch: true },
+      settings,
+      0,
+    );
+    window.acknowledge("m", [{ firstOffset: 0, lastOffset: records - 1, acknowledgeTypes }], settings, 0);
+    window.snapshot();
+    const share = shares.open({ groupId: "g", topicId: ZERO_UUID, partition }, { watch, log } as unknown as Partition);
+    share.saved.window = window;
+    share.addSession();
+    share.releaseAll("m");
+  }
+  return shares;
+}
+
 function acls(each: number, name = usual): State {
   const index = new AclIndex();
   const stored = encodeAcls(
@@ -262,6 +325,10 @@ const STATES: Record<string, () => State> = {
   "empty share groups": () => groups(750, [shareHeartbeat(1, "jobs"), shareHeartbeat(1, "jobs", -1)]),
   "share partitions": () => groups(100, [shareHeartbeat(1, "events")]),
   "loaded share partitions": () => groups(100, [shareHeartbeat(1, "events")], { isLoaded: true }),
+  "share sessions": () => shareSessions(COUNT, 1),
+  "share sessions with many partitions": () => shareSessions(100, 48),
+  "led share partitions": () => sharePartitions(750, 1),
+  "led share partitions with scattered records": () => sharePartitions(20, 500),
   "resources with one ACL": () => acls(1),
   "resources with ten ACLs": () => acls(10),
   "resources with many ACLs": () => acls(100),

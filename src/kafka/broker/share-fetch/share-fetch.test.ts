@@ -1,5 +1,6 @@
 import { beforeAll, expect, test } from "vitest";
 import { aclOf } from "../../../../test/support/requests/authorization-table.ts";
+import { Queue, summaryOf } from "../../../../test/support/simulated/share-queue.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { aclsThroughBrokers } from "../../../admin/acls.ts";
 import { renderMetrics } from "../../../lib/metrics.ts";
@@ -7,7 +8,6 @@ import { TransactionalProducer } from "../../client/transactional-producer.ts";
 import { apis } from "../../protocol/apis.ts";
 import { AcknowledgeType, AcquireMode } from "../../protocol/messages/share-fetch.ts";
 import { Codec } from "../../records/batch.ts";
-import { Queue, summaryOf } from "../testing/share-bench.ts";
 
 const { accept, release } = AcknowledgeType;
 

@@ -2,8 +2,8 @@ import { textBytes } from "../../../lib/bytes/heap-bytes.ts";
 import type { SharePartition } from "../../share/share-partition.ts";
 
 /** Estimated memory. */
-const SESSION_BYTES = 900;
-export const SESSION_PARTITION_BYTES = 300;
+const SESSION_BYTES = 850;
+export const SESSION_PARTITION_BYTES = 190;
 
 export interface TopicIdPartition {
   readonly topicId: string;

@@ -1,13 +1,13 @@
-import { createTopicsOf } from "../../../../test/support/requests/authorization-table.ts";
-import type { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
-import type { Decoded, Input } from "../../../codec/schema.ts";
-import { sleep } from "../../../host/wait.ts";
-import { assert, must } from "../../../lib/assert.ts";
-import type { BrokerConnection } from "../../client/broker-connection.ts";
-import { ShareGroupAdmin } from "../../client/share-group-admin.ts";
-import { apis } from "../../protocol/apis.ts";
-import { errorName } from "../../protocol/error-codes.ts";
-import { buildBatch } from "../../records/build.ts";
+import { createTopicsOf } from "../requests/authorization-table.ts";
+import type { SimulatedBrokers } from "./simulated-brokers.ts";
+import type { Decoded, Input } from "../../../src/codec/schema.ts";
+import { sleep } from "../../../src/host/wait.ts";
+import { assert, must } from "../../../src/lib/assert.ts";
+import type { BrokerConnection } from "../../../src/kafka/client/broker-connection.ts";
+import { ShareGroupAdmin } from "../../../src/kafka/client/share-group-admin.ts";
+import { apis } from "../../../src/kafka/protocol/apis.ts";
+import { errorName } from "../../../src/kafka/protocol/error-codes.ts";
+import { buildBatch } from "../../../src/kafka/records/build.ts";
 
 type FetchRequest = Input<typeof apis.shareFetch.request>;
 type FetchResponse = Decoded<typeof apis.shareFetch.response>;
