@@ -2,10 +2,9 @@ import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { ShareConsumer } from "../../src/kafka/client/share-consumer.ts";
-import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
+import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
 import { jvm } from "../support/apache/jvm.ts";
 import { JVM_MS_MAX, NEWEST_KAFKA, startNewestKafka } from "../support/apache/newest-kafka.ts";
-import { JavaTools } from "../support/client-matrix/drivers/java.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { ownClient } from "../support/clusters/own-client.ts";
 import { eventually, run, temporaryDirectory } from "../support/harness/processes.ts";
@@ -14,7 +13,8 @@ import { eventually, run, temporaryDirectory } from "../support/harness/processe
 
 const reference = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const newest = (await apacheKafkaClassPath(NEWEST_KAFKA)) ?? "";
-const tools = (await JavaTools.of("newest"))?.classPath ?? "";
+const tools =
+  (await mavenClassPath(`kafka-tools-${NEWEST_KAFKA}`, [`org.apache.kafka:kafka-tools:${NEWEST_KAFKA}`])) ?? "";
 
 const BIN = resolve(import.meta.dirname, "../../bin");
 const CLASSES = {
@@ -50,7 +50,7 @@ describe.runIf(![reference, newest, tools].includes("")).each(Object.keys(BROKER
 
   async function odradek(line, input = "") {
     const { code, stdout, stderr } = await run(join(BIN, "odradek"), words(line), { input });
-    expect(code, stderr).toBe(0);
+    expect({ code, stderr }).toEqual({ code: 0, stderr });
     return stdout;
   }
 

@@ -173,9 +173,11 @@ function deletionProblem(group: string, code: number): string | undefined {
   return exceptionText({ code, message });
 }
 
-async function deleteOffsets({ shareGroups }: Admin, options: GivenOptions, { out }: AdminIo): Promise<number> {
+async function deleteOffsets(admin: Admin, options: GivenOptions, { out }: AdminIo): Promise<number> {
   const topics = [...new Set(options.all("topic"))].toSorted();
-  const outcomes = await shareGroups.deleteOffsets(options.one("group") ?? "", topics);
+  const group = options.one("group") ?? "";
+  await describeAll(admin, [group]);
+  const outcomes = await admin.shareGroups.deleteOffsets(group, topics);
   const rows = outcomes.map((outcome, index) => ({
     topic: must(topics[index], "topic"),
     error: outcome.code === ErrorCode.NONE ? undefined : exceptionMessage(outcome),

@@ -3,6 +3,7 @@ import { assert, must } from "../../lib/assert.ts";
 import { TaskGroup } from "../../lib/async/task-group.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
+import { javaHash } from "../../lib/java/java-hash.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { isRecoverable } from "./consumer.ts";
@@ -302,7 +303,10 @@ export class ShareConsumer {
   /** The partitions without a known leader are under -1. */
   #byLeader(): Map<number, AssignedPartition[]> {
     const byLeader = new Map<number, AssignedPartition[]>();
-    for (const at of this.#assigned()) {
+    const assigned = this.#assigned();
+    // Short-lived members would starve the other partitions if they all began with the same one.
+    const first = this.#options.fetchesInTurn ? Math.abs(javaHash(this.memberId)) % Math.max(1, assigned.length) : 0;
+    for (const at of [...assigned.slice(first), ...assigned.slice(0, first)]) {
       const id = this.#client.partition(at)?.leader ?? -1;
       const wanted = byLeader.get(id) ?? [];
       byLeader.set(id, wanted);
