@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { World } from "../../host/sim/world.ts";
 import { errorCode } from "../../lib/error.ts";
 import { apiVersions } from "../protocol/messages/api-versions.ts";
+import { NegotiatedConnection } from "./api-negotiation.ts";
 import { BrokerConnection } from "./broker-connection.ts";
 import { PeerLink } from "./peer-link.ts";
 
@@ -57,4 +58,18 @@ test("closing while connecting rejects pending requests immediately and leaks no
   expect(await world.settle(link.send(apiVersions, 0, {}).then(String, errorCode))).toBe("ECONNABORTED");
   await world.run({ forMs: 5000 });
   expect(near.resources.connections).toBe(0);
+});
+
+test.each([0, 100])("closing after %d ms ends a handshake that the broker does not answer", async (forMs) => {
+  const { world, near, peer } = await stage();
+  const options = { clientId: "1", connectTimeoutMs: 30_000, requestTimeoutMs: 30_000 };
+  const link = new PeerLink({
+    address: () => peer.address,
+    connect: (at, onHandshake) => NegotiatedConnection.connect(near.host, { ...at, ...options, onHandshake }),
+  });
+  const connecting = link.connection().catch(errorCode);
+  await world.run({ forMs });
+  link.close();
+  await world.run({ forMs: 100 });
+  expect([await connecting, near.resources.connections]).toEqual(["ECONNABORTED", 0]);
 });

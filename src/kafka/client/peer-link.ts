@@ -27,7 +27,8 @@ type Closable = Pick<BrokerConnection, "closed" | "close">;
 export interface PeerLinkOptions<Connection> {
   /** The broker's current address; undefined if it is unknown. Called for every request. */
   address(): Address | undefined;
-  connect(address: Address): Promise<Connection>;
+  /** `onHandshake` is for the option of that name, so that a disconnect also ends a handshake in progress. */
+  connect(address: Address, onHandshake: (abort: () => void) => void): Promise<Connection>;
   /** What it means that the address is unknown. */
   readonly whyUnknown?: string | undefined;
 }
@@ -109,9 +110,19 @@ export class PeerLink<Connection extends Closable = BrokerConnection> {
   #connect(address: Address): Attempt<Connection> {
     this.#address = address;
     let abandon: (error: Error) => void = () => undefined;
+    let abortHandshake: (() => void) | undefined;
+    let isAbandoned = false;
+    const onHandshake = (abort: () => void): void => {
+      if (isAbandoned) abort();
+      else abortHandshake = abort;
+    };
     const connected = new Promise<Connection>((resolve, reject) => {
-      abandon = reject;
-      this.#options.connect(address).then(
+      abandon = (error) => {
+        isAbandoned = true;
+        reject(error);
+        abortHandshake?.();
+      };
+      this.#options.connect(address, onHandshake).then(
         (connection) => {
           if (this.#attempt !== attempt) return connection.close();
           this.#attempt = undefined;

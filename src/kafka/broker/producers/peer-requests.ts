@@ -95,7 +95,10 @@ export class PeerRequests<Item, Result> {
     if (endpoint === undefined) return undefined;
     const peer = {
       endpoint,
-      link: new PeerLink({ address: () => endpoint, connect: () => this.#connect(endpoint) }),
+      link: new PeerLink({
+        address: () => endpoint,
+        connect: (_, onHandshake) => this.#connect(endpoint, onHandshake),
+      }),
       sending: [],
       queue: [],
       isBusy: false,
@@ -132,7 +135,10 @@ export class PeerRequests<Item, Result> {
     return peer.sending.map(({ item }) => item);
   }
 
-  #connect({ host: address, port }: BrokerEndpoint): Promise<NegotiatedConnection> {
+  #connect(
+    { host: address, port }: BrokerEndpoint,
+    onHandshake: (abort: () => void) => void,
+  ): Promise<NegotiatedConnection> {
     const { host, brokerId, requestTimeoutMs, security } = this.#peers;
     const clientId = `broker-${brokerId}-${this.#protocol.name}`;
     return NegotiatedConnection.connect(host, {
@@ -140,6 +146,7 @@ export class PeerRequests<Item, Result> {
       port,
       clientId,
       security,
+      onHandshake,
       connectTimeoutMs: requestTimeoutMs,
       requestTimeoutMs,
     });

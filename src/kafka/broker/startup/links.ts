@@ -33,10 +33,11 @@ export function openControlLink(
   return new PeerLink({
     address,
     whyUnknown,
-    connect: (at) =>
+    connect: (at, onHandshake) =>
       BrokerConnection.connect(host, {
         host: at.host,
         port: at.port,
+        onHandshake,
         clientId: String(brokerId),
         security: interBrokerSecurity,
         connectTimeoutMs: timeoutMs,

@@ -132,10 +132,11 @@ function createFetchers(
       new PeerLink({
         address: () => addressOf(metadata, config.interBrokerListenerName, leader),
         whyUnknown: "the controller does not list the leader as a live broker",
-        connect: (at) =>
+        connect: (at, onHandshake) =>
           BrokerConnection.connect(host, {
             host: at.host,
             port: at.port,
+            onHandshake,
             clientId: `broker-${brokerId}-fetcher-${fetcher}`,
             security: interBrokerSecurity,
             connectTimeoutMs: config.replicaSocketTimeoutMs,
