@@ -1,11 +1,10 @@
 import { withTripwires } from "../src/host/sim/tripwires.ts";
-import { groupPartition } from "../src/kafka/coordinators/group/group-core.ts";
-import { partitionName } from "../src/kafka/log/files/names.ts";
 import { GROUP_METADATA_TOPIC } from "../src/kafka/protocol/internal-topics.ts";
 import { must } from "../src/lib/assert.ts";
 import { partOf, planEndMs } from "./fault-plan.ts";
 import { BrokerFaultInjector, type FaultKind } from "./kafka/faults.ts";
-import { Harness } from "./kafka/harness.ts";
+import { Harness, known } from "./kafka/harness.ts";
+import { Coordinators } from "./queues/coordinator.ts";
 import { drawQueues } from "./queues/draw.ts";
 import { JOBS, LOOSE, QUEUE_TOPICS, RECREATED } from "./queues/producers.ts";
 import { tapShareRequests } from "./queues/tap.ts";
@@ -39,23 +38,14 @@ async function run(seed: string, { print, onEvent, ...part }: RunOptions<FaultKi
     onEvent,
   });
   const { world, convergence } = harness;
-  const work = new QueuesWork(harness, drawn.groups);
+  const coordinators = new Coordinators(harness, drawn.offsetsPartitions);
+  const work = new QueuesWork(harness, drawn.groups, coordinators);
   await work.start();
   harness.startMetadataRefresh(JOBS.name);
 
-  const leaderOf = (topic: string, partition: number) => (): number | undefined => {
-    const name = partitionName(topic, partition);
-    return convergence.running.find(({ partitions }) =>
-      partitions.some(({ log, isLeader }) => isLeader && log.name === name),
-    )?.id;
-  };
-  const coordinator = leaderOf(
-    GROUP_METADATA_TOPIC,
-    groupPartition(must(drawn.groups[0], "group").id, drawn.offsetsPartitions),
-  );
-  const faults = new BrokerFaultInjector(
-    harness.faultContext({ leader: leaderOf(JOBS.name, 0), coordinator, ambushes: QUEUE_AMBUSHES }),
-  );
+  const leader = (): number | undefined => known(harness.checkerClient.partition(JOBS.name, 0)?.leader);
+  const coordinator = (): number | undefined => coordinators.of(must(drawn.groups[0], "group").id);
+  const faults = new BrokerFaultInjector(harness.faultContext({ leader, coordinator, ambushes: QUEUE_AMBUSHES }));
   faults.begin(partOf(drawn.plan, part), world.nowMs);
   await world.run({ forMs: planEndMs(drawn.plan) });
   harness.endAmbushes();

@@ -30,7 +30,7 @@ export const SHARE_GROUP_MUTATIONS = [
     file: `${LEADER}/saved-window.ts`,
     find: "else if (isTemporaryStateError(error))",
     replace: "else if (this.window === undefined && isTemporaryStateError(error))",
-    by: "queues",
+    by: { file, title: "locks survive a coordinator" },
   },
   {
     name: "a share leader repeats a write with a new epoch",

@@ -2,11 +2,13 @@ import { ErrorCode, errorName } from "../../src/kafka/protocol/error-codes.ts";
 import { AcknowledgeType } from "../../src/kafka/protocol/messages/share-fetch.ts";
 import { keyOf } from "../kafka/consumer-protocol-member.ts";
 import { Violation } from "../zookeeper/violation.ts";
+import type { Coordinators } from "./coordinator.ts";
 import type { QueueGroup } from "./draw.ts";
 import type { Acknowledgement, Delivery } from "./session.ts";
 import type { ShareRequest, ShareResponse } from "./tap.ts";
 
 export interface LedgerContext {
+  readonly coordinators: Coordinators;
   nowMs(): number;
   /** Differs for each time that the broker has led the record's partition. Undefined unless it leads now. */
   termOf(broker: number, value: string, partition: number): string | undefined;
@@ -71,7 +73,8 @@ const LOCK_SHARE = 0.99;
  * 3. No count exceeds the limit, or the number of times that the record was sent.
  * 4. A leader does not deliver a record that it has locked for a worker.
  * 5. With read_committed, no record of an open or aborted transaction is delivered.
- * 6. In the end, every record was accepted, rejected, or delivered with the highest count.
+ * 6. An accept or reject is confirmed only when the coordinator has it.
+ * 7. In the end, every record was accepted, rejected, or delivered with the highest count.
  */
 export class QueueLedger {
   readonly group: QueueGroup;
@@ -108,7 +111,7 @@ export class QueueLedger {
     };
   }
 
-  /** Invariant 6. */
+  /** Invariant 7. */
   checkFinished(value: string, place: string): void {
     const job = this.#jobOf(value);
     if (job.finishes > 0) return;
@@ -137,9 +140,18 @@ export class QueueLedger {
       this.#context.count(outcome);
       if (finishes && REFUSALS.has(code)) job.finishes--;
       if (code !== ErrorCode.NONE) return;
+      if (finishes) this.#checkStored(job, acknowledgement);
       if (type === AcknowledgeType.renew) lock.untilMs = this.#lockEndMs(arrival);
       else job.confirmed.push({ step: ++this.#steps, count: finishes ? Infinity : lock.count });
     };
+  }
+
+  /** Invariant 6. Few faults fall into the milliseconds in which its breach would also break invariant 1. */
+  #checkStored(job: Job, { topicId, partition, offset }: Acknowledgement): void {
+    if (this.#context.isLoose(job.value)) return;
+    const isStored = this.#context.coordinators.hasFinished({ groupId: this.group.id, topicId, partition }, offset);
+    if (isStored === false)
+      this.#context.fail(new Violation("a confirmed acknowledgement is stored", this.#describe(job)));
   }
 
   #onDelivery(fetch: Arrival, delivery: Delivery): void {

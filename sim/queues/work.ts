@@ -13,6 +13,7 @@ import { identityOf } from "../kafka/producers.ts";
 import { kafkaClient, consumerOf } from "../kafka/transaction-clients.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import { runClientWorker } from "./client-worker.ts";
+import type { Coordinators } from "./coordinator.ts";
 import type { QueueGroup } from "./draw.ts";
 import { QueueLedger, type LedgerContext } from "./ledger.ts";
 import { JOBS, LOOSE, QUEUE_TOPICS, QueueProducers, RECREATED, topicOf, TRIMMED } from "./producers.ts";
@@ -32,12 +33,13 @@ export class QueuesWork {
   #trimmedOffset = 0;
   #phase: "calm" | "disturbed" | "stopped" = "calm";
 
-  constructor(harness: Harness, groups: readonly QueueGroup[]) {
+  constructor(harness: Harness, groups: readonly QueueGroup[], coordinators: Coordinators) {
     this.#harness = harness;
     this.#client = kafkaClient(harness.cluster, harness.checkerNode, "queues");
     this.#producers = new QueueProducers(harness, this.#count);
     this.#workers = new TaskGroup((error) => harness.fail(error));
     const context: LedgerContext = {
+      coordinators,
       nowMs: () => harness.world.nowMs,
       termOf: (broker, value, partition) => this.#termOf(broker, topicOf(value), partition),
       isUncommitted: (value) => this.#producers.uncommitted.has(value),
