@@ -154,6 +154,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka/security",
     "kafka/config",
     "kafka/protocol",
+    "kafka/records",
     "kafka/client",
     "kafka/znodes",
     "zookeeper/config",

@@ -45,10 +45,10 @@ describe.runIf(missing === undefined)("a cluster that was set up by hand", () =>
     expect(await site.odradek("deploy", "--yes")).toMatchObject({ code: 1, stdout: expect.stringContaining("Java 8") });
     await installJava(site.network.servers);
     await new Queue(site).setUp(async () => {
-      const refusal = expect.stringContaining("share groups, which these groups use: workers");
+      const refusal = expect.stringContaining("first stop their queue consumers");
       expect(await site.odradek("deploy", "--yes")).toMatchObject({ code: 1, stdout: refusal });
     });
-    expect(await site.succeed("deploy", "--yes")).toContain("these empty groups have used: workers");
+    expect(await site.succeed("deploy", "--yes")).toContain("share groups, which these empty groups");
     expect(await programs()).toEqual(["java"]);
     await site.expectNoChange();
     await site.expectClientProgress();

@@ -38,7 +38,7 @@ describe.runIf(missing === undefined)("the way to Kafka 4, under load", () => {
     await site.startClients();
     const swap = () => site.edit((file) => Object.assign(file, { engine: "apache", tarball, environment }));
     const revert = swap();
-    await new Queue(site).setUp(() => expectRefusal("share groups, which these groups use: workers"));
+    await new Queue(site).setUp(() => expectRefusal("first stop their queue consumers"));
     await site.deploy();
     await site.expectClientProgress();
     revert();
