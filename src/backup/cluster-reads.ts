@@ -87,6 +87,23 @@ export async function readSettings({ cluster }: Admin, topics: readonly string[]
   return found;
 }
 
+export type GroupSettings = Pick<TopicSettings, "code" | "overrides">;
+
+/** In the order of `groups`. */
+export async function readGroupSettings({ cluster }: Admin, groups: readonly string[]): Promise<Map<string, GroupSettings>> {
+  const found = new Map<string, GroupSettings>();
+  for (let at = 0; at < groups.length; at += TOPICS_PER_REQUEST) {
+    const resources = groups.slice(at, at + TOPICS_PER_REQUEST).map((name) => ({ type: "group" as const, name }));
+    for (const { resource, code, entries } of await cluster.describeConfigs(resources, { synonyms: false })) {
+      const overrides: Record<string, string> = {};
+      for (const { name, value, source } of entries)
+        if (value !== null && source === "DYNAMIC_GROUP_CONFIG") overrides[name] = value;
+      found.set(resource.name, { code, overrides });
+    }
+  }
+  return found;
+}
+
 /** Runs `step` only if the ensemble is that of the brokers. */
 export function* inCluster<T>(clusterId: string | null, step: Step<T>): Step<T> {
   const found = yield* findClusterId();

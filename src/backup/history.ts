@@ -51,12 +51,14 @@ export function whatIsGone(before: MetadataVersion, after: MetadataVersion): str
   const users = missing((version) => version.users.map(({ name }) => name));
   const acls = missing((version) => version.acls.filter((acl) => !isPlaceholder(acl)).map(aclKey));
   const quotas = missing((version) => version.quotas.map(({ entity }) => quotaEntityText(entity)));
+  const groups = missing(({ groupConfigs = [] }) => groupConfigs.map(({ group }) => group));
   const topics = topicsThatLostConfigs(before, after);
   const phrases: string[] = [];
   if (users.length > 0) phrases.push(`${counted(users.length, "user")} (${someOf(users)})`);
   if (acls.length > 0) phrases.push(counted(acls.length, "ACL"));
   if (quotas.length > 0) phrases.push(counted(quotas.length, "quota"));
   if (topics.length > 0) phrases.push(`configs of ${counted(topics.length, "topic")} (${someOf(topics)})`);
+  if (groups.length > 0) phrases.push(`configs of ${counted(groups.length, "group")} (${someOf(groups)})`);
   return phrases;
 }
 

@@ -86,6 +86,7 @@ export class Transfer implements BackupReader {
   /** The notices of possible loss that a backup stores as text. */
   readonly warnings: string[] = [];
   #hasOffsetsTopic: Promise<boolean> | undefined;
+  #groupTypes: Promise<Map<string, string>> | undefined;
   #throttledUntilMs = -Infinity;
   #failure: { readonly error: unknown } | undefined;
 
@@ -105,6 +106,12 @@ export class Transfer implements BackupReader {
   get requestBytes(): number {
     const { bytesPerSecond = Infinity } = this.options;
     return Math.min(REQUEST_BYTES_MAX, Math.ceil(bytesPerSecond / THROTTLED_REQUESTS_PER_SECOND));
+  }
+
+  /** The type of each group that the cluster had at the first call. */
+  groupTypes(): Promise<ReadonlyMap<string, string>> {
+    this.#groupTypes ??= this.admin.groups.list().then((all) => new Map(all.map(({ groupId, type }) => [groupId, type])));
+    return this.#groupTypes;
   }
 
   /** Looking for a coordinator creates the offsets topic, which a dry run must not do. */

@@ -65,7 +65,7 @@ const partitionState = { ...at, replicas: ids, isr: ids, leaderEpoch: z.int() };
 
 const access = z.object({
   acls: z.array(aclSchema),
-  /** Users, clients and addresses with their quotas. A digest stands in for each SCRAM credential. */
+  /** Users, clients and addresses with their quotas, and groups with their configs. A digest stands in for each SCRAM credential. */
   entities: z.array(z.object({ type: z.enum(configEntityTypes), name: z.string(), config: settings })),
 });
 

@@ -29,6 +29,8 @@ const FORMAT = "odradek-backup";
 const VERSION = 1;
 /** Of a manifest that pruning has changed. Releases up to 0.6.0 would miscount its records, so they must refuse it. */
 const PRUNED_VERSION = 2;
+/** Of a manifest with share groups. Releases up to 0.6.0 would restore them as consumer groups, so they must refuse it. */
+const SHARE_VERSION = 3;
 /** The longest string that V8 holds. A file is written and read as one string, so this limits both. */
 const JSON_CHARS_MAX = 2 ** 29 - 24;
 const JSON_BYTES_MAX = 3 * JSON_CHARS_MAX;
@@ -71,8 +73,13 @@ const partitionCopy = z.object({
   prunedRecords: z.optional(count),
 });
 
-export interface GroupOffset {
+export interface StoredGroup {
   group: string;
+  /** Set for a share group. Its offsets are start offsets, and have no metadata. */
+  share?: true | undefined;
+}
+
+export interface GroupOffset extends StoredGroup {
   partition: number;
   offset: number;
   metadata: string;
@@ -82,13 +89,16 @@ export interface GroupOffset {
 
 /** There may be millions, and `z.object` would copy each. */
 const groupOffset = z.custom<GroupOffset>((value: unknown) => {
-  const { group, partition, offset, metadata, newer = 0 } = (value ?? {}) as Record<string, unknown>;
+  const { group, partition, offset, metadata, newer = 0, share = true } = (value ?? {}) as Record<string, unknown>;
   return (
     typeof group === "string" &&
+    share === true &&
     typeof metadata === "string" &&
     [partition, offset, newer].every((one) => Number.isSafeInteger(one) && Number(one) >= 0)
   );
 });
+
+const groupConfig = z.object({ group: z.string(), configs: settings });
 
 /** What a run with these `topics`, or with all, could not read. It stays until a run has covered them again. */
 const report = z.object({
@@ -128,7 +138,7 @@ export const aclSchema = z.object({
 });
 
 /** When the last run that could read each kind began. A kind is missing if no run could, or the cluster has it disabled. */
-const readTimes = z.partialRecord(z.enum(["acls", "users", "passwords", "quotas"]), count);
+const readTimes = z.partialRecord(z.enum(["acls", "users", "passwords", "quotas", "groupConfigs"]), count);
 
 const manifestSchema = z.object({
   /** It becomes a part of paths. */
@@ -155,6 +165,8 @@ const manifestSchema = z.object({
       values: z.partialRecord(z.enum(QUOTA_KEYS), z.number()),
     }),
   ),
+  /** Missing up to 0.6.0. */
+  groupConfigs: z.optional(z.array(groupConfig)),
 });
 
 const usersSchema = z.array(
@@ -171,6 +183,7 @@ const versionSchema = z.extend(z.pick(manifestSchema, { problems: true, users: t
     }),
   ),
   credentials: usersSchema,
+  groupConfigs: manifestSchema.shape.groupConfigs,
 });
 
 const envelope = z.object({ format: z.literal(FORMAT), version: z.int(), sha256: z.unknown(), content: z.unknown() });
@@ -178,6 +191,7 @@ const envelope = z.object({ format: z.literal(FORMAT), version: z.int(), sha256:
 export type RecordFile = z.infer<typeof recordFile>;
 export type PartitionCopy = z.infer<typeof partitionCopy>;
 export type TopicCopy = z.infer<typeof topicCopy>;
+export type GroupConfig = z.infer<typeof groupConfig>;
 export type Manifest = z.infer<typeof manifestSchema>;
 export type MetadataVersion = z.infer<typeof versionSchema>;
 export type ReadTimes = z.infer<typeof readTimes>;
@@ -290,7 +304,9 @@ export function encodeJson(content: JsonContent): Buffer {
 }
 
 function formatVersionOf(content: JsonContent): number {
-  const partitions = "id" in content ? content.topics.flatMap((topic) => topic.partitions) : [];
+  if (!("id" in content)) return VERSION;
+  if (content.topics.some(({ groups }) => groups.some(({ share }) => share))) return SHARE_VERSION;
+  const partitions = content.topics.flatMap((topic) => topic.partitions);
   return partitions.some(({ prunedRecords }) => prunedRecords !== undefined) ? PRUNED_VERSION : VERSION;
 }
 
@@ -311,10 +327,10 @@ async function readJson<T>(disk: Disk, path: string, schema: z.ZodMiniType<T>): 
   }
   const { data: sealed } = envelope.safeParse(json);
   if (sealed === undefined) throw new DamagedFile(path, "the file was not written by odradek backup");
-  if (sealed.version !== VERSION && sealed.version !== PRUNED_VERSION)
+  if (sealed.version < VERSION || sealed.version > SHARE_VERSION)
     throw new OperationalError(
       "ERR_BACKUP",
-      `${path} has format version ${sealed.version}, and this program reads up to ${PRUNED_VERSION}. Use a newer Odradek`,
+      `${path} has format version ${sealed.version}, and this program reads up to ${SHARE_VERSION}. Use a newer Odradek`,
     );
   // The second form accepts a file that an editor has reformatted.
   if (sealed.sha256 !== contentChecksum(bytes) && sealed.sha256 !== sha256(JSON.stringify(sealed.content ?? null)))

@@ -13,12 +13,12 @@ import {
 } from "./manifest.ts";
 
 /**
- * The versions of a backup's topic configs, users, ACLs and quotas. The newest is in the manifest and users.json, and each
+ * The versions of a backup's configs, users, ACLs and quotas. The newest is in the manifest and users.json, and each
  * earlier one in a file that never changes. A version is named by the time of the first run that saw it.
  */
 
 export interface BackupMetadata {
-  readonly manifest: Pick<Manifest, "clusterId" | "startedMs" | "problems" | "topics" | "users" | "acls" | "quotas"> & {
+  readonly manifest: Pick<Manifest, "clusterId" | "startedMs" | "problems" | "topics" | "users" | "acls" | "quotas" | "groupConfigs"> & {
     readonly readMs: ReadTimes;
   };
   readonly credentials: readonly UserCredentials[];
@@ -83,7 +83,7 @@ export async function readVersion(
 }
 
 export function newestVersion(manifest: Manifest, credentials: readonly UserCredentials[]): MetadataVersion {
-  const { startedMs, problems, users, acls, quotas } = manifest;
+  const { startedMs, problems, users, acls, quotas, groupConfigs } = manifest;
   const copied = new Set(users.filter((user) => user.copied).map(({ name }) => name));
   const current = manifest.topics.filter(({ retiredMs }) => retiredMs === undefined);
   return {
@@ -104,6 +104,7 @@ export function newestVersion(manifest: Manifest, credentials: readonly UserCred
     credentials: credentials.filter(({ name }) => copied.has(name)),
     acls,
     quotas,
+    groupConfigs,
   };
 }
 

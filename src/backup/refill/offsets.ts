@@ -1,8 +1,9 @@
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import { must } from "../../lib/assert.ts";
 import { forEach } from "../../lib/async/for-each.ts";
-import type { GroupOffset } from "../format/manifest.ts";
-import { commitOffsets, committedOffsets } from "../restore/group-requests.ts";
+import { ignoreCodes } from "../../lib/error.ts";
+import type { GroupOffset, StoredGroup } from "../format/manifest.ts";
+import { commitOffsets, committedOffsets, listGroups } from "../restore/group-requests.ts";
 import { storedOffset, type RestoreOptions } from "../restore/plan.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
 import { nameOf } from "./comparison.ts";
@@ -15,6 +16,8 @@ import type { LivePartition, LiveTopic, Loss } from "./survey.ts";
 export class RefillOffsets {
   readonly #transfer: Transfer;
   readonly #options: RestoreOptions;
+  /** The cluster's groups, and those that only the backup has. */
+  readonly #groups = new Map<string, StoredGroup>();
   /** By partition and group. */
   readonly #committed = new Map<string, Map<string, GroupOffset>>();
   /** By group. */
@@ -28,14 +31,24 @@ export class RefillOffsets {
   async read(topics: readonly LiveTopic[]): Promise<void> {
     const { admin } = this.#transfer;
     for (const live of topics.flatMap(({ partitions }) => partitions)) this.#committed.set(nameOf(live), new Map());
-    const ids = new Set((await admin.groups.list()).map(({ groupId }) => groupId));
-    for (const { groups } of topics.flatMap(({ copies }) => copies)) for (const { group } of groups) ids.add(group);
-    await forEach([...ids], REQUESTS_AT_ONCE, async (group) => {
-      for (const { topic, partition, offset, metadata } of await committedOffsets(this.#transfer, group))
-        this.#committed
-          .get(nameOf({ topic, partition }))
-          ?.set(group, { group, partition, offset: Number(offset), metadata: metadata ?? "" });
-    });
+    for (const listed of await listGroups(admin)) this.#groups.set(listed.group, listed);
+    for (const { groups } of topics.flatMap(({ copies }) => copies))
+      for (const { group, share } of groups) if (!this.#groups.has(group)) this.#groups.set(group, { group, share });
+    await forEach([...this.#groups.values()], REQUESTS_AT_ONCE, (stored) => this.#readGroup(stored));
+  }
+
+  async #readGroup(stored: StoredGroup): Promise<void> {
+    const { group } = stored;
+    const offsets = await committedOffsets(this.#transfer, stored).catch(ignoreCodes("ERR_UNSUPPORTED_VERSION"));
+    if (offsets === undefined) {
+      this.#groups.delete(group);
+      this.#transfer.problems.push(`Group ${group} was not restored: this cluster does not serve share groups.`);
+      return;
+    }
+    for (const { topic, partition, offset, metadata } of offsets)
+      this.#committed
+        .get(nameOf({ topic, partition }))
+        ?.set(group, { ...stored, partition, offset: Number(offset), metadata: metadata ?? "" });
   }
 
   /** In a partition that has lost nothing, a group that has lost its offset gets the backup's, untranslated. */
@@ -82,13 +95,23 @@ export class RefillOffsets {
       else if (hasBegun && isTranslated) {
         // The earlier run did not reckon with newer records.
         if (this.#options.append === true) outdated.push(one);
-      } else if (one.offset > end) outdated.push(one);
+      } else if (one.offset > end) outdated.push(one.share ? this.#withinBackup(loss, one) : one);
       else
         this.#transfer.notice(
           `Group ${one.group} stays at offset ${one.offset} of ${nameOf(live)}, and will read the refilled records.`,
         );
     }
     return outdated;
+  }
+
+  /**
+   * A start offset has no metadata that could show whether an interrupted run has translated it. So the share group goes
+   * no further than the backup's offset, which is certainly untranslated.
+   */
+  #withinBackup({ copy, comparison }: Loss, present: GroupOffset): GroupOffset {
+    const stored = copy.groups.find(({ group, partition }) => group === present.group && partition === present.partition);
+    const finished = stored?.share ? storedOffset(stored, this.#options).offset : 0;
+    return { ...present, offset: Math.max(comparison.survivedEnd, Math.min(present.offset, finished)) };
   }
 
   /** `positions` says for each of the `outdated` offsets how many of the copy's records lie before it. */
@@ -109,7 +132,8 @@ export class RefillOffsets {
   async commit(): Promise<{ groups: number; failed: Set<string> }> {
     const result = { groups: 0, failed: new Set<string>() };
     await forEach([...this.#staged], REQUESTS_AT_ONCE, async ([group, offsets]) => {
-      if (await commitOffsets(this.#transfer, group, offsets)) result.groups++;
+      const stored = must(this.#groups.get(group), "the staged group");
+      if (await commitOffsets(this.#transfer, stored, offsets)) result.groups++;
       else for (const one of offsets) result.failed.add(nameOf(one));
     });
     return result;
@@ -128,14 +152,19 @@ export class RefillOffsets {
     const missing: GroupOffset[] = [];
     for (const one of stored) {
       if (one.partition !== live.partition || known.has(one.group)) continue;
+      const present = this.#groups.get(one.group);
+      const isSameGroup = present !== undefined && present.share === one.share;
+      if (!isSameGroup) continue;
       known.add(one.group);
       missing.push(storedOffset(one, this.#options));
     }
     return missing;
   }
 
-  #stage(live: LivePartition, { group, partition, offset, metadata }: GroupOffset): void {
-    if (this.#committed.get(nameOf(live))?.get(group)?.offset === offset) return;
+  #stage(live: LivePartition, { group, share, partition, offset, metadata }: GroupOffset): void {
+    const isUnchanged = this.#committed.get(nameOf(live))?.get(group)?.offset === offset;
+    // A share group must still forget its acknowledgements, because other records may get those offsets.
+    if (isUnchanged && !share) return;
     const offsets = this.#staged.get(group) ?? [];
     offsets.push({ topic: live.topic, partition, offset, metadata });
     this.#staged.set(group, offsets);

@@ -11,7 +11,7 @@ import { endPositionOf } from "../copies.ts";
 import { partitionDirectory, type Manifest, type TopicCopy } from "../format/manifest.ts";
 import { markOf, producerIdOf, refillMarkOf } from "../restore-marks.ts";
 import type { TargetPartition } from "../restore/fill-partition.ts";
-import { committedOffsets } from "../restore/group-requests.ts";
+import { committedOffsets, listGroups } from "../restore/group-requests.ts";
 import { decodeNumbering } from "../restore/placement.ts";
 import type { RestoreOptions } from "../restore/plan.ts";
 import { locate, targetOf, type Located } from "../restore/target-topics.ts";
@@ -137,8 +137,8 @@ class TopicSurvey {
     const empty = (await this.#locateCopied(copy)).filter(({ bounds }) => bounds.end === 0);
     const names = new Set(empty.map(({ target }) => nameOf(target)));
     if (names.size === 0) return false;
-    for (const { groupId } of await admin.groups.list()) {
-      const offsets = await committedOffsets(this.#transfer, groupId);
+    for (const group of await listGroups(admin)) {
+      const offsets = await committedOffsets(this.#transfer, group);
       if (offsets.some((one) => one.offset > 0 && names.has(nameOf(one)))) return true;
     }
     return false;

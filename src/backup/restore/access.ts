@@ -13,9 +13,10 @@ import { inCluster } from "../cluster-reads.ts";
 import type { Manifest, UserCredentials } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
 import { readUserNames } from "../user-names.ts";
+import { restoreGroupConfigs } from "./group-configs.ts";
 
 export interface StoredAccess {
-  readonly manifest: Pick<Manifest, "users" | "acls" | "quotas">;
+  readonly manifest: Pick<Manifest, "users" | "acls" | "quotas" | "groupConfigs">;
   readonly credentials: readonly UserCredentials[];
 }
 
@@ -26,7 +27,10 @@ interface AccessTarget {
   readonly onLeftOut: (line: string) => void;
 }
 
-/** Adds the users, quotas and ACLs that the cluster lacks. With `--topic`, only the ACLs that name those topics. */
+/**
+ * Adds the group configs, users, quotas and ACLs that the cluster lacks. With `--topic`, it adds no users or quotas, and only
+ * the ACLs that name those topics.
+ */
 export async function restoreAccess(
   transfer: Transfer,
   plan: StoredAccess,
@@ -43,6 +47,7 @@ export async function restoreAccess(
     ({ resourceType, patternType, name }) =>
       topics === undefined || (resourceType === "Topic" && patternType === "Literal" && topics.includes(name)),
   );
+  await attempt("group configs", restoreGroupConfigs(transfer, plan.manifest.groupConfigs ?? [], target.onLeftOut));
   return {
     users: topics === undefined ? await attempt("users", restoreUsers(transfer, plan, target)) : 0,
     quotas: topics === undefined ? await attempt("quotas", restoreQuotas(transfer, plan, target)) : 0,

@@ -1,63 +1,112 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
-import { errorCode } from "../../lib/error.ts";
+import { describeShareGroupOffsets } from "../../kafka/protocol/messages/share-group-offsets.ts";
+import { errorCode, ignoreCodes } from "../../lib/error.ts";
+import type { StoredGroup } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
 
-/** The requests that a restore sends to group coordinators. */
+/** The requests that a restore sends to group coordinators. A share group's start offsets count as its committed ones. */
 
 const OFFSETS_PER_REQUEST = 2000;
+const HAS_MEMBERS: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_MEMBER_ID,
+  ErrorCode.REBALANCE_IN_PROGRESS,
+  ErrorCode.NON_EMPTY_GROUP,
+]);
 
-export async function hasMembers(transfer: Transfer, group: string): Promise<boolean> {
+export async function listGroups({ groups }: Admin): Promise<StoredGroup[]> {
+  const listed = await groups.list();
+  return listed.map(({ groupId: group, type }) => (type === "share" ? { group, share: true } : { group }));
+}
+
+export async function hasMembers(transfer: Transfer, { group, share }: StoredGroup): Promise<boolean> {
   if (!(await transfer.mayAskCoordinators())) return false;
-  const described = await transfer.admin.groups.describe([group]);
+  const { groups, shareGroups } = transfer.admin;
+  const described = await (share ? shareGroups : groups).describe([group]);
   return described.some(({ members }) => members.length > 0);
 }
 
-export async function committedOffsets(transfer: Transfer, group: string): Promise<OffsetToCommit[]> {
+/** Rejects with ERR_UNSUPPORTED_VERSION for a share group, if the cluster does not serve those. */
+export async function committedOffsets(transfer: Transfer, { group, share }: StoredGroup): Promise<OffsetToCommit[]> {
   if (!(await transfer.mayAskCoordinators())) return [];
-  const committed = await transfer.admin.groups.offsets(group).catch((error: unknown) => {
-    if (errorCode(error) !== "GROUP_ID_NOT_FOUND") throw error;
-    return [];
-  });
+  const { admin } = transfer;
+  const request: Promise<OffsetToCommit[]> = share ? startOffsets(admin, group) : admin.groups.offsets(group);
+  const committed = (await request.catch(ignoreCodes("GROUP_ID_NOT_FOUND"))) ?? [];
   return committed.filter(({ offset }) => offset >= 0);
+}
+
+async function startOffsets({ shareGroups }: Admin, group: string): Promise<OffsetToCommit[]> {
+  const offsets = await shareGroups.offsets(group);
+  return offsets.map(({ topic, partition, startOffset }) => ({ topic, partition, offset: startOffset }));
 }
 
 /** Reports a problem and returns false if the coordinator refuses. */
 export async function commitOffsets(
   transfer: Transfer,
-  group: string,
+  stored: StoredGroup,
   offsets: readonly OffsetToCommit[],
 ): Promise<boolean> {
   const code = transfer.isDryRun
-    ? await predictCommit(transfer, group)
-    : await commitInParts(transfer.admin, group, offsets);
+    ? await predictCommit(transfer, stored)
+    : await commitInParts(transfer.admin, stored, offsets);
   if (code === undefined) return true;
-  const isRunning = code === ErrorCode.UNKNOWN_MEMBER_ID || code === ErrorCode.REBALANCE_IN_PROGRESS;
-  const reason = isRunning ? "it has members. Stop its consumers" : `the broker returned ${errorName(code)}`;
-  transfer.problems.push(`Group ${group} was not restored: ${reason}.`);
+  transfer.problems.push(`Group ${stored.group} was not restored: ${reasonOf(code)}.`);
   return false;
 }
 
-async function predictCommit(transfer: Transfer, group: string): Promise<number | undefined> {
-  return (await hasMembers(transfer, group)) ? ErrorCode.UNKNOWN_MEMBER_ID : undefined;
+function reasonOf(code: number): string {
+  if (HAS_MEMBERS.has(code)) return "it has members. Stop its consumers";
+  if (code === ErrorCode.GROUP_ID_NOT_FOUND)
+    return "a group of another type has its name. Delete that with odradek groups delete, and restore again";
+  if (code === ErrorCode.UNSUPPORTED_VERSION) return "this cluster does not serve share groups";
+  return `the broker returned ${errorName(code)}`;
+}
+
+async function predictCommit(transfer: Transfer, stored: StoredGroup): Promise<number | undefined> {
+  const { group, share = false } = stored;
+  if (share && !(await hasShareApis(transfer.admin))) return ErrorCode.UNSUPPORTED_VERSION;
+  const type = (await transfer.groupTypes()).get(group);
+  const isNameTaken = type !== undefined && share !== (type === "share");
+  if (isNameTaken) return ErrorCode.GROUP_ID_NOT_FOUND;
+  return (await hasMembers(transfer, stored)) ? ErrorCode.UNKNOWN_MEMBER_ID : undefined;
+}
+
+/** Asks no coordinator, because looking for one creates the offsets topic. */
+async function hasShareApis({ client }: Admin): Promise<boolean> {
+  const request = client.retry({ again: () => false }, () => client.send("any", describeShareGroupOffsets, () => ({ groups: [] })));
+  return (await request.catch(ignoreCodes("ERR_UNSUPPORTED_VERSION"))) !== undefined;
 }
 
 /** Returns the first error code. A group's members committed their offsets apart, so together they may be too large. */
 export async function commitInParts(
   admin: Admin,
-  group: string,
+  stored: StoredGroup,
   offsets: readonly OffsetToCommit[],
 ): Promise<number | undefined> {
   if (offsets.length <= OFFSETS_PER_REQUEST) {
     // The coordinator may not know a new topic yet.
     const again = (codes: number[]): boolean => codes.includes(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-    const codes = await admin.client.retry({ again }, () => admin.groups.resetOffsets(group, offsets));
+    const codes = await admin.client.retry({ again }, () =>
+      stored.share ? setStartOffsets(admin, stored.group, offsets) : admin.groups.resetOffsets(stored.group, offsets),
+    );
     const code = codes.find((one) => one !== ErrorCode.NONE);
     if (code !== ErrorCode.INVALID_COMMIT_OFFSET_SIZE || offsets.length === 1) return code;
   }
   const half = offsets.length >> 1;
   return (
-    (await commitInParts(admin, group, offsets.slice(0, half))) ?? commitInParts(admin, group, offsets.slice(half))
+    (await commitInParts(admin, stored, offsets.slice(0, half))) ?? commitInParts(admin, stored, offsets.slice(half))
   );
+}
+
+/** Like OffsetCommit, this returns the group's refusal as a partition's error code. */
+async function setStartOffsets(admin: Admin, group: string, offsets: readonly OffsetToCommit[]): Promise<number[]> {
+  const starts = offsets.map(({ topic, partition, offset }) => ({ topic, partition, startOffset: Number(offset) }));
+  try {
+    return (await admin.shareGroups.alterOffsets(group, starts)).map(({ code }) => code);
+  } catch (error) {
+    const code = Object.values(ErrorCode).find((one) => errorName(one) === errorCode(error));
+    if (code === undefined) throw error;
+    return [code];
+  }
 }

@@ -4,10 +4,12 @@ import { must } from "../../lib/assert.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { someOf } from "../../lib/text/wording.ts";
+import type { StoredGroup } from "../format/manifest.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
 import { commitOffsets, committedOffsets, hasMembers } from "./group-requests.ts";
 import { offsetOf } from "./placement.ts";
 import type { RestoreOptions } from "./plan.ts";
+import { shareGroupsIn } from "./share-groups.ts";
 import type { PlacedTopic } from "./target-topics.ts";
 
 interface TranslatedOffset extends OffsetToCommit {
@@ -32,10 +34,12 @@ export async function restoreGroups(
       offsets.push({ topic: plan.name, partition, offset, metadata, wasHeldBack: newer !== undefined });
     }
   }
+  const shareGroups = shareGroupsIn(topics.map(({ plan }) => plan.copy));
   let [restored, done] = [0, 0];
   await forEach([...byGroup], REQUESTS_AT_ONCE, async ([group, offsets]) => {
+    const stored: StoredGroup = shareGroups.has(group) ? { group, share: true } : { group };
     try {
-      if (await restoreGroup(transfer, group, offsets, options)) restored++;
+      if (await restoreGroup(transfer, stored, offsets, options)) restored++;
     } catch (error) {
       if (!isOperational(error)) throw error;
       transfer.problems.push(`Group ${group} was not restored: ${toError(error).message}.`);
@@ -47,40 +51,40 @@ export async function restoreGroups(
 
 async function restoreGroup(
   transfer: Transfer,
-  group: string,
+  stored: StoredGroup,
   offsets: readonly TranslatedOffset[],
   options: RestoreOptions,
 ): Promise<boolean> {
-  const committed = await committedOffsets(transfer, group);
+  const committed = await committedOffsets(transfer, stored);
   const existing = new Map(committed.map((one) => [partitionName(one), one.offset]));
   const presentOf = (one: OffsetToCommit): OffsetToCommit["offset"] => existing.get(partitionName(one)) ?? one.offset;
   const missing = offsets.filter((one) => !existing.has(partitionName(one)));
   const behind = offsets.filter((one) => presentOf(one) < one.offset);
   const ahead = offsets.filter((one) => presentOf(one) > one.offset);
-  if (ahead.length > 0) transfer.notice(keptLine(group, ahead));
-  const wanted = [...missing, ...(await selectToAdvance(transfer, group, behind, options))];
-  return wanted.length > 0 && commitOffsets(transfer, group, wanted);
+  if (ahead.length > 0) transfer.notice(keptLine(stored, ahead));
+  const wanted = [...missing, ...(await selectToAdvance(transfer, stored, behind, options))];
+  return wanted.length > 0 && commitOffsets(transfer, stored, wanted);
 }
 
 /** Tells the user why, if the group stays behind any of the backup's offsets. */
 async function selectToAdvance(
   transfer: Transfer,
-  group: string,
+  stored: StoredGroup,
   behind: readonly TranslatedOffset[],
   { advanceGroups, newestOffsets }: RestoreOptions,
 ): Promise<readonly TranslatedOffset[]> {
   if (behind.length === 0) return [];
   if (advanceGroups === true) {
-    if (!(await hasMembers(transfer, group))) return behind;
-    transfer.notice(`Group ${group} has members, so it is not advanced.`);
+    if (!(await hasMembers(transfer, stored))) return behind;
+    transfer.notice(`Group ${stored.group} has members, so it is not advanced.`);
     return [];
   }
   const isRequested = ({ wasHeldBack }: TranslatedOffset): boolean => wasHeldBack && newestOffsets === true;
   const kept = behind.filter((one) => !isRequested(one));
-  if (kept.length > 0) transfer.notice(`${keptLine(group, kept)} To move it forwards, add --advance-groups.`);
+  if (kept.length > 0) transfer.notice(`${keptLine(stored, kept)} To move it forwards, add --advance-groups.`);
   return behind.filter(isRequested);
 }
 
-function keptLine(group: string, offsets: readonly OffsetToCommit[]): string {
+function keptLine({ group }: StoredGroup, offsets: readonly OffsetToCommit[]): string {
   return `Group ${group} already has other offsets for ${someOf(offsets.map(partitionName))}, and keeps them.`;
 }

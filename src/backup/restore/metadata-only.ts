@@ -22,9 +22,10 @@ import {
 import { REQUESTS_AT_ONCE, type Transfer } from "../transfer.ts";
 import { restoreAccess } from "./access.ts";
 import type { RestoreOptions } from "./plan.ts";
+import { configsOfShareGroups } from "./share-groups.ts";
 import { noticeSuspended } from "./target-configs.ts";
 
-/** Brings back the configs of existing topics, and the users, ACLs and quotas. Counts only what it has changed. */
+/** Brings back the configs of existing topics and of groups, and the users, ACLs and quotas. Counts only what it has changed. */
 export async function restoreMetadata(
   transfer: Transfer,
   manifest: Manifest,
@@ -38,9 +39,10 @@ export async function restoreMetadata(
   const topics = await restoreConfigs(transfer, copies);
   // Placeholders that the operator has removed would lock the applications out again.
   const acls = version.acls.filter((acl) => !isPlaceholder(acl));
+  const groupConfigs = options.topics === undefined ? version.groupConfigs : configsOfShareGroups(copies, version.groupConfigs);
   const access = await restoreAccess(
     transfer,
-    { manifest: { ...version, acls }, credentials },
+    { manifest: { ...version, acls, groupConfigs }, credentials },
     { clusterId, topics: options.topics, onLeftOut: (line) => transfer.problems.push(line) },
   );
   return { topics, partitions: 0, records: 0, bytes: 0, groups: 0, ...access };
@@ -69,10 +71,12 @@ async function selectVersion(
 }
 
 function reportUnread(transfer: Transfer, version: BackupMetadata["manifest"]): void {
-  for (const kind of ["acls", "users", "quotas"] as const) {
-    const failure = version.problems.find((line) => line.toLowerCase().startsWith(`the ${kind} were not copied`));
+  const kinds = [["acls", "ACLs"], ["users", "users"], ["quotas", "quotas"], ["groupConfigs", "group configs"]] as const;
+  for (const [kind, what] of kinds) {
+    const failure = version.problems.find((line) => line.startsWith(`The ${what} were not copied`));
     if (failure === undefined) continue;
-    const wasReadEarlier = version.readMs[kind] !== undefined || version[kind].length > 0;
+    const stored = version[kind] ?? [];
+    const wasReadEarlier = version.readMs[kind] !== undefined || stored.length > 0;
     if (wasReadEarlier) transfer.notice(`${failure} Those of an earlier run are restored.`);
     else transfer.problems.push(`${failure} Choose another version with --until.`);
   }

@@ -4,7 +4,7 @@ import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { noteDamage, problemLine, scanCopies, type FileProblem } from "../check.ts";
-import { readCredentials, type GroupOffset, type Manifest, type TopicCopy } from "../format/manifest.ts";
+import { readCredentials, type GroupConfig, type GroupOffset, type Manifest, type TopicCopy } from "../format/manifest.ts";
 import { metadataAt, versionTimes, type BackupMetadata } from "../format/metadata.ts";
 import { possibleLosses } from "../losses.ts";
 import { isFragment, producerIdOf } from "../restore-marks.ts";
@@ -15,6 +15,7 @@ import { chooseCopies, type CopySelection } from "./choose-copies.ts";
 import { noticeDeleted, noticePruned } from "./deleted-records.ts";
 import { findFragmentProblems } from "./fragments.ts";
 import { PartitionPlan } from "./partition-plan.ts";
+import { configsOfShareGroups, withRestorableGroups } from "./share-groups.ts";
 
 export interface RestoreOptions extends TransferOptions, CopySelection {
   /** Restores the only topic in `topics` under this name, without its groups and ACLs. */
@@ -51,6 +52,8 @@ export interface RestorePlan {
   readonly access: StoredAccess;
 }
 
+const NO_ACCESS: StoredAccess = { manifest: { users: [], acls: [], quotas: [] }, credentials: [] };
+
 /** Reads and verifies everything that will be restored. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE. */
 export async function planRestore(
   reader: BackupReader,
@@ -58,12 +61,12 @@ export async function planRestore(
   options: RestoreOptions,
 ): Promise<RestorePlan> {
   const { host } = reader;
-  if (options.topics?.length === 0) return { topics: [], access: { manifest, credentials: [] } };
+  if (options.topics?.length === 0) return { topics: [], access: NO_ACCESS };
   const earlier = await earlierMetadata(reader, manifest, options);
   const described = earlier?.manifest.topics.filter((topic) => wasDescribed(topic) && !isFragment(manifest, topic));
   const earlierTopics = new Map(described?.map((topic) => [topic.number, topic]));
   const chosen = await chooseCopies(reader, manifest, options);
-  const copies = chosen.map((copy) => {
+  const copies = withRestorableGroups(reader, chosen).map((copy) => {
     const { configs, inherited } = earlierTopics.get(copy.number) ?? copy;
     return { ...copy, configs, inherited, groups: options.newName === undefined ? copy.groups : [] };
   });
@@ -94,9 +97,27 @@ export async function planRestore(
       `The timestamps of ${someOf(late)} are out of order. A partition ends before its first record after --until, ` +
         "so some older records behind that one are left out.",
     );
-  if (options.newName === undefined) return { topics, access: earlier ?? { manifest, credentials: credentials ?? [] } };
-  reader.notice(`Topic ${options.newName} gets neither the original's ACLs nor its groups' offsets.`);
-  return { topics, access: { manifest: { users: [], acls: [], quotas: [] }, credentials: [] } };
+  if (options.newName !== undefined) {
+    reader.notice(`Topic ${options.newName} gets neither the original's ACLs nor its groups' offsets.`);
+    return { topics, access: NO_ACCESS };
+  }
+  const version = earlier ?? { manifest, credentials: credentials ?? [] };
+  const groupConfigs = selectGroupConfigs(manifest, version, copies, options);
+  return { topics, access: { ...version, manifest: { ...version.manifest, groupConfigs } } };
+}
+
+/** Offsets have no versions, so a share group may be newer than the selected `version`. It then gets its newest configs. */
+function selectGroupConfigs(
+  manifest: Manifest,
+  version: StoredAccess,
+  copies: readonly TopicCopy[],
+  { topics }: RestoreOptions,
+): GroupConfig[] {
+  const { groupConfigs = [] } = version.manifest;
+  const selected = topics === undefined ? groupConfigs : configsOfShareGroups(copies, groupConfigs);
+  const names = new Set(selected.map(({ group }) => group));
+  const newer = configsOfShareGroups(copies, manifest.groupConfigs).filter(({ group }) => !names.has(group));
+  return [...selected, ...newer];
 }
 
 /** Undefined if `--until` selects the newest version. Records can be older than the first run, whose version then counts. */

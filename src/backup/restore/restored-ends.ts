@@ -42,7 +42,7 @@ export class RestoredEnds {
         metadata: String(producerId),
       }));
     if (offsets.length === 0 || this.#transfer.isDryRun) return;
-    const failure = await orFailure(commitInParts(this.#transfer.admin, this.#group, offsets));
+    const failure = await orFailure(commitInParts(this.#transfer.admin, { group: this.#group }, offsets));
     if (failure === undefined) return;
     const reason = failure instanceof Error ? failure.message : errorName(failure);
     this.#transfer.notice(
@@ -52,7 +52,7 @@ export class RestoredEnds {
   }
 
   async #read(): Promise<Map<string, OffsetToCommit>> {
-    const offsets = await committedOffsets(this.#transfer, this.#group);
+    const offsets = await committedOffsets(this.#transfer, { group: this.#group });
     return new Map(offsets.map((one) => [partitionName(one), one]));
   }
 }

@@ -23,6 +23,7 @@ import { readAccess, updateAccess, type Access } from "./access.ts";
 import { readConfigs, type TopicConfigs } from "./configs.ts";
 import { Copier, type Work } from "./copy-partition.ts";
 import { takeCut } from "./cut.ts";
+import { readGroupConfigs } from "./group-configs.ts";
 import { stageOffsets } from "./offsets.ts";
 import { Store, type Upkeep } from "./store.ts";
 import { surveyTopics } from "./topics.ts";
@@ -92,9 +93,13 @@ async function copyCluster(
   manifest.startedMs = clock.wallMs();
   const cut = await takeCut(transfer, manifest);
   pushAll(transfer.problems, cut.groups.problems);
-  // Both wait for their timeout if ZooKeeper is down.
-  const [configs, access] = await Promise.all([readConfigs(transfer, cut.topics), readAccess(transfer, manifest)]);
+  // Each waits for its timeout if ZooKeeper is down.
+  const [configs, access, groupConfigs] = await Promise.all([readConfigs(transfer, cut.topics), readAccess(transfer, manifest), readGroupConfigs(transfer, manifest, cut.groups.shareGroups)]);
   const { copies, work, isWhole } = await surveyTopics(transfer, manifest, cut, configs);
+  manifest.groupConfigs = groupConfigs.groups;
+  // A broker lists the configured groups from its cache. The quotas show that the brokers reach ZooKeeper.
+  if (groupConfigs.isWhole && access.quotas !== undefined)
+    manifest.readMs = { ...manifest.readMs, groupConfigs: manifest.startedMs };
   await saveMetadata(transfer, store, stored, access);
   await warnOfHidden(transfer, manifest);
   const acceptOffsets = stageOffsets(transfer, manifest, copies, cut);

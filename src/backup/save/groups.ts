@@ -1,4 +1,5 @@
-import { fetchOffsets } from "../../kafka/client/group-offsets.ts";
+import type { Admin } from "../../admin/admin.ts";
+import { fetchOffsets, type PartitionOffset } from "../../kafka/client/group-offsets.ts";
 import { GROUP_METADATA_TOPIC, partitionForKey } from "../../kafka/protocol/internal-topics.ts";
 import { errorCode } from "../../lib/error.ts";
 import { forEach } from "../../lib/async/for-each.ts";
@@ -15,8 +16,13 @@ export interface GroupOffsets {
   readonly byTopic: Map<string, GroupOffset[]>;
   /** The groups whose coordinators gave their offsets, or said that they have none. */
   readonly read: ReadonlySet<string>;
+  /** The share groups that have offsets in the selected topics. */
+  readonly shareGroups: ReadonlySet<string>;
   readonly problems: readonly string[];
 }
+
+/** After a swap to brokers without share groups, these list a share group as a classic one, with its start offsets committed. */
+type GroupKind = "consumer" | "share" | "unserved-share";
 
 /** Kafka's default, for a user who may not describe the offsets topic. */
 const PARTITIONS_DEFAULT = 50;
@@ -32,25 +38,29 @@ export async function readGroupOffsets(
   const problems: string[] = [];
   const partitions = topology.topics.get(GROUP_METADATA_TOPIC)?.partitions.length ?? 0;
   const { groups, coordinators } = await list(transfer, partitions, problems);
-  const ids = new Set([...groups.filter(({ state }) => state !== "Empty"), ...groups].map(({ groupId }) => groupId));
+  const activeFirst = [...groups.filter(({ state }) => state !== "Empty"), ...groups];
+  const kinds = new Map(activeFirst.map((listed) => [listed.groupId, kindOf(listed)]));
+  const listedIds = new Set(kinds.keys());
   for (const copy of manifest.topics)
     if (copy.retiredMs === undefined && (topics?.includes(copy.name) ?? true))
-      for (const { group } of copy.groups) ids.add(group);
+      for (const { group, share } of copy.groups) if (!kinds.has(group)) kinds.set(group, share ? "share" : "consumer");
 
   const byTopic = new Map<string, GroupOffset[]>();
   const read = new Set<string>();
+  const shareGroups = new Set<string>();
   const failures = new Map<string, Error>();
   let patienceMs = timeoutMs;
-  const wanted = [...ids].filter((group) => !isEndsGroup(group));
-  await forEach(wanted, REQUESTS_AT_ONCE, async (group) => {
+  const wanted = [...kinds].filter(([group]) => !isEndsGroup(group));
+  await forEach(wanted, REQUESTS_AT_ONCE, async ([group, kind]) => {
     const home = partitionForKey(group, partitions || PARTITIONS_DEFAULT);
     const coordinator = coordinators[home];
     if (coordinator instanceof Error) return void failures.set(group, coordinator);
     if (coordinator !== undefined) client.setCoordinator(group, coordinator);
     let offsets = await orFailure(
-      fetchOffsets(client, group, null, { timeoutMs: patienceMs, retryTimeoutMs: patienceMs }),
+offsetsOf(transfer.admin, group, kind, patienceMs)
     );
-    // The group was deleted, or is a share group, which has no committed offsets.
+    const mayBeUnserved = !listedIds.has(group) && errorCode(offsets) === "ERR_UNSUPPORTED_VERSION";
+    if (mayBeUnserved) offsets = await orFailure(offsetsOf(transfer.admin, group, "unserved-share", patienceMs));
     if (errorCode(offsets) === "GROUP_ID_NOT_FOUND") offsets = [];
     if (offsets instanceof Error) {
       failures.set(group, offsets);
@@ -65,7 +75,12 @@ export async function readGroupOffsets(
       if (offset < 0 || partition < 0 || topics?.includes(topic) === false) continue;
       const ofTopic = byTopic.get(topic) ?? [];
       byTopic.set(topic, ofTopic);
-      ofTopic.push({ group, partition, offset: Math.min(Number(offset), Number.MAX_SAFE_INTEGER), metadata });
+      const found: GroupOffset = { group, partition, offset: Math.min(Number(offset), Number.MAX_SAFE_INTEGER), metadata };
+      if (kind !== "consumer") {
+        found.share = true;
+        shareGroups.add(group);
+      }
+      ofTopic.push(found);
     }
   });
   const [failure] = failures.values();
@@ -74,7 +89,28 @@ export async function readGroupOffsets(
       `The offsets of ${counted(failures.size, "group")} (${someOf([...failures.keys()])}) were not copied, and any ` +
         `earlier ones are kept: ${failure.message}.`,
     );
-  return { byTopic, read, problems };
+  return { byTopic, read, shareGroups, problems };
+}
+
+function kindOf({ type, protocolType }: Listing["groups"][number]): GroupKind {
+  if (type === "share") return "share";
+  return protocolType === "share" ? "unserved-share" : "consumer";
+}
+
+async function offsetsOf(
+  { client, shareGroups }: Admin,
+  group: string,
+  kind: GroupKind,
+  timeoutMs: number,
+): Promise<Pick<PartitionOffset, "topic" | "partition" | "offset" | "metadata">[]> {
+  const options = { timeoutMs, retryTimeoutMs: timeoutMs };
+  if (kind === "consumer") return fetchOffsets(client, group, null, options);
+  const starts =
+    kind === "share"
+      ? (await shareGroups.offsets(group, options)).map((one) => ({ ...one, offset: one.startOffset }))
+      : await fetchOffsets(client, group, null, options);
+  // Apache Kafka reports -1 until the first acknowledgement, though records may be waiting. Only the beginning skips none.
+  return starts.map(({ topic, partition, offset }) => ({ topic, partition, offset: offset < 0 ? 0 : offset, metadata: "" }));
 }
 
 async function list({ admin }: Transfer, partitions: number, problems: string[]): Promise<Listing> {

@@ -13,7 +13,7 @@ import { orFailure } from "./attempts.ts";
  */
 
 export interface Listing {
-  readonly groups: Pick<ListedGroup, "groupId" | "state">[];
+  readonly groups: Omit<ListedGroup, "coordinator">[];
   /** By partition of the offsets topic: the broker that listed it, or why none did. */
   readonly coordinators: (number | Error | undefined)[];
 }
@@ -63,7 +63,7 @@ async function listBetweenProbes(
   if (before.every((code) => coordinatorOr(broker, code) !== broker)) return before;
   const { response } = await client.send(broker, listGroups, () => ({ statesFilter: [], typesFilter: [] }));
   if (response.errorCode !== ErrorCode.NONE) return probes.map(() => response.errorCode);
-  for (const { groupId, groupState: state } of response.groups) into.push({ groupId, state });
+  for (const { groupId, groupState: state, protocolType, groupType } of response.groups) into.push({ groupId, state, protocolType, type: groupType.toLowerCase() });
   return (await probeGroups(client, broker, probes)).map((code, index) => code || must(before[index], "a code"));
 }
 

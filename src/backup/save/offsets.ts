@@ -7,6 +7,7 @@ import type { Cut } from "./cut.ts";
 const OFFSETS_CHARS_MAX = 480 * 1024 * 1024;
 /** The most that an offset takes in JSON, besides its two strings. */
 const ENTRY_CHARS = 96;
+const SHARE_CHARS = ',"share":true'.length;
 
 /**
  * Puts the cut's offsets into the manifest as `newer`, and leaves each group where it was, or at the start. Returns the
@@ -32,7 +33,8 @@ export function stageOffsets(
     for (const found of byTopic.get(copy.name) ?? []) {
       const { group, partition } = found;
       if (partition >= copy.partitions.length) continue;
-      const before = earlier[partition]?.get(group);
+      const namesake = earlier[partition]?.get(group);
+      const before = namesake?.share === found.share ? namesake : undefined;
       const growth = Math.max(0, charsOf(found) - (before === undefined ? 0 : charsOf(before)));
       const fits = growth === 0 || growth <= room;
       if (fits) room -= growth;
@@ -41,7 +43,7 @@ export function stageOffsets(
       if (now === undefined) continue;
       accepted.push(now);
       const { offset = 0, metadata = "" } = before ?? {};
-      copy.groups.push(now.offset > offset ? { group, partition, offset, metadata, newer: now.offset } : now);
+      copy.groups.push(now.offset > offset ? { ...now, offset, metadata, newer: now.offset } : now);
     }
     return { copy, accepted };
   });
@@ -67,6 +69,6 @@ function warnOfOlderTopics(transfer: Transfer, manifest: Manifest, copies: reado
     );
 }
 
-function charsOf({ group, metadata }: GroupOffset): number {
-  return ENTRY_CHARS + JSON.stringify(group + metadata).length;
+function charsOf({ group, metadata, share }: GroupOffset): number {
+  return ENTRY_CHARS + (share ? SHARE_CHARS : 0) + JSON.stringify(group + metadata).length;
 }

@@ -63,12 +63,13 @@ export async function keepReplacedVersion(
 }
 
 /** Leaves out the times, and the order in which the brokers happened to list things. */
-function contentOf({ topics, users, credentials, acls, quotas }: MetadataVersion): unknown {
+function contentOf({ topics, users, credentials, acls, quotas, groupConfigs = [] }: MetadataVersion): unknown {
   return {
     topics: topics.map((topic) => ({ ...topic, seenMs: 0 })),
     users: new Set(users.map(({ name }) => name)),
     credentials: new Map(credentials.map((user) => [user.name, user.credentials])),
     acls: new Set(acls.map(aclKey)),
     quotas: new Map(quotas.map(({ entity, values }) => [quotaEntityText(entity), values])),
+    groupConfigs,
   };
 }

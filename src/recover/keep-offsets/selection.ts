@@ -57,8 +57,8 @@ export async function selectFromBackup(reader: BackupReader, options: RestoreOpt
   const hash = createHash("sha256");
   const { keepRecords = false, newestOffsets = false, topics: named } = options;
   hash.update(JSON.stringify([manifest.id, keepRecords, newestOffsets, named === undefined]));
-  const { users, acls, quotas } = access.manifest;
-  hash.update(JSON.stringify([users, acls, quotas]));
+  const { users, acls, quotas, groupConfigs = [] } = access.manifest;
+  hash.update(JSON.stringify([users, acls, quotas, groupConfigs]));
   for (const plan of plans) {
     const topic = await selectTopic(reader.host, plan, options);
     const ranges = topic.partitions.map(({ startOffset, endOffset }) => [startOffset, endOffset]);

@@ -4,7 +4,7 @@ import { paths } from "../../kafka/znodes/paths.ts";
 import { configEntityOf, withQuotaChanges } from "../../kafka/znodes/quotas.ts";
 import { userEntity } from "../../kafka/znodes/users.ts";
 import type { ConfigChange, PlanText } from "../orders.ts";
-import { digestOf } from "../report.ts";
+import { digestOf, type Metadata, type StoredAccess } from "../report.ts";
 import { isBackupNewer, isCompared, mergeNewerBackup, type Comparison, type Values } from "./newest.ts";
 import { listing } from "./text.ts";
 
@@ -116,8 +116,8 @@ function gatherEntities({ metadata, baseline, backup, survivors }: Comparison): 
     entities.set(paths.config(type, name), entry);
     return entry;
   };
-  for (const one of metadata?.access?.entities ?? []) entryOf(one).stored = one.config;
-  for (const one of baseline?.access?.entities ?? []) entryOf(one).baseline = one.config;
+  for (const one of withoutGroups(metadata)) entryOf(one).stored = one.config;
+  for (const one of withoutGroups(baseline)) entryOf(one).baseline = one.config;
   for (const { entity, values } of backup?.manifest.quotas ?? [])
     entryOf(configEntityOf(entity)).copiedQuotas = Object.fromEntries(
       withQuotaChanges(new Map(), new Map(Object.entries(values))),
@@ -132,6 +132,10 @@ function gatherEntities({ metadata, baseline, backup, survivors }: Comparison): 
   for (const login of survivors.flatMap(({ settings }) => settings.scram ?? []))
     entryOf(userEntity(login.name)).ownCredentials = login.credentials;
   return [...entities.values()];
+}
+
+function withoutGroups(metadata: Metadata | undefined): StoredAccess["entities"] {
+  return metadata?.access?.entities.filter(({ type }) => type !== "groups") ?? [];
 }
 
 /** Tools write the same quota as "50" and as "50.0". */

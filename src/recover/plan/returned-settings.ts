@@ -1,9 +1,12 @@
-import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
+import type { GroupConfig, Manifest, TopicCopy } from "../../backup/format/manifest.ts";
 import { isIntegerQuota } from "../../kafka/protocol/quotas.ts";
 import { isScram } from "../../kafka/security/sasl/mechanism.ts";
+import { desanitizeName } from "../../kafka/znodes/names.ts";
 import { quotaEntityOf, quotaValuesOf } from "../../kafka/znodes/quotas.ts";
+import { ignoreCodes } from "../../lib/error.ts";
 import type { Backup } from "../orders.ts";
 import type { Metadata, StoredAccess } from "../report.ts";
+import { groupConfigsIn } from "./group-configs.ts";
 import type { Inventory } from "./inventory.ts";
 import type { Source } from "./source.ts";
 
@@ -33,10 +36,11 @@ export function returnedSettings(inventory: Inventory): Backup | undefined {
     manifest: {
       clusterId,
       startedMs: ms,
-      readMs: { acls: ms, users: ms, quotas: ms },
+      readMs: { acls: ms, users: ms, quotas: ms, groupConfigs: ms },
       problems: [],
       topics: topicCopies(inventory, newest.metadata, ms),
       acls: newest.metadata.access.acls,
+      groupConfigs: groupConfigs(newest.metadata),
       ...usersAndQuotas(newest.metadata.access),
     },
   };
@@ -55,10 +59,21 @@ function topicCopies(
     .map(({ name, configs = {} }) => ({ ...withoutRecords, name, seenMs, configs, inherited }));
 }
 
+/** Leaves out a znode whose name is malformed, as the brokers do. */
+function groupConfigs(metadata: Metadata): GroupConfig[] {
+  return [...groupConfigsIn(metadata)].flatMap(([name, configs]) => {
+    try {
+      return { group: desanitizeName(name), configs };
+    } catch (error) {
+      return ignoreCodes("ERR_ZNODE_NAME")(error) ?? [];
+    }
+  });
+}
+
 function usersAndQuotas({ entities }: StoredAccess): Pick<Manifest, "users" | "quotas"> {
   const users: Manifest["users"] = [];
   const quotas: Manifest["quotas"] = [];
-  for (const stored of entities) {
+  for (const stored of entities.filter(({ type }) => type !== "groups")) {
     const entity = quotaEntityOf(stored);
     if (entity === undefined) continue;
     const values = Object.entries(quotaValuesOf(entity, new Map(Object.entries(stored.config))));

@@ -7,13 +7,14 @@ import { grouped } from "../elections.ts";
 import type { NewZnode, PlanText, SettingChanges } from "../orders.ts";
 import { planAcls, without } from "./acls.ts";
 import { planEntities } from "./entities.ts";
+import { planGroupConfigs } from "./group-configs.ts";
 import { asRecovered, recentRecovery, type Inventory } from "./inventory.ts";
 import { isCompared, type Comparison } from "./newest.ts";
 import { earlierVersionsAdvice, joinTexts, lineIf, timeText } from "./text.ts";
 import { planTopicConfigs } from "./topic-configs.ts";
 import type { FoundTopic } from "./topics.ts";
 
-/** Plans the topic configs, users, ACLs and quotas, each from the newest source that has it. */
+/** Plans the configs of topics and groups, and the users, ACLs and quotas, each from the newest source that has it. */
 
 export interface SettingsPlan extends PlanText {
   readonly changes: SettingChanges;
@@ -29,6 +30,7 @@ export function planSettings(
   const comparison = { ...inventory, cluster, ...baselineOf(inventory) };
   const configs = planTopicConfigs(comparison, topics);
   const entities = planEntities(comparison);
+  const groups = planGroupConfigs(comparison);
   const acls = planAcls(comparison, configs.unknown);
   const asOfMs = Math.max(comparison.storedMs, inventory.backup?.manifest.startedMs ?? 0);
   const advice = lineIf(
@@ -38,9 +40,9 @@ export function planSettings(
   if (inventory.backup !== undefined && configs.unknown.length > 0)
     advice.push(earlierVersionsAdvice(inventory.backup));
   return {
-    changes: { configs: [...configs.changes, ...entities.changes], addedAcls: acls.added, removedAcls: acls.removed },
+    changes: { configs: [...configs.changes, ...groups.changes, ...entities.changes], addedAcls: acls.added, removedAcls: acls.removed },
     asOfMs,
-    ...joinTexts([configs, entities, acls, { losses: unknownChanges(comparison, asOfMs), advice }]),
+    ...joinTexts([configs, groups, entities, acls, { losses: unknownChanges(comparison, asOfMs), advice }]),
   };
 }
 
@@ -100,9 +102,12 @@ function unknownChanges(comparison: Comparison, asOfMs: number): string[] {
       "The backup's ACLs, passwords and quotas for resources and users that already have some. ZooKeeper's could not be " +
         "compared, because they are too many, one is malformed, or the server runs 0.6.0.",
     );
-  if (!hasMetadata)
+  if (hasMetadata) return lines;
+  lines.push("Any dynamic configs of brokers, reassignments in progress, and the choice of preferred leaders.");
+  if (backup?.manifest.readMs.groupConfigs === undefined)
     lines.push(
-      "Any dynamic configs of brokers and groups, reassignments in progress, and the choice of preferred leaders.",
+      "Any configs of groups. Set those of share groups again before their consumers start: without " +
+        "share.isolation.level, a group also gets aborted records.",
     );
   return lines;
 }

@@ -4,6 +4,7 @@ import { byPattern, patternKey, type Acl } from "../../../kafka/protocol/acls.ts
 import { isScram } from "../../../kafka/security/sasl/mechanism.ts";
 import { aclPath, encodeAcls } from "../../../kafka/znodes/acl.ts";
 import { encodeConfig, type ConfigEntity } from "../../../kafka/znodes/config.ts";
+import { sanitizeName } from "../../../kafka/znodes/names.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { configEntityOf, withQuotaChanges } from "../../../kafka/znodes/quotas.ts";
 import { userEntity } from "../../../kafka/znodes/users.ts";
@@ -11,12 +12,13 @@ import { counted } from "../../../lib/text/wording.ts";
 import { grouped } from "../../elections.ts";
 import type { NewZnode } from "../../orders.ts";
 import { without } from "../../plan/acls.ts";
+import { groupConfigsIn } from "../../plan/group-configs.ts";
 import { lineIf, listing } from "../../plan/text.ts";
 import type { StoredAccess } from "../../report.ts";
 import type { Selection } from "../selection.ts";
 import type { TargetCluster } from "./target.ts";
 
-/** Adds the users, quotas and ACLs that the cluster lacks, as a restore into a running cluster does. */
+/** Adds the group configs, users, quotas and ACLs that the cluster lacks, as a restore into a running cluster does. */
 
 interface AccessPlan extends Pick<Contents, "users" | "quotas" | "acls"> {
   readonly znodes: readonly NewZnode[];
@@ -29,7 +31,7 @@ export function planAccess({ metadata, model }: TargetCluster, selection: Select
   const stored = metadata.access;
   if (stored === undefined) {
     const warning =
-      "The cluster's users, ACLs and quotas are too many to compare, or unreadable, so none is added. " +
+      "The cluster's group configs, users, ACLs and quotas are too many to compare, or unreadable, so none is added. " +
       "Restore them afterwards with --metadata-only.";
     return { ...NOTHING, warnings: [warning] };
   }
@@ -45,6 +47,21 @@ export function planAccess({ metadata, model }: TargetCluster, selection: Select
     data: encodeAcls(merged.get(patternKey(pattern)) ?? []).toString(),
   }));
   return { ...entities, acls: missing.length, znodes: [...entities.znodes, ...znodes] };
+}
+
+export function planGroupConfigs({ metadata }: TargetCluster, { access }: Selection): Pick<AccessPlan, "znodes" | "warnings"> {
+  // `planAccess` warns of this.
+  if (metadata.access === undefined) return NOTHING;
+  const allStored = groupConfigsIn(metadata);
+  const znodes: NewZnode[] = [];
+  const differing: string[] = [];
+  for (const { group, configs } of access.manifest.groupConfigs ?? []) {
+    const name = sanitizeName(group);
+    const merged = { ...configs, ...allStored.get(name) };
+    znodes.push({ path: paths.config("groups", name), data: encodeConfig(new Map(Object.entries(merged))).toString() });
+    if (Object.keys(configs).some((key) => merged[key] !== configs[key])) differing.push(group);
+  }
+  return { znodes, warnings: listing("Group configs that exist already keep their values", "group", differing) };
 }
 
 function selectedAcls({ access, options: { topics } }: Selection): Acl[] {

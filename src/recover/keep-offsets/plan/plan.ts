@@ -13,7 +13,7 @@ import type { NewMetadata, NewZnode } from "../../orders.ts";
 import { znodeOwners } from "../../plan/refusals.ts";
 import { lineIf } from "../../plan/text.ts";
 import type { SelectedTopic, Selection } from "../selection.ts";
-import { planAccess } from "./access.ts";
+import { planAccess, planGroupConfigs } from "./access.ts";
 import { planOffsetsTopic } from "./groups.ts";
 import { placeLogs, type BrokerPlan } from "./space.ts";
 import type { TargetCluster } from "./target.ts";
@@ -49,6 +49,7 @@ export function planOffline(target: TargetCluster, selection: Selection, run: st
     topics.flatMap(({ logs }) => logs),
   );
   const { znodes, warnings, ...access } = planAccess(target, selection);
+  const groupConfigs = planGroupConfigs(target, selection);
   const record = encodeRestore({ selection: selection.id, run, epoch: target.nextEpoch });
   const contents = { ...contentsOf(selection), ...access };
   return {
@@ -62,6 +63,7 @@ export function planOffline(target: TargetCluster, selection: Selection, run: st
       znodes: [
         ...topics.flatMap((topic) => topicZnodes(topic, leaderEpoch, target.metadata.controllerEpoch)),
         ...znodes,
+        ...groupConfigs.znodes,
         { path: paths.restore, data: record.toString() },
       ],
       assignments: topics.flatMap(({ name: topic, replicas: all }) =>
@@ -70,7 +72,7 @@ export function planOffline(target: TargetCluster, selection: Selection, run: st
     },
     contents,
     steps: describeSteps(target, selection, brokers, contents),
-    warnings: [...topics.flatMap((topic) => topic.warnings), ...warnings],
+    warnings: [...topics.flatMap((topic) => topic.warnings), ...warnings, ...groupConfigs.warnings],
   };
 }
 
