@@ -90,7 +90,10 @@ export async function readSettings({ cluster }: Admin, topics: readonly string[]
 export type GroupSettings = Pick<TopicSettings, "code" | "overrides">;
 
 /** In the order of `groups`. */
-export async function readGroupSettings({ cluster }: Admin, groups: readonly string[]): Promise<Map<string, GroupSettings>> {
+export async function readGroupSettings(
+  { cluster }: Admin,
+  groups: readonly string[],
+): Promise<Map<string, GroupSettings>> {
   const found = new Map<string, GroupSettings>();
   for (let at = 0; at < groups.length; at += TOPICS_PER_REQUEST) {
     const resources = groups.slice(at, at + TOPICS_PER_REQUEST).map((name) => ({ type: "group" as const, name }));

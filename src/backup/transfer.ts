@@ -110,7 +110,9 @@ export class Transfer implements BackupReader {
 
   /** The type of each group that the cluster had at the first call. */
   groupTypes(): Promise<ReadonlyMap<string, string>> {
-    this.#groupTypes ??= this.admin.groups.list().then((all) => new Map(all.map(({ groupId, type }) => [groupId, type])));
+    this.#groupTypes ??= this.admin.groups
+      .list()
+      .then((all) => new Map(all.map(({ groupId, type }) => [groupId, type])));
     return this.#groupTypes;
   }
 

@@ -18,7 +18,10 @@ import {
  */
 
 export interface BackupMetadata {
-  readonly manifest: Pick<Manifest, "clusterId" | "startedMs" | "problems" | "topics" | "users" | "acls" | "quotas" | "groupConfigs"> & {
+  readonly manifest: Pick<
+    Manifest,
+    "clusterId" | "startedMs" | "problems" | "topics" | "users" | "acls" | "quotas" | "groupConfigs"
+  > & {
     readonly readMs: ReadTimes;
   };
   readonly credentials: readonly UserCredentials[];

@@ -109,7 +109,9 @@ export class RefillOffsets {
    * no further than the backup's offset, which is certainly untranslated.
    */
   #withinBackup({ copy, comparison }: Loss, present: GroupOffset): GroupOffset {
-    const stored = copy.groups.find(({ group, partition }) => group === present.group && partition === present.partition);
+    const stored = copy.groups.find(
+      ({ group, partition }) => group === present.group && partition === present.partition,
+    );
     const finished = stored?.share ? storedOffset(stored, this.#options).offset : 0;
     return { ...present, offset: Math.max(comparison.survivedEnd, Math.min(present.offset, finished)) };
   }

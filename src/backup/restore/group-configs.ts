@@ -60,7 +60,8 @@ async function addMissing(
   for (const change of missing) {
     const outcome = await alter([change]);
     if (outcome.code === ErrorCode.NONE) isChanged = true;
-    else transfer.problems.push(`The config ${change.name} of group ${group} was not restored: ${outcomeText(outcome)}.`);
+    else
+      transfer.problems.push(`The config ${change.name} of group ${group} was not restored: ${outcomeText(outcome)}.`);
   }
   return isChanged;
 }

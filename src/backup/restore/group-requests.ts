@@ -74,7 +74,9 @@ async function predictCommit(transfer: Transfer, stored: StoredGroup): Promise<n
 
 /** Asks no coordinator, because looking for one creates the offsets topic. */
 async function hasShareApis({ client }: Admin): Promise<boolean> {
-  const request = client.retry({ again: () => false }, () => client.send("any", describeShareGroupOffsets, () => ({ groups: [] })));
+  const request = client.retry({ again: () => false }, () =>
+    client.send("any", describeShareGroupOffsets, () => ({ groups: [] })),
+  );
   return (await request.catch(ignoreCodes("ERR_UNSUPPORTED_VERSION"))) !== undefined;
 }
 

@@ -39,7 +39,8 @@ export async function restoreMetadata(
   const topics = await restoreConfigs(transfer, copies);
   // Placeholders that the operator has removed would lock the applications out again.
   const acls = version.acls.filter((acl) => !isPlaceholder(acl));
-  const groupConfigs = options.topics === undefined ? version.groupConfigs : configsOfShareGroups(copies, version.groupConfigs);
+  const groupConfigs =
+    options.topics === undefined ? version.groupConfigs : configsOfShareGroups(copies, version.groupConfigs);
   const access = await restoreAccess(
     transfer,
     { manifest: { ...version, acls, groupConfigs }, credentials },
@@ -71,7 +72,12 @@ async function selectVersion(
 }
 
 function reportUnread(transfer: Transfer, version: BackupMetadata["manifest"]): void {
-  const kinds = [["acls", "ACLs"], ["users", "users"], ["quotas", "quotas"], ["groupConfigs", "group configs"]] as const;
+  const kinds = [
+    ["acls", "ACLs"],
+    ["users", "users"],
+    ["quotas", "quotas"],
+    ["groupConfigs", "group configs"],
+  ] as const;
   for (const [kind, what] of kinds) {
     const failure = version.problems.find((line) => line.startsWith(`The ${what} were not copied`));
     if (failure === undefined) continue;

@@ -4,7 +4,13 @@ import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { noteDamage, problemLine, scanCopies, type FileProblem } from "../check.ts";
-import { readCredentials, type GroupConfig, type GroupOffset, type Manifest, type TopicCopy } from "../format/manifest.ts";
+import {
+  readCredentials,
+  type GroupConfig,
+  type GroupOffset,
+  type Manifest,
+  type TopicCopy,
+} from "../format/manifest.ts";
 import { metadataAt, versionTimes, type BackupMetadata } from "../format/metadata.ts";
 import { possibleLosses } from "../losses.ts";
 import { isFragment, producerIdOf } from "../restore-marks.ts";

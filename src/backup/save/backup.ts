@@ -94,7 +94,11 @@ async function copyCluster(
   const cut = await takeCut(transfer, manifest);
   pushAll(transfer.problems, cut.groups.problems);
   // Each waits for its timeout if ZooKeeper is down.
-  const [configs, access, groupConfigs] = await Promise.all([readConfigs(transfer, cut.topics), readAccess(transfer, manifest), readGroupConfigs(transfer, manifest, cut.groups.shareGroups)]);
+  const [configs, access, groupConfigs] = await Promise.all([
+    readConfigs(transfer, cut.topics),
+    readAccess(transfer, manifest),
+    readGroupConfigs(transfer, manifest, cut.groups.shareGroups),
+  ]);
   const { copies, work, isWhole } = await surveyTopics(transfer, manifest, cut, configs);
   manifest.groupConfigs = groupConfigs.groups;
   // A broker lists the configured groups from its cache. The quotas show that the brokers reach ZooKeeper.

@@ -56,9 +56,7 @@ export async function readGroupOffsets(
     const coordinator = coordinators[home];
     if (coordinator instanceof Error) return void failures.set(group, coordinator);
     if (coordinator !== undefined) client.setCoordinator(group, coordinator);
-    let offsets = await orFailure(
-offsetsOf(transfer.admin, group, kind, patienceMs)
-    );
+    let offsets = await orFailure(offsetsOf(transfer.admin, group, kind, patienceMs));
     const mayBeUnserved = !listedIds.has(group) && errorCode(offsets) === "ERR_UNSUPPORTED_VERSION";
     if (mayBeUnserved) offsets = await orFailure(offsetsOf(transfer.admin, group, "unserved-share", patienceMs));
     if (errorCode(offsets) === "GROUP_ID_NOT_FOUND") offsets = [];
@@ -75,7 +73,12 @@ offsetsOf(transfer.admin, group, kind, patienceMs)
       if (offset < 0 || partition < 0 || topics?.includes(topic) === false) continue;
       const ofTopic = byTopic.get(topic) ?? [];
       byTopic.set(topic, ofTopic);
-      const found: GroupOffset = { group, partition, offset: Math.min(Number(offset), Number.MAX_SAFE_INTEGER), metadata };
+      const found: GroupOffset = {
+        group,
+        partition,
+        offset: Math.min(Number(offset), Number.MAX_SAFE_INTEGER),
+        metadata,
+      };
       if (kind !== "consumer") {
         found.share = true;
         shareGroups.add(group);
@@ -110,7 +113,12 @@ async function offsetsOf(
       ? (await shareGroups.offsets(group, options)).map((one) => ({ ...one, offset: one.startOffset }))
       : await fetchOffsets(client, group, null, options);
   // Apache Kafka reports -1 until the first acknowledgement, though records may be waiting. Only the beginning skips none.
-  return starts.map(({ topic, partition, offset }) => ({ topic, partition, offset: offset < 0 ? 0 : offset, metadata: "" }));
+  return starts.map(({ topic, partition, offset }) => ({
+    topic,
+    partition,
+    offset: offset < 0 ? 0 : offset,
+    metadata: "",
+  }));
 }
 
 async function list({ admin }: Transfer, partitions: number, problems: string[]): Promise<Listing> {

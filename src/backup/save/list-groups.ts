@@ -63,7 +63,8 @@ async function listBetweenProbes(
   if (before.every((code) => coordinatorOr(broker, code) !== broker)) return before;
   const { response } = await client.send(broker, listGroups, () => ({ statesFilter: [], typesFilter: [] }));
   if (response.errorCode !== ErrorCode.NONE) return probes.map(() => response.errorCode);
-  for (const { groupId, groupState: state, protocolType, groupType } of response.groups) into.push({ groupId, state, protocolType, type: groupType.toLowerCase() });
+  for (const { groupId, groupState: state, protocolType, groupType } of response.groups)
+    into.push({ groupId, state, protocolType, type: groupType.toLowerCase() });
   return (await probeGroups(client, broker, probes)).map((code, index) => code || must(before[index], "a code"));
 }
 

@@ -52,6 +52,7 @@ const PATTERNS = [
   ["default-broker-config", "/config/brokers/<default>"],
   ["user-config", "/config/users/*"],
   ["client-config", "/config/clients/:name"],
+  ["group-config", "/config/groups/:name"],
   ["config-type", "/config/:name"],
   ["consumers", "/consumers"],
   ["consumer", "/consumers/*"],

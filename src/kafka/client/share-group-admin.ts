@@ -66,8 +66,8 @@ export class ShareGroupAdmin {
   }
 
   /** All of the group's partitions. Rejects if any has an error. */
-  async offsets(groupId: string): Promise<SharePartitionOffset[]> {
-    const offsets = await this.offsetsOrErrors(groupId);
+  async offsets(groupId: string, options: RetryOptions = {}): Promise<SharePartitionOffset[]> {
+    const offsets = await this.offsetsOrErrors(groupId, options);
     const failed = offsets.find(({ errorCode }) => errorCode !== ErrorCode.NONE);
     if (failed === undefined) return offsets;
     const what = `failed to fetch the offset of share group ${groupId} for ${failed.topic}-${failed.partition}`;
@@ -75,13 +75,14 @@ export class ShareGroupAdmin {
   }
 
   /** Like `offsets`, but a partition's error is a value. */
-  async offsetsOrErrors(groupId: string): Promise<SharePartitionOffset[]> {
+  async offsetsOrErrors(groupId: string, options: RetryOptions = {}): Promise<SharePartitionOffset[]> {
     const response = await sendToShareCoordinator(
       this.#client,
       groupId,
       describeShareGroupOffsets,
       { groups: [{ groupId, topics: null }] },
       ({ groups: [group] }) => (group === undefined ? ErrorCode.NONE : coordinatorCode(group.errorCode, group.topics)),
+      options,
     );
     const { errorCode, errorMessage, topics } = must(response.groups[0], `the offsets of group ${groupId}`);
     if (errorCode !== ErrorCode.NONE)

@@ -24,7 +24,8 @@ export function planGroupConfigs(comparison: Comparison): GroupConfigsPlan {
     const stored = allStored.get(name) ?? {};
     const copied = allCopied.get(name) ?? {};
     const newest = takesBackup ? mergeNewerBackup({ baseline: baselines.get(name) ?? {}, stored, copied }) : stored;
-    if (!isDeepStrictEqual(newest, stored)) changes.push({ entity: { type: "groups", name }, values: newest, keptKeys: [] });
+    if (!isDeepStrictEqual(newest, stored))
+      changes.push({ entity: { type: "groups", name }, values: newest, keptKeys: [] });
     const isOverruled = Object.keys(copied).some((key) => copied[key] !== newest[key]);
     if (isOverruled && isCompared(comparison)) notFromBackup.push(name);
   }

@@ -40,7 +40,11 @@ export function planSettings(
   if (inventory.backup !== undefined && configs.unknown.length > 0)
     advice.push(earlierVersionsAdvice(inventory.backup));
   return {
-    changes: { configs: [...configs.changes, ...groups.changes, ...entities.changes], addedAcls: acls.added, removedAcls: acls.removed },
+    changes: {
+      configs: [...configs.changes, ...groups.changes, ...entities.changes],
+      addedAcls: acls.added,
+      removedAcls: acls.removed,
+    },
     asOfMs,
     ...joinTexts([configs, groups, entities, acls, { losses: unknownChanges(comparison, asOfMs), advice }]),
   };

@@ -174,10 +174,12 @@ function readEntities(znodes: ClusterZnodes): StoredAccess["entities"] {
       .children(`${paths.config(type, name)}/clients`)
       .map((client) => ({ type, name: `${name}/clients/${client}` })),
   );
-  return [...ofType("users"), ...clientsOfUsers, ...ofType("clients"), ...ofType("ips"), ...ofType("groups")].map((entity) => {
-    const path = paths.config(entity.type, entity.name);
-    const stored = znodes.read(path, decodeConfig) ?? [];
-    const config = Array.from(stored, ([key, value]) => [key, isScram(key) ? digestOf(value) : value] as const);
-    return { ...entity, config: Object.fromEntries(config) };
-  });
+  return [...ofType("users"), ...clientsOfUsers, ...ofType("clients"), ...ofType("ips"), ...ofType("groups")].map(
+    (entity) => {
+      const path = paths.config(entity.type, entity.name);
+      const stored = znodes.read(path, decodeConfig) ?? [];
+      const config = Array.from(stored, ([key, value]) => [key, isScram(key) ? digestOf(value) : value] as const);
+      return { ...entity, config: Object.fromEntries(config) };
+    },
+  );
 }

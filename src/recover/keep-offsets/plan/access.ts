@@ -49,7 +49,10 @@ export function planAccess({ metadata, model }: TargetCluster, selection: Select
   return { ...entities, acls: missing.length, znodes: [...entities.znodes, ...znodes] };
 }
 
-export function planGroupConfigs({ metadata }: TargetCluster, { access }: Selection): Pick<AccessPlan, "znodes" | "warnings"> {
+export function planGroupConfigs(
+  { metadata }: TargetCluster,
+  { access }: Selection,
+): Pick<AccessPlan, "znodes" | "warnings"> {
   // `planAccess` warns of this.
   if (metadata.access === undefined) return NOTHING;
   const allStored = groupConfigsIn(metadata);

@@ -101,6 +101,7 @@ const en = {
   ],
   "user-config": ["User settings", "A user's quotas and SCRAM credentials."],
   "client-config": ["Client quotas", "The quotas of the clients with this client.id."],
+  "group-config": ["Group settings", "The settings that this consumer group or share group overrides."],
   "config-type": ["Settings by entity", "One child for each entity of this type that has dynamic settings."],
   consumers: [
     "Old consumers",
@@ -201,6 +202,7 @@ const zh: ZnodeTexts = {
   "default-broker-config": ["所有 broker 的默认值", "适用于所有未单独设置的 broker 的动态配置。"],
   "user-config": ["用户配置", "用户的配额和 SCRAM 凭据。"],
   "client-config": ["客户端配额", "使用该 client.id 的客户端的配额。"],
+  "group-config": ["组配置", "该消费者组或共享组单独设置的配置。"],
   "config-type": ["按实体分类的配置", "这一类中每个有动态配置的实体对应一个子节点。"],
   consumers: [
     "旧版消费者",
