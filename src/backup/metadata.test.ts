@@ -84,10 +84,12 @@ test("the metadata of an earlier release becomes a version, which --until select
   const { source, target, world, operator, put, metadata, versions, loseMetadata } = await withBackup(1);
   const rewriteAsEarlierRelease = async (): Promise<number> => {
     const manifest = await world.settle(requireManifest(operator.host.disk, "/b"));
-    put("/b/backup.json", encodeJson({ ...manifest, versions: undefined, readMs: undefined }));
+    put("/b/backup.json", encodeJson({ ...manifest, versions: undefined, readMs: undefined, groupConfigs: undefined }));
     return manifest.startedMs;
   };
   const before = await metadata();
+  delete before?.manifest.groupConfigs;
+  delete before?.manifest.readMs.groupConfigs;
   const firstMs = await rewriteAsEarlierRelease();
   await loseMetadata();
   await source.succeed(BACKUP);
