@@ -3,6 +3,7 @@ import type { Page } from "playwright-core";
 import { beforeAll, expect, test } from "vitest";
 import { Consumer } from "../../src/kafka/client/consumer.ts";
 import { Producer, type RecordToSend } from "../../src/kafka/client/producer.ts";
+import { ShareConsumer } from "../../src/kafka/client/share-consumer.ts";
 import { TransactionalProducer } from "../../src/kafka/client/transactional-producer.ts";
 import { expectAccessible, screenshot, useConsole } from "./harness.ts";
 
@@ -196,6 +197,48 @@ test("shows a group's members and lag, resets its offsets after a preview, and d
   await sees(/^805$/);
   expect(await committed()).toEqual([25, 25, 20, 25]);
   await press("Delete");
+  await confirm("Delete");
+  await sees("No groups yet");
+});
+
+test("shows a share group's members, lag and redeliveries, resets it, and deletes it", async () => {
+  const { admin } = app;
+  const groupId = "thumbnailers";
+  await fill("uploads", 10, 1);
+  await admin.shareGroups.alterOffsets(groupId, [{ topic: "uploads", partition: 0, startOffset: 0 }]);
+  const [worker, idler] = upTo(2).map(() => new ShareConsumer(admin.client, { groupId, topics: ["uploads"], fetchesInTurn: true }));
+  // Offsets 2 to 4 are delivered twice, and only 2 stays unfinished.
+  for (let deliveries = 0; deliveries < 13; ) {
+    for (const record of await worker.poll(20_000)) {
+      deliveries++;
+      const fails = record.deliveryCount === 1 && [2, 3, 4].includes(record.offset);
+      if (fails) worker.acknowledge(record, "release");
+      else if (record.offset !== 2) worker.acknowledge(record, "accept");
+    }
+    await worker.commit();
+  }
+  await expect.poll(() => idler.poll(100).then(() => idler.assignment), { timeout: 20_000 }).toHaveLength(1);
+  const expectRow = (table: string, name: string, cells: string[]) =>
+    expect.poll(() => rows(table).filter({ hasText: name }).getByRole("cell").allTextContents(), { timeout: 20_000 }).toEqual(cells);
+
+  await open("/topics/uploads?tab=groups");
+  await expectRow("Groups", groupId, [`${groupId} Share group`, "1"]);
+  await open("/groups");
+  await expectRow("Groups", groupId, [`${groupId} Share group`, "Stable", "uploads", "2", "3", "1"]);
+  await check("share-groups");
+  await page.getByRole("link", { name: groupId }).click();
+  await expectRow("Offsets", "uploads", ["uploads", "0", "2", "10", "1", "3", "test, test"]);
+  expect(await page.getByRole("button", { name: "Reset offsets" }).isDisabled()).toBe(true);
+  await check("share-group");
+
+  await Promise.all([worker.close(), idler.close()]);
+  await press("Reset offsets");
+  await rows("Preview").getByText("10", { exact: true }).waitFor();
+  await check("share-reset");
+  await confirm("Apply these offsets");
+  await expectRow("Offsets", "uploads", ["uploads", "0", "0", "10", "10", "0", "Reset"]);
+  await press("Delete");
+  await sees("share.auto.offset.reset");
   await confirm("Delete");
   await sees("No groups yet");
 });

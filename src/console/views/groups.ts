@@ -2,12 +2,14 @@ import type { Admin } from "../../admin/admin.ts";
 import { partitionsOf, resetGroup, type ResetScope } from "../../admin/groups.ts";
 import { comparePartitions, partitionName } from "../../admin/partitions.ts";
 import type { ResetScenario } from "../../admin/reset-plan.ts";
+import { describeShareGroups } from "../../admin/share-groups.ts";
 import type { ListedGroup } from "../../kafka/client/group-admin.ts";
-import { fetchOffsets, type PartitionOffset } from "../../kafka/client/group-offsets.ts";
+import { fetchOffsets } from "../../kafka/client/group-offsets.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { consumerGroupDescribe } from "../../kafka/protocol/messages/consumer-group-describe.ts";
 import { describeGroups } from "../../kafka/protocol/messages/describe-groups.ts";
+import { shareGroupDescribe } from "../../kafka/protocol/messages/share-groups.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { isOperational, OperationalError } from "../../lib/error.ts";
@@ -24,7 +26,7 @@ export interface GroupSummary {
   readonly id: string;
   readonly state: string;
   readonly protocolType: string;
-  /** The rebalance protocol, such as classic or consumer. */
+  /** The rebalance protocol, such as classic, consumer or share. */
   readonly type: string;
   readonly coordinator: number;
   readonly members: number | null;
@@ -35,14 +37,20 @@ export interface GroupLag {
   /** Null if the group has no offsets, or if any part of the sum is unknown. */
   readonly lag: number | null;
   readonly topics: { readonly topic: string; readonly lag: number | null }[];
+  /** Only of a share group. Null if unknown. */
+  readonly redeliveries?: number | null;
 }
 
 export interface GroupPartition extends TopicPartition {
+  /** In a share group, the start offset. */
   readonly committed: number | string | null;
   readonly start: number | null;
   readonly end: number | null;
   readonly lag: number | null;
+  /** Null in a share group, where no member owns a partition. */
   readonly memberId: string | null;
+  /** Only in a share group. Null if unknown. */
+  readonly redeliveries?: number | null;
 }
 
 export interface GroupMemberView {
@@ -51,7 +59,7 @@ export interface GroupMemberView {
   readonly clientId: string;
   readonly host: string;
   readonly partitions: TopicPartition[];
-  /** This and the target are null in a classic group. */
+  /** This and the target are null in a classic group. A share group has no target either. */
   readonly epoch: number | null;
   readonly target: TopicPartition[] | null;
 }
@@ -71,9 +79,19 @@ export interface ResetPreviewRow extends TopicPartition {
   readonly clamped: boolean;
 }
 
+/** How far a group has got in a partition. */
+interface Position extends TopicPartition {
+  /** Null if a share group has not fetched from the partition yet, or its state could not be read. */
+  readonly offset: Long | null;
+  /** A share group's coordinator reports the lag, because records above the start offset may be finished. */
+  readonly share?: { readonly lag: number | null; readonly redeliveries: number | null; readonly isFailed: boolean };
+}
+
+type Membership = Pick<GroupDetail, "state" | "protocolType" | "assignor" | "epochs" | "members">;
+
 const OFFSET_FETCHES_IN_FLIGHT = 200;
 
-/** Of all groups by default. Takes up to three requests to each broker, however many groups there are. */
+/** Of all groups by default. Takes up to four requests to each broker, however many groups there are. */
 export async function groupSummaries(admin: Admin, page?: readonly ListedGroup[]): Promise<GroupSummary[]> {
   const listed = page ?? (await admin.groups.list());
   const described = await describeListed(
@@ -97,19 +115,24 @@ interface Counted {
   readonly members: readonly unknown[];
 }
 
+interface Reply {
+  readonly response: { readonly groups: readonly Counted[] };
+}
+
 async function describeListed({ client }: Admin, listed: readonly ListedGroup[]): Promise<Map<string, Counted>> {
   const perBroker = await Promise.all(
     [...new Set(listed.map(({ coordinator }) => coordinator))].map(async (broker) => {
       const own = listed.filter(({ coordinator }) => coordinator === broker);
-      const groups = own.filter(({ type }) => type !== "consumer").map(({ groupId }) => groupId);
-      const groupIds = own.filter(({ type }) => type === "consumer").map(({ groupId }) => groupId);
+      const groups = own.filter(({ type }) => type !== "consumer" && type !== "share").map(({ groupId }) => groupId);
+      const describeType = async (type: string, api: typeof consumerGroupDescribe | typeof shareGroupDescribe): Promise<Reply | null> => {
+        const groupIds = own.filter((group) => group.type === type).map(({ groupId }) => groupId);
+        if (groupIds.length === 0) return null;
+        return orNull(client.send(broker, api, () => ({ groupIds, includeAuthorizedOperations: false })));
+      };
       const replies = await Promise.all([
         orNull(client.send(broker, describeGroups, () => ({ groups, includeAuthorizedOperations: false }))),
-        groupIds.length === 0
-          ? null
-          : orNull(
-              client.send(broker, consumerGroupDescribe, () => ({ groupIds, includeAuthorizedOperations: false })),
-            ),
+        describeType("consumer", consumerGroupDescribe),
+        describeType("share", shareGroupDescribe),
       ]);
       return replies
         .flatMap((reply): readonly Counted[] => reply?.response.groups ?? [])
@@ -121,76 +144,104 @@ async function describeListed({ client }: Admin, listed: readonly ListedGroup[])
 
 /** Of all groups by default. Each partition's offsets are looked up once, however many groups read it. */
 export async function groupLags(admin: Admin, page?: readonly ListedGroup[]): Promise<GroupLag[]> {
-  const ids = (page ?? (await admin.groups.list())).map(({ groupId }) => groupId);
-  const committed: PartitionOffset[][] = [];
-  for (let from = 0; from < ids.length; from += OFFSET_FETCHES_IN_FLIGHT) {
-    const some = ids.slice(from, from + OFFSET_FETCHES_IN_FLIGHT);
-    const offsets = await Promise.all(some.map((id) => orNull(committedOffsets(admin, id))));
+  const listed = page ?? (await admin.groups.list());
+  const positions: Position[][] = [];
+  for (let from = 0; from < listed.length; from += OFFSET_FETCHES_IN_FLIGHT) {
+    const some = listed.slice(from, from + OFFSET_FETCHES_IN_FLIGHT);
+    const found = await Promise.all(some.map((group) => orNull(positionsOf(admin, group))));
     pushAll(
-      committed,
-      offsets.map((one) => one ?? []),
+      positions,
+      found.map((one) => one?.filter(countsInTotals) ?? []),
     );
   }
-  const ranges = await rangesOf(admin, committed.flat());
-  return ids.map((id, index) => {
+  const ranges = await rangesOf(admin, positions.flat());
+  return listed.map(({ groupId: id, type }, index) => {
+    const own = must(positions[index], "offsets").toSorted(comparePartitions);
     const topics = new Map<string, number | null>();
-    for (const at of must(committed[index], "offsets").toSorted(comparePartitions)) {
-      const lag = lagOf(at.offset, ranges(at));
+    for (const at of own) {
+      const lag = lagAt(at, ranges(at));
       topics.set(at.topic, topics.has(at.topic) ? sum([topics.get(at.topic) ?? null, lag]) : lag);
     }
     return {
       id,
-      lag: topics.size === 0 ? null : sum([...topics.values()]),
+      lag: sum([...topics.values()]),
       topics: [...topics].map(([topic, lag]) => ({ topic, lag })),
+      ...(type === "share" && { redeliveries: sum(own.map(({ share }) => share?.redeliveries ?? null)) }),
     };
   });
 }
 
+/** A partition that could not be read makes the total unknown. One that the group has not begun adds nothing. */
+function countsInTotals({ offset, share }: Position): boolean {
+  return offset !== null || share?.isFailed === true;
+}
+
 /** Rejects with GROUP_ID_NOT_FOUND if the group does not exist. */
 export async function groupDetail(admin: Admin, id: string): Promise<GroupDetail> {
-  const { coordinator, type } = await existingGroup(admin, id);
-  const [[described], offsets] = await Promise.all([admin.groups.describe([id]), committedOffsets(admin, id)]);
-  const {
-    errorCode: code,
-    groupState: state,
-    protocolType,
-    protocolData,
-    members,
-    epochs,
-  } = must(described, `group ${id}`);
-  if (code !== ErrorCode.NONE) throw brokerError(`failed to describe group ${id}`, code);
-  const memberViews = members.map((member) => ({
-    memberId: member.memberId,
-    instanceId: member.groupInstanceId,
-    clientId: member.clientId,
-    host: member.clientHost,
-    partitions: protocolType === "consumer" ? partitionsOf(member).toSorted(comparePartitions) : [],
-    epoch: member.epoch ?? null,
-    target: member.target?.toSorted(comparePartitions) ?? null,
-  }));
-  const owners = new Map(memberViews.flatMap((one) => one.partitions.map((at) => [partitionName(at), one.memberId])));
-  const committed = new Map(offsets.map((at) => [partitionName(at), at.offset]));
-  const all = distinct([...offsets, ...memberViews.flatMap(({ partitions }) => partitions)]);
+  const listed = await existingGroup(admin, id);
+  const { coordinator, type } = listed;
+  const isShare = type === "share";
+  const [{ members, ...membership }, positions] = await Promise.all([
+    isShare ? shareMembership(admin, id) : consumerMembership(admin, id),
+    positionsOf(admin, listed),
+  ]);
+  const owners = new Map(members.flatMap((one) => one.partitions.map((at) => [partitionName(at), one.memberId])));
+  const byName = new Map(positions.map((at) => [partitionName(at), at]));
+  const all = distinct([...positions, ...members.flatMap(({ partitions }) => partitions)]);
   const ranges = await rangesOf(admin, all);
   return {
     id,
-    state,
-    protocolType,
     coordinator,
     type,
+    ...membership,
+    members: members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1)),
+    partitions: all.toSorted(comparePartitions).map((at): GroupPartition => {
+      const position = byName.get(partitionName(at)) ?? { ...at, offset: null };
+      const row = { ...at, ...ranges(at), committed: shownOffset(position), lag: lagAt(position, ranges(at)) };
+      if (isShare) return { ...row, memberId: null, redeliveries: position.share?.redeliveries ?? null };
+      return { ...row, memberId: owners.get(partitionName(at)) ?? null };
+    }),
+  };
+}
+
+async function consumerMembership({ groups }: Admin, id: string): Promise<Membership> {
+  const [described] = await groups.describe([id]);
+  const { errorCode: code, groupState, protocolType, protocolData, members, epochs } = must(described, `group ${id}`);
+  if (code !== ErrorCode.NONE) throw brokerError(`failed to describe group ${id}`, code);
+  return {
+    state: groupState,
+    protocolType,
     assignor: protocolData,
     epochs: epochs ?? null,
-    members: memberViews.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1)),
-    partitions: all.toSorted(comparePartitions).map((at) => {
-      const offset = committed.get(partitionName(at));
-      return {
-        ...at,
-        ...ranges(at),
-        committed: offset === undefined ? null : exactLong(offset),
-        lag: offset === undefined ? null : lagOf(offset, ranges(at)),
-        memberId: owners.get(partitionName(at)) ?? null,
-      };
-    }),
+    members: members.map((member) => ({
+      memberId: member.memberId,
+      instanceId: member.groupInstanceId,
+      clientId: member.clientId,
+      host: member.clientHost,
+      partitions: protocolType === "consumer" ? partitionsOf(member).toSorted(comparePartitions) : [],
+      epoch: member.epoch ?? null,
+      target: member.target?.toSorted(comparePartitions) ?? null,
+    })),
+  };
+}
+
+async function shareMembership(admin: Admin, id: string): Promise<Membership> {
+  const [group] = await describeShareGroups(admin, [id]);
+  if (group === undefined) throw notFound(id);
+  return {
+    state: group.state,
+    protocolType: "share",
+    assignor: group.strategy,
+    epochs: { group: group.groupEpoch, assignment: group.assignmentEpoch },
+    members: group.members.map(({ consumerId, clientId, host, partitions, epoch }) => ({
+      memberId: consumerId,
+      instanceId: null,
+      clientId,
+      host,
+      partitions: [...partitions],
+      epoch,
+      target: null,
+    })),
   };
 }
 
@@ -201,15 +252,15 @@ export async function previewReset(
   { topic, partition }: { readonly topic?: string | undefined; readonly partition?: number | undefined },
   scenario: ResetScenario,
 ): Promise<ResetPreviewRow[]> {
-  await existingGroup(admin, group);
+  const listed = await existingGroup(admin, group);
   const scope: ResetScope =
     topic === undefined
       ? { kind: "committed" }
       : { kind: "topics", topics: [partition === undefined ? topic : `${topic}:${partition}`] };
   const { active, rows, warnings } = await resetGroup(admin, group, scope, scenario, { execute: false });
   if (active !== undefined) throw stillActive(group, active);
-  const [offsets, ranges] = await Promise.all([committedOffsets(admin, group), rangesOf(admin, rows)]);
-  const committed = new Map(offsets.map((at) => [partitionName(at), exactLong(at.offset)]));
+  const [offsets, ranges] = await Promise.all([positionsOf(admin, listed), rangesOf(admin, rows)]);
+  const committed = new Map(offsets.map((at) => [partitionName(at), shownOffset(at)]));
   const clamped = new Set(warnings.map(partitionName));
   return rows.map((row) => ({
     topic: row.topic,
@@ -245,17 +296,36 @@ async function existingGroup(admin: Admin, id: string): Promise<ListedGroup> {
   const isIt = ({ groupId }: ListedGroup): boolean => groupId === id;
   let found = (await recentGroups(admin)).find(isIt);
   if (found === undefined && forgetGroups(admin)) found = (await recentGroups(admin)).find(isIt);
-  if (found === undefined)
-    throw new OperationalError("GROUP_ID_NOT_FOUND", `group ${id} does not exist, or ACLs hide it`);
+  if (found === undefined) throw notFound(id);
   return found;
+}
+
+function notFound(id: string): OperationalError {
+  return new OperationalError("GROUP_ID_NOT_FOUND", `group ${id} does not exist, or ACLs hide it`);
 }
 
 function stillActive(group: string, state: string): OperationalError {
   return new OperationalError("NON_EMPTY_GROUP", `group ${group} has members (${state}): stop its consumers first`);
 }
 
-async function committedOffsets({ client }: Admin, id: string): Promise<PartitionOffset[]> {
-  return (await fetchOffsets(client, id, null, { retryTimeoutMs: LEADER_WAIT_MS })).filter(({ offset }) => offset >= 0);
+async function positionsOf({ client, shareGroups }: Admin, { groupId, type }: ListedGroup): Promise<Position[]> {
+  const options = { retryTimeoutMs: LEADER_WAIT_MS };
+  if (type !== "share") return (await fetchOffsets(client, groupId, null, options)).filter(({ offset }) => offset >= 0);
+  const offsets = await shareGroups.offsetsOrErrors(groupId, options);
+  return offsets.map(({ topic, partition, errorCode, startOffset, lag, redeliveries }) => {
+    const isFailed = errorCode !== ErrorCode.NONE;
+    const known = (value: number): number | null => (isFailed || value < 0 ? null : value);
+    return { topic, partition, offset: known(startOffset), share: { lag: known(lag), redeliveries: known(redeliveries), isFailed } };
+  });
+}
+
+function shownOffset({ offset }: Position): number | string | null {
+  return offset === null ? null : exactLong(offset);
+}
+
+function lagAt({ offset, share }: Position, range: LogRange): number | null {
+  if (offset === null) return null;
+  return share === undefined ? lagOf(offset, range) : share.lag;
 }
 
 type LogRange = Awaited<ReturnType<typeof offsetRanges>>[number];
@@ -272,8 +342,10 @@ function lagOf(committed: Long, { end }: LogRange): number | null {
   return end === null ? null : Math.max(0, end - Number(committed));
 }
 
-function sum(lags: readonly (number | null)[]): number | null {
-  return lags.reduce((total, lag) => (total === null || lag === null ? null : total + lag), 0);
+/** Null if there are no parts, or one is unknown. */
+function sum(parts: readonly (number | null)[]): number | null {
+  if (parts.length === 0) return null;
+  return parts.reduce((total, part) => (total === null || part === null ? null : total + part), 0);
 }
 
 function distinct(partitions: readonly TopicPartition[]): TopicPartition[] {

@@ -1,5 +1,5 @@
 import { useEffect, useState, type ReactNode } from "react";
-import type { GroupDetail, GroupMemberView } from "../../../views/groups.ts";
+import type { GroupDetail, GroupMemberView, GroupPartition } from "../../../views/groups.ts";
 import {
   Button,
   Card,
@@ -18,9 +18,9 @@ import {
 } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { GroupState, Lag } from "./groups-page.tsx";
-import { largest, recordsPath } from "./parts.tsx";
+import { largest, Pending, recordsPath } from "./parts.tsx";
 import { visible } from "./payload.ts";
-import { useProtocolText } from "./protocol-texts.ts";
+import { useProtocolText, useShareText } from "./protocol-texts.ts";
 import { ResetOffsets, type ResetTarget } from "./reset-offsets.tsx";
 import { useText } from "./texts.ts";
 
@@ -29,18 +29,22 @@ const SAMPLES_MAX = 900;
 
 export function GroupPage({ group }: { readonly group: string }): ReactNode {
   const protocol = useProtocolText();
+  const share = useShareText();
   const t = useText();
   const format = useFormat();
   const [resetting, setResetting] = useState<ResetTarget>();
   const [deleting, setDeleting] = useState(false);
   const query = useApi("GET /group", { group }, { refreshMs: SAMPLE_EVERY_MS });
   const detail = query.data;
-  const lag = detail === undefined ? null : totalLag(detail);
+  const lag = detail === undefined ? null : total(detail, "lag");
+  const isShare = detail?.type === "share";
   const [samples, setSamples] = useState<readonly (readonly [number, number | null])[]>([]);
   const sampledAt = query.dataUpdatedAt;
   useEffect(() => {
     if (sampledAt > 0) setSamples((before) => [...before.slice(1 - SAMPLES_MAX), [sampledAt, lag]]);
   }, [sampledAt, lag]);
+  // The epochs show how far a hand-over of partitions has got, and share groups have none.
+  const shownEpochs = isShare ? null : detail?.epochs;
   const active = detail !== undefined && detail.members.length > 0;
   return (
     <Page
@@ -66,10 +70,11 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
           <>
             <Stats>
               <Stat label={t.groups.totalLag} value={lag === null ? "–" : format.number(lag)} />
+{isShare && <Stat label={share.redeliveries} value={<Pending value={total(loaded, "redeliveries")} format={format.number} />} />}
               <Stat label={t.groups.members} value={loaded.members.length} />
               <Stat label={protocol.type} value={loaded.type} />
-              {loaded.epochs && (
-                <Stat label={protocol.epochs} value={`${loaded.epochs.group} / ${loaded.epochs.assignment}`} />
+              {shownEpochs && (
+                <Stat label={protocol.epochs} value={`${shownEpochs.group} / ${shownEpochs.assignment}`} />
               )}
               <Stat label={t.groups.assignor} value={loaded.assignor || "–"} />
               <Stat
@@ -103,17 +108,17 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
           onSubmit={() => call("POST /group/delete", { group }).then(() => navigate("/groups"))}
           onClose={() => setDeleting(false)}
         >
-          <p>{t.groups.deleteWarning}</p>
+          <p>{isShare ? share.deleteWarning : t.groups.deleteWarning}</p>
         </FormDialog>
       )}
     </Page>
   );
 }
 
-function totalLag({ partitions }: GroupDetail): number | null {
+function total({ partitions }: GroupDetail, figure: "lag" | "redeliveries"): number | null {
   const committed = partitions.filter((one) => one.committed !== null);
-  if (committed.length === 0 || committed.some(({ lag }) => lag === null)) return null;
-  return committed.reduce((sum, { lag }) => sum + (lag ?? 0), 0);
+  if (committed.length === 0 || committed.some((one) => one[figure] === null)) return null;
+  return committed.reduce((sum, one) => sum + (one[figure] ?? 0), 0);
 }
 
 function Offsets({
@@ -125,7 +130,18 @@ function Offsets({
 }): ReactNode {
   const t = useText();
   const max = largest(detail.partitions.map(({ lag }) => lag));
-  const clients = new Map(detail.members.map(({ memberId, clientId }) => [memberId, clientId]));
+  const share = useShareText();
+  const format = useFormat();
+  const isShare = detail.type === "share";
+  const assigned = membersByPartition(detail.members);
+  const redeliveriesColumn = {
+    id: "redeliveries",
+    header: share.redeliveries,
+    width: 140,
+    align: "right",
+    sort: ({ redeliveries }: GroupPartition) => redeliveries ?? -1,
+    cell: ({ redeliveries }: GroupPartition) => <Pending value={redeliveries} format={format.number} />,
+  } as const;
   return (
     <Card flush title={t.topics.offsets}>
       <Table
@@ -151,7 +167,7 @@ function Offsets({
           },
           {
             id: "committed",
-            header: t.groups.committed,
+            header: isShare ? share.startOffset : t.groups.committed,
             width: 120,
             align: "right",
             cell: ({ topic, partition, committed }) =>
@@ -170,14 +186,13 @@ function Offsets({
             sort: ({ lag }) => lag ?? -1,
             cell: ({ lag }) => <Lag lag={lag} max={max} />,
           },
+...(isShare ? [redeliveriesColumn] : []),
           onReset === undefined
             ? {
                 id: "member",
-                header: t.groups.member,
+                header: isShare ? t.groups.members : t.groups.member,
                 width: "minmax(9rem, 2fr)",
-                cell: ({ memberId }) => (
-                  <span title={memberId ?? ""}>{visible(clients.get(memberId ?? "") ?? "–")}</span>
-                ),
+                cell: ({ topic, partition }) => <Clients members={assigned.get(`${topic}-${partition}`) ?? []} />,
               }
             : {
                 id: "actions",
@@ -200,6 +215,24 @@ function Offsets({
       />
     </Card>
   );
+}
+
+function membersByPartition(members: readonly GroupMemberView[]): Map<string, GroupMemberView[]> {
+  const byPartition = new Map<string, GroupMemberView[]>();
+  for (const member of members) {
+    for (const { topic, partition } of member.partitions) {
+      const assigned = byPartition.get(`${topic}-${partition}`) ?? [];
+      byPartition.set(`${topic}-${partition}`, assigned);
+      assigned.push(member);
+    }
+  }
+  return byPartition;
+}
+
+function Clients({ members }: { readonly members: readonly GroupMemberView[] }): ReactNode {
+  if (members.length === 0) return "–";
+  const ids = members.map(({ memberId }) => memberId);
+  return <span title={ids.join(", ")}>{visible(members.map(({ clientId }) => clientId).join(", "))}</span>;
 }
 
 function assignmentText(partitions: GroupMemberView["partitions"]): string {

@@ -1,4 +1,5 @@
 import { useMemo, useState, type ReactNode } from "react";
+import type { GroupSummary } from "../../../views/groups.ts";
 import { visible } from "./payload.ts";
 import {
   Badge,
@@ -18,6 +19,7 @@ import {
   useParam,
 } from "../../ui/index.ts";
 import { includes, largest, Meter, Pending } from "./parts.tsx";
+import { useShareText } from "./protocol-texts.ts";
 import { useText } from "./texts.ts";
 
 const LAG_EVERY_MS = 5000;
@@ -25,6 +27,7 @@ const PAGE_GROUPS = 1000;
 
 export function GroupsPage(): ReactNode {
   const t = useText();
+  const share = useShareText();
   const format = useFormat();
   const [search, setSearch] = useParam("q");
   const [offset, setOffset] = useState(0);
@@ -44,6 +47,15 @@ export function GroupsPage(): ReactNode {
       ?.topics.map(({ topic }) => topic)
       .join(", ") ?? "";
   const active = isPaged ? counts.active : all.filter(({ members }) => (members ?? 0) > 0).length;
+  const hasShareGroups = all.some(({ type }) => type === "share");
+  const redeliveriesColumn = {
+    id: "redeliveries",
+    header: share.redeliveries,
+    width: 140,
+    align: "right",
+    sort: ({ id }: GroupSummary) => lags.get(id)?.redeliveries ?? -1,
+    cell: ({ id, type }: GroupSummary) => type === "share" && <Pending value={lags.get(id)?.redeliveries} format={format.number} />,
+  } as const;
   return (
     <Page
       title={t.groups.title}
@@ -86,7 +98,7 @@ export function GroupsPage(): ReactNode {
                   header: t.groups.group,
                   width: "minmax(12rem, 2fr)",
                   sort: ({ id }) => id,
-                  cell: ({ id }) => <GroupLink id={id} />,
+                  cell: ({ id, type }) => <GroupLink id={id} isShare={type === "share"} />,
                 },
                 {
                   id: "state",
@@ -109,8 +121,9 @@ export function GroupsPage(): ReactNode {
                   sort: ({ members }) => members ?? -1,
                   cell: ({ members }) => members ?? "–",
                 },
-                {
-                  id: "lag",
+...(hasShareGroups ? [redeliveriesColumn] : []),
+{
+ id: "lag",
                   header: t.common.lag,
                   width: "13rem",
                   align: "right",
@@ -135,8 +148,8 @@ export function GroupsOfTopic({ topic }: { readonly topic: string }): ReactNode 
     { refreshMs: LAG_EVERY_MS, keepPrevious: true },
   );
   const rows =
-    query.data?.groups.flatMap(({ id, topics }) =>
-      topics.filter((one) => one.topic === topic).map(({ lag }) => ({ id, lag })),
+    query.data?.groups.flatMap(({ id, topics, redeliveries }) =>
+      topics.filter((one) => one.topic === topic).map(({ lag }) => ({ id, lag, isShare: redeliveries !== undefined })),
     ) ?? [];
   const total = query.data?.counts?.all ?? 0;
   const max = largest(rows.map(({ lag }) => lag));
@@ -163,7 +176,7 @@ export function GroupsOfTopic({ topic }: { readonly topic: string }): ReactNode 
                   header: t.groups.group,
                   width: "1fr",
                   sort: ({ id }) => id,
-                  cell: ({ id }) => <GroupLink id={id} />,
+                  cell: ({ id, isShare }) => <GroupLink id={id} isShare={isShare} />,
                 },
                 {
                   id: "lag",
@@ -208,8 +221,11 @@ function Pager({
   );
 }
 
-function GroupLink({ id }: { readonly id: string }): ReactNode {
-  return <Link href={links.group(id)}>{id === "" ? '""' : visible(id)}</Link>;
+function GroupLink({ id, isShare }: { readonly id: string; readonly isShare: boolean }): ReactNode {
+  const share = useShareText();
+  const link = <Link href={links.group(id)}>{id === "" ? '""' : visible(id)}</Link>;
+  if (!isShare) return link;
+  return (<>{link} <Badge tone="neutral">{share.label}</Badge></>);
 }
 
 export function GroupState({ state }: { readonly state: string }): ReactNode {

@@ -3,6 +3,7 @@ import type { GroupDetail } from "../../../views/groups.ts";
 import { Empty, Field, Input, Loaded, Notice, Select, Table, useApi, useFormat } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { localTime } from "./parts.tsx";
+import { useShareText } from "./protocol-texts.ts";
 import { useText } from "./texts.ts";
 
 export interface ResetTarget {
@@ -25,7 +26,9 @@ export function ResetOffsets({
 }): ReactNode {
   const t = useText();
   const format = useFormat();
+  const share = useShareText();
   const group = detail.id;
+  const isShare = detail.type === "share";
   const [topic, setTopic] = useState(target.topic ?? "");
   const [to, setTo] = useState<Scenario>("earliest");
   const [partition, setPartition] = useState(String(target.partition ?? ""));
@@ -118,7 +121,7 @@ export function ResetOffsets({
                   },
                   {
                     id: "committed",
-                    header: t.groups.committed,
+                    header: isShare ? share.startOffset : t.groups.committed,
                     width: 120,
                     align: "right",
                     cell: ({ committed }) => <span className="muted">{committed ?? "–"}</span>,
@@ -143,6 +146,7 @@ export function ResetOffsets({
           </Loaded>
         </div>
       )}
+      {isShare && <Notice tone="warn">{share.resetWarning}</Notice>}
       {rows.some(({ clamped }) => clamped) && <Notice tone="warn">{t.groups.clamped}</Notice>}
     </FormDialog>
   );
