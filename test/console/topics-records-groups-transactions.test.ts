@@ -206,9 +206,11 @@ test("shows a share group's members, lag and redeliveries, resets it, and delete
   const groupId = "thumbnailers";
   await fill("uploads", 10, 1);
   await admin.shareGroups.alterOffsets(groupId, [{ topic: "uploads", partition: 0, startOffset: 0 }]);
-  const [worker, idler] = upTo(2).map(() => new ShareConsumer(admin.client, { groupId, topics: ["uploads"], fetchesInTurn: true }));
+  const [worker, idler] = upTo(2).map(
+    () => new ShareConsumer(admin.client, { groupId, topics: ["uploads"], fetchesInTurn: true }),
+  );
   // Offsets 2 to 4 are delivered twice, and only 2 stays unfinished.
-  for (let deliveries = 0; deliveries < 13; ) {
+  for (let deliveries = 0; deliveries < 13;) {
     for (const record of await worker.poll(20_000)) {
       deliveries++;
       const fails = record.deliveryCount === 1 && [2, 3, 4].includes(record.offset);
@@ -218,8 +220,11 @@ test("shows a share group's members, lag and redeliveries, resets it, and delete
     await worker.commit();
   }
   await expect.poll(() => idler.poll(100).then(() => idler.assignment), { timeout: 20_000 }).toHaveLength(1);
-  const expectRow = (table: string, name: string, cells: string[]) =>
-    expect.poll(() => rows(table).filter({ hasText: name }).getByRole("cell").allTextContents(), { timeout: 20_000 }).toEqual(cells);
+  const expectRow = async (table: string, name: string, cells: string[]) => {
+    await expect
+      .poll(() => rows(table).filter({ hasText: name }).getByRole("cell").allTextContents(), { timeout: 20_000 })
+      .toEqual(cells);
+  };
 
   await open("/topics/uploads?tab=groups");
   await expectRow("Groups", groupId, [`${groupId} Share group`, "1"]);

@@ -2,6 +2,12 @@ import { mkdirSync, rmdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
+import { adminOf } from "../../src/admin/admin.ts";
+import { readGroupSettings } from "../../src/backup/cluster-reads.ts";
+import { parseBootstrap } from "../../src/cli/connection/bootstrap.ts";
+import { realHost } from "../../src/host/real/host.ts";
+import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
+import { ShareConsumer } from "../../src/kafka/client/share-consumer.ts";
 import { RESTORE_DIRECTORY } from "../../src/kafka/log/files/names.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { KafkaCluster, type BrokerKind } from "../support/clusters/kafka-cluster.ts";
@@ -54,7 +60,13 @@ async function startWithZooKeeper(kind: BrokerKind): Promise<Cluster> {
 }
 
 async function startNewest(directory: string): Promise<Cluster> {
-  const settings = { ...SETTINGS, "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer" };
+  const settings = {
+    ...SETTINGS,
+    "share.coordinator.state.topic.num.partitions": 1,
+    "share.coordinator.state.topic.replication.factor": 1,
+    "share.coordinator.state.topic.min.isr": 1,
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+  };
   const { bootstrap, server } = await startNewestKafka(newestClassPath ?? "", directory, settings);
   const cluster = closing({ bootstrap, options: ["--bootstrap", bootstrap], close: () => server.stop("SIGKILL") });
   await succeed(cluster, `topics list --timeout ${JVM_MS_MAX}`);
@@ -235,3 +247,86 @@ test.runIf(classPath !== undefined)("Apache 2.7.1 serves and replicates what --k
   await succeed(target, "verify");
   expect(planned.broker(2).segments("transactions", 0)).not.toEqual([]);
 });
+
+function adminAt({ bootstrap }: Cluster) {
+  const host = realHost({ logLevel: "silent" });
+  const options = { host, clientId: "test", requestTimeoutMs: 30_000, random: host.random };
+  const client = new KafkaClient({ ...options, bootstrap: parseBootstrap(bootstrap, "kafka") });
+  onTestFinished(() => client.close());
+  return adminOf(client, 30_000);
+}
+
+/** Returns what the share group gets up to the last job, "d". It accepts the jobs before "c". */
+async function work(cluster: Cluster, groupId: string): Promise<string> {
+  const worker = new ShareConsumer(adminAt(cluster).client, { groupId, topics: ["jobs"], fetchesInTurn: true });
+  const values: string[] = [];
+  while (!values.includes("d")) {
+    const records = await worker.poll(60_000);
+    expect(records).not.toEqual([]);
+    for (const record of records) {
+      values.push(String(record.value));
+      if (String(record.value) < "c") worker.acknowledge(record, "accept");
+    }
+  }
+  await worker.close();
+  return values.join(" ");
+}
+
+test.runIf(classPath !== undefined && newestClassPath !== undefined)(
+  "share groups go from the newest Kafka to Odradek, and back after a swap to Apache 2.7.1",
+  { timeout: 500_000 },
+  async () => {
+    const directory = temporaryDirectory();
+    onTestFinished(() => directory.remove());
+    const [first, second] = ["first", "second"].map((name) => join(directory.path, name));
+    const newest = await startNewest(directory.path);
+    const admin = adminAt(newest);
+    const reset = { name: "share.auto.offset.reset", value: "earliest" };
+    const expectConfig = async (cluster: Cluster) => {
+      await expect
+        .poll(async () => (await readGroupSettings(adminAt(cluster), ["q"])).get("q")?.overrides, { timeout: 20_000 })
+        .toEqual({ [reset.name]: reset.value });
+    };
+    await succeed(newest, "topics create jobs --partitions 1");
+    await admin.cluster.alterConfigs({ type: "group", name: "q" }, [{ kind: "set", ...reset }]);
+    // This group starts at the empty partition's end, which Kafka does not store before an acknowledgement.
+    const holder = new ShareConsumer(admin.client, { groupId: "holding", topics: ["jobs"], fetchesInTurn: true });
+    await eventually("the first fetches", () => holder.poll(500).then(() => holder.isDrained), JVM_MS_MAX);
+    for (const values of ["a\nb\n", "c\nd\n"]) await kcat(newest, ["-P", "-t", "jobs"], values);
+    expect(await work(newest, "q")).toBe("a b c d");
+    await succeed(newest, "groups reset q --topic jobs --to-offset 2 --execute");
+    expect(await admin.shareGroups.offsets("holding")).toMatchObject([{ startOffset: -1 }]);
+    expect(await succeed(newest, `backup ${first}`)).toMatch(/holds 1 topic.* 2 groups/);
+    await holder.close();
+
+    const planned = await KafkaCluster.plan(["odradek"], classPath, { settings: WITH_ACLS });
+    const broker = planned.broker(1);
+    const { bootstrap } = broker;
+    const ours = closing({ bootstrap, options: ["--bootstrap", bootstrap], close: () => planned.close() });
+    await broker.start();
+    await succeed(ours, `restore ${first}`);
+    await expectConfig(ours);
+    expect([await work(ours, "q"), await work(ours, "holding")]).toEqual(["c d", "a b c d"]);
+    await succeed(ours, `backup ${second}`);
+
+    await broker.stop();
+    broker.switchTo("apache");
+    await broker.start();
+    await eventually("the groups", async () => (await adminAt(ours).groups.list()).length > 0, JVM_MS_MAX);
+    expect(await succeed(ours, `backup ${second}`)).toContain("2 groups");
+    for (const flags of [["--dry-run"], []])
+      expect(await odradek(["restore", first, ...flags, ...ours.options])).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining("Group q was not restored: this cluster does not serve share groups"),
+      });
+    await ours.close();
+
+    expect(await admin.groups.delete(["q", "holding"])).toEqual([0, 0]);
+    await admin.cluster.alterConfigs({ type: "group", name: "q" }, [{ kind: "delete", name: reset.name }]);
+    await succeed(newest, "topics delete jobs --yes");
+    for (const flag of [" --dry-run", ""])
+      expect(await succeed(newest, `restore ${second}${flag}`)).toContain("2 groups");
+    await expectConfig(newest);
+    expect(await Promise.all([work(newest, "q"), work(newest, "holding")])).toEqual(["c d", "c d"]);
+  },
+);

@@ -1,4 +1,5 @@
 import type { Admin } from "../../admin/admin.ts";
+import { groupPositions } from "../../admin/group-positions.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { describeShareGroupOffsets } from "../../kafka/protocol/messages/share-group-offsets.ts";
@@ -30,15 +31,9 @@ export async function hasMembers(transfer: Transfer, { group, share }: StoredGro
 /** Rejects with ERR_UNSUPPORTED_VERSION for a share group, if the cluster does not serve those. */
 export async function committedOffsets(transfer: Transfer, { group, share }: StoredGroup): Promise<OffsetToCommit[]> {
   if (!(await transfer.mayAskCoordinators())) return [];
-  const { admin } = transfer;
-  const request: Promise<OffsetToCommit[]> = share ? startOffsets(admin, group) : admin.groups.offsets(group);
-  const committed = (await request.catch(ignoreCodes("GROUP_ID_NOT_FOUND"))) ?? [];
+  const positions = groupPositions(transfer.admin, group, share ? "share" : "consumer");
+  const committed = (await positions.read().catch(ignoreCodes("GROUP_ID_NOT_FOUND"))) ?? [];
   return committed.filter(({ offset }) => offset >= 0);
-}
-
-async function startOffsets({ shareGroups }: Admin, group: string): Promise<OffsetToCommit[]> {
-  const offsets = await shareGroups.offsets(group);
-  return offsets.map(({ topic, partition, startOffset }) => ({ topic, partition, offset: startOffset }));
 }
 
 /** Reports a problem and returns false if the coordinator refuses. */
@@ -103,9 +98,8 @@ export async function commitInParts(
 
 /** Like OffsetCommit, this returns the group's refusal as a partition's error code. */
 async function setStartOffsets(admin: Admin, group: string, offsets: readonly OffsetToCommit[]): Promise<number[]> {
-  const starts = offsets.map(({ topic, partition, offset }) => ({ topic, partition, startOffset: Number(offset) }));
   try {
-    return (await admin.shareGroups.alterOffsets(group, starts)).map(({ code }) => code);
+    return [...(await groupPositions(admin, group, "share").write(offsets))];
   } catch (error) {
     const code = Object.values(ErrorCode).find((one) => errorName(one) === errorCode(error));
     if (code === undefined) throw error;

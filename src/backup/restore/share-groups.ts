@@ -4,7 +4,7 @@ import type { BackupReader } from "../transfer.ts";
 
 /** Decides, without I/O, what a restore takes of the share groups in a backup. */
 
-export function shareGroupsIn(copies: readonly Pick<TopicCopy, "groups">[]): Set<string> {
+export function shareGroupsIn(copies: readonly { readonly groups: readonly GroupOffset[] }[]): Set<string> {
   const names = new Set<string>();
   for (const { groups } of copies) for (const { group, share } of groups) if (share) names.add(group);
   return names;
@@ -32,7 +32,7 @@ export function withRestorableGroups(reader: BackupReader, copies: readonly Topi
 }
 
 /** Without an offset, a share group might begin at the partition's end, and skip the restored records. */
-function missingStartOffsets(groups: GroupOffset[], partitions: number): GroupOffset[] {
+function missingStartOffsets(groups: readonly GroupOffset[], partitions: number): GroupOffset[] {
   const known = new Set(groups.filter(({ share }) => share).map(({ group, partition }) => `${partition} ${group}`));
   const missing: GroupOffset[] = [];
   for (const group of shareGroupsIn([{ groups }]))

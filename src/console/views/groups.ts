@@ -124,7 +124,10 @@ async function describeListed({ client }: Admin, listed: readonly ListedGroup[])
     [...new Set(listed.map(({ coordinator }) => coordinator))].map(async (broker) => {
       const own = listed.filter(({ coordinator }) => coordinator === broker);
       const groups = own.filter(({ type }) => type !== "consumer" && type !== "share").map(({ groupId }) => groupId);
-      const describeType = async (type: string, api: typeof consumerGroupDescribe | typeof shareGroupDescribe): Promise<Reply | null> => {
+      const describeType = async (
+        type: string,
+        api: typeof consumerGroupDescribe | typeof shareGroupDescribe,
+      ): Promise<Reply | null> => {
         const groupIds = own.filter((group) => group.type === type).map(({ groupId }) => groupId);
         if (groupIds.length === 0) return null;
         return orNull(client.send(broker, api, () => ({ groupIds, includeAuthorizedOperations: false })));
@@ -315,7 +318,12 @@ async function positionsOf({ client, shareGroups }: Admin, { groupId, type }: Li
   return offsets.map(({ topic, partition, errorCode, startOffset, lag, redeliveries }) => {
     const isFailed = errorCode !== ErrorCode.NONE;
     const known = (value: number): number | null => (isFailed || value < 0 ? null : value);
-    return { topic, partition, offset: known(startOffset), share: { lag: known(lag), redeliveries: known(redeliveries), isFailed } };
+    return {
+      topic,
+      partition,
+      offset: known(startOffset),
+      share: { lag: known(lag), redeliveries: known(redeliveries), isFailed },
+    };
   });
 }
 

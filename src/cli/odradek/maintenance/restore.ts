@@ -52,9 +52,10 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
     .option("--allow-incomplete", "restore what there is of a backup that did not finish")
     .option("--newest-offsets", "give groups their newest offsets, even if the backup lacks what they wrote")
     .addOption(
-      new Option("--metadata-only", "only the configs of groups and existing topics, and users, ACLs and quotas").conflicts(
-        RECORD_OPTIONS,
-      ),
+      new Option(
+        "--metadata-only",
+        "only the configs of groups and existing topics, and users, ACLs and quotas",
+      ).conflicts(RECORD_OPTIONS),
     )
     .addOption(
       new Option("--partition <number>", "refill only this partition of --topic; may be repeated")

@@ -48,13 +48,15 @@ export const groupRoutes = {
   }),
   "GET /group-lag": route({
     changes: false,
-    summary: "Each group's lag, in total and by topic, and a share group's redeliveries. Null if unknown. Paged like `/api/groups`.",
+    summary:
+      "Each group's lag, in total and by topic, and a share group's redeliveries. Null if unknown. Paged like `/api/groups`.",
     input: paged,
     handle: (input, { admin }) => pageOf(admin, input, groupLags),
   }),
   "GET /group": route({
     changes: false,
-    summary: "A group's members, assignment, committed offsets and lag. A share group's `committed` is its start offset.",
+    summary:
+      "A group's members, assignment, committed offsets and lag. A share group's `committed` is its start offset.",
     input: named,
     handle: ({ group }, { admin }) => groupDetail(admin, group),
   }),

@@ -1,9 +1,14 @@
+import { shareGroupsIn } from "../../../backup/restore/share-groups.ts";
+import type { ShareStartOffset } from "../../../kafka/client/share-group-admin.ts";
 import { encodeRecord } from "../../../kafka/coordinators/group/group-records.ts";
+import type { StoredRecord } from "../../../kafka/coordinators/group/types.ts";
+import { shareGroupRecords } from "../../../kafka/coordinators/group/share/records.ts";
 import { GROUP_METADATA_TOPIC, partitionForKey } from "../../../kafka/protocol/internal-topics.ts";
 import { BatchBuilder } from "../../../kafka/records/batch-builder.ts";
 import { Codec, NO_LEADER_EPOCH } from "../../../kafka/records/batch.ts";
 import { must } from "../../../lib/assert.ts";
-import { mostComplete, nameOf } from "../../elections.ts";
+import { grouped, mostComplete, nameOf } from "../../elections.ts";
+import { listing } from "../../plan/text.ts";
 import type { SelectedTopic } from "../selection.ts";
 import { restoreError } from "../steps.ts";
 import type { TargetCluster } from "./target.ts";
@@ -45,31 +50,51 @@ export function planOffsetsTopic(
       content: { kind: "commits", batches },
     };
   });
-  return [{ name: topic, configs, replicas, logs, warnings: [] }];
+  return [{ name: topic, configs, replicas, logs, warnings: namesakeWarnings(topics, logs, count) }];
 }
 
 /** By partition of the offsets topic. They are committed now, so that they do not expire at once. */
 function commitsOf(topics: readonly SelectedTopic[], count: number, wallMs: number): Map<number, BatchBuilder[]> {
   const commits = new Map<number, BatchBuilder[]>();
-  for (const { name: topic, groups } of topics) {
-    for (const { group: groupId, partition, offset, metadata } of groups) {
-      const value = { offset, metadata, leaderEpoch: NO_LEADER_EPOCH, commitWallMs: wallMs, expireWallMs: undefined };
-      const record = must(
-        encodeRecord({ kind: "offset", groupId, topic, partition, value }),
-        "a stored offset's record",
-      );
-      const home = partitionForKey(groupId, count);
-      const builders = commits.get(home) ?? [];
-      commits.set(home, builders);
-      let builder = builders.at(-1);
-      if (builder === undefined || builder.uncompressedBytes >= BATCH_BYTES) {
-        builder = new BatchBuilder(Codec.none);
-        builders.push(builder);
-      }
-      builder.add(builder.count, wallMs, record.key, record.value);
+  for (const stored of recordsOf(topics, wallMs)) {
+    const record = must(encodeRecord(stored), "a stored offset's record");
+    const home = partitionForKey(stored.groupId, count);
+    const builders = commits.get(home) ?? [];
+    commits.set(home, builders);
+    let builder = builders.at(-1);
+    if (builder === undefined || builder.uncompressedBytes >= BATCH_BYTES) {
+      builder = new BatchBuilder(Codec.none);
+      builders.push(builder);
     }
+    builder.add(builder.count, wallMs, record.key, record.value);
   }
   return commits;
+}
+
+function* recordsOf(topics: readonly SelectedTopic[], wallMs: number): Generator<StoredRecord> {
+  const starts: (ShareStartOffset & { readonly groupId: string })[] = [];
+  for (const { name: topic, groups } of topics) {
+    for (const { group: groupId, share, partition, offset, metadata } of groups) {
+      if (share) {
+        starts.push({ groupId, topic, partition, startOffset: offset });
+        continue;
+      }
+      const value = { offset, metadata, leaderEpoch: NO_LEADER_EPOCH, commitWallMs: wallMs, expireWallMs: undefined };
+      yield { kind: "offset", groupId, topic, partition, value };
+    }
+  }
+  for (const [groupId, own] of grouped(starts, (one) => one.groupId)) yield* shareGroupRecords(groupId, own, wallMs);
+}
+
+/** The nodes do not report their groups. But only a partition that has records can hold one with a share group's name. */
+function namesakeWarnings(topics: readonly SelectedTopic[], logs: readonly PlannedLog[], count: number): string[] {
+  const used = new Set(logs.filter(({ log }) => log.isAppended).map(({ log }) => log.partition));
+  const exposed = [...shareGroupsIn(topics)].filter((group) => used.has(partitionForKey(group, count)));
+  return listing(
+    "A consumer group of this cluster becomes a share group if it has one of these names",
+    "group",
+    exposed,
+  );
 }
 
 /** The commits follow the best in-sync log, on every replica that is level with it. The others catch up as followers. */

@@ -70,7 +70,12 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
           <>
             <Stats>
               <Stat label={t.groups.totalLag} value={lag === null ? "–" : format.number(lag)} />
-{isShare && <Stat label={share.redeliveries} value={<Pending value={total(loaded, "redeliveries")} format={format.number} />} />}
+              {isShare && (
+                <Stat
+                  label={share.redeliveries}
+                  value={<Pending value={total(loaded, "redeliveries")} format={format.number} />}
+                />
+              )}
               <Stat label={t.groups.members} value={loaded.members.length} />
               <Stat label={protocol.type} value={loaded.type} />
               {shownEpochs && (
@@ -186,7 +191,7 @@ function Offsets({
             sort: ({ lag }) => lag ?? -1,
             cell: ({ lag }) => <Lag lag={lag} max={max} />,
           },
-...(isShare ? [redeliveriesColumn] : []),
+          ...(isShare ? [redeliveriesColumn] : []),
           onReset === undefined
             ? {
                 id: "member",

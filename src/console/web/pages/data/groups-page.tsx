@@ -54,7 +54,8 @@ export function GroupsPage(): ReactNode {
     width: 140,
     align: "right",
     sort: ({ id }: GroupSummary) => lags.get(id)?.redeliveries ?? -1,
-    cell: ({ id, type }: GroupSummary) => type === "share" && <Pending value={lags.get(id)?.redeliveries} format={format.number} />,
+    cell: ({ id, type }: GroupSummary) =>
+      type === "share" && <Pending value={lags.get(id)?.redeliveries} format={format.number} />,
   } as const;
   return (
     <Page
@@ -121,9 +122,9 @@ export function GroupsPage(): ReactNode {
                   sort: ({ members }) => members ?? -1,
                   cell: ({ members }) => members ?? "–",
                 },
-...(hasShareGroups ? [redeliveriesColumn] : []),
-{
- id: "lag",
+                ...(hasShareGroups ? [redeliveriesColumn] : []),
+                {
+                  id: "lag",
                   header: t.common.lag,
                   width: "13rem",
                   align: "right",
@@ -225,7 +226,11 @@ function GroupLink({ id, isShare }: { readonly id: string; readonly isShare: boo
   const share = useShareText();
   const link = <Link href={links.group(id)}>{id === "" ? '""' : visible(id)}</Link>;
   if (!isShare) return link;
-  return (<>{link} <Badge tone="neutral">{share.label}</Badge></>);
+  return (
+    <>
+      {link} <Badge tone="neutral">{share.label}</Badge>
+    </>
+  );
 }
 
 export function GroupState({ state }: { readonly state: string }): ReactNode {
