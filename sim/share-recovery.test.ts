@@ -73,9 +73,11 @@ test.each([true, false])("a share group outlives ZooKeeper's data; its configs d
     loseDisks(site, site.cluster.members);
     const { losses } = await recover(site, { backup });
     expect(losses.join().includes("share.isolation.level")).toBe(!hasBackup);
-    await site.healAndCheck();
+    for (const id of [1, 2, 3]) await site.start(id);
+    await site.run(5000);
     expect(await queueIn(site).configs()).toEqual(hasBackup ? CONFIGS : {});
     expect(await queueIn(site).work()).toBe(unfinished);
+    await site.healAndCheck();
   }),
 );
 

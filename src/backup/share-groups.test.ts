@@ -36,6 +36,19 @@ test("a restored share group has its configs, and goes on at its first unfinishe
   expect(await restored.work()).toBe("c");
 });
 
+test("a restore that is killed again and again ends with the same share group", async () => {
+  const { target, world, operator, restored } = await withQueue();
+  const progress = { runs: 0, isDone: false };
+  while (!progress.isDone) {
+    const killAt = world.events + 10 * ++progress.runs;
+    void target.begin("restore /b").then(({ code }) => (progress.isDone = code === 0));
+    await world.run({ until: () => progress.isDone || world.events >= killAt, withinMs: 60_000 });
+    operator.kill();
+  }
+  expect(progress.runs).toBeGreaterThan(5);
+  expect([await restored.configs(), await restored.work()]).toEqual([CONFIGS, "c d"]);
+});
+
 test("a share group skips nothing in a partition in which it had no start offset", async () => {
   const { source, target, brokers, world, restored } = await withQueue();
   await source.succeed("topics alter t --partitions 2");
@@ -60,6 +73,20 @@ test("with --until, a share group goes on at the end, and a newer group still ge
   await target.succeed(`restore /b --until ${until}`);
   await target.write("t", "x y z");
   expect([await restored.configs(), await restored.work()]).toEqual([CONFIGS, "x y z"]);
+});
+
+test("reports a share group that began at the end of a half-restored partition", async () => {
+  const { source, target, world, restored } = await withQueue();
+  await target.succeed("restore /b");
+  const forget = () => world.settle(target.admin.shareGroups.deleteOffsets("q", ["t"]));
+  await forget();
+  expect(await restored.work()).toBe("");
+  await source.write("t", "e");
+  await source.succeed("backup /b");
+  expect(await target.odradek("restore /b")).toMatchObject(failure("may have skipped records of t-0"));
+  await forget();
+  await target.succeed("restore /b");
+  expect(await restored.work()).toBe("c d e");
 });
 
 test("a standby's share group advances only on request, and only without members", async () => {
@@ -143,11 +170,13 @@ test("a run that may not read a share group fails, and keeps its offsets and con
   expect([await restored.configs(), await restored.work()]).toEqual([CONFIGS, "c d"]);
 });
 
-test.each(["kept", "lost"])(
-  "a refill moves a share group that has %s its state to its unfinished record",
+test.each(["kept", "advanced", "lost"])(
+  "a refill moves a share group that has %s its state to the backup's start offset",
   async (state) => {
     const { source, world, brokers, queue } = await withQueue({ settings: ["unclean.leader.election.enable=true"] });
+    if (state === "advanced") await queue.work();
     await brokers.stop(2);
+    expect(await source.odradek("backup /b --timeout 3000")).toMatchObject({ code: 1 });
     brokers.replace(2);
     await brokers.start(2);
     await world.run({ forMs: 2000 });

@@ -323,7 +323,7 @@ test.runIf(classPath !== undefined && newestClassPath !== undefined)(
 
     expect(await admin.groups.delete(["q", "holding"])).toEqual([0, 0]);
     await admin.cluster.alterConfigs({ type: "group", name: "q" }, [{ kind: "delete", name: reset.name }]);
-    await succeed(newest, "topics delete jobs --yes");
+    await succeed(newest, "topics delete jobs");
     for (const flag of [" --dry-run", ""])
       expect(await succeed(newest, `restore ${second}${flag}`)).toContain("2 groups");
     await expectConfig(newest);

@@ -46,6 +46,7 @@ test(
       await source.succeed("topics create orders --partitions 1 --config retention.ms=7654321");
       for (const values of ["a\nb\n", "c\n"]) await source.kcat("-P -t orders -X transactional.id=shop", values);
       await source.succeed("groups reset readers --topic orders --to-offset 1 --execute");
+      await source.succeed("groups reset packers --share --topic orders --to-offset 1 --execute");
       await source.succeed(`users create alice --password-file ${password}`);
       await source.succeed("acls add --principal alice --consumer --topic orders --group readers");
       for (const user of ["alice", "admin"])
@@ -77,7 +78,7 @@ test(
     expect(JSON.parse(await target.succeed(`${restore} --yes --json`))).toMatchObject({
       ok: true,
       changed: true,
-      restored: { topics: 1, records: 3, groups: 1, users: 1, quotas: 2 },
+      restored: { topics: 1, records: 3, groups: 2, users: 1, quotas: 2 },
       notices: expect.arrayContaining([expect.stringContaining("min.insync.replicas=2 exceeds")]),
     });
     expect(files().filter((path) => statSync(path).uid !== owner)).toEqual([]);
@@ -88,6 +89,7 @@ test(
       expect(await target.succeed("topics describe orders")).toContain("7654321");
       const asAlice = "-X sasl.mechanism=SCRAM-SHA-512 -X sasl.username=alice -X sasl.password=wonderland";
       expect(await target.kcat(`${asAlice} -e -f %o=%s, -G readers orders`)).toBe("1=b,3=c,");
+      expect(await target.succeed("consume orders --share-group packers --max 2 --print value")).toBe("b\nc\n");
       await target.kcat("-P -t orders -X transactional.id=shop", "d\n");
       expect(await target.kcat("-C -t orders -c 4 -f %o=%s,")).toBe("0=a,1=b,3=c,5=d,");
       expect(await target.succeed(`${restore} --yes`)).toContain("restored before");

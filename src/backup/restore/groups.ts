@@ -15,6 +15,8 @@ import type { PlacedTopic } from "./target-topics.ts";
 interface TranslatedOffset extends OffsetToCommit {
   /** Whether an incomplete backup run held back an offset of the group in this partition. */
   readonly wasHeldBack: boolean;
+  /** Whether the partition still lacked records when this run began. */
+  readonly wasUnfilled: boolean;
 }
 
 /** Commits the translated offsets that groups lack, or are to advance to. Returns the number of groups that got one. */
@@ -30,8 +32,10 @@ export async function restoreGroups(
     )) {
       const offsets = byGroup.get(group) ?? [];
       byGroup.set(group, offsets);
-      const offset = offsetOf(must(placements[partition], "the partition's placement"), position);
-      offsets.push({ topic: plan.name, partition, offset, metadata, wasHeldBack: newer !== undefined });
+      const placement = must(placements[partition], "the partition's placement");
+      const offset = offsetOf(placement, position);
+      const wasUnfilled = placement.found.end < placement.end;
+      offsets.push({ topic: plan.name, partition, offset, metadata, wasHeldBack: newer !== undefined, wasUnfilled });
     }
   }
   const shareGroups = shareGroupsIn(topics.map(({ plan }) => plan.copy));
@@ -61,9 +65,20 @@ async function restoreGroup(
   const missing = offsets.filter((one) => !existing.has(partitionName(one)));
   const behind = offsets.filter((one) => presentOf(one) < one.offset);
   const ahead = offsets.filter((one) => presentOf(one) > one.offset);
-  if (ahead.length > 0) transfer.notice(keptLine(stored, ahead));
+  if (ahead.length > 0) reportAhead(transfer, stored, ahead);
   const wanted = [...missing, ...(await selectToAdvance(transfer, stored, behind, options))];
   return wanted.length > 0 && commitOffsets(transfer, stored, wanted);
+}
+
+/** A share group that begins in a half-filled partition starts at its end, by default. That looks the same as progress. */
+function reportAhead(transfer: Transfer, stored: StoredGroup, ahead: readonly TranslatedOffset[]): void {
+  const mayHaveSkipped = stored.share === true && ahead.some(({ wasUnfilled }) => wasUnfilled);
+  if (!mayHaveSkipped) return transfer.notice(keptLine(stored, ahead));
+  transfer.problems.push(
+    `Share group ${stored.group} began before the restore ended, and may have skipped records of ` +
+      `${someOf(ahead.map(partitionName))}. Stop its consumers, delete its offsets in those topics with ` +
+      "odradek groups delete GROUP --offsets --topic TOPIC, and restore again.",
+  );
 }
 
 /** Tells the user why, if the group stays behind any of the backup's offsets. */

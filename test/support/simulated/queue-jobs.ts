@@ -9,15 +9,16 @@ export function queueOf(world: World, admin: Admin, groupId: string, topic: stri
   const newWorker = () => new ShareConsumer(admin.client, { groupId, topics: [topic], fetchesInTurn: true });
   return {
     newWorker,
-    /** Returns the sorted values that a worker gets. It accepts all but the `unfinished` ones. */
+    /** Returns the sorted values that a worker gets, each as one word. It accepts all but the `unfinished` ones. */
     work: async (...unfinished: string[]) => {
       const worker = newWorker();
       const values: string[] = [];
       for (let isIdle = false; !isIdle;) {
         const records = await world.settle(worker.poll(6000));
         for (const record of records) {
-          values.push(String(record.value));
-          if (!unfinished.includes(String(record.value))) worker.acknowledge(record, "accept");
+          const value = String(record.value).replaceAll(" ", "");
+          values.push(value);
+          if (!unfinished.includes(value)) worker.acknowledge(record, "accept");
         }
         isIdle = records.length === 0;
       }

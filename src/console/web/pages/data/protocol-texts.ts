@@ -19,7 +19,7 @@ export const useShareText = messages({
     label: "共享组",
     startOffset: "起始偏移量",
     redeliveries: "重新投递次数",
-    resetWarning: "此组将收到从新偏移量开始的所有消息，包括已接受或已拒绝的消息。",
-    deleteWarning: "此组的起始偏移量和确认记录将被删除。其消费者将按该组的 share.auto.offset.reset 重新开始。",
+    resetWarning: "此组将收到从新偏移量开始的所有记录，包括已接受或已拒绝的记录。",
+    deleteWarning: "此组的起始偏移量和确认状态将被删除。其消费者将按该组的 share.auto.offset.reset 重新开始。",
   },
 });
