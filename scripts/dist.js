@@ -5,7 +5,7 @@ import { Command, Option } from "commander";
 import { dist } from "../dist/src/cli/deploy/dist.js";
 import { realHost } from "../dist/src/host/real/host.js";
 import { errorText, toError } from "../dist/src/lib/error.js";
-import { printable } from "../dist/src/lib/printable.js";
+import { printable } from "../dist/src/lib/text/printable.js";
 
 const packageRoot = join(import.meta.dirname, "..");
 // npm runs a script in the package's directory, not in the user's.
