@@ -258,8 +258,6 @@ export const SCRIPTED_DELIVERIES: Readonly<Record<string, Sequence>> = {
       talk.note("fetch during the transaction", await a.fetch());
       await a.acknowledge(a.delivered.map(({ offset }) => [offset, offset, accept]));
       await end(committed);
-      // Apache can leave a marker at the log's end for a later fetch.
-      await topic.produce(1);
       talk.note(`fetch after the ${committed ? "commit" : "abort"}`, await a.fetch());
       talk.note(
         "finish",

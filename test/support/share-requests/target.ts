@@ -15,6 +15,8 @@ export interface Target {
 
 const SETTINGS = {
   "auto.create.topics.enable": false,
+  // The records have old timestamps. A marker would start a new segment, and Apache's fetches end with a segment.
+  "log.roll.ms": Number.MAX_SAFE_INTEGER,
   "log.retention.ms": -1,
   "offsets.topic.replication.factor": 1,
   "offsets.topic.num.partitions": 1,

@@ -92,6 +92,13 @@ export class Topic {
     this.partitions = partitions;
     for (const index of inclusiveRange(0, partitions - 1))
       await this.#talk.until("the partition has a leader", () => this.#stableEnd(index), succeeded);
+    // Apache's coordinator learns of a partition later than its leader does.
+    const topics = [{ topicName: this.name, partitions: [{ partitionIndex: partitions - 1, startOffset: 0 }] }];
+    const probe = async () => {
+      const { responses } = await this.#talk.send(apis.alterShareGroupOffsets, 0, { groupId: "probe", topics });
+      return responses[0]?.partitions[0];
+    };
+    await this.#talk.until("the coordinator knows the partitions", probe, succeeded);
   }
 
   async #stableEnd(partitionIndex: number) {
