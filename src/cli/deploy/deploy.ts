@@ -72,15 +72,10 @@ export async function prepareDeploy(
   const isRead = survey.servers.every(({ facts, failure }) => facts !== undefined || failure?.kind === "skipped");
   const release = isRead ? source.offer?.release : undefined;
   const upgrade = release && checkUpgrade(site.spec, survey, release, site.rotation !== undefined);
-  const groups = {
-    name: "groups",
-    title: "Groups",
-    skipped: undefined,
-    findings: [
-      ...(release === undefined ? [] : await checkGroupTypes(site, survey, release)),
-      ...checkWaitingGroups(spec, progressOf(spec, survey), waiting),
-    ],
-  };
+  const groups = [
+    ...(release === undefined ? [] : await checkGroupTypes(site, survey, release)),
+    ...checkWaitingGroups(spec, progressOf(spec, survey), waiting),
+  ];
   // Trouble with the backups must not hold up a recovery, so that leaves the timer to the next deploy.
   const backupHost = survey.isRecovered === true ? undefined : await surveyBackupHost(site, survey);
   const backups = backupHost && {
@@ -95,8 +90,7 @@ export async function prepareDeploy(
     survey,
     source,
     checks: [
-      ...preflight(target, survey, source, findings, upgrade),
-      ...(groups.findings.length > 0 ? [groups] : []),
+      ...preflight(target, survey, source, findings, upgrade, groups),
       ...(isAdopted ? [adoption] : []),
       ...(backups ? [backups] : []),
     ],

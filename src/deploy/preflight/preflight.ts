@@ -26,6 +26,7 @@ export function preflight(
   tarball: { readonly offer: Offer | undefined; readonly findings: readonly Finding[] },
   security: readonly Finding[] = [],
   upgrade: readonly Finding[] = [],
+  groups: readonly Finding[] = [],
 ): CheckResult[] {
   const { spec } = target;
   const { offer } = tarball;
@@ -47,6 +48,7 @@ export function preflight(
     result("settings", "Cluster file", [
       ...spec.warnings.map((message) => warning("config-warning", message, "")),
       ...engineFindings(engineProblems(withKeptOptions(spec), survey.stored, offer?.release.version)),
+      ...groups,
     ]),
     result("access", "ssh and sudo", [...checkAccess(spec, survey.servers), ...checkDistinct(servers)]),
     result("release", "Tarball and architecture", [

@@ -331,6 +331,8 @@ test.each([
   ["listener.name.plaintext.ssl.allow.dn.changes=perhaps", "expected true or false"],
   ["group.consumer.session.timeout.ms=10000", "group.consumer.min.session.timeout.ms (45000)"],
   ["group.consumer.assignors=com.example.Assignor", "uniform"],
+  ["group.share.delivery.count.limit=50", "expected a whole number"],
+  ["group.share.record.lock.duration.ms=5000", "group.share.min.record.lock.duration.ms (15000)"],
 ])("%s, which earlier releases ignored, is named in a warning and does not stop the start", (line, reason) => {
   const read = readBrokerConfig(parseProperties(`zookeeper.connect=z:2181\n${line}`, "server.properties"), "it");
   expect(read.config).toEqual(config(""));
