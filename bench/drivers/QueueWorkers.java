@@ -18,6 +18,8 @@ import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 public class QueueWorkers {
   /** Workers poll slowly until the run, to leave the records for it. */
   private static final long JOINING_PAUSE_MS = 200;
+  /** With polls of 100 ms, the workers of one partition stalled, and left a quarter of the machine idle. */
+  private static final Duration POLL_TIMEOUT = Duration.ofSeconds(5);
 
   private final Map<String, String> given;
   private final List<Thread> workers = new ArrayList<>();
@@ -120,7 +122,7 @@ public class QueueWorkers {
       consumer.setAcknowledgementCommitCallback(this::onAcknowledged);
       consumer.subscribe(List.of(given.get("topic")));
       while (started.getCount() > 0 || isMeasuring) {
-        var records = consumer.poll(Duration.ofMillis(100));
+        var records = consumer.poll(POLL_TIMEOUT);
         for (var partition : records.partitions()) partitionsRead.add(partition.partition());
         for (var record : records) if (record.offset() >= stopOffset) nearlyEmpty.countDown();
         if (commits) consumer.commitSync();
