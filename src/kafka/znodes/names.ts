@@ -8,12 +8,9 @@ export const defaultEntity = "<default>";
  * and `_`. Source: clients/…/common/utils/Sanitizer.java.
  */
 export function sanitizeName(name: string): string {
-  let sanitized = "";
-  for (const byte of Buffer.from(name)) {
-    const character = String.fromCharCode(byte);
-    sanitized += /[A-Za-z0-9._-]/.test(character) ? character : `%${byte.toString(16).toUpperCase().padStart(2, "0")}`;
-  }
-  return sanitized;
+  return name.replaceAll(/[^A-Za-z0-9._-]+/g, (others) =>
+    Buffer.from(others).toString("hex").toUpperCase().replaceAll(/../g, "%$&"),
+  );
 }
 
 /** Reverses `sanitizeName`. A `+` means a space, as in URL encoding. Throws ERR_ZNODE_NAME on an invalid escape. */
