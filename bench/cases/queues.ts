@@ -23,13 +23,19 @@ interface Queue {
   readonly workers: Arguments;
 }
 
+// Apache Kafka reads the header of every batch within `fetch.max.bytes`, however few it delivers. With the default of
+// 50 MB and a backlog, these cases would measure little else.
 /** The batches have the default size of Java's producer. */
-const BULK = { records: 6_000_000, batchRecords: 150, workers: {} };
-const JOBS = { records: 600_000, batchRecords: 10, workers: { "set.max.poll.records": 10, commitSync: 1 } };
+const BULK = { records: 6_000_000, batchRecords: 150, workers: { "set.fetch.max.bytes": 256 * 1024 } };
+const JOBS = {
+  records: 600_000,
+  batchRecords: 10,
+  workers: { "set.fetch.max.bytes": 8 * 1024, "set.max.poll.records": 10, commitSync: 1 },
+};
 
 const QUEUES: readonly Queue[] = [
-  { ...BULK, id: "queue-bulk-1", title: "Queue, 1 partition, default settings", partitions: 1 },
-  { ...BULK, id: "queue-bulk-12", title: "Queue, 12 partitions, default settings", partitions: 12 },
+  { ...BULK, id: "queue-bulk-1", title: "Queue, 1 partition, polls of 500 records", partitions: 1 },
+  { ...BULK, id: "queue-bulk-12", title: "Queue, 12 partitions, polls of 500 records", partitions: 12 },
   { ...JOBS, id: "queue-jobs-1", title: "Queue, 1 partition, commits of 10 records", partitions: 1 },
   { ...JOBS, id: "queue-jobs-12", title: "Queue, 12 partitions, commits of 10 records", partitions: 12 },
 ];
