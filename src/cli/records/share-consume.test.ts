@@ -247,3 +247,21 @@ test("the decoders of __consumer_offsets read a share group's records", async ()
       /offset(=|":)6|share/,
     );
 });
+
+test.each(["uncompressed", "gzip"])("does not crawl through the compacted offsets of %s batches", async (codec) => {
+  const { world, host, output } = await setUp();
+  const configs = ["cleanup.policy=compact", "segment.ms=1000", `compression.type=${codec}`];
+  await output(`topics create c -p 1 -r 1 ${configs.map((config) => `--config ${config}`).join(" ")}`);
+  const keys = Array.from({ length: 6000 }, (_, job) => (job % 2500 === 300 ? `kept${job}` : "replaced"));
+  await output("produce c --json", { input: keys.map((key) => JSON.stringify({ key, value: "" })).join("\n") });
+  await world.settle(sleep(host.timers, 2000));
+  await output("produce c --key last", { input: "job" });
+  const offsetsOf = async (options) =>
+    jsonLines(await output(`consume c --from-beginning --json ${options}`)).map(({ offset }) => offset);
+  while ((await offsetsOf("--to-end")).length > 5) await world.settle(sleep(host.timers, 15_000));
+
+  expect(await offsetsOf("--share-group q --max 1")).toEqual([300]);
+  const startMs = host.clock.monotonicMs();
+  expect(await offsetsOf("--share-group q --timeout 1s")).toEqual([2800, 5300, 5999, 6000]);
+  expect(host.clock.monotonicMs() - startMs).toBeLessThan(3000);
+});

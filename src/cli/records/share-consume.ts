@@ -135,6 +135,7 @@ class ShareConsumeRun {
       const polledMs = host.clock.monotonicMs();
       if (records.length === 0) {
         portion = 1;
+        idleSinceMs = Math.max(idleSinceMs, this.#consumer.acquiredMs);
         if (await unlessAborted(this.#hasTimedOut(polledMs - idleSinceMs), interrupt)) return "idle";
         continue;
       }

@@ -94,6 +94,7 @@ export class ShareConsumer {
   /** How many fetches have ended without records or errors since one had either. */
   #emptyFetches = 0;
   #lockDurationMs = 0;
+  #acquiredMs = -Infinity;
   #failure: Error | undefined;
   #state: "new" | "running" | "closed" = "new";
 
@@ -121,6 +122,11 @@ export class ShareConsumer {
   /** How long the last fetch's records are locked for. */
   get lockDurationMs(): number {
     return this.#lockDurationMs;
+  }
+
+  /** When a fetch last acquired offsets, even if they were all gaps. */
+  get acquiredMs(): number {
+    return this.#acquiredMs;
   }
 
   /** Whether it has partitions, and two rounds of fetches found nothing. A leader may use the first to load the group's state. */
@@ -258,6 +264,7 @@ export class ShareConsumer {
         const { partitions, errors, lockDurationMs } = await fetching;
         for (const { at, fetched } of partitions) this.#buffered.push({ origin: { session, at }, fetched });
         this.#emptyFetches = partitions.length === 0 ? this.#emptyFetches + 1 : 0;
+        if (partitions.length > 0) this.#acquiredMs = this.#client.host.clock.monotonicMs();
         this.#lockDurationMs = lockDurationMs;
         for (const error of errors) fail(error);
       } catch (error) {

@@ -1,5 +1,6 @@
 import type { BufferPool } from "../../lib/bytes/buffer-pool.ts";
 import type { AbortedTxn } from "../log/indexes/txn-index.ts";
+import type { RecordWork } from "../log/work/record-work.ts";
 import {
   batchBaseOffset,
   batchCodec,
@@ -13,6 +14,7 @@ import {
 } from "../records/batch.ts";
 import { assert } from "../../lib/assert.ts";
 import type { Fetched } from "../replication/fetch.ts";
+import { firstRecordOffset } from "./first-record.ts";
 import type { LogPiece } from "./selection.ts";
 import type { AcquiredRecords } from "./share-window.ts";
 
@@ -65,6 +67,19 @@ export class ReadBatches {
       }
     }
     return offset;
+  }
+
+  /** Marks the compacted offsets before the first record. A member that asks for few records would otherwise crawl through them. */
+  async skipToFirstRecord(work: RecordWork): Promise<void> {
+    for (const [index, piece] of this.pieces.entries()) {
+      if (!piece.hasRecords) continue;
+      const first = await firstRecordOffset(work, piece.chunk.subarray(piece.start, piece.end), piece);
+      if (first === piece.from) return;
+      this.pieces[index] = { ...piece, to: first, hasRecords: false };
+      if (first === piece.to) continue;
+      this.pieces.splice(index + 1, 0, { ...piece, from: first });
+      return;
+    }
   }
 
   /** The batches that contain these offsets. The caller gets a reference to each buffer. */

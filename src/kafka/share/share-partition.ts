@@ -169,6 +169,7 @@ export class SharePartition {
     if (window === undefined || !this.saved.isSavedSince(request.arrivedAt)) return ErrorCode.NONE;
     const error = await this.#reader.read(window, request, request.settings, batches);
     if (batches.pieces.length === 0) return error;
+    if (!request.finishesBatch) await batches.skipToFirstRecord(this.partition.log.work);
     const isCurrent = !this.#isClosed && this.saved.window === window;
     if (!isCurrent || !request.isWanted()) return ErrorCode.NONE;
     const acquired = window.acquire(
