@@ -35,7 +35,7 @@ export function planSettings(
   const asOfMs = Math.max(comparison.storedMs, inventory.backup?.manifest.startedMs ?? 0);
   const advice = lineIf(
     asOfMs > 0,
-    `Check the topic configs, users, ACLs and quotas. Changes after ${timeText(completeUntil(comparison))} may be missing.`,
+    `Check the topic and group configs, users, ACLs and quotas. Changes after ${timeText(completeUntil(comparison))} may be missing.`,
   );
   if (inventory.backup !== undefined && configs.unknown.length > 0)
     advice.push(earlierVersionsAdvice(inventory.backup));
@@ -96,7 +96,8 @@ function unknownChanges(comparison: Comparison, asOfMs: number): string[] {
   const { backup, hasMetadata, cluster } = comparison;
   const lines = (backup?.manifest.problems ?? []).map((problem) => `The backup is incomplete: ${problem}`);
   if (cluster === "running") return lines;
-  if (asOfMs > 0) lines.push("Any changes to topic configs, users, ACLs and quotas that only the lost data had.");
+  if (asOfMs > 0)
+    lines.push("Any changes to topic and group configs, users, ACLs and quotas that only the lost data had.");
   else if (backup === undefined)
     lines.push(
       "Any SCRAM users, ACLs and quotas. --backup DIRECTORY takes them and the topics' configs from a backup.",
