@@ -73,7 +73,10 @@ export class ShareStateClient implements ShareStateStore {
       failing.holds(() => ({
         message: "A share group gets no records, because its state can't be stored",
         reason: `the request to its coordinator fails with ${errorName(error)}`,
-        action: `Check that ${offsetsTopic.name}-${home} has a leader and enough in-sync replicas (odradek doctor)`,
+        action:
+          error === ErrorCode.MESSAGE_TOO_LARGE
+            ? `Raise max.message.bytes of ${offsetsTopic.name}`
+            : `Check that ${offsetsTopic.name}-${home} has a leader and enough in-sync replicas (odradek doctor)`,
         fields: { group: groupId, coordinator },
       }));
     } else failing.end("Storing the state of share groups again", { group: groupId });

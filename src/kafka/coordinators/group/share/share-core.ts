@@ -124,9 +124,8 @@ export class ShareCore {
     const context = this.#context;
     const { group, changes } = append;
     const error = group.isCurrent ? shareAppendError(logError) : ErrorCode.NOT_COORDINATOR;
-    // Leaders repeat their writes for as long as an outage lasts.
-    const isWorthLogging = append.cause !== "write" || error === ErrorCode.MESSAGE_TOO_LARGE;
-    if (logError !== ErrorCode.NONE && isWorthLogging) {
+    // A leader repeats its write for as long as it fails, and logs that itself.
+    if (logError !== ErrorCode.NONE && append.cause !== "write") {
       const fields = { group: group.id, partition: group.home.partition, error: errorName(logError) };
       context.log("warn", "Failed to store share group", fields);
     }
