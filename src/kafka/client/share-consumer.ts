@@ -67,6 +67,8 @@ const DEFAULTS = {
 } as const;
 const RECORDS_MAX = 500;
 const RETRY_MS = 100;
+/** A leader that cannot store the group's state responds late, with neither records nor an error. */
+const LATE_FETCH_MS = 4000;
 /** A poll decompresses this much, and the rest of its last batch. */
 const POLL_BUDGET_BYTES = 16 << 20;
 const FATAL: ReadonlySet<string> = new Set(["ERR_GROUP_TYPE", "INVALID_REQUEST"]);
@@ -250,21 +252,24 @@ export class ShareConsumer {
 
   #startFetch(leader: Leader, wanted: readonly AssignedPartition[], limits: ShareFetchLimits): void {
     const { session } = leader;
+    const { clock } = this.#client.host;
     const fail = (error: unknown): void => {
-      leader.retryAtMs = this.#client.host.clock.monotonicMs() + RETRY_MS;
+      leader.retryAtMs = clock.monotonicMs() + RETRY_MS;
       this.#emptyFetches = 0;
       this.#isMetadataStale = true;
       this.#handleError(error);
     };
     leader.isFetching = true;
     leader.lastTurn = ++this.#turns;
+    const overdueAtMs = clock.monotonicMs() + limits.maxWaitMs + LATE_FETCH_MS;
     const fetching = session.fetch(wanted, limits);
     this.#tasks.run(async () => {
       try {
         const { partitions, errors, lockDurationMs } = await fetching;
         for (const { at, fetched } of partitions) this.#buffered.push({ origin: { session, at }, fetched });
         this.#emptyFetches = partitions.length === 0 ? this.#emptyFetches + 1 : 0;
-        if (partitions.length > 0) this.#acquiredMs = this.#client.host.clock.monotonicMs();
+        if (partitions.length > 0) this.#acquiredMs = clock.monotonicMs();
+        else if (clock.monotonicMs() > overdueAtMs) fail(lateFetchError(this.#options.groupId));
         this.#lockDurationMs = lockDurationMs;
         for (const error of errors) fail(error);
       } catch (error) {
@@ -351,4 +356,12 @@ export class ShareConsumer {
     this.#member.stop();
     this.#sleeper.wake();
   }
+}
+
+function lateFetchError(groupId: string): OperationalError {
+  return new OperationalError(
+    "REQUEST_TIMED_OUT",
+    `a fetch of share group ${groupId} came back late and empty: check with odradek doctor that __consumer_offsets ` +
+      "takes writes, and check this client's quotas",
+  );
 }
