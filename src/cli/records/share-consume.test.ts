@@ -26,8 +26,11 @@ const SCRIPTS = {
 const TAKE = "consume t --share-group q --from-beginning";
 
 /** The topic t has the jobs 0, 1, 2 and so on. */
-async function setUp({ count = 1, partitions = count, jobs = 6 } = {}) {
-  const brokers = await SimulatedBrokers.start(count, ["offsets.topic.num.partitions=1"]);
+async function setUp({ count = 1, partitions = count, jobs = 6, offsetsReplicas = 1 } = {}) {
+  const brokers = await SimulatedBrokers.start(count, [
+    "offsets.topic.num.partitions=1",
+    `offsets.topic.replication.factor=${offsetsReplicas}`,
+  ]);
   const { world } = brokers;
   const { host } = brokers.clientNode;
 
@@ -143,6 +146,45 @@ test("--timeout fails if a partition is offline", async () => {
   await drain();
   brokers.kill(2);
   expect(await run("consume t --share-group q --timeout 1s")).toMatchObject(failure(1, /_NOT_AVAILABLE|ECONNREFUSED/));
+});
+
+test("--timeout fails if the group's state cannot be stored", async () => {
+  const { brokers, world, host, start, output, drain } = await setUp({ count: 3, partitions: 1, offsetsReplicas: 3 });
+  await drain();
+  await output("topics alter __consumer_offsets --set min.insync.replicas=3");
+  const leaderOf = async (topic) => Number(/Leader: (\d)/.exec(await output(`topics describe ${topic}`))[1]);
+  const needed = [1, await leaderOf("t"), await leaderOf("__consumer_offsets")];
+  const running = start("consume t --share-group q --timeout 20s");
+  await world.settle(sleep(host.timers, 3000));
+  await brokers.stop(brokers.ids.find((id) => !needed.includes(id)));
+  await output("produce t --acks 1", { input: "job" });
+  expect(await world.settle(running)).toMatchObject(failure(1, "__consumer_offsets takes writes"));
+});
+
+test("jobs that a second unclean election brings back are delivered", async () => {
+  const { brokers, world, host, output } = await setUp({ count: 3, offsetsReplicas: 3 });
+  const take = async () =>
+    (await output("consume u --share-group u --from-beginning --timeout 5s")).split("\n").join("");
+  const produce = (jobs) => output("produce u", { input: jobs.split("").join("\n") });
+  const replaceLeader = async (from, to) => {
+    await brokers.stop(from);
+    await brokers.start(to);
+    await world.settle(sleep(host.timers, 20_000));
+  };
+  await output(
+    "topics create u --replica-assignment 2:3 -c min.insync.replicas=1 -c unclean.leader.election.enable=true",
+  );
+  await produce("12");
+  expect(await take()).toBe("12");
+  await brokers.stop(3);
+  await produce("abcdef");
+  await replaceLeader(2, 3);
+  await produce("WX");
+  await replaceLeader(3, 3);
+  await produce("YZ");
+  expect(await take()).toBe("WXYZ");
+  await replaceLeader(3, 2);
+  expect(await take()).toBe("abcdef");
 });
 
 test("options that a queue cannot honour are refused", async () => {

@@ -20,8 +20,8 @@ export const Bytes = {
   cohort: 1000,
   /** A partition in a share group's assignment. */
   sharedPartition: 12,
-  /** What a share partition adds to its offset, without its batches. */
-  shareState: 138,
+  /** What a share partition adds to its offset, without its batches and epochs. */
+  shareState: 146,
   pendingMember: 270,
   protocol: 200,
   subscribedTopic: 250,

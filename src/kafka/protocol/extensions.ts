@@ -64,4 +64,9 @@ export function decodeOutcome(producerEpoch: number): TransactionOutcome | undef
  * Tagged fields of ReadShareGroupState, WriteShareGroupState and the response of DescribeShareGroupOffsets.
  * `share-state.ts` gives their meaning. Kafka numbers its own tags from 0, and every reader skips unknown ones.
  */
-export const ShareTag = { redeliveries: 10_000, leaderEpoch: 10_001, nextStateEpoch: 10_002 } as const;
+export const ShareTag = {
+  redeliveries: 10_000,
+  leaderEpoch: 10_001,
+  nextStateEpoch: 10_002,
+  epochStarts: 10_003,
+} as const;

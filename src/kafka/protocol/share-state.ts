@@ -10,6 +10,7 @@ export const UNRESOLVED_START_OFFSET = -1;
 
 /** No state has more batches. */
 export const STATE_BATCHES_MAX = 20_000;
+export const EPOCH_STARTS_MAX = 5;
 
 export interface SharePartitionKey {
   readonly groupId: string;
@@ -34,11 +35,19 @@ export interface ShareProgress {
   readonly redeliveries: number;
 }
 
-export interface ShareState extends ShareProgress {
+/** The leader that wrote a state. A later leader finds from this where its own log differs. */
+export interface StateWriter {
+  /** -1 if no leader has written the state. */
+  readonly leaderEpoch: number;
+  /** Where the last leader epochs began in its log, oldest first. */
+  readonly epochStarts: readonly { readonly epoch: number; readonly startOffset: number }[];
+}
+
+export const NO_WRITER: StateWriter = { leaderEpoch: -1, epochStarts: [] };
+
+export interface ShareState extends ShareProgress, StateWriter {
   /** Identifies this version of the state. Whoever writes the state chooses it at random, from 0 to 2^31 - 1. */
   readonly stateEpoch: number;
-  /** The epoch of the leader that wrote the state, or -1 if no leader did. */
-  readonly leaderEpoch: number;
 }
 
 /** Replaces the whole state, if its epoch is still `stateEpoch`. A repeated write finds `nextStateEpoch`, and also succeeds. */

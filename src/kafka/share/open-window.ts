@@ -1,7 +1,8 @@
 import type { Logger } from "../../host/log.ts";
 import type { OffsetReset } from "../config/share-group-config.ts";
+import type { PartitionLog } from "../log/log.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import { UNRESOLVED_START_OFFSET, type ShareState } from "../protocol/share-state.ts";
+import { UNRESOLVED_START_OFFSET, type ShareState, type StateWriter } from "../protocol/share-state.ts";
 import type { Partition } from "../replication/partition.ts";
 import { ShareWindow } from "./share-window.ts";
 
@@ -23,8 +24,7 @@ export async function openWindow(stored: ShareState, opening: Opening): Promise<
     return new ShareWindow({ startOffset, stateBatches: [], redeliveries: 0 }, startOffset);
   }
   const { log } = partition;
-  // The state's writer cannot have seen the records of a later leader epoch, even if it knew others at their offsets.
-  const validEndOffset = log.endOffsetForEpoch(stored.leaderEpoch)?.endOffset ?? log.endOffset;
+  const validEndOffset = commonEndOffset(stored, log);
   const storedEndOffset = Math.max(stored.startOffset, (stored.stateBatches.at(-1)?.lastOffset ?? -1) + 1);
   const mayBeReplaced = stored.leaderEpoch > partition.leaderEpoch;
   if (storedEndOffset > validEndOffset && !mayBeReplaced) {
@@ -32,6 +32,19 @@ export async function openWindow(stored: ShareState, opening: Opening): Promise<
     logger.warn("Moving a share group back, because the log does not have the records that it had reached", fields);
   }
   return new ShareWindow(stored, validEndOffset);
+}
+
+/** Up to where the log has the same records as the writer's. Like a follower, it looks for the last epoch that both have. */
+function commonEndOffset({ leaderEpoch, epochStarts }: StateWriter, log: PartitionLog): number {
+  let endOffset = log.endOffsetForEpoch(leaderEpoch)?.endOffset ?? log.endOffset;
+  for (const { epoch, startOffset } of epochStarts.toReversed()) {
+    const own = log.endOffsetForEpoch(epoch);
+    if (own === undefined) break;
+    endOffset = Math.min(endOffset, own.endOffset);
+    if (own.epoch === epoch) break;
+    endOffset = Math.min(endOffset, startOffset);
+  }
+  return endOffset;
 }
 
 async function firstStartOffset({ partition, offsetReset, wallMs }: Opening): Promise<number> {

@@ -9,6 +9,7 @@ import {
   type ShareState,
   type ShareStateStore,
   type ShareStateWrite,
+  type StateWriter,
 } from "../protocol/share-state.ts";
 import type { ShareWindow } from "./share-window.ts";
 
@@ -28,7 +29,7 @@ export interface SavedWindowOptions {
   readonly key: SharePartitionKey;
   readonly store: ShareStateStore;
   readonly sequence: Sequence;
-  leaderEpoch(): number;
+  writer(): StateWriter;
   open(stored: ShareState): Promise<ShareWindow | ErrorCode>;
   /** Called after each read and write, and when there is no more to do. */
   onProgress(): void;
@@ -136,7 +137,7 @@ export class SavedWindow {
       begunAt: sequence.next(),
       write: {
         ...window.snapshot(),
-        leaderEpoch: this.#options.leaderEpoch(),
+        ...this.#options.writer(),
         stateEpoch: this.#stateEpoch,
         nextStateEpoch: host.random.below(2 ** 31),
       },

@@ -4,7 +4,12 @@ import type { Logger } from "../../host/log.ts";
 import { Slots } from "../../lib/async/slots.ts";
 import type { ShareGroupSettings } from "../config/share-group-config.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import type { SharePartitionKey, ShareStateStore } from "../protocol/share-state.ts";
+import {
+  EPOCH_STARTS_MAX,
+  type SharePartitionKey,
+  type ShareStateStore,
+  type StateWriter,
+} from "../protocol/share-state.ts";
 import { refused, type Refusal } from "../records/validate.ts";
 import type { Partition } from "../replication/partition.ts";
 import type { PartitionChange } from "../replication/ports.ts";
@@ -64,8 +69,8 @@ export class SharePartition {
   readonly #readSlot = new Slots(1);
   readonly #watchers = new Set<() => void>();
   readonly #unwatch: () => void;
-  /** The last epoch in which this broker led the partition. */
-  #leaderEpoch: number;
+  /** As of the last moment at which this broker led the partition. */
+  #writer: StateWriter;
   #expiry: { readonly atMs: number; readonly timer: Timer } | undefined;
   #sessions = 0;
   #countedSpans = 0;
@@ -78,14 +83,14 @@ export class SharePartition {
     this.partition = partition;
     this.#environment = environment;
     this.#reader = new WindowReader(partition);
-    this.#leaderEpoch = partition.leaderEpoch;
+    this.#writer = writerOf(partition);
     this.#unwatch = partition.watch((change) => this.#onPartitionChange(change));
     this.saved = new SavedWindow({
       host,
       key,
       store,
       sequence,
-      leaderEpoch: () => this.#leaderEpoch,
+      writer: () => this.#writer,
       open: (stored) => {
         const { offsetReset } = this.#settings();
         return openWindow(stored, { groupId, partition, offsetReset, wallMs: host.clock.wallMs(), logger });
@@ -187,7 +192,7 @@ export class SharePartition {
       this.close();
       return;
     }
-    this.#leaderEpoch = this.partition.leaderEpoch;
+    this.#writer = writerOf(this.partition);
     if (change === "highWatermark") this.#wakeIfAvailable();
     if (change === "logStart") this.#afterChange();
   }
@@ -241,6 +246,10 @@ export class SharePartition {
   #settings(): ShareGroupSettings {
     return this.#environment.settingsOf(this.key.groupId);
   }
+}
+
+function writerOf({ leaderEpoch, log }: Partition): StateWriter {
+  return { leaderEpoch, epochStarts: log.epochs.slice(-EPOCH_STARTS_MAX) };
 }
 
 function refusalOfSave(error: ErrorCode): Refusal | undefined {

@@ -250,7 +250,7 @@ function sharePartitions(count: number, records: number): State {
   });
   const watchers = new Set<unknown>();
   const watch = (wake: unknown) => watchers.add(wake).delete.bind(watchers, wake);
-  const log = { startOffset: 0 };
+  const log = { startOffset: 0, epochs: [{ epoch: 0, startOffset: 0 }] };
   const acknowledgeTypes = range(records).map((offset) =>
     offset % 2 === 0 ? AcknowledgeType.release : AcknowledgeType.accept,
   );

@@ -45,7 +45,7 @@ export class OffsetEntry implements TopicPartition {
     const attachedBytes =
       typeof attachment === "string"
         ? stringBytes(attachment)
-        : Bytes.shareState + stringBytes(attachment.packedBatches);
+        : Bytes.shareState + stringBytes(attachment.packedBatches) + stringBytes(attachment.packedEpochs);
     return Bytes.offset + attachedBytes + (this.#expireWallMs === undefined ? 0 : Bytes.time);
   }
 

@@ -19,6 +19,12 @@ const stateBatches = array("0+", "StateBatch", {
   deliveryCount: int16("0+"),
 });
 const redeliveries = int64("0+", { tag: ShareTag.redeliveries, default: 0 });
+const epochStarts = array(
+  "0+",
+  "EpochStart",
+  { epoch: leaderEpoch("0+"), startOffset: offset("0+") },
+  { tag: ShareTag.epochStarts },
+);
 
 export const readShareGroupState = api({
   key: 84,
@@ -40,6 +46,7 @@ export const readShareGroupState = api({
         stateBatches,
         redeliveries,
         leaderEpoch: leaderEpoch("0+", { tag: ShareTag.leaderEpoch, default: -1 }),
+        epochStarts,
       }),
     }),
   }),
@@ -61,6 +68,7 @@ export const writeShareGroupState = api({
         stateBatches,
         redeliveries,
         nextStateEpoch: int32("0+", { tag: ShareTag.nextStateEpoch, default: -1 }),
+        epochStarts,
       }),
     }),
   }),

@@ -4,7 +4,7 @@ import { must } from "../../../../lib/assert.ts";
 import { STATE_BATCHES_MAX } from "../../../protocol/share-state.ts";
 import { decodeRecord, encodeRecord } from "../group-records.ts";
 import { shareStateOf, stateValue } from "./records.ts";
-import { isValidProgress } from "./state-batches.ts";
+import { isValidProgress } from "./packed-state.ts";
 
 const batch = (firstOffset: number, lastOffset = firstOffset, deliveryState = 2, deliveryCount = 1) => ({
   firstOffset,
@@ -12,7 +12,14 @@ const batch = (firstOffset: number, lastOffset = firstOffset, deliveryState = 2,
   deliveryState,
   deliveryCount,
 });
-const STATE = { startOffset: 5, stateBatches: [batch(6, 206)], redeliveries: 4, stateEpoch: 7, leaderEpoch: 3 };
+const STATE = {
+  startOffset: 5,
+  stateBatches: [batch(6, 206)],
+  redeliveries: 4,
+  stateEpoch: 7,
+  leaderEpoch: 3,
+  epochStarts: [{ epoch: 3, startOffset: 2 }],
+};
 
 function encoded(state: typeof STATE) {
   const value = stateValue(state, { cluster: "1@2", topic: "3@4" }, 9);
@@ -21,7 +28,8 @@ function encoded(state: typeof STATE) {
 
 test("a state is an offset commit of version 1, followed by its suffix", () => {
   const commit = "0001 0000000000000005 0000 0000000000000009 0000e6707a6eb000";
-  const suffix = "0001 01 04314032 04334034 00 00000007 00000003 0000000000000004 00000000000000c9 05 01c8010a 00";
+  const suffix =
+    "0001 01 04314032 04334034 00 00000007 00000003 0000000000000004 00000000000000c9 05 01c8010a 03 03 02 00";
   expect(encoded(STATE).value?.toString("hex")).toBe((commit + suffix).replaceAll(" ", ""));
 });
 

@@ -3,7 +3,7 @@ import type { TopicIdentity } from "../../../log/files/topic-identity.ts";
 import { UNRESOLVED_START_OFFSET, type ShareState } from "../../../protocol/share-state.ts";
 import { decode, encode } from "../../record-codec.ts";
 import type { CommittedOffset, StoredGroup, StoredRecord } from "../types.ts";
-import { countFinished, packBatches, unpackBatches } from "./state-batches.ts";
+import { countFinished, packBatches, packEpochs, unpackBatches, unpackEpochs } from "./packed-state.ts";
 import {
   SHARE_PROTOCOL_TYPE,
   STATE_EPOCHS,
@@ -23,7 +23,7 @@ const versions = { versions: "1", flexible: "1+" };
 
 /** The start of the year 9999. */
 const NEVER_WALL_MS = 253_370_764_800_000;
-export const NO_LEADER_EPOCH = -1;
+const NO_LEADER_EPOCH = -1;
 /** Kafka 2.7.1 and 3.9 write no tombstone for a group of generation 0. */
 export const FIRST_GROUP_EPOCH = 1;
 const START_OFFSET_MAX = Number.MAX_SAFE_INTEGER;
@@ -35,6 +35,7 @@ const stateSuffix = message("ShareStateSuffix", versions, {
   redeliveries: int64("1+"),
   finishedRecords: int64("1+"),
   batches: bytes("1+"),
+  epochs: bytes("1+"),
 });
 
 const membersSuffix = message("ShareMembersSuffix", versions, {
@@ -52,16 +53,25 @@ const membersSuffix = message("ShareMembersSuffix", versions, {
 export function encodeStateSuffix(state: StoredShareState): Buffer {
   const { identity = null, stateEpoch, leaderEpoch, redeliveries, finishedRecords } = state;
   const batches = Buffer.from(state.packedBatches, "latin1");
-  return encode(stateSuffix, { identity, stateEpoch, leaderEpoch, redeliveries, finishedRecords, batches }, VERSION);
+  const epochs = Buffer.from(state.packedEpochs, "latin1");
+  const fields = { identity, stateEpoch, leaderEpoch, redeliveries, finishedRecords, batches, epochs };
+  return encode(stateSuffix, fields, VERSION);
 }
 
 /** Undefined if there is no readable suffix. */
 export function decodeStateSuffix(suffix: Buffer): StoredShareState | undefined {
   const decoded = suffix.length === 0 ? undefined : decode(stateSuffix, suffix);
   if (typeof decoded !== "object") return undefined;
-  const { identity, stateEpoch, leaderEpoch, redeliveries, finishedRecords, batches } = decoded.fields;
-  const packedBatches = batches.toString("latin1");
-  return { identity: identity ?? undefined, stateEpoch, leaderEpoch, redeliveries, finishedRecords, packedBatches };
+  const { identity, stateEpoch, leaderEpoch, redeliveries, finishedRecords, batches, epochs } = decoded.fields;
+  return {
+    identity: identity ?? undefined,
+    stateEpoch,
+    leaderEpoch,
+    redeliveries,
+    finishedRecords,
+    packedBatches: batches.toString("latin1"),
+    packedEpochs: epochs.toString("latin1"),
+  };
 }
 
 export function encodeMembersSuffix(cohorts: readonly StoredCohort[]): Buffer {
@@ -102,7 +112,15 @@ export function shareGroupRecords(groupId: string, offsets: readonly StartOffset
 export function stateValue(state: ShareState, identity: TopicIdentity | undefined, wallMs: number): CommittedOffset {
   const { stateEpoch, leaderEpoch, redeliveries } = state;
   const finishedRecords = countFinished(state.stateBatches);
-  const share = { identity, stateEpoch, leaderEpoch, redeliveries, finishedRecords, packedBatches: packBatches(state) };
+  const share = {
+    identity,
+    stateEpoch,
+    leaderEpoch,
+    redeliveries,
+    finishedRecords,
+    packedBatches: packBatches(state),
+    packedEpochs: packEpochs(state),
+  };
   return offsetValue(Math.min(state.startOffset, START_OFFSET_MAX), share, wallMs);
 }
 
@@ -125,11 +143,12 @@ export function suffixOf(value: CommittedOffset): StoredShareState {
     redeliveries: 0,
     finishedRecords: 0,
     packedBatches: "",
+    packedEpochs: "",
   };
 }
 
 export function shareStateOf(value: CommittedOffset): ShareState {
-  const { stateEpoch, leaderEpoch, redeliveries, packedBatches } = suffixOf(value);
+  const { stateEpoch, leaderEpoch, redeliveries, packedBatches, packedEpochs } = suffixOf(value);
   const startOffset = startOffsetOf(value);
   return {
     startOffset,
@@ -137,5 +156,6 @@ export function shareStateOf(value: CommittedOffset): ShareState {
     redeliveries,
     stateEpoch,
     leaderEpoch,
+    epochStarts: unpackEpochs(packedEpochs),
   };
 }

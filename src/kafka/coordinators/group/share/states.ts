@@ -1,13 +1,13 @@
 import { isOtherTopic } from "../../../log/files/topic-identity.ts";
 import { ErrorCode } from "../../../protocol/error-codes.ts";
-import type { ShareStateWrite } from "../../../protocol/share-state.ts";
+import { NO_WRITER, type ShareStateWrite } from "../../../protocol/share-state.ts";
 import type { GroupContext, ShareAppend, StateChange } from "../context.ts";
 import type { OffsetEntry } from "../group-offsets.ts";
 import type { CommittedOffset, StoredRecord } from "../types.ts";
-import { NO_LEADER_EPOCH, startOffsetOf, stateValue, suffixOf } from "./records.ts";
+import { startOffsetOf, stateValue, suffixOf } from "./records.ts";
 import type { ShareScope } from "./scope.ts";
 import type { ShareGroup } from "./share-group.ts";
-import { isValidProgress } from "./state-batches.ts";
+import { isValidProgress, isValidWriter } from "./packed-state.ts";
 import type { SharePosition, StartOffset } from "./types.ts";
 
 /** The states of a group's share partitions. A change takes effect in memory only when its append has succeeded. */
@@ -33,7 +33,7 @@ export function freshState(
   { topic, partition, startOffset }: StartOffset,
 ): StateChange {
   const stateEpoch = context.shares.randomStateEpoch();
-  const state = { startOffset, stateBatches: [], redeliveries: 0, stateEpoch, leaderEpoch: NO_LEADER_EPOCH };
+  const state = { startOffset, stateBatches: [], redeliveries: 0, stateEpoch, ...NO_WRITER };
   const value = stateValue(state, context.shares.identityOf(topic), now.wallMs);
   return { entry: group.offsets.entry(topic, partition), value };
 }
@@ -44,7 +44,7 @@ export function checkWrite(
   write: ShareStateWrite,
   isLeaderConfirmed: boolean,
 ): ErrorCode {
-  const hasValidEpochs = write.leaderEpoch >= 0 && write.nextStateEpoch >= 0;
+  const hasValidEpochs = isValidWriter(write) && write.nextStateEpoch >= 0;
   if (!hasValidEpochs || !isValidProgress(write)) return ErrorCode.INVALID_REQUEST;
   // The pending change decides which epoch this write must have.
   if (entry.pendingCommits > 0) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;

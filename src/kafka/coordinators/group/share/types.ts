@@ -64,6 +64,7 @@ export interface StoredShareState {
   readonly finishedRecords: number;
   /** See `packBatches`. */
   readonly packedBatches: string;
+  readonly packedEpochs: string;
 }
 
 /** The members that subscribe to the same topics. */

@@ -83,7 +83,7 @@ export class ShareScript {
       }
       case "write": {
         const epochs = { stateEpoch: number("epoch"), nextStateEpoch: number("next"), leaderEpoch: number("leader") };
-        const write = { ...epochs, startOffset: number("start"), stateBatches: [], redeliveries: 0 };
+        const write = { ...epochs, startOffset: number("start"), stateBatches: [], redeliveries: 0, epochStarts: [] };
         core.write(key, write, plain.includes("confirmed"), line.ticket(command), now);
         return [];
       }

@@ -1,9 +1,11 @@
 import {
   DeliveryState,
+  EPOCH_STARTS_MAX,
   STATE_BATCHES_MAX,
   UNRESOLVED_START_OFFSET,
   type ShareProgress,
   type StateBatch,
+  type StateWriter,
 } from "../../../protocol/share-state.ts";
 
 const DELIVERY_COUNT_MAX = 0x7fff;
@@ -22,6 +24,11 @@ export function isValidProgress({ startOffset, stateBatches, redeliveries }: Sha
     nextOffset = lastOffset + 1;
   }
   return Number.isSafeInteger(nextOffset);
+}
+
+export function isValidWriter({ leaderEpoch, epochStarts }: StateWriter): boolean {
+  if (leaderEpoch < 0 || epochStarts.length > EPOCH_STARTS_MAX) return false;
+  return epochStarts.every(({ epoch, startOffset }) => epoch >= 0 && startOffset >= 0);
 }
 
 export function countFinished(batches: readonly StateBatch[]): number {
@@ -49,27 +56,57 @@ export function packBatches({ startOffset, stateBatches }: ShareProgress): strin
 }
 
 export function unpackBatches(startOffset: number, packed: string): StateBatch[] {
-  let position = 0;
-  const readVarint = (): number => {
-    let value = 0;
-    for (let scale = 1; position < packed.length; scale *= VARINT_BASE) {
-      const byte = packed.charCodeAt(position++);
-      value += (byte % VARINT_BASE) * scale;
-      if (byte < VARINT_BASE) break;
-    }
-    return value;
-  };
+  const varints = new VarintReader(packed);
   const batches: StateBatch[] = [];
   let nextOffset = startOffset;
-  while (position < packed.length) {
-    const firstOffset = nextOffset + readVarint();
-    const lastOffset = firstOffset + readVarint();
-    const countAndState = readVarint();
+  while (varints.hasMore) {
+    const firstOffset = nextOffset + varints.read();
+    const lastOffset = firstOffset + varints.read();
+    const countAndState = varints.read();
     const deliveryCount = Math.floor(countAndState / STATE_VALUES);
     batches.push({ firstOffset, lastOffset, deliveryState: countAndState % STATE_VALUES, deliveryCount });
     nextOffset = lastOffset + 1;
   }
   return batches;
+}
+
+export function packEpochs({ epochStarts }: StateWriter): string {
+  const bytes: number[] = [];
+  for (const { epoch, startOffset } of epochStarts) {
+    pushVarint(bytes, epoch);
+    pushVarint(bytes, startOffset);
+  }
+  return Buffer.from(bytes).toString("latin1");
+}
+
+export function unpackEpochs(packed: string): StateWriter["epochStarts"] {
+  const varints = new VarintReader(packed);
+  const epochStarts = [];
+  while (varints.hasMore) epochStarts.push({ epoch: varints.read(), startOffset: varints.read() });
+  return epochStarts;
+}
+
+class VarintReader {
+  readonly #packed: string;
+  #position = 0;
+
+  constructor(packed: string) {
+    this.#packed = packed;
+  }
+
+  get hasMore(): boolean {
+    return this.#position < this.#packed.length;
+  }
+
+  read(): number {
+    let value = 0;
+    for (let scale = 1; this.hasMore; scale *= VARINT_BASE) {
+      const byte = this.#packed.charCodeAt(this.#position++);
+      value += (byte % VARINT_BASE) * scale;
+      if (byte < VARINT_BASE) break;
+    }
+    return value;
+  }
 }
 
 /** The codec's varints have 32 bits, and a gap in a compacted log can be wider. */
