@@ -31,8 +31,9 @@ ${versions.apache} sends 1 KB records at full speed
   (\`${PRODUCER_PROPS}\`), \`kafka-consumer-perf-test\` reads them, and retention keeps 200 MB
   of each partition. Every segment is written to the disk, which all three replicas share.
 - **Queues.** One JVM runs 16 share consumers of Java's client ${versions.kraft}, which accept a backlog of 100 B records from
-  the page cache. Only acknowledgements that a broker has confirmed count. With default settings, a poll takes about 500
+  the page cache. Only acknowledgements that a broker has confirmed count. By default, a poll takes about 500
   records. In the other rows, it takes 10 and is followed by \`commitSync\`. Kafka ${versions.apache} has no share groups.
+  \`fetch.max.bytes\` is lowered on both sides, because Apache Kafka is many times slower on a backlog with its default.
 - **Clients.** The replay driver sends prepared requests and discards the responses, so that the servers get nearly the
   whole machine. It also drives the single-record rows. "Client" is the client's share of the machine in Odradek's rounds.
   "CPU" is the CPU time of all servers per GB or per record. Rates and CPU time count the bytes before compression.
