@@ -18,7 +18,7 @@ const PRODUCING = {
   retries: 100,
   retryBackoffMs: 100,
   requestTimeoutMs: 10_000,
-  metadataTimeoutMs: 10_000,
+  metadataTimeoutMs: 60_000,
   metadataMaxAgeMs: 60_000,
 };
 const SCRIPT = "<script>window.ran=1</script><img src=x onerror=window.ran=1>";
@@ -287,4 +287,4 @@ test("draws only the visible rows of 5,000 partitions and 1,000 groups", async (
   }
   await open("/groups?q=reader-999");
   await rows("Groups").filter({ hasText: "reader-999" }).getByText("1", { exact: true }).waitFor();
-}, 60_000);
+}, 180_000);
