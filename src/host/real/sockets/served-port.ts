@@ -137,9 +137,23 @@ export class ServedPort {
     };
     child.on("error", (error) => ended(error.message));
     child.once("exit", (code, signal) => ended(signal ?? `exit code ${code}`));
+    child.once("exit", () => closeUnreceived(child));
     onSpawn(child, (message) => send(child, message));
     return child;
   }
+}
+
+/** Where Node.js keeps the sockets that the process has not confirmed. No public API tells of them. */
+interface HandlesInTransit {
+  readonly _pendingMessage?: { readonly handle: { close(): void } } | null;
+  readonly _handleQueue?: readonly { readonly handle?: Socket | null }[] | null;
+}
+
+/** Node.js leaves these connections open when the process dies, so their clients would wait forever. */
+function closeUnreceived(child: ChildProcess): void {
+  const { _pendingMessage: sent, _handleQueue: queued } = child as HandlesInTransit;
+  sent?.handle.close();
+  for (const { handle } of queued ?? []) handle?.destroy();
 }
 
 /** A send to a process that has just died fails, and its exit is reported anyway. */
