@@ -37,6 +37,8 @@ interface Lock {
   readonly count: number;
   readonly term: string | undefined;
   readonly fetch: Arrival;
+  /** The number of requests that had been cut off before it. */
+  readonly cutOffBefore: number;
   /** The earliest time at which the lock may end. */
   untilMs: number;
 }
@@ -75,6 +77,9 @@ const LOCK_SHARE = 0.99;
  * 5. With read_committed, no record of an open or aborted transaction is delivered.
  * 6. An accept or reject is confirmed only when the coordinator has it.
  * 7. In the end, every record was accepted, rejected, or delivered with the highest count.
+ *
+ * A connection can close after a fetch has acquired records, while it reads its next partition. That delivery counts but
+ * is never sent, so invariants 3 and 7 allow for the requests that were cut off since a record was last sent.
  */
 export class QueueLedger {
   readonly group: QueueGroup;
@@ -84,6 +89,8 @@ export class QueueLedger {
   readonly #locks = new Map<string, Lock>();
   /** The step at which each session was last opened or closed. */
   readonly #sessionChanges = new Map<string, number>();
+  readonly #unanswered = new Set<Arrival>();
+  #cutOff = 0;
   #steps = 0;
 
   constructor(group: QueueGroup, context: LedgerContext) {
@@ -100,7 +107,10 @@ export class QueueLedger {
     const arrival = { ...request, step: ++this.#steps, atMs: this.#context.nowMs() };
     if (request.sessionEpoch <= 0) this.#sessionChanges.set(sessionOf(request), arrival.step);
     const outcomes = request.acknowledgements.flatMap((one) => this.#onAcknowledgement(arrival, one) ?? []);
+    this.#unanswered.add(arrival);
     return (response) => {
+      this.#countCutOff();
+      this.#unanswered.delete(arrival);
       for (const onOutcome of outcomes) onOutcome(response);
       for (const delivery of response.deliveries) this.#onDelivery(arrival, delivery);
       const fatal = response.fetchCodes.find((code) => !RETRIED_FETCH_ERRORS.has(code));
@@ -115,7 +125,8 @@ export class QueueLedger {
   checkFinished(value: string, place: string): void {
     const job = this.#jobOf(value);
     if (job.finishes > 0) return;
-    const hasReachedLimit = job.locks.some(({ count }) => count === this.group.deliveryLimit);
+    const unsent = Math.min(1, this.#cutOffSinceSent(job));
+    const hasReachedLimit = job.locks.some(({ count }) => count + unsent >= this.group.deliveryLimit);
     if (!hasReachedLimit)
       throw new Violation("every record is delivered until it is finished", `at ${place}, ${this.#describe(job)}`);
     this.#context.count("abandoned");
@@ -163,7 +174,7 @@ export class QueueLedger {
     }
     const job = this.#jobOf(value);
     const term = this.#context.termOf(fetch.broker, value, partition);
-    const lock = { job, count, term, fetch, untilMs: this.#lockEndMs(fetch) };
+    const lock = { job, count, term, fetch, cutOffBefore: this.#cutOff, untilMs: this.#lockEndMs(fetch) };
     this.#note(job, fetch, `offset ${offset} of partition ${partition} is sent with count ${count}`);
     this.#context.count(job.locks.length === 0 ? "delivered" : "redelivered");
     const rule = this.#ruleBrokenBy(lock);
@@ -175,7 +186,8 @@ export class QueueLedger {
   /** Invariants 1 to 5. */
   #ruleBrokenBy({ job, count, term, fetch }: Lock): string | undefined {
     if (count > this.group.deliveryLimit) return "no count exceeds the delivery limit";
-    if (count > job.locks.length + 1) return "only a delivery raises the count";
+    const earlierCount = job.locks.reduce((highest, lock) => Math.max(highest + 1, lock.count), 0);
+    if (count > earlierCount + this.#cutOffSinceSent(job) + 1) return "only a delivery raises the count";
     if (this.group.readsCommitted && this.#context.isUncommitted(job.value))
       return "only committed records are delivered";
     if (this.#context.isLoose(job.value)) return undefined;
@@ -184,6 +196,18 @@ export class QueueLedger {
     if (confirmed.some((one) => one.count >= count)) return "a released record keeps its count";
     const isLocked = job.locks.some((lock) => lock.term === term && this.#stillHolds(lock));
     return term !== undefined && isLocked ? "a record has one worker at a time" : undefined;
+  }
+
+  #countCutOff(): void {
+    for (const arrival of this.#unanswered) {
+      if (!arrival.connection.closed) continue;
+      this.#unanswered.delete(arrival);
+      this.#cutOff++;
+    }
+  }
+
+  #cutOffSinceSent({ locks }: Job): number {
+    return this.#cutOff - (locks.at(-1)?.cutOffBefore ?? 0);
   }
 
   #stillHolds({ fetch, untilMs }: Lock): boolean {
