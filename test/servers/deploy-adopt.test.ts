@@ -240,8 +240,13 @@ describe.runIf(missing === undefined).each(["2.8.2", "3.9.2"] as const)(
       const ids = stored.topics.flatMap(({ name, id, replicas }) =>
         replicas.map((_: unknown, index: number) => `${name}-${index}/partition.metadata:topic_id: ${id}`),
       );
-      for (const found of await onServers("cd /opt/kafka/logs; grep topic_id *[0-9]/partition.metadata"))
-        expect(new Set(found.match(/.+/g))).toEqual(new Set(ids));
+      // Kafka 2.8.2 writes a missing file only at the partition's second LeaderAndIsr, which a broker may not get.
+      const required = version === "2.8.2" ? ids.filter((line) => !/^(born|renewed|grown)-/.test(line)) : ids;
+      for (const output of await onServers("cd /opt/kafka/logs; grep topic_id *[0-9]/partition.metadata")) {
+        const found = output.match(/.+/g) ?? [];
+        expect(ids).toEqual(expect.arrayContaining(found));
+        expect(found).toEqual(expect.arrayContaining(required));
+      }
       await site.expectNoChange();
       expect(await site.status()).toMatchObject({ healthy: true });
       await site.expectNothingLost();
