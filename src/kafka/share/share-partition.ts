@@ -192,7 +192,7 @@ export class SharePartition {
       this.close();
       return;
     }
-    this.#writer = writerOf(this.partition);
+    if (!hasSameEpochs(this.#writer, this.partition)) this.#writer = writerOf(this.partition);
     if (change === "highWatermark") this.#wakeIfAvailable();
     if (change === "logStart") this.#afterChange();
   }
@@ -250,6 +250,10 @@ export class SharePartition {
 
 function writerOf({ leaderEpoch, log }: Partition): StateWriter {
   return { leaderEpoch, epochStarts: log.epochs.slice(-EPOCH_STARTS_MAX) };
+}
+
+function hasSameEpochs(writer: StateWriter, { leaderEpoch, log }: Partition): boolean {
+  return writer.leaderEpoch === leaderEpoch && writer.epochStarts.at(-1)?.epoch === log.latestEpoch;
 }
 
 function refusalOfSave(error: ErrorCode): Refusal | undefined {
