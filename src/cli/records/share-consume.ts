@@ -135,7 +135,6 @@ class ShareConsumeRun {
       const polledMs = host.clock.monotonicMs();
       if (records.length === 0) {
         portion = 1;
-        idleSinceMs = Math.max(idleSinceMs, this.#consumer.acquiredMs);
         if (await unlessAborted(this.#hasTimedOut(polledMs - idleSinceMs), interrupt)) return "idle";
         continue;
       }
@@ -166,7 +165,8 @@ class ShareConsumeRun {
       this.#io.err(`no records received for ${idleMs} ms`);
       return true;
     }
-    if (waitedMs < idleMs + STALL_MS_MAX) return false;
+    const isPassingGaps = this.#io.host.clock.monotonicMs() - this.#consumer.acquiredMs < STALL_MS_MAX;
+    if (isPassingGaps || waitedMs < idleMs + STALL_MS_MAX) return false;
     throw (
       this.#lastError ??
       new OperationalError("REQUEST_TIMED_OUT", `share group ${groupId} has not assigned its partitions`)
