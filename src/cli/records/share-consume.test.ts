@@ -4,6 +4,8 @@ import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { sleep } from "../../host/wait.ts";
+import { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
+import { Codec } from "../../kafka/records/batch.ts";
 import { decodeOffsetsRecord } from "../dump/decoders.ts";
 import { reportFailure } from "../io/advice.ts";
 import { OutputError } from "../io/output.ts";
@@ -29,6 +31,9 @@ const TAKE = "consume t --share-group q --from-beginning";
 async function setUp({ count = 1, partitions = count, jobs = 6, offsetsReplicas = 1 } = {}) {
   const brokers = await SimulatedBrokers.start(count, [
     "offsets.topic.num.partitions=1",
+    "transaction.state.log.num.partitions=1",
+    "transaction.state.log.replication.factor=1",
+    "transaction.state.log.min.isr=1",
     `offsets.topic.replication.factor=${offsetsReplicas}`,
   ]);
   const { world } = brokers;
@@ -159,6 +164,53 @@ test("--timeout fails if the group's state cannot be stored", async () => {
   await brokers.stop(brokers.ids.find((id) => !needed.includes(id)));
   await output("produce t --acks 1", { input: "job" });
   expect(await world.settle(running)).toMatchObject(failure(1, "__consumer_offsets takes writes"));
+});
+
+test.each([
+  [2000, 1],
+  [20_000, 1],
+  [10_000, 3],
+])("--timeout waits for a quota, with jobs of %i bytes and %i leaders", async (bytes, count) => {
+  const { world, start, output } = await setUp({ count, jobs: 0 });
+  const jobs = 15;
+  for (let job = 0; job < jobs; job++) await output("produce t --partition 0", { input: "x".repeat(bytes) });
+  await output("configs --alter --entity-type users --entity-default --add-config consumer_byte_rate=1000");
+  const workers = ["a", "b", "c"].map((group) =>
+    start(`consume t --share-group ${group} --from-beginning --timeout 1s --json`),
+  );
+  const runs = await world.settle(Promise.all(workers), 3_600_000);
+  expect(runs.map(({ code, stdout, stderr }) => ({ code, stderr, jobs: jsonLines(stdout).length }))).toEqual(
+    workers.map(() => ({ code: 0, stderr: "no records received for 1000 ms\n", jobs })),
+  );
+});
+
+test("--timeout ends although transactions without records go on", async () => {
+  const { brokers, world, start, drain } = await setUp();
+  await drain();
+  const producer = new TransactionalProducer(brokers.client(), {
+    transactionalId: "id",
+    transactionTimeoutMs: 5000,
+    codec: Codec.none,
+    lingerMs: 0,
+    batchBytes: 1000,
+    bufferBytes: 1000,
+    recordBytesMax: 1000,
+    retries: 3,
+    retryBackoffMs: 20,
+    requestTimeoutMs: 1000,
+    metadataTimeoutMs: 2000,
+    metadataMaxAgeMs: 60_000,
+  });
+  await world.settle(producer.init());
+  let result;
+  void start(`${TAKE} --timeout 5s`).then((ended) => (result = ended));
+  for (let marker = 0; marker < 5; marker++) {
+    await world.settle(producer.begin());
+    await world.settle(producer.addPartitions([{ topic: "t", partition: 0 }]));
+    await world.settle(producer.commit());
+    await world.run({ forMs: 2000 });
+  }
+  expect(result).toEqual({ code: 0, stdout: "", stderr: "no records received for 5000 ms\n" });
 });
 
 test("jobs that a second unclean election brings back are delivered", async () => {

@@ -165,8 +165,8 @@ class ShareConsumeRun {
       this.#io.err(`no records received for ${idleMs} ms`);
       return true;
     }
-    const isPassingGaps = this.#io.host.clock.monotonicMs() - this.#consumer.acquiredMs < STALL_MS_MAX;
-    if (isPassingGaps || waitedMs < idleMs + STALL_MS_MAX) return false;
+    const wasBusy = this.#io.host.clock.monotonicMs() - this.#consumer.busyUntilMs < STALL_MS_MAX;
+    if (wasBusy || waitedMs < idleMs + STALL_MS_MAX) return false;
     throw (
       this.#lastError ??
       new OperationalError("REQUEST_TIMED_OUT", `share group ${groupId} has not assigned its partitions`)

@@ -54,6 +54,8 @@ interface Leader {
   /** The number of its last fetch among all of the consumer's. */
   lastTurn: number;
   retryAtMs: number;
+  /** Whether its last fetch exceeded a quota. */
+  isThrottled: boolean;
 }
 
 const DEFAULTS = {
@@ -96,7 +98,7 @@ export class ShareConsumer {
   /** How many fetches have ended without records or errors since one had either. */
   #emptyFetches = 0;
   #lockDurationMs = 0;
-  #acquiredMs = -Infinity;
+  #busyUntilMs = -Infinity;
   #failure: Error | undefined;
   #state: "new" | "running" | "closed" = "new";
 
@@ -126,9 +128,9 @@ export class ShareConsumer {
     return this.#lockDurationMs;
   }
 
-  /** When a fetch last acquired offsets, even if they were all gaps. */
-  get acquiredMs(): number {
-    return this.#acquiredMs;
+  /** When a fetch last acquired offsets, even if they were all gaps, or when the last throttle time ends. */
+  get busyUntilMs(): number {
+    return this.#busyUntilMs;
   }
 
   /** Whether it has partitions, and two rounds of fetches found nothing. A leader may use the first to load the group's state. */
@@ -137,7 +139,8 @@ export class ShareConsumer {
     if (this.#member.isFailing) return false;
     const byLeader = this.#byLeader();
     const canFetchAll = byLeader.size > 0 && !byLeader.has(-1);
-    return canFetchAll && this.#emptyFetches >= 2 * byLeader.size;
+    const isThrottled = [...byLeader.keys()].some((id) => this.#leaders.get(id)?.isThrottled === true);
+    return canFetchAll && !isThrottled && this.#emptyFetches >= 2 * byLeader.size;
   }
 
   /**
@@ -265,11 +268,16 @@ export class ShareConsumer {
     const fetching = session.fetch(wanted, limits);
     this.#tasks.run(async () => {
       try {
-        const { partitions, errors, lockDurationMs } = await fetching;
+        const { partitions, errors, lockDurationMs, throttleTimeMs } = await fetching;
+        const nowMs = clock.monotonicMs();
         for (const { at, fetched } of partitions) this.#buffered.push({ origin: { session, at }, fetched });
-        this.#emptyFetches = partitions.length === 0 ? this.#emptyFetches + 1 : 0;
-        if (partitions.length > 0) this.#acquiredMs = clock.monotonicMs();
-        else if (clock.monotonicMs() > overdueAtMs) fail(lateFetchError(this.#options.groupId));
+        leader.isThrottled = throttleTimeMs > 0;
+        leader.retryAtMs = nowMs + throttleTimeMs;
+        if (partitions.length > 0) this.#emptyFetches = 0;
+        else if (!leader.isThrottled) this.#emptyFetches++;
+        if (partitions.length > 0 || leader.isThrottled)
+          this.#busyUntilMs = Math.max(this.#busyUntilMs, leader.retryAtMs);
+        else if (nowMs > overdueAtMs) fail(lateFetchError(this.#options.groupId));
         this.#lockDurationMs = lockDurationMs;
         for (const error of errors) fail(error);
       } catch (error) {
@@ -338,7 +346,13 @@ export class ShareConsumer {
         requestTimeoutMs,
         onAcknowledged,
       });
-    const leader = this.#leaders.get(id) ?? { session: open(), isFetching: false, lastTurn: 0, retryAtMs: -Infinity };
+    const leader = this.#leaders.get(id) ?? {
+      session: open(),
+      isFetching: false,
+      lastTurn: 0,
+      retryAtMs: -Infinity,
+      isThrottled: false,
+    };
     if (leader.session.hasEnded) leader.session = open();
     this.#leaders.set(id, leader);
     return leader;
@@ -362,6 +376,6 @@ function lateFetchError(groupId: string): OperationalError {
   return new OperationalError(
     "REQUEST_TIMED_OUT",
     `a fetch of share group ${groupId} came back late and empty: check with odradek doctor that __consumer_offsets ` +
-      "takes writes, and check this client's quotas",
+      "takes writes",
   );
 }

@@ -49,6 +49,8 @@ export interface ShareFetched {
   readonly partitions: readonly { readonly at: AssignedPartition; readonly fetched: AcquiredBytes }[];
   readonly errors: readonly Error[];
   readonly lockDurationMs: number;
+  /** If this is above 0, a quota may have held records back, and it delays the next request for this long. */
+  readonly throttleTimeMs: number;
 }
 
 /** What is still to be sent for one partition. */
@@ -186,7 +188,12 @@ export class ShareSessionClient {
       else if (from !== undefined)
         partitions.push({ at, fetched: { topic, partition, bytes, from, aborted: undefined, acquired } });
     }
-    return { partitions, errors, lockDurationMs: response.acquisitionLockTimeoutMs };
+    return {
+      partitions,
+      errors,
+      lockDurationMs: response.acquisitionLockTimeoutMs,
+      throttleTimeMs: response.throttleTimeMs,
+    };
   }
 
   async #acknowledge(unsent: ReadonlyMap<string, Unsent>, shareSessionEpoch: number): Promise<AcknowledgeOutcome[]> {
