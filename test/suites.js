@@ -38,7 +38,7 @@ const ARM64_EMULATOR = ["qemu-user", "libc6-arm64-cross", "libstdc++6-arm64-cros
 const CONTAINER_PACKAGES = [
   ...PEERS,
   ...BARE_SERVERS,
-  ..."runc iptables libdevmapper1.02.1 dnsmasq-base slirp4netns podman containernetworking-plugins".split(" "),
+  ..."runc iptables nftables libdevmapper1.02.1 dnsmasq-base slirp4netns podman containernetworking-plugins".split(" "),
   ..."git python3-pip netcat-openbsd curl rclone".split(" "),
 ];
 const CONTAINER_TOOLS = [

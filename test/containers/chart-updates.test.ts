@@ -172,6 +172,49 @@ describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' control
     expect(kubelet.hooks).toHaveLength(2);
   });
 
+  test("behind a network policy, the hook relies on ready pods and on the list of drained brokers", async () => {
+    const cluster = await chartCluster({ members: 1, replicas: 4 });
+    const { kubelet } = cluster;
+    await cluster.deploy(1);
+    await cluster.rolledOut();
+    for (const port of [2181, 9092]) {
+      await kubelet.denyHooks(port);
+      await cluster.deploy(1);
+      expect(kubelet.hooks.at(-1).stdout).toContain(`cannot reach port ${port}`);
+    }
+    expect(await cluster.refused("replicas=3")).toContain("--set 'drained={4}'");
+    await cluster.deploy(1, "--set=replicas=3", "--set=drained={4}");
+    await eventually("kafka-3 stops", () => kubelet.stops.length === 1);
+
+    await kubelet.fail("kafka-1");
+    await eventually(
+      "Kubernetes has noticed",
+      async () => (await cluster.api("GET", "apps/v1", "statefulsets/kafka")).status.readyReplicas === 2,
+    );
+    expect(await cluster.refused("image.tag=2")).toContain("Not all pods are ready");
+  });
+
+  test("pods with an injected sidecar are upgraded without the hook", async () => {
+    const cluster = await chartCluster({ members: 1, replicas: 1 });
+    const statefulSet = () => cluster.api("GET", "apps/v1", "statefulsets/kafka");
+    // A pod's containers are fixed, so the controller adopts one that was made with the sidecar.
+    await cluster.deploy(1);
+    await eventually("the pod is ready", async () => (await statefulSet()).status.readyReplicas === 1);
+    const { metadata, spec } = await cluster.api("GET", "v1", "pods/kafka-0");
+    const sidecar = { name: "proxy", image: "proxy", securityContext: spec.containers[0].securityContext };
+    expect(await cluster.helm("uninstall kafka")).toMatchObject({ code: 0 });
+    await cluster.emptied();
+    await cluster.api("POST", "v1", "pods", {
+      metadata: { name: metadata.name, labels: metadata.labels },
+      spec: { ...spec, nodeName: undefined, containers: [...spec.containers, sidecar] },
+    });
+    await cluster.deploy(1);
+    await eventually("the pod is ready", async () => (await statefulSet()).status.readyReplicas === 1);
+
+    await cluster.deploy(2);
+    expect(cluster.kubelet.hooks).toEqual([]);
+  });
+
   test.for([
     ["bc76ada", "chart"],
     ["bc76ada", "image"],

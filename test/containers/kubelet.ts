@@ -59,6 +59,13 @@ export class Kubelet {
     await running.stop("SIGKILL");
   }
 
+  /** Acts as a network policy that admits no hook to this port of the running pods. It replaces earlier faults. */
+  async denyHooks(port: number): Promise<void> {
+    const { network } = this.#site;
+    await network.heal();
+    for (const { server } of this.containers.values()) await network.drop(this.#hookServer, server, port);
+  }
+
   /** An error fails the run, as an unhandled rejection. */
   #inBackground(work: Promise<unknown>): void {
     void work.catch((error: unknown) => {

@@ -35,7 +35,11 @@ members={{ .Values.members }} secure={{ not (empty .Values.security.tlsSecret) }
 {{/* Not empty if the hook runs. Without a ready pod there is nothing to protect, and helm template finds no pod. */}}
 {{- define "odradek.checksUpgrade" -}}
 {{- $existing := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
-{{- if and (dig "status" "readyReplicas" 0 $existing) (ne (toString .Values.upgradeCheck) "false") }}true{{ end }}
+{{- if and (dig "status" "readyReplicas" 0 $existing) (ne (toString .Values.upgradeCheck) "false") }}
+{{- /* A sidecar that was injected into the servers' pods would also keep the hook's pod from finishing. */}}
+{{- $containers := lookup "v1" "Pod" .Release.Namespace (print .Release.Name "-0") | dig "spec" "containers" list }}
+{{- if le (len $containers) (len $existing.spec.template.spec.containers) }}true{{ end }}
+{{- end }}
 {{- end }}
 
 {{/* The ids of the brokers that this upgrade removes, separated by commas. */}}

@@ -3,6 +3,7 @@
 {{- range until (int .Values.members) }}
 {{- $bootstrap = append $bootstrap (printf "%s-%d.%s:9092" $.Release.Name . (include "odradek.domain" $)) }}
 {{- end }}
+{{- $existing := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
 apiVersion: v1
 kind: Pod
 metadata:
@@ -34,8 +35,10 @@ spec:
       terminationMessagePolicy: FallbackToLogsOnError
       env:
         - { name: BOOTSTRAP, value: {{ join "," $bootstrap | quote }} }
+        - { name: UNREADY_PODS, value: {{ sub $existing.spec.replicas $existing.status.readyReplicas | quote }} }
         {{- with include "odradek.removed" . }}
         - { name: REMOVED_BROKERS, value: {{ quote . }} }
+        - { name: DRAINED_BROKERS, value: {{ join "," $.Values.drained | quote }} }
         {{- end }}
         {{- include "odradek.loginEnv" . | nindent 8 }}
       resources:
