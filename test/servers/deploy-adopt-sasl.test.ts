@@ -104,6 +104,8 @@ const OF_THE_ENGINE = [
   "principal.builder.class",
   // It has no effect on Odradek.
   "socket.connection.setup.timeout.max.ms",
+  // It has no effect on Kafka 3.9, which lacks share groups. Our default is that of Kafka 4.4.
+  "group.share.partition.max.record.locks",
 ];
 
 describe.runIf(missing === undefined)("Apache Kafka 3.9 with only SASL, and its own paths, ids and retention", () => {
