@@ -5,6 +5,8 @@ export interface Exception {
   readonly title: string;
   /** Matches the error with its stack, so that another failure of the same test is not excused. */
   readonly failure: RegExp;
+  /** Set if the test passes by chance in some runs. */
+  readonly mayPass?: true;
   readonly kind: "corrected result" | "wording";
   readonly reason: string;
 }
@@ -46,6 +48,23 @@ export const EXCEPTIONS: readonly Exception[] = [
     failure: /STACK_TRACE_ERROR/,
     kind: "corrected result",
     reason: "A broker exited when producers filled its disk. It now refuses their records and serves consumers.",
+  },
+  {
+    files: ["bc76ada:test/system/newcomer.test.ts", "0613c27:test/system/newcomer.test.ts"],
+    title: "the first commands",
+    failure: /newcomer\.test\.ts:125:/,
+    kind: "corrected result",
+    reason:
+      "The consumer committed nothing in idle partitions, so its next run skipped records. The group now has three rows.",
+  },
+  {
+    files: ["bc76ada:test/system/newcomer.test.ts", "0613c27:test/system/newcomer.test.ts"],
+    title: "the code blocks for Kafka's scripts",
+    failure: /newcomer\.test\.ts:150:/,
+    mayPass: true,
+    kind: "corrected result",
+    reason:
+      "The script also commits in idle partitions now. The test passes only if its record goes to the first partition.",
   },
   {
     files: ["bc76ada:test/system/registry.test.ts"],

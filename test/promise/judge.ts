@@ -12,7 +12,7 @@ export function problemsOf({ tests, hasOtherError }: Outcome, exceptions: readon
   const problems: string[] = [];
   if (tests.length === 0) problems.push("No test ran");
   if (hasOtherError) problems.push("Something failed outside the tests");
-  const unused = new Set(exceptions);
+  const unused = new Set(exceptions.filter(({ mayPass }) => !mayPass));
   for (const { title, failure } of tests) {
     if (failure === undefined) continue;
     const exception = exceptions.find((one) => title.includes(one.title) && one.failure.test(failure));

@@ -25,13 +25,7 @@ const SLOW_TESTS = /^test\/(install|containers)\//;
 
 /** The tests import clients and helpers from their release's source. That is outside the checkout, so nothing builds it. */
 const configFor = (source: string): string => String.raw`export default {
-  resolve: {
-    alias: [
-      { find: /^(\.\.\/)+src(?=\/)/, replacement: ${JSON.stringify(source)} },
-      // The test of the image's variables runs beside today's source, where this helper has moved.
-      { find: "../lib/jaas.ts", replacement: "../lib/java/jaas.ts" },
-    ],
-  },
+  resolve: { alias: [{ find: /^(\.\.\/)+src(?=\/)/, replacement: ${JSON.stringify(source)} }] },
   test: { hookTimeout: 600_000 },
 };`;
 
@@ -67,12 +61,17 @@ export class ReleasedTests {
     for (const path of RELEASED_PATHS) cpSync(join(this.root, path), at(path), { recursive: true });
     // The image has both folders in one, and bc76ada's stand-in for a pod copies only the second.
     cpSync(at("bin/heap-option"), at("container/bin/heap-option"));
+    // The test of the image's variables runs beside today's source, where this helper has moved.
+    writeFileSync(at("src/lib/jaas.ts"), 'export * from "./java/jaas.ts";\n');
     cpSync(join(packageRoot, "dist/bundle"), at("dist/bundle"), { recursive: true });
     symlinkSync(join(packageRoot, "node_modules"), at("node_modules"));
     writeFileSync(at("vitest.config.ts"), configFor(join(this.root, "src")));
     // Some tests ask git for the files of a fresh clone.
     appendFileSync(at(".gitignore"), "/node_modules\n");
     await succeed(["git", "init", "--quiet", this.checkout]);
+    // Others build an earlier release from the history.
+    const shareHistory = 'git -c safe.directory="$0" -C "$0" rev-parse --path-format=absolute --git-path objects >"$1"';
+    await succeed(["bash", "-c", shareHistory, packageRoot, at(".git/objects/info/alternates")]);
   }
 
   /** Runs the tests of a file whose titles match the pattern. */

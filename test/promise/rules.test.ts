@@ -17,6 +17,15 @@ test.each([
   expect(problemsOf({ tests, hasOtherError, output: "" }, [EXCEPTION])).toEqual(problems);
 });
 
+test("an exception that may pass excuses only its own failure", () => {
+  const problems = [undefined, "old text", "crash"].map((failure) =>
+    problemsOf({ tests: [{ title: "lists", failure }], hasOtherError: false, output: "" }, [
+      { ...EXCEPTION, mayPass: true },
+    ]),
+  );
+  expect(problems).toEqual([[], [], ['"lists" failed: crash']]);
+});
+
 const file = (path: string, fingerprint: string, helper: string) => ({ path, fingerprint, helpers: [helper] });
 
 test("runs each version of a test, and of a helper, once", () => {

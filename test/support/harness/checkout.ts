@@ -13,5 +13,5 @@ export async function checkoutFiles(): Promise<string[]> {
 }
 
 export async function copyCheckout(to: string): Promise<void> {
-  for (const path of await checkoutFiles()) cpSync(join(packageRoot, path), join(to, path));
+  for (const path of await checkoutFiles()) cpSync(join(packageRoot, path), join(to, path), { verbatimSymlinks: true });
 }
