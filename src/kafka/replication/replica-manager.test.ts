@@ -226,6 +226,20 @@ describe("LeaderAndIsr", () => {
     expect(bench.takeCalls()).toEqual(["unfollow t-0", "closeIdle"]);
   });
 
+  test("a late request for a removed topic does not block a new topic of that name", async () => {
+    const identity = { cluster: "c", topic: "1" };
+    const identities = new Map([["kept", identity]]);
+    const bench = await Bench.open({ identitiesOf: () => Promise.resolve(identities) });
+    const late = { leader: -1, leaderEpoch: 3, isNew: false, isr: [2] };
+    await bench.become({ "removed-0": late, "kept-0": late });
+    identities.set("removed", identity);
+    expect(await bench.become({ "removed-0": {}, "kept-0": {} })).toEqual({
+      "removed-0": ErrorCode.NONE,
+      "kept-0": ErrorCode.STALE_CONTROLLER_EPOCH,
+    });
+    expect(bench.partition("removed-0")).toMatchObject({ isLeader: true, leaderEpoch: 0 });
+  });
+
   test("returns a result per partition, ignores stale epochs and does not create unassigned partitions", async () => {
     const bench = await Bench.open();
     await bench.become({ "t-0": { leaderEpoch: 5 }, "t-1": { leaderEpoch: 5 } });

@@ -314,7 +314,11 @@ export class ReplicaManager {
     if (log === undefined) return;
     const predatesPartition =
       state.isNew && state.leaderEpoch === 0 && !this.#partitions.has(name) && log.endOffset > 0;
-    if (!predatesPartition && !logs.assignments.isOtherTopic(log, identity))
+    // A request that arrives after a topic's znodes were removed leaves a log without an identity, in that topic's epoch.
+    const wasCreatedWithoutTopic = log.sideFiles.state.identity === undefined && log.endOffset === 0;
+    const blocksNewTopic =
+      wasCreatedWithoutTopic && identity !== undefined && state.leaderEpoch < this.leaderEpochOf(name);
+    if (!predatesPartition && !blocksNewTopic && !logs.assignments.isOtherTopic(log, identity))
       return logs.assignments.confirm(log, identity);
     await this.#drop(name);
     if (!this.#isClosed && !(await logs.assignments.setAside(name, "recreated"))) this.#partitions.set(name, "offline");
