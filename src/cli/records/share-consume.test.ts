@@ -2,10 +2,10 @@ import { Command } from "commander";
 import { expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";
+import { PRODUCER } from "../../../test/support/simulated/backup-clusters.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { sleep } from "../../host/wait.ts";
 import { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
-import { Codec } from "../../kafka/records/batch.ts";
 import { decodeOffsetsRecord } from "../dump/decoders.ts";
 import { reportFailure } from "../io/advice.ts";
 import { OutputError } from "../io/output.ts";
@@ -184,23 +184,17 @@ test.each([
   );
 });
 
+test.each([1, 3])("--timeout ends under a quota that even empty fetches exceed, with %i leaders", async (count) => {
+  const { world, start, output } = await setUp({ count });
+  await output("configs --alter --entity-type users --entity-default --add-config consumer_byte_rate=10");
+  const { code, stdout } = await world.settle(start(`${TAKE} --timeout 10s --json`), 300_000);
+  expect({ code, jobs: jsonLines(stdout).length }).toEqual({ code: 0, jobs: 6 });
+});
+
 test("--timeout ends although transactions without records go on", async () => {
   const { brokers, world, start, drain } = await setUp();
   await drain();
-  const producer = new TransactionalProducer(brokers.client(), {
-    transactionalId: "id",
-    transactionTimeoutMs: 5000,
-    codec: Codec.none,
-    lingerMs: 0,
-    batchBytes: 1000,
-    bufferBytes: 1000,
-    recordBytesMax: 1000,
-    retries: 3,
-    retryBackoffMs: 20,
-    requestTimeoutMs: 1000,
-    metadataTimeoutMs: 2000,
-    metadataMaxAgeMs: 60_000,
-  });
+  const producer = new TransactionalProducer(brokers.client(), PRODUCER);
   await world.settle(producer.init());
   let result;
   void start(`${TAKE} --timeout 5s`).then((ended) => (result = ended));

@@ -95,7 +95,7 @@ export class ShareConsumer {
   /** Infinity while a refresh is running. */
   #refreshAtMs = -Infinity;
   #turns = 0;
-  /** How many fetches have ended without records or errors since one had either. */
+  /** How many unthrottled fetches have ended without records or errors since one had either. */
   #emptyFetches = 0;
   #lockDurationMs = 0;
   #busyUntilMs = -Infinity;
@@ -273,11 +273,12 @@ export class ShareConsumer {
         for (const { at, fetched } of partitions) this.#buffered.push({ origin: { session, at }, fetched });
         leader.isThrottled = throttleTimeMs > 0;
         leader.retryAtMs = nowMs + throttleTimeMs;
-        if (partitions.length > 0) this.#emptyFetches = 0;
-        else if (!leader.isThrottled) this.#emptyFetches++;
-        if (partitions.length > 0 || leader.isThrottled)
-          this.#busyUntilMs = Math.max(this.#busyUntilMs, leader.retryAtMs);
-        else if (nowMs > overdueAtMs) fail(lateFetchError(this.#options.groupId));
+        const hasAcquired = partitions.length > 0;
+        const foundNothing = !hasAcquired && !leader.isThrottled;
+        if (hasAcquired) this.#emptyFetches = 0;
+        if (foundNothing) this.#emptyFetches++;
+        else this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs + throttleTimeMs);
+        if (foundNothing && nowMs > overdueAtMs) fail(lateFetchError(this.#options.groupId));
         this.#lockDurationMs = lockDurationMs;
         for (const error of errors) fail(error);
       } catch (error) {

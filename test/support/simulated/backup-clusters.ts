@@ -44,7 +44,7 @@ export function contentOf(records: readonly ConsumedRecord[]): string[] {
   );
 }
 
-const PRODUCER = {
+export const PRODUCER = {
   transactionalId: "x",
   transactionTimeoutMs: 60_000,
   codec: Codec.none,
