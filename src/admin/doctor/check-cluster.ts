@@ -205,6 +205,13 @@ function checkBroker(
     return [problem("broker-down", `Broker ${id} is down.`, fix)];
   }
   return [advertised, ...otherListeners].flatMap((port) => {
+    if (port?.isBusy === true)
+      return warning(
+        "broker-busy",
+        `Broker ${id} at ${formatAddress(port.address)} is busy: it responds, but only after a delay.`,
+        "Do not restart it, because that adds to the other brokers' load. If this lasts, check its server's CPU " +
+          'with "top", and limit the clients with quotas or add brokers (docs/operate/sizing.md).',
+      );
     if (port?.error === undefined) return [];
     const { address, error } = port;
     if (error === "ERR_NOT_A_BROKER" && isDemoted(cluster, id)) return [];

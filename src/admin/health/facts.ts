@@ -40,6 +40,8 @@ export interface PortFacts {
   readonly error: string | undefined;
   /** With ERR_NOT_A_BROKER: the connection stayed open without a response. */
   readonly isHung?: boolean | undefined;
+  /** It responded only when it was asked again, with more time. */
+  readonly isBusy?: boolean | undefined;
 }
 
 export const REPLICATION_KEYS = [

@@ -59,3 +59,24 @@ test("doctor and status name the one broker of three that hangs", async () => {
     expect.stringContaining("hangs"),
   ]);
 });
+
+test("doctor and status call a broker busy if it responds late, and advise no restart", async () => {
+  const { brokers, world } = await damagedCluster(3);
+  const run = async (command: typeof doctor, json: boolean) => {
+    const { host } = brokers.clientNode;
+    const io = new PrintedIo(host);
+    brokers.node(3).pause();
+    host.timers.after(2200, () => brokers.node(3).resume());
+    expect(await world.settle(command({ dir: "/nowhere", timeout: 1000, bootstrap: "kafka3", json }, io))).toBe(0);
+    return io.stdout;
+  };
+  expect(JSON.parse(await run(doctor, true)).findings.filter(({ check }) => check === "cluster")).toMatchObject([
+    {
+      code: "broker-busy",
+      message: expect.stringMatching(/^Broker 3 /),
+      fix: expect.stringMatching(/^Do not restart/),
+    },
+  ]);
+  expect(JSON.parse(await run(status, true)).brokers.map(({ busy }) => busy)).toEqual([undefined, undefined, true]);
+  expect(await run(status, false)).toMatch(/broker +3 .* up.*, busy/);
+});

@@ -41,15 +41,27 @@ export interface BrokerResponse extends PortFacts {
   readonly metadata: ClusterMetadata | undefined;
 }
 
+/** A broker that lets the timeout pass gets this many times as long, before it is taken to hang. */
+const BUSY_TIMEOUTS = 2;
+
+export interface ProbeOptions {
+  /** Asks a silent broker once more, to tell a busy one from one that hangs. */
+  readonly waitsForBusy?: boolean | undefined;
+}
+
 /** Asks particular addresses, each once, where a KafkaClient would ask any broker. Only a bug makes a method reject. */
 export class BrokerProbes {
   readonly security: ClientSecurity | undefined;
   readonly #host: Host;
   readonly #timeoutMs: number;
+  readonly #waitsForBusy: boolean;
+  /** The addresses that have let the timeout pass. */
+  readonly #slow = new Set<string>();
   readonly #responses = new Map<string, Promise<BrokerResponse>>();
   readonly #configs = new Map<number, Promise<readonly DescribedConfig[]>>();
 
-  constructor(host: Host, timeoutMs: number, security?: ClientSecurity) {
+  constructor(host: Host, timeoutMs: number, security?: ClientSecurity, options: ProbeOptions = {}) {
+    this.#waitsForBusy = options.waitsForBusy === true;
     this.security = security;
     this.#host = host;
     this.#timeoutMs = timeoutMs;
@@ -129,6 +141,14 @@ export class BrokerProbes {
   }
 
   async #ask(at: Address): Promise<BrokerResponse> {
+    const first = await this.#askOnce(at);
+    if (first.isHung !== true || !this.#waitsForBusy) return first;
+    this.#slow.add(formatAddress(at));
+    const second = await this.#askOnce(at);
+    return second.error === undefined ? { ...second, isBusy: true } : second;
+  }
+
+  async #askOnce(at: Address): Promise<BrokerResponse> {
     const port = await probePort(this.#host, at, this.#timeoutMs);
     if (port.error !== undefined) return { ...port, metadata: undefined };
     let error = "ERR_NOT_A_BROKER";
@@ -144,13 +164,14 @@ export class BrokerProbes {
   }
 
   async #with<T>(at: Address, work: (client: KafkaClient) => Promise<T>): Promise<T | undefined> {
+    const timeoutMs = this.#timeoutMs * (this.#slow.has(formatAddress(at)) ? BUSY_TIMEOUTS : 1);
     const client = new KafkaClient({
       host: this.#host,
       bootstrap: [at],
       security: this.security,
       clientId: "odradek",
-      requestTimeoutMs: this.#timeoutMs,
-      retryTimeoutMs: this.#timeoutMs,
+      requestTimeoutMs: timeoutMs,
+      retryTimeoutMs: timeoutMs,
       keepsBroker: true,
       random: this.#host.random,
     });

@@ -9,13 +9,19 @@ import { OperationalError } from "../../lib/error.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { BrokerFacts, ClusterFacts, MemberFacts, PortFacts, ServerLine } from "./facts.ts";
-import { BrokerProbes, probePort, replicationSettings, type BrokerResponse } from "./survey-brokers.ts";
+import {
+  BrokerProbes,
+  probePort,
+  replicationSettings,
+  type BrokerResponse,
+  type ProbeOptions,
+} from "./survey-brokers.ts";
 import { findMissingBrokers } from "./survey-missing.ts";
 import { notingCertificates, plaintextPorts } from "./survey-security.ts";
 import { readZnodes, type Znodes } from "./survey-zookeeper.ts";
 import type { ClusterTarget } from "./target.ts";
 
-export interface SurveyOptions {
+export interface SurveyOptions extends ProbeOptions {
   /** For each connection and each request. */
   readonly timeoutMs: number;
   /** Also tries the quorum and election ports, which members may log, and reads the topics' configs. */
@@ -27,7 +33,7 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
   const { timeoutMs, thorough } = options;
   const { host, certificates } = notingCertificates(on);
   const security = target.zookeeperSecurity;
-  const probes = new BrokerProbes(host, timeoutMs, target.security);
+  const probes = new BrokerProbes(host, timeoutMs, target.security, options);
   const states = new Map<string, Promise<MemberFacts["state"]>>();
   const askMembers = (addresses: readonly Address[]): Promise<Omit<MemberFacts, "id">[]> =>
     Promise.all(
@@ -114,11 +120,12 @@ function informed(responses: readonly BrokerResponse[], znodes: Znodes | undefin
 
 type KnownCluster = { readonly clusterId: string | null | undefined } | undefined;
 
-function portOf({ address, error, isHung, metadata }: BrokerResponse, known: KnownCluster): PortFacts {
+function portOf({ address, error, isHung, isBusy, metadata }: BrokerResponse, known: KnownCluster): PortFacts {
   return {
     address,
     error: metadata !== undefined && isOtherCluster(metadata, known) ? "ERR_OTHER_CLUSTER" : error,
     isHung,
+    isBusy,
   };
 }
 

@@ -68,7 +68,7 @@ export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
   return withSite(options, io, async (given) => {
     const { checks: preflight, survey, site, security } = await prepareDeploy(given, { locks: false });
     const isInstalled = survey.servers.some(({ facts }) => facts?.units.kafka.isLoaded);
-    const surveyOptions = { timeoutMs: options.timeout, thorough: true };
+    const surveyOptions = { timeoutMs: options.timeout, thorough: true, waitsForBusy: true };
     const cluster =
       isInstalled && (site.access === undefined || !lacksVault(given))
         ? await surveyCluster(probingHost(site), targetOf(site), surveyOptions)

@@ -50,7 +50,11 @@ export class Checkup {
   async #examine(state: string, { brokers }: ClusterSample): Promise<CheckupResult> {
     const live = brokers.flatMap((broker) => (broker.state === "up" && broker.address ? [broker.address] : []));
     const target = { ...this.#target, bootstrap: live.length > 0 ? live : this.#target.bootstrap };
-    const cluster = await surveyCluster(this.#host, target, { timeoutMs: TIMEOUT_MS, thorough: false });
+    const cluster = await surveyCluster(this.#host, target, {
+      timeoutMs: TIMEOUT_MS,
+      thorough: false,
+      waitsForBusy: true,
+    });
     const source = cluster.brokers.find(isUp)?.advertised?.address;
     const topics =
       source && (await new BrokerProbes(this.#host, TIMEOUT_MS, target.security).topics(source, { thorough: true }));

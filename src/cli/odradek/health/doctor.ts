@@ -38,7 +38,11 @@ async function gather(subject: Subject, options: DoctorOptions, io: AdminIo): Pr
   const { host } = io;
   const timeoutMs = options.timeout;
   const survey = async (target: ClusterTarget, nodes: readonly LoadedNode[]): Promise<ClusterFacts> =>
-    surveyCluster(host, await securedTarget(target, nodes, options, io), { timeoutMs, thorough: true });
+    surveyCluster(host, await securedTarget(target, nodes, options, io), {
+      timeoutMs,
+      thorough: true,
+      waitsForBusy: true,
+    });
   if (subject.kind === "remote") return { nodes: [], cluster: await survey(subject.target, []) };
   const isLocal = subject.kind === "local";
   const units = isLocal ? undefined : await serverUnits();

@@ -51,7 +51,11 @@ export async function surveyedStatus(
   more?: { readonly lines: readonly string[]; readonly json: object },
   probedRegistries?: readonly RegistryFacts[],
 ): Promise<number> {
-  const cluster = await surveyCluster(io.host, target, { timeoutMs: options.timeout, thorough: false });
+  const cluster = await surveyCluster(io.host, target, {
+    timeoutMs: options.timeout,
+    thorough: false,
+    waitsForBusy: true,
+  });
   const { topics } = cluster;
   const faults = [...checkHealthReports(cluster), ...cluster.brokers.flatMap((one) => checkUnregistered(one) ?? [])];
   const causes = faults.map(({ message }) => message);
@@ -78,6 +82,7 @@ export async function surveyedStatus(
     id: broker.id,
     address: broker.advertised === undefined ? null : formatAddress(broker.advertised.address),
     up: isUp(broker),
+    busy: broker.advertised?.isBusy,
     controller: broker.id === cluster.controllerId,
     error: brokerError(broker, cluster),
     build: broker.build,
@@ -123,11 +128,11 @@ export async function surveyedStatus(
         mode ?? "down, or behind the leader",
         MISSING,
       ]),
-      ...brokers.map(({ id, address, controller, error, build, fullDirectories }) => [
+      ...brokers.map(({ id, address, controller, busy, error, build, fullDirectories }) => [
         "broker",
         String(id),
         address ?? MISSING,
-        error === null ? upText(controller, fullDirectories) : `down: ${error}`,
+        error === null ? upText({ controller, busy, isDiskFull: fullDirectories !== undefined }) : `down: ${error}`,
         buildCell(build),
       ]),
       ...(registries ?? []).map(({ id, address, error }) => [
@@ -149,8 +154,12 @@ export async function surveyedStatus(
   return healthy ? ExitCode.ok : ExitCode.failed;
 }
 
-function upText(isController: boolean, fullDirectories: readonly string[] | undefined): string {
-  return `up${isController ? ", controller" : ""}${fullDirectories === undefined ? "" : ", disk full"}`;
+function upText({
+  controller,
+  busy,
+  isDiskFull,
+}: Record<"controller" | "busy" | "isDiskFull", boolean | undefined>): string {
+  return ["up", controller && "controller", busy && "busy", isDiskFull && "disk full"].filter(Boolean).join(", ");
 }
 
 function buildCell(build: string | null | undefined): string {

@@ -181,6 +181,7 @@ export const useOverviewText = messages({
       "broker-link-cut": "Broker 之间的连接中断",
       "disk-stalled": "磁盘无响应或非常慢",
       "broker-down": "Broker 已停止",
+      "broker-busy": "Broker 繁忙，响应缓慢",
       "advertised-unreachable": "无法连接 broker 公布的地址",
       "no-brokers": "没有已注册的 broker",
       "no-controller": "集群没有控制器",
