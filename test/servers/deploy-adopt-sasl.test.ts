@@ -106,6 +106,8 @@ const OF_THE_ENGINE = [
   "socket.connection.setup.timeout.max.ms",
   // It has no effect on Kafka 3.9, which lacks share groups. Our default is that of Kafka 4.4.
   "group.share.partition.max.record.locks",
+  // Our default is higher, because a busy event loop takes longer for each round trip.
+  "zookeeper.max.in.flight.requests",
 ];
 
 describe.runIf(missing === undefined)("Apache Kafka 3.9 with only SASL, and its own paths, ids and retention", () => {

@@ -43,10 +43,10 @@ export const serverKeys = {
     importance: "high",
     doc: "Whether znodes are created with ACLs that let only brokers change them",
   }),
-  "zookeeper.max.in.flight.requests": int(10, {
+  "zookeeper.max.in.flight.requests": int(256, {
     importance: "high",
     min: 1,
-    doc: "Maximum number of outstanding requests to ZooKeeper",
+    doc: "Maximum number of outstanding requests to ZooKeeper. Apache Kafka's default is 10, which slows the failover of a busy cluster",
   }),
   ...zookeeperTlsKeys,
 
