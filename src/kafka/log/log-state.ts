@@ -15,7 +15,7 @@ const NONE: readonly never[] = [];
 
 export interface LogListeners {
   readonly onStartMoved: (() => void) | undefined;
-  readonly onTruncated: ((activeBase: number) => void) | undefined;
+  readonly onTruncated: ((activeBase: number) => boolean) | undefined;
 }
 
 /** The parts and offsets of one log. Only PartitionLog and the operations that it delegates to see this. */

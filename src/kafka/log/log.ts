@@ -54,8 +54,11 @@ export class PartitionLog {
   readonly logDirectory: string;
   /** Called after retention, DeleteRecords or the leader has advanced the log start offset. */
   onStartMoved: (() => void) | undefined;
-  /** Called after a truncation, before anything is appended, with the base offset of the active segment. */
-  onTruncated: ((activeBase: number) => void) | undefined;
+  /**
+   * Called after a truncation, before anything is appended, with the base offset of the active segment. Returns whether
+   * it has moved the cleaner's offset back.
+   */
+  onTruncated: ((activeBase: number) => boolean) | undefined;
   /** Called when a read finds a corrupt batch, with the base offset of its segment. */
   onCorrupt: ((baseOffset: number) => void) | undefined;
   /** Called when a follower's next batches start beyond its end. */
@@ -394,6 +397,11 @@ export class PartitionLog {
    */
   availableBytes(from: number, to: number): number {
     return this.#reader.availableBytes(from, to);
+  }
+
+  /** An upper bound for one read from `offset`, found without I/O. */
+  readBytesMax(offset: number): number {
+    return this.#reader.bytesMax(offset);
   }
 
   #unreadable(offset: number): Refusal | undefined {

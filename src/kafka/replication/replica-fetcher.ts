@@ -2,6 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
+import { scaledTo } from "../../host/memory.ts";
 import { Sleeper } from "../../host/wait.ts";
 import { AssertionFailure, assertNever } from "../../lib/assert.ts";
 import { isOperational, toError } from "../../lib/error.ts";
@@ -29,8 +30,11 @@ const versions = { fetch: 12, listOffsets: 5, offsetForLeaderEpoch: 3 } as const
 
 /** A follower may learn of a leader before its address, and lose a leader before it learns of the next. */
 const UNREACHABLE_GRACE_MS = 1000;
-/** Enough to share checkpoint writes. More would make other disk I/O, and the next LeaderAndIsr, wait behind them. */
-const REMOVALS_AT_ONCE = 32;
+/**
+ * A removal takes dozens of turns of the event loop, and its partition commits nothing meanwhile. More at once would
+ * make other disk I/O, and the next LeaderAndIsr, wait too long behind them.
+ */
+const REMOVALS_AT_ONCE = { min: 32, max: 256 } as const;
 /** A partition whose removal has ended joins the next fetch, so the current one must not wait for long. */
 const FETCH_WAIT_MS_DURING_REMOVALS = 50;
 
@@ -56,7 +60,7 @@ export class ReplicaFetcher {
   /** Truncations and appends in progress, by partition. */
   readonly #busy = new Map<string, Promise<void>>();
   readonly #removals: TaskGroup;
-  readonly #removalTurns = new Slots(REMOVALS_AT_ONCE);
+  readonly #removalTurns: Slots;
   readonly #unreachable: Condition;
   readonly #sleeper: Sleeper;
   #closed = false;
@@ -68,6 +72,8 @@ export class ReplicaFetcher {
     this.#log = options.host.log.child("replica-fetcher");
     this.#unreachable = new Condition(options.host, this.#log, { graceMs: UNREACHABLE_GRACE_MS });
     this.#removals = new TaskGroup((error) => options.host.fail(error));
+    // Each has buffers of its own.
+    this.#removalTurns = new Slots(Math.max(REMOVALS_AT_ONCE.min, scaledTo(options.host.memory, REMOVALS_AT_ONCE.max)));
     this.#core = new FetcherCore(options.rules);
     this.ended = new Promise((resolve) => {
       this.#end = resolve;

@@ -264,8 +264,9 @@ export class LogStore {
   /** Moves the cleaner offset back on truncation, because records appended afterwards have not been compacted. */
   watchTruncation(log: PartitionLog): PartitionLog {
     log.onTruncated = (activeBase) => {
-      if ((this.directoryOf(log)?.cleanerOffsets.get(log.name) ?? 0) > activeBase)
-        this.setCleanerOffset(log, activeBase);
+      const movesBack = (this.cleanerOffsetOf(log) ?? 0) > activeBase;
+      if (movesBack) this.setCleanerOffset(log, activeBase);
+      return movesBack;
     };
     return log;
   }

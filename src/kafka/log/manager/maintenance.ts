@@ -1,12 +1,13 @@
 import { Condition } from "../../../host/condition.ts";
+import { forEach } from "../../../lib/async/for-each.ts";
 import { Slots } from "../../../lib/async/slots.ts";
-import { forEachInTurns, nextTurn, runInTurns } from "../../../host/wait.ts";
+import { nextTurn, pauseEvery, runInTurns } from "../../../host/wait.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
 import { heldByFutureTimestamp, heldLogsReport, type HeldLog } from "../future-timestamps.ts";
 import type { PartitionLog } from "../log.ts";
 import { Scrubber } from "../scrubber/scrubber.ts";
 import type { LogStore } from "./log-store.ts";
-import { DELAY_MS_MAX } from "./options.ts";
+import { DELAY_MS_MAX, LOG_CONCURRENCY } from "./options.ts";
 import { SpaceWatch } from "./space-watch.ts";
 
 /** Delays the first background tasks, because the disk is busy just after startup. */
@@ -17,6 +18,8 @@ const SPACE_CHECK_MS = 1000;
 /** On a full disk, a lowered retention takes effect this soon. */
 const FULL_RETENTION_CHECK_MS = 3000;
 const PRODUCER_MEMORY_CHECK_MS = 10_000;
+/** A pause stops only one of the concurrent tasks, so a turn has LOG_CONCURRENCY times as many logs. */
+const LOGS_PER_PAUSE = 32;
 
 /** The periodic tasks of a broker's logs: retention, flushes, checkpoints, scrubbing and the expiry of producers. */
 export class Maintenance {
@@ -111,7 +114,14 @@ export class Maintenance {
       if (gone > 0) await nextTurn(this.#store.options.host.timers);
     });
     if (held.length === 0) this.#retentionBlocked.end("Retention is no longer blocked");
-    else this.#retentionBlocked.holds(() => heldLogsReport(held), held.map(({ partition }) => partition).join());
+    else
+      this.#retentionBlocked.holds(
+        () => heldLogsReport(held),
+        held
+          .map(({ partition }) => partition)
+          .toSorted()
+          .join(),
+      );
     return count;
   }
 
@@ -121,7 +131,11 @@ export class Maintenance {
   }
 
   #forEachLog(task: (log: PartitionLog) => Promise<void>): Promise<void> {
-    return forEachInTurns(this.#store.options.host.timers, this.#store.all(), task);
+    const pause = pauseEvery(this.#store.options.host.timers, LOGS_PER_PAUSE);
+    return forEach([...this.#store.all()], LOG_CONCURRENCY, async (log) => {
+      await task(log);
+      await pause();
+    });
   }
 
   async #save(writerOf: (directory: LogDirectory) => LogDirectory["recoveryPoints"]): Promise<void> {
@@ -131,10 +145,10 @@ export class Maintenance {
     }
   }
 
-  async #flushOld(): Promise<void> {
-    for (const log of this.#store.all()) {
+  #flushOld(): Promise<void> {
+    return this.#forEachLog(async (log) => {
       if (this.#store.context.clock.wallMs() - log.lastFlushMs >= log.config.flushMs) await log.flush();
-    }
+    });
   }
 
   #every(firstMs: number, periodMs: number, task: () => Promise<unknown>): void {

@@ -6,8 +6,8 @@ import type { ScrubberConfig } from "../scrubber/scrubber.ts";
 
 /** The longest delay that a timer supports. */
 export const DELAY_MS_MAX = 2 ** 31 - 1;
-/** Logs opened or closed concurrently. Opening takes a few small reads (unless it recovers), closing a few fsyncs. */
-export const LOG_CONCURRENCY = 8;
+/** Logs that are opened, closed or maintained concurrently. Each takes a few small reads or fsyncs, one after the other. */
+export const LOG_CONCURRENCY = 16;
 
 export interface LogManagerOptions {
   readonly host: Pick<Host, "clock" | "timers" | "disk" | "random" | "threads" | "log" | "buffers" | "memory" | "fail">;

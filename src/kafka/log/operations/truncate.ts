@@ -97,6 +97,7 @@ async function truncate(
       log.setHighWatermark(Math.min(log.highWatermark, endOffset));
     },
   };
+  const startBefore = log.startOffset;
   await change(truncated, offset);
   if (keptIn !== undefined) await log.context.disk.syncDirectory(keptIn);
   // The truncation must be durable before any append, or a crash could bring back old records among the new ones.
@@ -105,7 +106,7 @@ async function truncate(
   await log.sideFiles.truncated(log.endOffset);
   log.refreshUnstable();
   log.checkpointMax = Infinity;
-  log.listeners.onTruncated?.(log.appender.segments.active.baseOffset);
-  // The log start offset and the cleaner's offset may have moved back, and must not cover the next appends.
-  await log.context.saveCheckpoints(log.logDirectory);
+  const hasCleanerMoved = log.listeners.onTruncated?.(log.appender.segments.active.baseOffset) === true;
+  // An earlier log start offset or cleaner offset must not cover the next appends after a crash.
+  if (hasCleanerMoved || log.startOffset !== startBefore) await log.context.saveCheckpoints(log.logDirectory);
 }

@@ -115,6 +115,16 @@ export class LogReader {
     return nothingAt(limits.offset);
   }
 
+  /** A read takes the rest of one segment. If that has no further batch, it takes the next segment that is not empty. */
+  bytesMax(offset: number): number {
+    const segment = this.#segments.floor(offset) ?? this.#segments.first;
+    const known = this.#positions.get(offset);
+    const position = known?.segment === segment ? known.position : segment.positionBefore(offset);
+    let next = this.#segments.after(segment);
+    while (next?.sizeBytes === 0) next = this.#segments.after(next);
+    return Math.max(segment.sizeBytes - position, next?.sizeBytes ?? 0);
+  }
+
   /**
    * Only a read that continues an earlier one may skip the checks. A client that has received a corrupt batch fetches
    * it again, and that read must find the damage.

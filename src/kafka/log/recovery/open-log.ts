@@ -25,11 +25,13 @@ import { judgeFiles, type Judgement } from "./judge-files.ts";
 import { inspectEnd, recoverSegment, type RecoveredSegment } from "./recover-segment.ts";
 
 const INDEXES = ["index", "timeindex", "txnindex"] as const;
+/** Recovering such a segment is one read and then a wait for fsyncs, which several can share. */
+const SMALL_SEGMENT_BYTES = 1024 * 1024;
 
 export interface OpenLogOptions extends NewLogOptions {
   /** The last shutdown was clean, so no recovery is needed. */
   readonly clean: boolean;
-  /** Limits how many segments are recovered concurrently. */
+  /** Limits how many large segments are recovered concurrently. */
   readonly recoveries: Slots;
   /** The next four come from the checkpoints. The first three are 0 if the log has no entry. */
   readonly recoveryPoint: number;
@@ -297,7 +299,10 @@ class LogLoader {
         checksHeaders: repair === undefined,
         pace,
       });
-    this.#recovered.set(segment, await (segment.sizeBytes === 0 ? recover() : recoveries.run(recover)));
+    this.#recovered.set(
+      segment,
+      await (segment.sizeBytes <= SMALL_SEGMENT_BYTES ? recover() : recoveries.run(recover)),
+    );
   }
 
   /** If a repair has left a gap that ends at `to`, finds the transactions that may have ended in it. */

@@ -317,6 +317,11 @@ export class Segment implements Cached {
     this.#hasTxnFile = true;
   }
 
+  /** A position at or before the batch with this offset. It is 0 while the index is not in memory. */
+  positionBefore(offset: number): number {
+    return this.#indexes?.offsets.positionFor(offset) ?? 0;
+  }
+
   /** Finds the first written batch that ends at or above `offset`, if any. */
   locate(offset: number): Promise<BatchLocation | undefined> {
     return this.use(async (file) => {

@@ -44,6 +44,8 @@ export class SetAsideStore {
   readonly #entries = new Map<string, SetAsideEntry>();
   readonly #waiting: Condition;
   readonly #bytesMax: number | undefined;
+  /** Tails that wait for a decision, with their log directories. */
+  readonly #asking = new Map<Tail, string>();
   /** Tails that were given room and have no entry yet, with their log directories. */
   readonly #admitted = new Map<Tail, string>();
   readonly #turn = new Slots(1);
@@ -130,6 +132,7 @@ export class SetAsideStore {
       if (!isKept) return log[levelOf(note)]("Truncated a log without setting its records aside", lossFields(tail));
       await this.#register(path);
     } finally {
+      this.#asking.delete(tail);
       this.#admitted.delete(tail);
     }
     // Concurrent truncations may have exceeded the budget together.
@@ -137,25 +140,34 @@ export class SetAsideStore {
   }
 
   /** Removes the log directory's tails that are over the budget. Returns whether `wanted` fits. */
-  #makeRoom(logDirectory: string, wanted?: Tail): Promise<boolean> {
-    return this.#turn.run(async () => {
-      const { disk, log } = this.#host;
-      const stored = this.#entriesIn(logDirectory).filter((entry) => !isWholeLog(entry));
-      if (stored.length === 0 && wanted === undefined) return false;
-      // Truncations in progress cannot give their room back.
-      const running = [...this.#admitted].flatMap(([tail, place]) => (place === logDirectory ? tail : []));
-      const copying = running.reduce((sum, { copyBytes = 0 }) => sum + copyBytes, 0);
-      const { totalBytes, usableBytes } = await spaceOf(disk, logDirectory);
-      const space = { totalBytes, usableBytes: usableBytes - copying };
-      const over = new Set(overBudget(wanted === undefined ? stored : [wanted, ...stored], space, this.#bytesMax));
-      for (const entry of stored.filter((one) => over.has(one))) {
-        await this.remove(entry);
-        log[levelOf(entry)]("Deleted records that were set aside", lossFields(entry));
-      }
-      if (wanted === undefined || over.has(wanted)) return false;
-      this.#admitted.set(wanted, logDirectory);
-      return true;
+  async #makeRoom(logDirectory: string, wanted?: Tail): Promise<boolean> {
+    if (wanted !== undefined) this.#asking.set(wanted, logDirectory);
+    await this.#turn.run(async () => {
+      const isDecided = wanted !== undefined && !this.#asking.has(wanted);
+      if (!isDecided) await this.#applyBudget(logDirectory);
     });
+    return wanted !== undefined && this.#admitted.has(wanted);
+  }
+
+  /** Decides for all tails that ask for room, because a failover truncates many logs at once. */
+  async #applyBudget(logDirectory: string): Promise<void> {
+    const { disk, log } = this.#host;
+    const stored = this.#entriesIn(logDirectory).filter((entry) => !isWholeLog(entry));
+    if (stored.length === 0 && this.#asking.size === 0) return;
+    // Truncations in progress cannot give their room back.
+    const copying = tailsIn(logDirectory, this.#admitted).reduce((sum, { copyBytes = 0 }) => sum + copyBytes, 0);
+    const { totalBytes, usableBytes } = await spaceOf(disk, logDirectory);
+    const space = { totalBytes, usableBytes: usableBytes - copying };
+    const asking = tailsIn(logDirectory, this.#asking);
+    const over = new Set(overBudget([...asking, ...stored], space, this.#bytesMax));
+    for (const entry of stored.filter((one) => over.has(one))) {
+      await this.remove(entry);
+      log[levelOf(entry)]("Deleted records that were set aside", lossFields(entry));
+    }
+    for (const tail of asking) {
+      this.#asking.delete(tail);
+      if (!over.has(tail)) this.#admitted.set(tail, logDirectory);
+    }
   }
 
   #entriesIn(logDirectory: string): SetAsideEntry[] {
@@ -218,6 +230,10 @@ export class SetAsideStore {
       };
     });
   }
+}
+
+function tailsIn(logDirectory: string, tails: ReadonlyMap<Tail, string>): Tail[] {
+  return [...tails].flatMap(([tail, place]) => (place === logDirectory ? tail : []));
 }
 
 function fieldsOf({ topic, partition, startOffset, endOffset }: SetAsideNote): Record<string, string> {
