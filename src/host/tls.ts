@@ -53,6 +53,11 @@ export interface StoreOrigin {
 
 export type ClientAuth = "required" | "requested" | "none";
 
+/** A TurnQueue. */
+export interface HandshakeQueue {
+  wait(resume: () => void): void;
+}
+
 export interface TlsAcceptOptions {
   readonly credentials: TlsCredentials;
   /** With "requested", a client may present no certificate, but one that it presents must be trusted. */
@@ -61,6 +66,8 @@ export interface TlsAcceptOptions {
   readonly timeoutMs: number;
   /** A client whose first bytes are not TLS is served in plaintext instead of being refused. */
   readonly allowsPlaintext?: boolean;
+  /** The response to the client's hello is expensive, and waits here. The time limit starts again afterwards. */
+  readonly queue?: HandshakeQueue;
 }
 
 export interface TlsConnectOptions {

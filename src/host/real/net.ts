@@ -20,7 +20,8 @@ import { coalesce, writeDirectly, type PendingWrite } from "./sockets/socket-wri
 import { decryptInto } from "./tls/tls-read.ts";
 import { writeLargeBuffersAlone } from "./tls/tls-write.ts";
 
-const LISTEN_BACKLOG = 511;
+/** Linux's default limit. A client that finds the backlog full tries again only after a second. */
+const LISTEN_BACKLOG = 4096;
 
 /** Probe after one idle minute so that firewalls keep the connection. Linux defaults to two hours. */
 const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 };

@@ -34,6 +34,8 @@ export interface ConnectionLife {
   readonly isClosed: boolean;
   /** Returns an unsubscribe function. */
   watchClose(onClose: () => void): () => void;
+  /** Replication must keep up with the producers, so this connection's requests no longer wait as bulk work. */
+  markAsFollower(): void;
 }
 
 /** What a connection needs of the client quotas. */
@@ -110,6 +112,9 @@ export type Requirement<A extends Api> = "none" | "byHandler" | RequiredActions<
  */
 type RetryWindow<A extends Api> = (request: Decoded<A["request"]>) => number;
 
+/** Estimates the work that a bulk request causes after its handler has returned. */
+type LaterWorkMs<A extends Api> = (request: Decoded<A["request"]>) => number;
+
 /** One served API, with its message types erased. */
 export interface Route {
   readonly api: Api;
@@ -118,6 +123,9 @@ export interface Route {
   /** From this version on, a request is handled without waiting for earlier responses on its connection. */
   readonly pipelinedFrom: number;
   readonly retryWindowOf: RetryWindow<Api> | undefined;
+  /** Whether the requests carry records, and so wait in the TurnQueue of a busy broker. */
+  readonly isBulk: boolean;
+  readonly laterWorkMsOf: LaterWorkMs<Api> | undefined;
   readonly limits: RequestLimits;
   readonly requires: Requirement<Api>;
   readonly handle: Handler<Api>;
@@ -133,6 +141,8 @@ export interface Route {
 interface RouteOptions<A extends Api> {
   readonly pipelinedFrom?: number;
   readonly retryWindowOf?: RetryWindow<A>;
+  readonly isBulk?: boolean;
+  readonly laterWorkMsOf?: LaterWorkMs<A>;
   readonly firstVersion?: number;
   readonly purposeOf?: Purpose<A>;
   readonly releasesFrame?: boolean;
@@ -151,6 +161,8 @@ export function route<A extends Api>(
     versions: { first: options.firstVersion ?? first, last },
     pipelinedFrom: options.pipelinedFrom ?? Infinity,
     retryWindowOf: options.retryWindowOf,
+    isBulk: options.isBulk ?? false,
+    laterWorkMsOf: options.laterWorkMsOf,
     limits: requestLimitsOf(api),
     requires,
     handle,

@@ -1,6 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
 import type { ClientAuth, TlsCredentials } from "../../host/tls.ts";
+import type { TurnQueue } from "../../host/turn-queue.ts";
 import { ANONYMOUS, type Principal } from "./authorizer.ts";
 
 /** How long a client has for the TLS handshake. */
@@ -19,12 +20,14 @@ export async function acceptTls(
   host: Pick<Host, "tls">,
   accepted: Connection,
   tls: ListenerTls,
+  queue: TurnQueue,
 ): Promise<{ readonly connection: Connection; readonly principal: Principal }> {
   const { credentials, clientAuth } = tls;
   const { connection, peer } = await host.tls.accept(accepted, {
     credentials,
     clientAuth,
     timeoutMs: HANDSHAKE_MS_MAX,
+    queue,
   });
   if (peer === undefined) return { connection, principal: ANONYMOUS };
   try {

@@ -7,6 +7,7 @@ import type { Connection } from "../../host/net.ts";
 import type { RequestBudget, RequestKind } from "../../host/request-budget.ts";
 import { Pace, type RequestPacer } from "../../host/request-pacer.ts";
 import { RequestReader, type ReceivedRequest } from "../../host/request-reader.ts";
+import type { TurnQueue } from "../../host/turn-queue.ts";
 import { AssertionFailure, must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import type { Steps } from "../../lib/async/steps.ts";
@@ -64,6 +65,8 @@ interface ConnectionOptions {
   readonly unsent: UnsentResponses | undefined;
   readonly queueLimit: RequestQueueLimit;
   readonly pacer: RequestPacer;
+  readonly bulk: TurnQueue;
+  readonly logins: TurnQueue;
   readonly largeLogins: LargeLogins;
   readonly newerProtocol: NewerProtocol;
   readonly missingFeatures: MissingFeatures;
@@ -162,6 +165,9 @@ export class ServerConnection implements ConnectionLife {
   /** How long requests may have held the event loop since the connection last let go of it. */
   #heldMs = 0;
   #isYielding = false;
+  /** Once `admitted`, the connection handles all the requests that it has, so that they can share their writes. */
+  #slice: "none" | "waiting" | "admitted" = "none";
+  #isFollower = false;
   /** Names the client for the pacer. */
   #client: string;
   #hasRequested = false;
@@ -236,6 +242,10 @@ export class ServerConnection implements ConnectionLife {
     return () => watchers.delete(onClose);
   }
 
+  markAsFollower(): void {
+    this.#isFollower = true;
+  }
+
   get hasRequested(): boolean {
     return this.#hasRequested;
   }
@@ -257,6 +267,10 @@ export class ServerConnection implements ConnectionLife {
   #drained(): void {
     this.idleSince = this.#options.host.clock.monotonicMs();
     this.#advance();
+  }
+
+  get #isLoggingIn(): boolean {
+    return this.#session !== undefined && this.#session.principal === undefined;
   }
 
   #principal(): Principal {
@@ -299,6 +313,7 @@ export class ServerConnection implements ConnectionLife {
     do this.#handlePending();
     while (this.#readRequest());
     this.#advancing = false;
+    if (this.#slice === "admitted") this.#slice = "none";
     if (this.#isClosed) {
       this.#finish();
       return;
@@ -321,8 +336,9 @@ export class ServerConnection implements ConnectionLife {
 
   #handlePending(): void {
     for (let next = this.#pending[0]; next !== undefined && !this.#ended; next = this.#pending[0]) {
-      // A request gets memory from the budget only when it may begin, and must not keep it waiting afterwards.
+      // A request gets memory from the budget only when it may begin, and afterwards waits only for its slice.
       if (next.lane === undefined && !this.#mayBegin(next.frame)) return;
+      if (!this.#enterSlice(next.frame)) return;
       this.#pending.shift();
       this.#options.queueLimit.queued--;
       const receivedMs = must(this.#pendingSince.shift(), "a request's arrival time");
@@ -340,12 +356,7 @@ export class ServerConnection implements ConnectionLife {
     if (this.#pending.length >= REQUESTS_MAX) return false;
     if (this.#pending.length > 0 && (queueLimit.isReached || this.#muteTimer !== undefined)) return false;
     // Until the first authentication has succeeded, the limit of the next frame is not known.
-    if (
-      this.#session !== undefined &&
-      this.#session.principal === undefined &&
-      (this.#pending.length > 0 || this.#session.isBusy)
-    )
-      return false;
+    if (this.#isLoggingIn && (this.#pending.length > 0 || this.#session?.isBusy === true)) return false;
     const request = this.#reader.next();
     if (request === undefined) return false;
     this.#pending.push(request);
@@ -373,6 +384,32 @@ export class ServerConnection implements ConnectionLife {
       this.#slots.every((slot) => slot.pipelined && this.#slots.length < slot.retryWindow) &&
       !this.#yields()
     );
+  }
+
+  /** Undefined for a request that never waits for a slice. */
+  #queueOf(frame: Buffer): TurnQueue | undefined {
+    const { routes, bulk, logins } = this.#options;
+    if (this.#isLoggingIn) return logins;
+    if (this.#isFollower || frame.length < 2) return undefined;
+    return routes.get(frame.readInt16BE(0))?.isBulk === true ? bulk : undefined;
+  }
+
+  /** Returns false if the request has to wait for a later slice. */
+  #enterSlice(frame: Buffer): boolean {
+    if (this.#slice !== "none") return this.#slice === "admitted";
+    const queue = this.#queueOf(frame);
+    if (queue === undefined) return true;
+    if (queue.admits()) {
+      this.#slice = "admitted";
+      return true;
+    }
+    this.#slice = "waiting";
+    queue.wait(() => {
+      this.#slice = "admitted";
+      this.#heldMs = 0;
+      this.#advance();
+    });
+    return false;
   }
 
   /** Keeps a client that sends many requests at once from having them all handled in one turn. */
@@ -404,7 +441,7 @@ export class ServerConnection implements ConnectionLife {
     }
     newerProtocol.accepted(request.route.api);
     if (outcome) return this.#handle(request, received, new Pace(pacer, this.#client), receivedMs, begunMs);
-    if (this.#session !== undefined && this.#session.principal === undefined) {
+    if (this.#isLoggingIn) {
       this.#reject("too many items before authentication");
       return false;
     }
@@ -476,7 +513,10 @@ export class ServerConnection implements ConnectionLife {
     const meter = (context.meter = this.#options.meters?.meterOf(api, body, context));
     const metrics = this.#options.metrics.of(api, body === undefined ? undefined : route.purposeOf?.(body));
     const slot = new Slot(route, version, metrics, frame.length, receivedMs, begunMs);
-    if (body !== undefined) slot.retryWindow = route.retryWindowOf?.(body) ?? Infinity;
+    if (body !== undefined) {
+      slot.retryWindow = route.retryWindowOf?.(body) ?? Infinity;
+      this.#options.bulk.charge(route.laterWorkMsOf?.(body) ?? 0);
+    }
     // Other handlers may wait for as long as their client likes, so they must not keep memory from the budget.
     if (route.releasesFrame) slot.held = received;
     const responseVersion = body === undefined ? 0 : version;

@@ -5,6 +5,7 @@ import type { Logger } from "../../host/log.ts";
 import type { Connection, Listener } from "../../host/net.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
 import { RequestPacer } from "../../host/request-pacer.ts";
+import { TurnQueue } from "../../host/turn-queue.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import type { ClientObserver } from "../security/plaintext-clients.ts";
 import { allowAll, ANONYMOUS, type Authorizer, type Principal } from "./authorizer.ts";
@@ -49,6 +50,8 @@ export interface ServerOptions {
   readonly unsent?: UnsentResponses;
   /** queued.max.requests, shared by all listeners. Without it there is no limit. */
   readonly queueLimit?: RequestQueueLimit;
+  /** Where bulk requests wait, shared by all listeners. Without it the listener has its own. */
+  readonly bulk?: TurnQueue;
   /** Shared by all listeners, so that the numbers go on when one is replaced. Without it the listener counts alone. */
   readonly nextConnectionNumber?: () => number;
   /** max.connections */
@@ -74,6 +77,10 @@ export class Server {
   readonly #budget: RequestBudget;
   readonly #queueLimit: RequestQueueLimit;
   readonly #pacer: RequestPacer;
+  readonly #bulk: TurnQueue;
+  /** Each stage has its own queue, so that new clients never stand in front of those that have come further. */
+  readonly #handshakeQueue: TurnQueue;
+  readonly #loginQueue: TurnQueue;
   readonly #largeLogins = new LargeLogins();
   readonly #newerProtocol: NewerProtocol;
   readonly #missingFeatures: MissingFeatures;
@@ -94,6 +101,9 @@ export class Server {
     this.#routes = new Map(routes.map((route) => [route.api.key, route]));
     this.#metrics = metrics;
     this.#pacer = new RequestPacer(host);
+    this.#bulk = options.bulk ?? new TurnQueue(host);
+    this.#handshakeQueue = new TurnQueue(host);
+    this.#loginQueue = new TurnQueue(host);
     this.#newerProtocol = new NewerProtocol(host, this.#log);
     this.#missingFeatures = new MissingFeatures(host, this.#log);
     this.#budget = options.budget ?? new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity });
@@ -144,6 +154,7 @@ export class Server {
   #accept(connection: Connection): void {
     const { quotas, connectionsMax, rates, listenerName } = this.#options;
     const { remoteHost } = connection;
+    this.#bulk.accepted();
     if (this.connectionCount >= connectionsMax || quotas?.isAtLimit(remoteHost) === true) {
       this.#log.info("Rejected connection: too many connections", {
         from: remoteHost,
@@ -189,7 +200,7 @@ export class Server {
 
   async #secure(accepted: Connection, counted: CountedConnection, tls: ListenerTls): Promise<void> {
     this.#handshaking.add(accepted);
-    const secured = await acceptTls(this.#host, accepted, tls).catch((error: unknown) => {
+    const secured = await acceptTls(this.#host, accepted, tls, this.#handshakeQueue).catch((error: unknown) => {
       this.#options.quotas?.release(counted);
       // Health checks connect and leave without a word.
       this.#log[errorCode(error) === "ECONNRESET" ? "debug" : "info"]("Failed authentication", {
@@ -219,6 +230,8 @@ export class Server {
       unsent: this.#options.unsent,
       queueLimit: this.#queueLimit,
       pacer: this.#pacer,
+      bulk: this.#bulk,
+      logins: this.#loginQueue,
       largeLogins: this.#largeLogins,
       newerProtocol: this.#newerProtocol,
       missingFeatures: this.#missingFeatures,

@@ -5,8 +5,6 @@ import { nextSessionEpoch } from "./fetch-session-client.ts";
 import {
   isUrgent,
   minBytesOf,
-  ReadBudget,
-  readPartition,
   withPreferredReplica,
   type Fetched,
   type FetchOptions,
@@ -14,6 +12,7 @@ import {
 } from "./fetch.ts";
 import type { Partition } from "./partition.ts";
 import type { PartitionChange } from "./ports.ts";
+import { ResponseReads } from "./response-reads.ts";
 
 export const NO_SESSION = 0;
 /** The session epochs of full fetches. The first creates a session, and the second does not. */
@@ -70,15 +69,6 @@ export interface EntryResult<E> {
 
 /** Undefined if the session was closed meanwhile. */
 type Results<E> = EntryResult<E>[] | undefined;
-
-/** One pass over a session's dirty entries. */
-interface Read<E> {
-  readonly entries: readonly E[];
-  readonly results: EntryResult<E>[];
-  readonly budget: ReadBudget;
-  /** What the entries with a finite allowance have returned. */
-  limitedBytes: number;
-}
 
 /**
  * A fetch session (KIP-227): a client lists its partitions once and then sends only changes, and a response holds only
@@ -234,39 +224,34 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
 
   /** Returns a promise only if it has to read a file. */
   #read(options: FetchOptions): Results<E> | Promise<Results<E>> {
-    const read: Read<E> = {
-      entries: this.inReadOrder(),
-      results: [],
-      budget: new ReadBudget(options),
-      limitedBytes: 0,
+    const entries = this.inReadOrder();
+    const reads = new ResponseReads(options);
+    const readOn = (): Results<E> | Promise<Results<E>> => {
+      const waiting = this.#advance(entries, reads);
+      return waiting === undefined ? this.#finish(entries, reads, options) : waiting.then(readOn);
     };
-    const waiting = this.#advance(read);
-    return waiting === undefined ? this.#finish(read, options) : this.#readOn(waiting, read, options);
+    return readOn();
   }
 
-  async #readOn(first: Promise<void>, read: Read<E>, options: FetchOptions): Promise<Results<E>> {
-    for (let waiting: Promise<void> | undefined = first; waiting !== undefined; waiting = this.#advance(read))
-      await waiting;
-    return this.#finish(read, options);
-  }
-
-  /** Reads entries until one has to wait, and returns the promise of that one's read. */
-  #advance(read: Read<E>): Promise<void> | undefined {
-    while (read.results.length < read.entries.length && !this.isClosed) {
-      const entry = read.entries[read.results.length] as E;
+  /** Reads entries until it has to wait. Returns undefined once all results are there. */
+  #advance(entries: readonly E[], reads: ResponseReads): Promise<void> | undefined {
+    while (reads.results.length < entries.length && !this.isClosed) {
+      const entry = entries[reads.results.length] as E;
       // A change during the read marks the entry dirty again.
       this.dirty.delete(entry);
       entry.unreadChanges = 0;
-      const allowance = this.allowanceOf(entry, read.limitedBytes);
-      const fetched = readPartition(entry.found, entry.requested, read.budget.limits(allowance));
-      if (fetched instanceof Promise) return fetched.then((late) => addResult(read, entry, allowance, late));
-      addResult(read, entry, allowance, fetched);
+      const waiting = reads.add(entry.found, entry.requested, this.allowanceOf(entry, reads.limitedBytes));
+      if (waiting !== undefined) return waiting;
     }
-    return undefined;
+    return reads.settle();
   }
 
-  #finish({ results }: Read<E>, options: FetchOptions): Results<E> {
+  #finish(entries: readonly E[], reads: ResponseReads, options: FetchOptions): Results<E> {
     if (this.isClosed) return undefined;
+    const results = entries.map((entry, index) => ({
+      entry,
+      fetched: withPreferredReplica(reads.results[index] as Fetched, entry.preferredReplica),
+    }));
     this.#requeue(results, options);
     return results;
   }
@@ -289,12 +274,6 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
       dirty.add(entry);
     }
   }
-}
-
-function addResult<E extends SessionEntry>(read: Read<E>, entry: E, allowance: number, fetched: Fetched): void {
-  read.budget.spend(fetched);
-  if (allowance < Infinity) read.limitedBytes += fetched.bytes;
-  read.results.push({ entry, fetched: withPreferredReplica(fetched, entry.preferredReplica) });
 }
 
 function detach(entry: SessionEntry, error: ErrorCode): void {

@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { offsetsIn, testBatch } from "../log/testing.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import { fetchFrom, type Fetched, type FetchOptions, type FetchTarget } from "./fetch.ts";
+import type { Fetched, FetchOptions, FetchTarget } from "./fetch.ts";
+import { fetchFrom } from "./sessionless-fetch.ts";
 import { append, FollowerClock, Outcome, PartitionBench } from "./testing/partition-bench.ts";
 
 const BATCH_BYTES = testBatch().length;

@@ -1,4 +1,3 @@
-import type { Timers } from "../../host/clock.ts";
 import type { FileRange } from "../../host/file-range.ts";
 import type { Pace } from "../../host/request-pacer.ts";
 import type { EpochEnd } from "../log/files/leader-epochs.ts";
@@ -7,7 +6,6 @@ import type { PartitionLog } from "../log/log.ts";
 import type { LogRead } from "../log/read/log-reader.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Refusal } from "../records/validate.ts";
-import { DataWait } from "./data-wait.ts";
 import type { Partition, ReadBound } from "./partition.ts";
 
 /** The fetch parameters of one partition. */
@@ -26,10 +24,17 @@ export interface FetchTarget extends PartitionFetch {
   readonly preferredReplica?: number | undefined;
 }
 
+/** Counts the file reads that are running. */
+export interface FileReads {
+  count: number;
+}
+
 /** The memory for one response's records. */
 export interface RecordsLease {
   /** How much the response may hold in all, as of now. */
   readonly room: number;
+  /** Shared by all leases. */
+  readonly fileReads: FileReads;
   /** Sets how much it holds. */
   hold(bytes: number): void;
 }
@@ -57,6 +62,8 @@ export interface ReadOptions extends Pick<FetchOptions, "bound" | "leaderOnly" |
   readonly maxBytes: number;
   /** Return the first batch even if it exceeds the size limits. */
   readonly minOneMessage: boolean;
+  /** Called before a file read with the most that it will return, apart from such a first batch. */
+  readonly onFileRead?: (bytesMax: number) => void;
 }
 
 /** The result for one partition. Offsets are -1 on error. */
@@ -90,23 +97,6 @@ export function failedFetch(error: ErrorCode): Fetched {
   };
 }
 
-/**
- * Reads the partitions in order. If that yields fewer than `minBytes` and no error or divergence, waits up to
- * `maxWaitMs` for more data and reads again. Source: ReplicaManager.fetchMessages, DelayedFetch.
- */
-export async function fetchFrom(
-  targets: readonly FetchTarget[],
-  options: FetchOptions,
-  timers: Timers,
-): Promise<readonly Fetched[]> {
-  const first = await readAll(targets, options);
-  const bytes = first.reduce((sum, fetched) => sum + fetched.bytes, 0);
-  if (options.maxWaitMs <= 0 || targets.length === 0 || bytes >= minBytesOf(options) || first.some(isUrgent))
-    return first;
-  await waitForData(targets, options, timers);
-  return readAll(targets, options);
-}
-
 /** Never wait for more bytes than the response can hold. */
 export function minBytesOf({ minBytes, maxBytes }: FetchOptions): number {
   return Math.min(minBytes, maxBytes);
@@ -136,52 +126,6 @@ export function isFailure({ error }: Fetched): boolean {
 
 export function withPreferredReplica(fetched: Fetched, preferredReplica: number | undefined): Fetched {
   return preferredReplica === undefined || isUrgent(fetched) ? fetched : { ...fetched, preferredReplica };
-}
-
-/** The space left in a response while its partitions are read in order. */
-export class ReadBudget {
-  readonly #options: FetchOptions;
-  #room: number;
-  #heldBytes = 0;
-  #minOneMessage = true;
-
-  constructor(options: FetchOptions) {
-    this.#options = options;
-    this.#room = options.maxBytes;
-  }
-
-  /** The limits of the next read. With an `allowance` of 0 it returns no records. */
-  limits(allowance: number): ReadOptions {
-    const { bound, leaderOnly, acceptsRange, lease } = this.#options;
-    let maxBytes = Math.min(allowance, this.#room);
-    if (lease !== undefined) {
-      maxBytes = Math.max(0, Math.min(maxBytes, lease.room - this.#heldBytes));
-      // Other fetches go on while this one reads a file.
-      lease.hold(this.#heldBytes + maxBytes);
-    }
-    return { bound, leaderOnly, acceptsRange, maxBytes, minOneMessage: this.#minOneMessage && allowance > 0 };
-  }
-
-  spend({ bytes, range }: Fetched): void {
-    if (range === undefined) this.#heldBytes += bytes;
-    this.#options.lease?.hold(this.#heldBytes);
-    this.#room = Math.max(0, this.#room - bytes);
-    if (bytes > 0) this.#minOneMessage = this.#options.firstBatch === "whole each" && this.#room > 0;
-  }
-}
-
-async function readAll(targets: readonly FetchTarget[], options: FetchOptions): Promise<Fetched[]> {
-  const budget = new ReadBudget(options);
-  const results: Fetched[] = [];
-  for (const target of targets) {
-    if (options.pace?.spend(1) === true) await options.pace.pause();
-    const { partition, preferredReplica } = target;
-    const read = readPartition(partition, target, budget.limits(preferredReplica === undefined ? Infinity : 0));
-    const fetched = read instanceof Promise ? await read : read;
-    budget.spend(fetched);
-    results.push(withPreferredReplica(fetched, preferredReplica));
-  }
-  return results;
 }
 
 /**
@@ -234,6 +178,8 @@ export function readPartition(
   };
   const tail = log.readTail(limits);
   if (tail !== undefined) return withRecords(empty, tail, partition, log, requested);
+  limits.maxBytes = Math.min(maxBytes, log.readBytesMax(fetchOffset));
+  options.onFileRead?.(limits.maxBytes);
   return log.read(limits).then((read) => withRecords(empty, read, partition, log, requested));
 }
 
@@ -278,21 +224,6 @@ function withRecords(
     abortedTransactions: empty.abortedTransactions && log.abortedTransactions(fetchOffset, read.nextOffset),
     diverging: undefined,
   };
-}
-
-/** Resolves when a read would return `minBytes` or an error, or when `maxWaitMs` has elapsed. */
-async function waitForData(targets: readonly FetchTarget[], options: FetchOptions, timers: Timers): Promise<void> {
-  const wait = new DataWait(targets, {
-    timers,
-    minBytes: minBytesOf(options),
-    maxWaitMs: options.maxWaitMs,
-    availableIn: (target) => availableBytes(target.partition, target, options),
-  });
-  const stops = targets.map((target) =>
-    typeof target.partition === "number" ? undefined : target.partition.watch(() => wait.changed(target)),
-  );
-  await wait.done;
-  for (const stop of stops) stop?.();
 }
 
 /**

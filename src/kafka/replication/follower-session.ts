@@ -49,6 +49,8 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
   readonly #options: FollowerSessionOptions;
   /** It stops when the session is closed, so the partitions need no notification of that. */
   readonly #clock: FetchClock = { ms: Number.NEGATIVE_INFINITY };
+  /** Which entries the next response begins with. Undefined while all of them fit. */
+  #first: "awaited" | "lagging" | undefined;
 
   constructor(id: number, follower: Follower, options: FollowerSessionOptions) {
     super(id, options.timers);
@@ -70,7 +72,7 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
     const { replicaId } = this.follower;
     const clock = this.#clock;
     // Iterate over a copy: an acknowledgement may mark entries of this session dirty, and the next fetch handles those.
-    for (const entry of this.inReadOrder()) {
+    for (const entry of super.inReadOrder()) {
       const { requested } = entry;
       if (typeof entry.found === "number" || !entry.found.isRunning)
         this.attach(entry, this.#options.find(requested.topic, requested.partition));
@@ -86,6 +88,31 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
       else found.fetchEnded(replicaId, clock);
     }
     clock.ms = this.#options.clock.monotonicMs();
+  }
+
+  /**
+   * While a follower catches up, producers wait for the partitions that it has finished. Those lead every other response,
+   * so they do not wait until each of the other partitions has had its turn.
+   */
+  protected override inReadOrder(): Entry[] {
+    const entries = super.inReadOrder();
+    if (this.#first === undefined) return entries;
+    const [awaited, lagging]: [Entry[], Entry[]] = [[], []];
+    for (const entry of entries) (this.#isLagging(entry) ? lagging : awaited).push(entry);
+    return this.#first === "awaited" ? awaited.concat(lagging) : lagging.concat(awaited);
+  }
+
+  /** Whether the partition commits records without this follower. */
+  #isLagging({ found }: Entry): boolean {
+    return typeof found !== "number" && !found.waitsFor(this.follower.replicaId);
+  }
+
+  /** Call with the results of each fetch. */
+  responded(results: readonly EntryResult<Entry>[], maxBytes: number): void {
+    const mayBeFull = 2 * results.reduce((sum, { fetched }) => sum + fetched.bytes, 0) >= maxBytes;
+    if (mayBeFull) this.#first = this.#first === "awaited" ? "lagging" : "awaited";
+    else this.#first = undefined;
+    this.#recordThrottled(results);
   }
 
   protected keyOf({ topic, partition }: TopicPartition): string {
@@ -134,7 +161,7 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
   /** A wait ends when the throttle lets the entries that it holds back be read again. */
   protected waitMsOf({ maxWaitMs }: FetchOptions): number {
     const throttleMs = this.#options.throttle?.waitMs() ?? 0;
-    const isHeld = throttleMs > 0 && this.inReadOrder().some((entry) => this.#isThrottled(entry));
+    const isHeld = throttleMs > 0 && super.inReadOrder().some((entry) => this.#isThrottled(entry));
     return Math.min(maxWaitMs, this.follower.waitMsMax(), isHeld ? throttleMs : Infinity);
   }
 
@@ -146,13 +173,12 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
   }
 
   /** Whether the entry's records wait for the throttle. Source: ReplicaManager.shouldLeaderThrottle. */
-  #isThrottled({ requested, found }: Entry): boolean {
-    const isCovered = this.#options.throttle?.covers(requested) === true;
-    return isCovered && typeof found !== "number" && !found.waitsFor(this.follower.replicaId);
+  #isThrottled(entry: Entry): boolean {
+    return this.#options.throttle?.covers(entry.requested) === true && this.#isLagging(entry);
   }
 
   /** Counts what a fetch has returned against the throttle. */
-  recordThrottled(results: readonly EntryResult<Entry>[]): void {
+  #recordThrottled(results: readonly EntryResult<Entry>[]): void {
     const { throttle } = this.#options;
     if (throttle?.bytesPerSecond === undefined) return;
     for (const { entry, fetched } of results)

@@ -775,3 +775,15 @@ describe("the wait", () => {
     expect(bench.world.nowMs).toBeLessThan(1000);
   });
 });
+
+test("a follower that catches up gets its in-sync partitions in every other response, and the others in turn", async () => {
+  const bench = new Bench();
+  const lagging = [0, 1, 2, 3].map((index) => bench.led({ isr: [1] }, "lagging", index));
+  const awaited = [0, 1].map((index) => bench.led({ isr: [1, 2] }, "awaited", index));
+  for (const partition of [...lagging, ...awaited]) append(partition);
+  const all = Object.fromEntries([...bench.partitions.keys()].map((name) => [name, {}]));
+  const session = await bench.session(all, { maxBytes: BATCH_BYTES });
+  const served = [];
+  while (served.length < 6) served.push(Object.keys(await session.fetch()).join());
+  expect(served).toEqual(["awaited-0", "lagging-1", "awaited-1", "lagging-2", "awaited-0", "lagging-3"]);
+});

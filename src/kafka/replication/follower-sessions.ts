@@ -87,7 +87,7 @@ export class FollowerSessions {
       });
       if (results === undefined)
         return { errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH, sessionId: session.id, partitions: [] };
-      session.recordThrottled(results);
+      session.responded(results, maxBytes);
       const partitions = toSend(results, isFull).map(({ entry: { requested }, fetched }) => ({
         topic: requested.topic,
         partition: requested.partition,

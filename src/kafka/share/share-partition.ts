@@ -127,6 +127,12 @@ export class SharePartition {
     return from < to ? this.partition.log.availableBytes(from, to) : 0;
   }
 
+  /** The most that a read of the next available records can return. Undefined if that needs no file. */
+  fileBytesMax(settings: ShareGroupSettings): number | undefined {
+    if (this.availableBytes(settings) < Infinity) return undefined;
+    return this.partition.log.readBytesMax(this.#nextAvailable(settings));
+  }
+
   /** Resolves with NONE if there was nothing to read. A delivery is empty if all that was read had to be skipped. */
   deliver(request: DeliveryRequest): Promise<Delivery | ErrorCode> {
     return this.#readSlot.run(async () => {

@@ -3,6 +3,7 @@ import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
 import type { RequestBudget } from "../../host/request-budget.ts";
 import { RequestReader, type ReceivedRequest } from "../../host/request-reader.ts";
+import type { TurnQueue } from "../../host/turn-queue.ts";
 import { must } from "../../lib/assert.ts";
 import { decodeConnectRequest, FRAME_HEADER_BYTES, type ConnectRequest } from "../protocol/connect.ts";
 import { NO_SESSION, ZXID_ZERO, type SessionId, type Zxid } from "../protocol/ids.ts";
@@ -83,6 +84,7 @@ export class ClientConnection implements Expiring, Recipient {
   readonly #listener: ConnectionListener;
   readonly #frameBytesMax: number;
   readonly #output: OutputBudget;
+  readonly #bulk: TurnQueue;
   readonly #reader: RequestReader;
   readonly #batcher = new ReadBatcher();
   #ids: readonly Id[];
@@ -111,6 +113,7 @@ export class ClientConnection implements Expiring, Recipient {
       readonly timeoutMs: number;
       readonly budget: RequestBudget;
       readonly output: OutputBudget;
+      readonly bulk: TurnQueue;
       readonly needsLogin?: boolean;
     },
   ) {
@@ -119,6 +122,7 @@ export class ClientConnection implements Expiring, Recipient {
     this.#listener = listener;
     this.#frameBytesMax = options.frameBytesMax;
     this.#output = options.output;
+    this.#bulk = options.bulk;
     this.#bytesLeft = options.needsLogin === true ? BYTES_BEFORE_LOGIN_MAX : Infinity;
     this.#reader = new RequestReader(host, {
       budget: options.budget,
@@ -260,7 +264,7 @@ export class ClientConnection implements Expiring, Recipient {
   #yieldTurn(): void {
     this.#cost = 0;
     this.hold(Hold.turn);
-    this.#host.timers.soon(() => this.release(Hold.turn));
+    this.#bulk.wait(() => this.release(Hold.turn));
   }
 
   #setPaused(isPaused: boolean): void {
@@ -301,6 +305,8 @@ export class ClientConnection implements Expiring, Recipient {
     if (frames === undefined) return;
     if ((this.#bytesLeft -= frames.length) < 0) return this.refuse(LOGIN_LIMIT);
     this.#reader.push(frames);
+    const wouldStartRequests = this.#phase === "session" && this.reading;
+    if (wouldStartRequests && !this.#bulk.admits()) this.#yieldTurn();
     this.#readRequests();
     this.#reader.keepInput();
     if (

@@ -1,6 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Connection } from "../../host/net.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
+import { TurnQueue } from "../../host/turn-queue.ts";
 import { Reader } from "../../codec/reader.ts";
 import { BufferPool } from "../../lib/bytes/buffer-pool.ts";
 import { ErrorCode } from "../protocol/errors.ts";
@@ -103,6 +104,7 @@ class Client {
       timers: { after: () => ({ cancel: nothing }), soon: nothing },
     };
     this.connection = new ClientConnection(host, socket, listener, {
+      bulk: new TurnQueue(host),
       id: 1,
       frameBytesMax: 1000,
       timeoutMs: 1000,

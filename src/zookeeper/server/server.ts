@@ -4,6 +4,7 @@ import { scaledTo } from "../../host/memory.ts";
 import type { Connection, Listener, ListenOptions } from "../../host/net.ts";
 import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
+import { TurnQueue } from "../../host/turn-queue.ts";
 import { formatAddress, sameAddress, type Address } from "../../lib/network/address.ts";
 import { must } from "../../lib/assert.ts";
 import { isOperational, toError } from "../../lib/error.ts";
@@ -80,6 +81,8 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   readonly #security: MemberSecurity;
   readonly #authenticator: Authenticator;
   readonly #handshakes: Handshakes;
+  readonly #handshakeQueue: TurnQueue;
+  readonly #bulk: TurnQueue;
   readonly #watchLimit: WatchLimit;
   #listener: Listener | undefined;
   #secureListener: Listener | undefined;
@@ -103,6 +106,8 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.znodeLimit = new ZnodeLimit(this.statePool, () => this.role?.tree);
     this.#watchLimit = new WatchLimit(this.statePool, () => this.role?.tree.watches);
     this.#handshakes = new Handshakes(host);
+    this.#handshakeQueue = new TurnQueue(host);
+    this.#bulk = new TurnQueue(host);
     this.policy = this.#authenticator.policy;
     this.#tasks = new TaskGroup((error) => host.fail(error));
     this.#output = new OutputBudget(scaledTo(host.memory, TOTAL_UNREAD_BYTES_MAX));
@@ -185,7 +190,10 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   }
 
   async #open(address: ListenOptions, accept: (socket: Connection) => void, bind = listenWithRetry): Promise<Listener> {
-    const listener = await bind(this.host, address, accept);
+    const listener = await bind(this.host, address, (socket) => {
+      this.#bulk.accepted();
+      accept(socket);
+    });
     // Scripts and test fixtures wait for Apache's words, which it logs before it has a quorum.
     const status = `binding to port ${address.host ?? "0.0.0.0/0.0.0.0"}:${listener.port}`;
     this.#log.info("Opened the client port", { port: listener.port, status });
@@ -239,7 +247,13 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.#handshakes.run(
       socket,
       async () =>
-        this.host.tls.accept(socket, { credentials: credentials.current, clientAuth, allowsPlaintext, timeoutMs }),
+        this.host.tls.accept(socket, {
+          credentials: credentials.current,
+          clientAuth,
+          allowsPlaintext,
+          timeoutMs,
+          queue: this.#handshakeQueue,
+        }),
       ({ connection, peer }) => this.#accept(connection, peer?.subject, !allowsPlaintext),
     );
   }
@@ -265,6 +279,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       timeoutMs: nioSessionlessCnxnTimeout,
       budget: this.#budget,
       output: this.#output,
+      bulk: this.#bulk,
       needsLogin: this.config.sessionRequireClientSASLAuth,
     });
     connection.isOnSecurePort = isOnSecurePort;

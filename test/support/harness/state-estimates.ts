@@ -227,6 +227,7 @@ function shareSessions(count: number, partitions: number): State {
   const watchers = new Set<() => void>();
   const connection = {
     isClosed: false,
+    markAsFollower: () => undefined,
     watchClose: (onClose: () => void) => watchers.add(onClose).delete.bind(watchers, onClose),
   };
   for (const index of range(count)) {

@@ -5,7 +5,7 @@ import { formatAddress } from "../../../lib/network/address.ts";
 import { assert } from "../../../lib/assert.ts";
 import { errorCode, toError } from "../../../lib/error.ts";
 import type { Connection } from "../../net.ts";
-import { beginsHandshake, type SecuredConnection, type Tls } from "../../tls.ts";
+import { beginsHandshake, type HandshakeQueue, type SecuredConnection, type Tls } from "../../tls.ts";
 import { handshakeClosed, handshakeTimeout, PLAINTEXT_ALERT, tlsError } from "../../tls/errors.ts";
 import { hostNameError, peerCertificate } from "../../tls/peer-certificate.ts";
 import type { SocketConnection } from "../net.ts";
@@ -13,6 +13,9 @@ import { nodeTls, secureContext } from "./tls-context.ts";
 import { explainTlsError } from "./tls-errors.ts";
 import { selfTest } from "./tls-self-test.ts";
 import { trustError } from "./tls-verify.ts";
+
+/** How much is read of a client whose handshake waits: the largest TLS record. */
+const WAITING_BYTES_MAX = 16 * 1024;
 
 /** What TLS needs of a connection. The deployer's tunnels have it too. */
 type Upgradable = Connection & Pick<SocketConnection, "socket" | "continueOn">;
@@ -26,9 +29,10 @@ export const realTls: Tls = {
 
   selfTest: (server, client) => selfTest(realTls, server, client),
 
-  accept(connection, { credentials, clientAuth, timeoutMs, allowsPlaintext }) {
+  accept(connection, { credentials, clientAuth, timeoutMs, allowsPlaintext, queue }) {
     const peer = formatAddress({ host: connection.remoteHost, port: connection.remotePort });
-    return handshake(connection, { peer, side: "server", timeoutMs }, ({ tcp, secure, fail, finish, guarded }) => {
+    return handshake(connection, { peer, side: "server", timeoutMs }, (steps) => {
+      const { tcp, secure, fail, finish, guarded } = steps;
       const begin = (): void => {
         const socket = new (nodeTls().TLSSocket)(tcp, {
           isServer: true,
@@ -53,6 +57,7 @@ export const realTls: Tls = {
         );
       };
       tcp.once("data", (first: Buffer) => {
+        if (queue !== undefined && beginsHandshake(first)) return waitWithHello(queue, first, steps, guarded(begin));
         tcp.pause();
         tcp.unshift(first);
         if (beginsHandshake(first)) guarded(begin)();
@@ -99,10 +104,28 @@ interface Steps {
   /** Continues the handshake on a TLS socket over `tcp`. */
   readonly secure: (socket: TLSSocket) => void;
   readonly fail: (error: Error) => void;
+  readonly timeout: { start(): void; stop(): void };
   /** Wraps a step so that an exception, such as one from a malformed certificate, only fails this handshake. */
   readonly guarded: (step: () => void) => () => void;
   /** Succeeds unless there is an error. */
   readonly finish: (certificate: X509Certificate | undefined, error: Error | undefined) => void;
+}
+
+/** The socket is still read meanwhile, so that no signature is made for a client that has given up. */
+function waitWithHello(queue: HandshakeQueue, first: Buffer, { tcp, timeout }: Steps, begin: () => void): void {
+  let hello = first;
+  const collect = (chunk: Buffer): void => {
+    hello = Buffer.concat([hello, chunk]);
+    if (hello.length >= WAITING_BYTES_MAX) tcp.pause();
+  };
+  tcp.on("data", collect);
+  timeout.stop();
+  queue.wait(() => {
+    if (tcp.destroyed) return;
+    tcp.pause().off("data", collect).unshift(hello);
+    timeout.start();
+    begin();
+  });
 }
 
 function handshake(
@@ -115,9 +138,14 @@ function handshake(
   return new Promise((resolve, reject) => {
     let tls: TLSSocket | undefined;
     let isSettled = false;
-    const timer = setTimeout(() => fail(handshakeTimeout(peer, timeoutMs)), timeoutMs);
+    let timer: NodeJS.Timeout | undefined;
+    const timeout: Steps["timeout"] = {
+      start: () => (timer = setTimeout(() => fail(handshakeTimeout(peer, timeoutMs)), timeoutMs)),
+      stop: () => clearTimeout(timer),
+    };
+    timeout.start();
     const settle = (): boolean => {
-      clearTimeout(timer);
+      timeout.stop();
       const isFirst = !isSettled;
       isSettled = true;
       return isFirst;
@@ -128,7 +156,9 @@ function handshake(
       tcp.destroy();
       reject(error);
     };
-    const closed = (): void => fail(handshakeClosed(peer, side));
+    const closed = (): void => {
+      if (!isSettled) fail(handshakeClosed(peer, side));
+    };
     const secure = (socket: TLSSocket): void => {
       tls = socket;
       // Outside its own servers, Node reports OpenSSL's errors only under this name, and leaves the socket open.
@@ -154,6 +184,6 @@ function handshake(
       }
     };
     if (tcp.destroyed) closed();
-    else guarded(() => run({ tcp, secure, fail, finish, guarded }))();
+    else guarded(() => run({ tcp, secure, fail, finish, guarded, timeout }))();
   });
 }

@@ -1,5 +1,5 @@
 import type { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
-import type { RecordsLease } from "../../replication/fetch.ts";
+import type { FileReads, RecordsLease } from "../../replication/fetch.ts";
 
 /** What a fetch gets while the memory is used up: the default of max.partition.fetch.bytes. */
 const SHARE_BYTES_MIN = 1024 * 1024;
@@ -13,6 +13,7 @@ const LAST_SHARE_BYTES = 16 * 1024;
 export class FetchMemory {
   usedBytes = 0;
   leases = 0;
+  readonly fileReads: FileReads = { count: 0 };
   readonly bytesMax: number;
 
   constructor(bytesMax: number) {
@@ -30,6 +31,10 @@ export class FetchLease implements RecordsLease {
   constructor(memory: FetchMemory) {
     this.#memory = memory;
     this.bytesMax = Math.max(SHARE_BYTES_MIN, Math.floor(memory.bytesMax / ++memory.leases));
+  }
+
+  get fileReads(): FileReads {
+    return this.#memory.fileReads;
   }
 
   get room(): number {

@@ -5,13 +5,13 @@ import { needsDownConversion } from "../../records/conversion.ts";
 import type { LegacyMagic } from "../../records/legacy.ts";
 import {
   failedFetch,
-  fetchFrom,
   isUrgent,
   readPartition,
   type Fetched,
   type FetchOptions,
   type FetchTarget,
 } from "../../replication/fetch.ts";
+import { fetchFrom } from "../../replication/sessionless-fetch.ts";
 
 export interface MessageTarget extends FetchTarget {
   /** message.downconversion.enable */

@@ -12,8 +12,9 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { LOG_COPY_REPLICA_ID } from "../../protocol/extensions.ts";
 import { fetch, type fetchResponse } from "../../protocol/messages/fetch.ts";
 import { FINAL_EPOCH, INITIAL_EPOCH, NO_SESSION } from "../../replication/fetch-session.ts";
-import { failedFetch, fetchFrom, isFailure, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
+import { failedFetch, isFailure, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { fetchFrom } from "../../replication/sessionless-fetch.ts";
 import { ConsumerSession, resultOf, type PartitionResult } from "../fetch/consumer-session.ts";
 import type { ConsumerSessions, ConsumerSessionRequest } from "../fetch/consumer-sessions.ts";
 import {
@@ -68,6 +69,7 @@ export function fetchRoute(services: FetchServices, memory = new FetchMemory(RES
     return leases.lend((lease) => fetchAsConsumer(services, request, context, lease));
   };
   return route(fetch, "byHandler", handle, {
+    isBulk: true,
     purposeOf: (request) => (replicaIdOf(request) >= 0 ? "FetchFollower" : "FetchConsumer"),
     releaseResponse: (response, apiVersion, wasSent) => {
       leases.end(response);
@@ -168,6 +170,7 @@ async function fetchAsReplica(
   context: RequestContext,
 ): Promise<Input<typeof fetchResponse>> {
   if (!permits(context, fetch, CLUSTER_ACTION)) return deniedToReplica(request, context);
+  context.connection?.markAsFollower();
   if (context.apiVersion >= TOPIC_IDS_FROM) return { errorCode: ErrorCode.INVALID_REQUEST, responses: [] };
   let requested = partitionsOf(request);
   let unknown: PartitionResult[] = [];

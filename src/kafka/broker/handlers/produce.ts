@@ -69,6 +69,8 @@ type Request = Decoded<typeof produce.request>;
 /** From this version on a request holds one v2 batch per partition; before, any number of messages in any format. */
 const BATCHES_FROM = 3;
 
+/** Writing and replicating a small batch takes several times as long as appending it. */
+const LATER_WORK_MS = 0.02;
 /** The cost of a partition, without its records: RecordWork paces those. */
 const PARTITION_ITEMS = 0.25;
 
@@ -110,7 +112,14 @@ export function produceRoute(services: ProduceServices): Route {
       return appends.reply(waiting);
     },
     // The log's tail retains the appended bytes until they are written, so the frame can be released.
-    { pipelinedFrom: BATCHES_FROM, retryWindowOf, releasesFrame: true },
+    {
+      pipelinedFrom: BATCHES_FROM,
+      retryWindowOf,
+      isBulk: true,
+      laterWorkMsOf: ({ topicData }) =>
+        topicData.reduce((ms, { partitionData }) => ms + LATER_WORK_MS * partitionData.length, 0),
+      releasesFrame: true,
+    },
   );
 }
 

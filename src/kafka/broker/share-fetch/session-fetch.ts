@@ -1,7 +1,9 @@
 import { nextTurn, Sleeper } from "../../../host/wait.ts";
+import { must } from "../../../lib/assert.ts";
 import type { ShareGroupSettings } from "../../config/share-group-config.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { RecordsLease } from "../../replication/fetch.ts";
+import { FILE_READS_MAX } from "../../replication/response-reads.ts";
 import type { Delivery, SharePartition } from "../../share/share-partition.ts";
 import type { SessionPartition, ShareSession } from "./share-session.ts";
 import type { ShareView } from "./share-view.ts";
@@ -26,6 +28,13 @@ interface Target {
   /** Its place in the session. */
   readonly index: number;
   readonly share: SharePartition;
+}
+
+/** What one partition may add to the response. */
+interface Read {
+  readonly target: Target;
+  readonly recordsMax: number;
+  readonly bytesMax: number;
 }
 
 /** One fetch of a share session, which waits until it has acquired records. Source: DelayedShareFetch at 4.4.0. */
@@ -161,39 +170,72 @@ export class SessionFetch {
 
   async #acquireFrom(targets: readonly Target[]): Promise<void> {
     const { pace } = this.#view.context;
-    const { lease, settings, finishesBatch } = this.#limits;
+    const { lease } = this.#limits;
     let { recordsMax } = this.#limits;
     let heldBytes = 0;
-    for (const target of targets) {
+    for (let at = 0; at < targets.length;) {
       const bytesMax = Math.min(this.#limits.bytesMax, lease.room) - heldBytes;
       if (recordsMax <= 0 || bytesMax <= 0) return;
-      if (pace.spend(1)) await pace.pause();
       // Other fetches go on while this one reads a file.
       lease.hold(heldBytes + bytesMax);
-      const delivery = await target.share.deliver({
+      const minOneMessage = heldBytes === 0;
+      const together = minOneMessage ? [] : this.#smallBacklogs(targets, at, { recordsMax, bytesMax });
+      const reads = together.length > 1 ? together : [{ target: must(targets[at], "a target"), recordsMax, bytesMax }];
+      for (const delivery of await Promise.all(reads.map((read) => this.#deliver(read, minOneMessage)))) {
+        heldBytes += delivery?.readBytes ?? 0;
+        for (const { firstOffset, lastOffset } of delivery?.acquired ?? []) recordsMax -= lastOffset - firstOffset + 1;
+      }
+      lease.hold(heldBytes);
+      at += reads.length;
+      if (pace.spend(reads.length)) await pace.pause();
+    }
+  }
+
+  /**
+   * The next partitions whose records are in files, as far as all of those fit the fetch. They are read at the same
+   * time, because each read takes a turn of the event loop.
+   */
+  #smallBacklogs(targets: readonly Target[], from: number, room: Omit<Read, "target">): Read[] {
+    const { lease, settings } = this.#limits;
+    const countMax = Math.max(0, FILE_READS_MAX - lease.fileReads.count);
+    const left = { ...room };
+    const reads: Read[] = [];
+    for (const target of targets.slice(from, from + countMax)) {
+      const bytesMax = target.share.fileBytesMax(settings);
+      if (bytesMax === undefined || bytesMax > left.bytesMax) break;
+      const recordsMax = target.share.availableRecords(settings);
+      if (recordsMax > left.recordsMax) break;
+      reads.push({ target, recordsMax, bytesMax });
+      left.recordsMax -= recordsMax;
+      left.bytesMax -= bytesMax;
+    }
+    return reads;
+  }
+
+  /** Resolves with undefined if no record was acquired. */
+  async #deliver({ target, recordsMax, bytesMax }: Read, minOneMessage: boolean): Promise<Delivery | undefined> {
+    const { lease, settings, finishesBatch } = this.#limits;
+    this.#session.nextIndex = target.index + 1;
+    lease.fileReads.count++;
+    const delivery = await target.share
+      .deliver({
         memberId: this.#session.memberId,
         recordsMax,
         finishesBatch,
         bytesMax,
-        minOneMessage: heldBytes === 0,
+        minOneMessage,
         settings,
         arrivedAt: this.#arrivedAt,
         isWanted: this.#isWanted,
-      });
-      this.#session.nextIndex = target.index + 1;
-      if (typeof delivery === "number") this.#fail(target, delivery);
-      else if (delivery.acquired.length > 0) {
-        this.results.set(target.entry, delivery);
-        this.#hasAnswer = true;
-        heldBytes += delivery.readBytes;
-        for (const { firstOffset, lastOffset } of delivery.acquired) recordsMax -= lastOffset - firstOffset + 1;
-        target.share.partition.traffic.fetched(
-          delivery.chunks.reduce((sum, chunk) => sum + chunk.length, 0),
-          false,
-        );
-      }
-      lease.hold(heldBytes);
-    }
+      })
+      .finally(() => lease.fileReads.count--);
+    if (typeof delivery === "number") this.#fail(target, delivery);
+    if (typeof delivery === "number" || delivery.acquired.length === 0) return undefined;
+    this.results.set(target.entry, delivery);
+    this.#hasAnswer = true;
+    const bytes = delivery.chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    target.share.partition.traffic.fetched(bytes, false);
+    return delivery;
   }
 
   #fail({ entry }: Pick<Target, "entry">, error: ErrorCode): void {

@@ -1,5 +1,6 @@
 import { scaledTo } from "../../../host/memory.ts";
 import { RequestBudget } from "../../../host/request-budget.ts";
+import { TurnQueue } from "../../../host/turn-queue.ts";
 import { ConnectionQuotas } from "../../network/connection-quotas.ts";
 import { RequestMetrics } from "../../network/request-metrics.ts";
 import { RequestQueueLimit } from "../../network/request-queue-limit.ts";
@@ -22,7 +23,10 @@ export interface Listeners {
 
 /** What all listeners have in common. */
 type SharedOptions = Required<
-  Pick<ServerOptions, "quotas" | "rates" | "meters" | "budget" | "unsent" | "queueLimit" | "nextConnectionNumber">
+  Pick<
+    ServerOptions,
+    "quotas" | "rates" | "meters" | "budget" | "unsent" | "queueLimit" | "bulk" | "nextConnectionNumber"
+  >
 >;
 
 /** Binds every listener. The caller starts them. */
@@ -48,6 +52,7 @@ export async function bindListeners(
       stallMsMax: config.requestTimeoutMs,
     }),
     unsent: new UnsentResponses(host, scaledTo(host.memory, RESPONSE_BYTES_MAX)),
+    bulk: new TurnQueue(host),
     queueLimit: new RequestQueueLimit(config.queuedMaxRequests),
   };
   const listeners = new ListenerSet({

@@ -67,7 +67,7 @@ export const IGNORED_KEYS: readonly { readonly reason: string; readonly names: r
     names: ["group.consumer.regex.refresh.interval.ms"],
   },
   { reason: "there is no JMX", names: ["auto.include.jmx.reporter"] },
-  { reason: "listeners use the backlog of Node.js, 511", names: ["socket.listen.backlog.size"] },
+  { reason: "listeners have a backlog of 4,096", names: ["socket.listen.backlog.size"] },
   {
     reason: "only the tests of Apache Kafka use it",
     names: ["unstable.*", "server.max.startup.time.ms", "log.initial.task.delay.ms"],

@@ -1,0 +1,88 @@
+import { expect, test } from "vitest";
+import { GIVE_WAY_MS, SLICE_MS, TurnQueue } from "./turn-queue.ts";
+
+/** An event loop on which time passes only in work. */
+class Loop {
+  nowMs = 0;
+  scheduled = [];
+  served = [];
+  queue = new TurnQueue({
+    clock: { monotonicMs: () => this.nowMs },
+    timers: { soon: (callback) => this.scheduled.push(callback) },
+  });
+
+  request(name, { ms = 1, laterMs = 0 } = {}) {
+    const work = () => {
+      this.served.push(name);
+      this.nowMs += ms;
+      this.queue.charge(laterMs);
+    };
+    if (this.queue.admits()) work();
+    else this.queue.wait(work);
+  }
+
+  requests(count, cost) {
+    for (let index = 0; index < count; index++) this.request(index, cost);
+  }
+
+  /** Returns the requests that the turn served. */
+  turn(input = () => undefined) {
+    input();
+    for (const callback of this.scheduled.splice(0)) callback();
+    return this.served.splice(0);
+  }
+
+  turns(count, input) {
+    return Array.from({ length: count }, () => this.turn(input));
+  }
+
+  accept = () => {
+    this.queue.accepted();
+    this.nowMs += 1;
+  };
+}
+
+test("work on an idle server starts at once, and leaves nothing scheduled", () => {
+  const loop = new Loop();
+  for (const name of ["first", "second"]) {
+    loop.request(name, { ms: 50 });
+    expect(loop.served).toEqual([name]);
+    loop.turn();
+    expect(loop.scheduled).toEqual([]);
+  }
+});
+
+test("each turn serves one slice, in order of arrival", () => {
+  const loop = new Loop();
+  const cost = { ms: SLICE_MS / 2 };
+  expect(loop.turn(() => loop.requests(5, cost))).toEqual([0, 1]);
+  expect(loop.turn(() => loop.request("late", cost))).toEqual([2, 3]);
+  expect(loop.turn()).toEqual([4, "late"]);
+  expect(loop.scheduled).toEqual([]);
+});
+
+test.each([{ ms: 10 * SLICE_MS }, { ms: 0, laterMs: SLICE_MS }])("a request of %o gets a turn to itself", (cost) => {
+  const loop = new Loop();
+  loop.requests(3, cost);
+  expect(loop.turns(3)).toEqual([[0], [1], [2]]);
+});
+
+test("waiters pause for a burst of connections, and go on when it ends", () => {
+  const loop = new Loop();
+  loop.turn(() => loop.requests(100));
+  expect(loop.turns(GIVE_WAY_MS / 2, loop.accept).flat()).toEqual([]);
+  expect(loop.turns(2).flat()).toHaveLength(SLICE_MS);
+});
+
+test("an endless flood of connections leaves the waiters their part of the time", () => {
+  const loop = new Loop();
+  loop.turn(() => loop.requests(1000));
+  const servedMs = loop.turns(500, loop.accept).flat().length;
+  expect(servedMs / loop.nowMs).toBeCloseTo(SLICE_MS / (SLICE_MS + GIVE_WAY_MS), 1);
+});
+
+test("the slice grows if other work makes the turns long", () => {
+  const loop = new Loop();
+  loop.turn(() => loop.requests(1000));
+  expect(loop.turns(10, () => (loop.nowMs += 1000)).at(-1).length).toBeGreaterThanOrEqual(50);
+});
