@@ -118,3 +118,24 @@ test("the largest holders are reported, and forgotten once their state is delete
   groups.flood(() => user("carol"));
   expect(names()).toEqual(["User:carol", "User:bob"]);
 });
+
+test("one holder's routine growth leaves some of the reserve, and that of many ends at the margin", () => {
+  const { pool, kind } = setUp();
+  const members = kind("group_members");
+  members.flood(() => user("alice"), "routine");
+  expect(pool.fill).toBeCloseTo(1.1, 1);
+  expect(members.add(user("bob"))).toBe(true);
+  members.flood((count) => user(`user-${count}`), "routine");
+  expect(pool.fill).toBeCloseTo(Fill.reserve + 0.05, 2);
+});
+
+test("routine growth has its margin after each load that exceeds the pool", () => {
+  const { pool, kind } = setUp();
+  const members = kind("group_members");
+  for (const loaded of [2, 3]) {
+    members.bytes = loaded * pool.bytes;
+    pool.reclaim();
+    members.flood(() => user(`user-${loaded}`), "routine");
+    expect(members.bytes / pool.bytes).toBeCloseTo(loaded + 0.05, 2);
+  }
+});

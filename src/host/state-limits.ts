@@ -49,10 +49,17 @@ const DEMANDS = {
   ongoing: { fillMax: Fill.reserve, roomFactor: 0 },
 } as const;
 
+/**
+ * Routine growth, such as that of a rebalance, must work however full the pool is. So each kind has a margin for it
+ * beyond the reserve, or beyond its loaded state. One holder may add only so much to a full pool, which leaves the
+ * margin and some of the reserve to the others. Both are parts of the pool.
+ */
+const ROUTINE_PART = { margin: 0.05, holder: 0.1 } as const;
+
 /** Parts of the pool: what a large holder has of one kind, what is worth naming, and what one sampled entry stands for. */
 const HOLDER_PART = { large: 0.25, named: 0.05, sample: 1 / 2000 } as const;
 
-export type Demand = keyof typeof DEMANDS;
+export type Demand = keyof typeof DEMANDS | "routine";
 
 export interface StateUsage {
   /** An estimate. It is read for each new entry, so it must be cheap. */
@@ -98,7 +105,7 @@ export class StatePool {
 
   /** Call after loading state, which is never refused. */
   reclaim(): void {
-    for (const { usage } of this.limits) usage.reclaim?.();
+    for (const limit of this.limits) limit.reclaim();
   }
 
   close(): void {
@@ -106,7 +113,7 @@ export class StatePool {
   }
 }
 
-/** One kind's use of the pool. Only requests for new entries ask it: what is stored or replicated is always loaded. */
+/** One kind's use of the pool. Only requests that add to it ask: what is stored or replicated is always loaded. */
 export class StateLimit {
   readonly kind: StateKind;
   readonly usage: StateUsage;
@@ -117,6 +124,8 @@ export class StateLimit {
   readonly #holders: StateHolders;
   readonly #near: Condition;
   readonly #full: Condition;
+  /** The kind's smallest size since it has had room for routine growth only. */
+  #marginStartBytes = Infinity;
 
   constructor(host: PoolHost, pool: StatePool, kind: StateKind, usage: StateUsage) {
     this.kind = kind;
@@ -178,6 +187,7 @@ export class StateLimit {
       this.#full.holds(() => this.report("Refusing new client state at its memory limit"));
       return false;
     }
+    if (!isNear || demand !== "routine") this.#marginStartBytes = Infinity;
     if (needsPool && client !== undefined && entry !== undefined) {
       const isInReserve = isNear && wantedBytes >= this.limitBytes;
       this.#holders.add(client, entry, isInReserve, this.#host.clock.monotonicMs());
@@ -212,6 +222,11 @@ export class StateLimit {
     };
   }
 
+  reclaim(): void {
+    this.usage.reclaim?.();
+    this.#marginStartBytes = Infinity;
+  }
+
   close(): void {
     this.#near.close();
     this.#full.close();
@@ -226,6 +241,7 @@ export class StateLimit {
   }
 
   #hasRoom(client: StateClient | undefined, demand: Demand, addedBytes: number): boolean {
+    if (demand === "routine") return this.#hasRoutineRoom(client, addedBytes);
     const { fillMax, roomFactor } = DEMANDS[demand];
     const wantedBytes = this.bytes + addedBytes;
     if (wantedBytes < this.bytesAt(fillMax)) return true;
@@ -234,6 +250,16 @@ export class StateLimit {
     if (bytes >= HOLDER_PART.large * this.#pool.bytes * this.#part) return false;
     const roomBytes = this.bytesAt(Fill.reserve) - wantedBytes;
     return reserveBytes + addedBytes < roomFactor * roomBytes;
+  }
+
+  #hasRoutineRoom(client: StateClient | undefined, addedBytes: number): boolean {
+    if (this.#hasRoom(client, "more", addedBytes)) return true;
+    const poolBytes = this.#pool.bytes * this.#part;
+    const holder = client && this.#holders.find(client);
+    if ((holder?.reserveBytes ?? 0) + addedBytes > ROUTINE_PART.holder * poolBytes) return false;
+    this.#marginStartBytes = Math.min(this.#marginStartBytes, this.bytes);
+    const startBytes = Math.max(this.#marginStartBytes, this.bytesAt(Fill.reserve));
+    return this.bytes + addedBytes < startBytes + ROUTINE_PART.margin * poolBytes;
   }
 
   /** A warning about a smaller kind would name a client that is not the cause. */
