@@ -34,3 +34,10 @@ test("cancelled deadlines do not accumulate behind a distant one", () => {
   for (let round = 0; round < 100_000; round++) deadlines.cancel(deadlines.set(1_000_000, round));
   expect(deadlines.held).toBeLessThan(200);
 });
+
+test("a cancelled deadline that stays in the heap does not keep its payload in memory", () => {
+  const deadlines = new Deadlines<string>();
+  const deadline = deadlines.set(1, "member");
+  deadlines.cancel(deadline);
+  expect([deadlines.held, deadline.payload]).toEqual([1, undefined]);
+});

@@ -10,12 +10,14 @@ export interface Now {
 export interface DeadlineHandle {
   readonly atMs: number;
   cancelled: boolean;
+  /** Dropped on cancellation, so that the heap does not keep a removed member or group in memory. */
+  payload: unknown;
 }
 
 /** Deadlines with equal times fire in the `order` in which they were set. */
 interface Deadline<T> extends DeadlineHandle {
   readonly order: number;
-  readonly payload: T;
+  payload: T | undefined;
 }
 
 /**
@@ -36,6 +38,7 @@ export class Deadlines<T> {
   cancel(deadline: DeadlineHandle | undefined): void {
     if (deadline === undefined || deadline.cancelled) return;
     deadline.cancelled = true;
+    deadline.payload = undefined;
     this.#cancelled++;
     if (this.#cancelled < 64 || this.#cancelled * 2 < this.#heap.size) return;
     this.#heap.retain((kept) => !kept.cancelled);
