@@ -14,7 +14,7 @@ import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { CoreDriver } from "../core-driver.ts";
 import { InternalTopic, type InternalTopicListener } from "../internal-topic.ts";
 import { Bytes } from "../sizes.ts";
-import { TransactionCore, type TransactionRules } from "./transaction-core.ts";
+import { openGrowth, TransactionCore, type TransactionRules } from "./transaction-core.ts";
 import { TransactionLoad } from "./transaction-load.ts";
 import { encodeTransaction } from "./transaction-records.ts";
 import { isOpen } from "./transitions.ts";
@@ -144,8 +144,8 @@ export class TransactionCoordinator {
     // Clients retry this error, and timeouts make room. A producer's first transaction is the first to wait.
     if (typeof stored !== "number") {
       const demand = stored.state === "Empty" ? "new" : "ongoing";
-      const entry = this.#openEntry(request.transactionalId, request.partitions.length);
-      if (!this.#openLimit.admits(client, demand, entry)) return ErrorCode.CONCURRENT_TRANSACTIONS;
+      const entry = this.#openEntry(request.transactionalId, openGrowth(stored, request.partitions));
+      if (entry.bytes > 0 && !this.#openLimit.admits(client, demand, entry)) return ErrorCode.CONCURRENT_TRANSACTIONS;
     }
     return errorOf(await this.#submit({ ...request, kind: "add" }));
   }
@@ -160,12 +160,12 @@ export class TransactionCoordinator {
     return { key: id, bytes: Bytes.transactionalId + textBytes(id), exists };
   }
 
-  #openEntry(id: string, partitions: number): StateEntry {
+  #openEntry(id: string, bytes: number): StateEntry {
     const exists = (): boolean => {
       const stored = this.#core.describe(id);
       return typeof stored !== "number" && isOpen(stored);
     };
-    return { key: id, bytes: Bytes.openTransaction + partitions * Bytes.transactionPartition, exists };
+    return { key: id, bytes, exists };
   }
 
   #submit(request: TransactionRequest): Promise<TransactionResult> {

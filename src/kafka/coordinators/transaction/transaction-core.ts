@@ -536,6 +536,16 @@ function openBytes(value: StoredTransaction | undefined): number {
   return bytes;
 }
 
+/** What these partitions add to the ongoing transaction's memory, or take in the next transaction. */
+export function openGrowth(stored: StoredTransaction, partitions: readonly TopicPartition[]): number {
+  const isOngoing = stored.state === "Ongoing";
+  const added = isOngoing ? partitions.filter((partition) => !includes(stored, partition)) : partitions;
+  let bytes = (isOngoing ? 0 : Bytes.openTransaction) + added.length * Bytes.transactionPartition;
+  for (const topic of new Set(added.map((one) => one.topic)))
+    if (!isOngoing || !stored.partitions.has(topic)) bytes += Bytes.topic + topic.length;
+  return bytes;
+}
+
 function newEntry(id: string, home: Home): Entry {
   return { id, home, value: undefined, bumpedBy: undefined, write: undefined, markers: undefined, held: NONE_HELD };
 }
