@@ -155,9 +155,24 @@ export class AclIndex {
 function bytesOf(indexed: Indexed | undefined): number {
   if (indexed === undefined) return 0;
   const { pattern, entries, byPrincipal } = indexed;
-  let bytes = PATTERN_BYTES + 2 * stringBytes(pattern.name);
-  for (const { principal, host } of entries) bytes += ENTRY_BYTES + stringBytes(principal) + stringBytes(host);
+  const bytes = entries.reduce((sum, entry) => sum + entryBytes(entry), patternBytes(pattern));
   return bytes + (byPrincipal === undefined ? 0 : entries.length * MAP_ENTRY_BYTES);
+}
+
+/** An estimate of the memory of ACLs whose patterns are new too. */
+export function aclBytes(acls: readonly Acl[]): number {
+  const patterns = new Map(acls.map((acl) => [patternKey(acl), acl]));
+  let bytes = acls.reduce((sum, acl) => sum + entryBytes(acl), 0);
+  for (const pattern of patterns.values()) bytes += patternBytes(pattern);
+  return bytes;
+}
+
+function patternBytes({ name }: AclPattern): number {
+  return PATTERN_BYTES + 2 * stringBytes(name);
+}
+
+function entryBytes({ principal, host }: AclEntry): number {
+  return ENTRY_BYTES + stringBytes(principal) + stringBytes(host);
 }
 
 function entriesOf(indexed: Indexed | undefined, principal: string): readonly AclEntry[] {

@@ -14,7 +14,7 @@ import { ACL_CHANGE_ROOTS } from "../../znodes/acl.ts";
 import type { Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { AclAuthorizer } from "./acl-authorizer.ts";
-import type { PatternAcls } from "./acl-index.ts";
+import { aclBytes, type PatternAcls } from "./acl-index.ts";
 
 const RETRY_MS = 1000;
 
@@ -26,8 +26,6 @@ export interface AclStoreOptions {
   readonly tasks: TaskGroup;
   readonly authorizer: AclAuthorizer;
 }
-
-const TYPICAL_ACL_BYTES = 200;
 
 /**
  * Keeps an authorizer's ACLs equal to those in ZooKeeper, and changes them there. While ZooKeeper is unavailable, the
@@ -83,7 +81,7 @@ export class AclStore {
     const added = acls.filter(isNew);
     const [first] = added;
     if (first === undefined) return this.#change(addAcls(acls));
-    const entry = { key: JSON.stringify(first), bytes: added.length * TYPICAL_ACL_BYTES, exists: () => !isNew(first) };
+    const entry = { key: JSON.stringify(first), bytes: aclBytes(added), exists: () => !isNew(first) };
     if (this.#limit.admits(client, "new", entry)) return this.#change(addAcls(acls));
     const refusal = new OperationalError("POLICY_VIOLATION", this.#limit.refusal);
     return acls.map((acl) => (isNew(acl) ? refusal : undefined));
