@@ -9,6 +9,7 @@ import { CLIENT_SERVICE, DigestServer } from "../security/digest-md5.ts";
 import type { MemberSecurity } from "../security/member-security.ts";
 import { BUILT_IN_PROVIDERS, digestOf, type AclPolicy, type AuthProvider } from "../tree/acl.ts";
 import type { ClientConnection } from "./connection.ts";
+import type { IdentityLimit } from "./identity-limit.ts";
 import { beginReply, finishReply, plainReply } from "./replies.ts";
 import type { ServerConfig } from "./server-config.ts";
 
@@ -19,13 +20,15 @@ export class Authenticator {
   readonly policy: AclPolicy;
   readonly #host: Host;
   readonly #config: ServerConfig;
+  readonly #limit: IdentityLimit;
   readonly #passwords: MemberSecurity["passwords"];
   readonly #exchanges = new WeakMap<ClientConnection, DigestServer>();
   readonly #failed = new WeakSet<ClientConnection>();
 
-  constructor(host: Host, config: ServerConfig, { passwords, clientTls }: MemberSecurity) {
+  constructor(host: Host, config: ServerConfig, { passwords, clientTls }: MemberSecurity, limit: IdentityLimit) {
     this.#host = host;
     this.#config = config;
+    this.#limit = limit;
     this.#passwords = passwords;
     const providers = new Map(BUILT_IN_PROVIDERS);
     if (passwords !== undefined || config.authSchemes.has("sasl")) providers.set("sasl", saslProvider(config));
@@ -45,7 +48,13 @@ export class Authenticator {
     const packet = authPacket.decode(body);
     if (packet === undefined) return connection.refuse("malformed auth packet");
     if (packet.scheme === "digest" && packet.auth !== null) {
-      const id = digestOf(packet.auth.toString("utf8"));
+      const credentials = packet.auth.toString("utf8");
+      const id = digestOf(credentials);
+      const isNew = !connection.ids.some((held) => held.id === id);
+      if (isNew && !this.#limit.admits(connection, credentials)) {
+        this.#logFailure(connection, this.#limit.refusal);
+        return endWith(connection, xid, ErrorCode.authFailed);
+      }
       const { DigestAuthenticationProviderSuperDigest: superDigest } = this.#config;
       if (superDigest !== undefined && timingSafeEqual(sha256(id), sha256(superDigest))) connection.addId(SUPER);
       connection.addId({ scheme: "digest", id });

@@ -29,6 +29,7 @@ import { Authenticator } from "./authentication.ts";
 import { ClientConnection, Hold, type ConnectionListener } from "./connection.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
 import { runCommand, type ServerView } from "./four-letter-words.ts";
+import { IdentityLimit } from "./identity-limit.ts";
 import { NO_WATCHES, partsOfSetWatches, type WatchLists } from "./large-set-watches.ts";
 import { OutputBudget, TOTAL_UNREAD_BYTES_MAX } from "./output-budget.ts";
 import { ClientRequest, RequestPipeline } from "./pipeline.ts";
@@ -83,6 +84,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   readonly #handshakes: Handshakes;
   readonly #handshakeQueue: TurnQueue;
   readonly #bulk: TurnQueue;
+  readonly #identityLimit: IdentityLimit;
   readonly #watchLimit: WatchLimit;
   #listener: Listener | undefined;
   #secureListener: Listener | undefined;
@@ -101,10 +103,11 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.startedAt = host.clock.monotonicMs();
     this.#log = host.log.child("zookeeper-server");
     this.#security = security;
-    this.#authenticator = new Authenticator(host, config, security);
     this.statePool = new StatePool(host);
     this.znodeLimit = new ZnodeLimit(this.statePool, () => this.role?.tree);
     this.#watchLimit = new WatchLimit(this.statePool, () => this.role?.tree.watches);
+    this.#identityLimit = new IdentityLimit(this.statePool);
+    this.#authenticator = new Authenticator(host, config, security, this.#identityLimit);
     this.#handshakes = new Handshakes(host);
     this.#handshakeQueue = new TurnQueue(host);
     this.#bulk = new TurnQueue(host);
@@ -314,6 +317,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   closed(connection: ClientConnection): void {
     const { id, remoteHost, session } = connection;
     this.#connections.delete(id);
+    this.#identityLimit.release(connection);
     this.#idle.remove(connection);
     const fromHost = (this.#connectionsByHost.get(remoteHost) ?? 1) - 1;
     if (fromHost === 0) this.#connectionsByHost.delete(remoteHost);

@@ -10,8 +10,8 @@ import { WatchMode, type Watches } from "../tree/watches.ts";
 /** About what one more takes, without its path and data. */
 const ZNODE_BYTES = 160;
 const WATCH_BYTES = 130;
-/** A znode's data may always grow by this much, as a counter or a list of ids does. */
-const FREE_GROWTH_BYTES = 64;
+/** It is routine for data to grow as a counter or a list of ids does, and for a znode to get another short ACL. */
+const ROUTINE_BYTES = { znode: 0, ephemeral: 0, data: 64, acl: 1024 } as const;
 
 /**
  * The znodes, under any chroot, without which Kafka cannot elect leaders, register brokers or delete anything. Brokers
@@ -55,23 +55,35 @@ export class ZnodeLimit {
     this.#limit = pool.add("znodes", { bytes: () => tree()?.bytes ?? 0 });
   }
 
-  admits(growth: Growth, path: string, bytes: number, { ids, sessionId }: Origin): boolean {
+  admits(growth: Growth, { ids, sessionId }: Origin): boolean {
+    const { kind, path, data } = growth;
     const { fill } = this.#pool;
     if (fill < Fill.near) this.#operatorBytes = 0;
     if (fill < UNCOUNTED_FILL || isKafkaPath(path)) return true;
-    if (bytes <= KAFKA_CONFIG_BYTES && KAFKA_CONFIG.test(path)) return true;
-    const dataBytesBefore = growth === "data" ? this.#dataBytes(path) : -1;
-    const addedBytes = growth === "data" ? bytes - dataBytesBefore : ZNODE_BYTES + path.length + bytes;
-    if (addedBytes <= FREE_GROWTH_BYTES) return true;
+    if ((data?.length ?? 0) <= KAFKA_CONFIG_BYTES && KAFKA_CONFIG.test(path)) return true;
+    const addedBytes = this.#addedBytes(growth);
+    if (addedBytes <= 0) return true;
     if (OPERATOR_PATH.test(path) && this.#admitsOperator(addedBytes)) return true;
     const client = clientOf(ids, sessionId, `writing ${path}`);
-    // One key for all growth, so that data that shrinks and grows again does not add up.
+    const dataBytesBefore = kind === "data" ? this.#dataBytes(path) : -1;
+    const isRoutine = addedBytes <= ROUTINE_BYTES[kind];
+    // Few keys for a znode, so that data that shrinks and grows again does not add up.
+    const step = isRoutine ? Math.floor(dataBytesBefore / ROUTINE_BYTES.data) : "";
     const entry = {
-      key: `${growth} ${path}`,
+      key: `${kind}${step} ${path}`,
       bytes: addedBytes,
       exists: () => this.#dataBytes(path) > dataBytesBefore,
     };
-    return this.#limit.admits(client, growth === "znode" ? "new" : "more", entry);
+    if (kind === "znode") return this.#limit.admits(client, "new", entry);
+    return this.#limit.admits(client, isRoutine ? "routine" : "more", entry);
+  }
+
+  #addedBytes({ kind, path, data, acl }: Growth): number {
+    const tree = this.#tree();
+    const dataBytes = data?.length ?? 0;
+    if (acl === null) return dataBytes - this.#dataBytes(path);
+    if (kind === "acl") return tree?.acls.growth(acl, tree.find(path)?.acl) ?? 0;
+    return ZNODE_BYTES + path.length + dataBytes + (tree?.acls.growth(acl) ?? 0);
   }
 
   /** -1 if the znode does not exist. */

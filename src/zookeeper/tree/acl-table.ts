@@ -1,4 +1,5 @@
 import { must } from "../../lib/assert.ts";
+import { textBytes } from "../../lib/bytes/heap-bytes.ts";
 import type { AclEntry } from "../protocol/records.ts";
 import { aclKey, OPEN_ACL } from "./acl.ts";
 
@@ -22,8 +23,8 @@ interface Counted extends Acl {
   uses: number;
 }
 
-function bytesOf({ key, entries }: Counted): number {
-  return 200 + 150 * entries.length + 2 * key.length;
+function bytesOf({ key, entries }: Pick<Counted, "key" | "entries">): number {
+  return entries.reduce((sum, { id }) => sum + 150 + textBytes(id.id), 200 + textBytes(key));
 }
 
 export class AclTable {
@@ -44,6 +45,15 @@ export class AclTable {
     const known = this.#byKey.get(key) ?? this.#add(this.#lastId + 1, key, entries);
     known.uses += 1;
     return known;
+  }
+
+  /** By how much `bytes` would grow if a znode got these entries, in place of the ACL that it has. */
+  growth(entries: readonly AclEntry[], replaced: Acl = OPEN): number {
+    if (isOpen(entries)) return 0;
+    const key = aclKey(entries);
+    if (this.#byKey.has(key)) return 0;
+    const before = this.#byId.get(replaced.id);
+    return bytesOf({ key, entries }) - (before?.uses === 1 ? bytesOf(before) : 0);
   }
 
   release(acl: Acl): void {

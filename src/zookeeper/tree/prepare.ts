@@ -3,6 +3,7 @@ import type { SessionId, Zxid } from "../protocol/ids.ts";
 import { PATH_CHARS_MAX, SUBTREE_DEPTH_MAX } from "../protocol/limits.ts";
 import { CreateFlag, OpCode, Perms } from "../protocol/op-codes.ts";
 import type {
+  AclEntry,
   CheckVersionRequest,
   CreateRequest,
   DeleteRequest,
@@ -35,8 +36,13 @@ export interface SessionAuthority {
   closing(session: SessionId): void;
 }
 
-/** What a write adds to the tree. */
-export type Growth = "znode" | "ephemeral" | "data" | "acl";
+/** A write that may make the tree larger. */
+export interface Growth {
+  readonly kind: "znode" | "ephemeral" | "data" | "acl";
+  readonly path: string;
+  readonly data: Buffer | null;
+  readonly acl: readonly AclEntry[] | null;
+}
 
 /** The state for preparing writes during one leadership term, or on a standalone member. */
 export interface PrepareEnvironment {
@@ -46,8 +52,8 @@ export interface PrepareEnvironment {
   readonly owners: OwnerOptions;
   /** A longer request could become a transaction too large for members to read back. */
   readonly requestBytesMax: number;
-  /** Whether there is memory for a write with this much data. Without it, there always is. */
-  readonly memory?: { admits(growth: Growth, path: string, bytes: number, origin: Origin): boolean };
+  /** Whether there is memory for a write. Without it, there always is. */
+  readonly memory?: { admits(growth: Growth, origin: Origin): boolean };
   /** Returns the text of the requested configuration, whose version will be `zxid`, or an error code. */
   reconfigure(request: ReconfigRequest, origin: Origin, zxid: Zxid): Buffer | ErrorCode;
 }
@@ -125,20 +131,21 @@ export function prepareCreate(
   if (state.find(path) !== undefined) return ErrorCode.nodeExists;
   if (path.length > PATH_CHARS_MAX || !admitsQuota(context, path)) return ErrorCode.badArguments;
   if (ownershipOf(parent.owner, owners) === "session") return ErrorCode.noChildrenForEphemerals;
-  if (!hasRoom(context, mode.ephemeral ? "ephemeral" : "znode", path, request.data)) return ErrorCode.badArguments;
+  const { data } = request;
+  if (!hasRoom(context, { kind: mode.ephemeral ? "ephemeral" : "znode", path, data, acl }))
+    return ErrorCode.badArguments;
 
   const parentCVersion = (parent.cversion + 1) | 0;
   state.change(parent, zxid, { childCount: parent.childCount + 1, cversion: parentCVersion });
   const owner = ownerOf(type, mode, origin.sessionId, ttl);
   state.put({ path, zxid, deleted: false, version: 0, cversion: 0, aversion: 0, owner, childCount: 0, acl });
-  const { data } = request;
   if (type === OpCode.createContainer) return { type, record: { path, data, acl, parentCVersion } };
   if (type === OpCode.createTTL) return { type, record: { path, data, acl, parentCVersion, ttl } };
   return { type, record: { path, data, acl, ephemeral: mode.ephemeral, parentCVersion } };
 }
 
-function hasRoom({ environment, origin }: PrepareContext, growth: Growth, path: string, data: Buffer | null): boolean {
-  return environment.memory?.admits(growth, path, data?.length ?? 0, origin) ?? true;
+function hasRoom({ environment, origin }: PrepareContext, growth: Growth): boolean {
+  return environment.memory?.admits(growth, origin) ?? true;
 }
 
 /** A quota costs work on every write, and its stats znode a count of the subtree, which one request may cause once. */
@@ -209,7 +216,8 @@ export function prepareSetData(context: PrepareContext, request: SetDataRequest)
   if (typeof node === "number") return node;
   if (!permits(environment.policy, node.acl, Perms.write, context.origin.ids)) return ErrorCode.noAuth;
   if (!isExpected(request.version, node.version)) return ErrorCode.badVersion;
-  if (!hasRoom(context, "data", request.path, request.data)) return ErrorCode.badArguments;
+  if (!hasRoom(context, { kind: "data", path: request.path, data: request.data, acl: null }))
+    return ErrorCode.badArguments;
   const version = (node.version + 1) | 0;
   environment.state.change(node, zxid, { version });
   return { type: OpCode.setData, record: { path: request.path, data: request.data, version } };
@@ -227,7 +235,7 @@ export function prepareSetAcl(context: PrepareContext, request: SetACLRequest): 
   if (node === undefined) return ErrorCode.noNode;
   if (!permits(policy, node.acl, Perms.admin, origin.ids)) return ErrorCode.noAuth;
   if (!isExpected(request.version, node.aversion)) return ErrorCode.badVersion;
-  if (acl.length > node.acl.length && !hasRoom(context, "acl", request.path, null)) return ErrorCode.badArguments;
+  if (!hasRoom(context, { kind: "acl", path: request.path, data: null, acl })) return ErrorCode.badArguments;
   const aversion = (node.aversion + 1) | 0;
   state.change(node, zxid, { aversion, acl });
   return { type: OpCode.setACL, record: { path: request.path, acl, version: aversion } };
