@@ -21,7 +21,7 @@ export const Bytes = {
   /** A partition in a share group's assignment. */
   sharedPartition: 12,
   /** What a share partition adds to its offset, without its batches and epochs. */
-  shareState: 146,
+  shareState: 138,
   pendingMember: 270,
   protocol: 200,
   subscribedTopic: 250,
@@ -33,4 +33,9 @@ export const Bytes = {
 
 export function protocolBytes(protocols: readonly { readonly name: string; readonly metadata: Buffer }[]): number {
   return protocols.reduce((sum, { name, metadata }) => sum + Bytes.protocol + textBytes(name) + metadata.length, 0);
+}
+
+/** What the members of a consumer group need in order to hold so many topics and partitions. */
+export function holdingBytes(topics: number, partitions: number): number {
+  return topics * 2 * Bytes.topic + partitions * Bytes.assignedPartition;
 }

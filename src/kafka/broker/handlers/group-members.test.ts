@@ -53,12 +53,12 @@ class FakeGroups implements Pick<
   };
 
   join(request): ReturnType<GroupCoordinator["join"]> {
-    this.requested.push(request);
+    this.requested.push({ ...request, protocols: [...request.protocols] });
     return Promise.resolve(this.joined);
   }
 
-  sync(...request: Parameters<GroupCoordinator["sync"]>): ReturnType<GroupCoordinator["sync"]> {
-    this.requested.push(...request);
+  sync(request): ReturnType<GroupCoordinator["sync"]> {
+    this.requested.push({ ...request, assignments: [...request.assignments] });
     return Promise.resolve(this.synced);
   }
 

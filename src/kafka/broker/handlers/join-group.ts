@@ -21,7 +21,7 @@ export function joinGroupRoute(groups: Pick<GroupCoordinator, "join">): Route {
     ({ groupId }) => [onGroup("Read", groupId)],
     async (request, context) => {
       const { apiVersion, clientId, clientHost } = context;
-      const result = await groups.join(
+      const joining = groups.join(
         {
           groupId: request.groupId,
           memberId: request.memberId,
@@ -40,6 +40,9 @@ export function joinGroupRoute(groups: Pick<GroupCoordinator, "join">): Route {
         },
         context,
       );
+      // Their metadata are views, which would keep the whole frame in memory while the member waits.
+      request.protocols.length = 0;
+      const result = await joining;
       if (result === "superseded") return closeConnection;
       return {
         errorCode: result.error,

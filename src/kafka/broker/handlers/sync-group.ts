@@ -15,18 +15,25 @@ export function syncGroupRoute(groups: Pick<GroupCoordinator, "sync">): Route {
   return route(
     syncGroup,
     ({ groupId }) => [onGroup("Read", groupId)],
-    async (request, { apiVersion }) => {
+    async (request, context) => {
+      const { apiVersion } = context;
       if (apiVersion >= PROTOCOL_FROM && (request.protocolType === null || request.protocolName === null))
         return { errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL, assignment: Buffer.alloc(0) };
-      const result = await groups.sync({
-        groupId: request.groupId,
-        memberId: request.memberId,
-        instanceId: request.groupInstanceId,
-        generation: request.generationId,
-        protocolType: request.protocolType,
-        protocolName: request.protocolName,
-        assignments: request.assignments,
-      });
+      const syncing = groups.sync(
+        {
+          groupId: request.groupId,
+          memberId: request.memberId,
+          instanceId: request.groupInstanceId,
+          generation: request.generationId,
+          protocolType: request.protocolType,
+          protocolName: request.protocolName,
+          assignments: request.assignments,
+        },
+        context,
+      );
+      // They are views, which would keep the whole frame in memory while the member waits.
+      request.assignments.length = 0;
+      const result = await syncing;
       if (result === "superseded") return closeConnection;
       return {
         errorCode: result.error,

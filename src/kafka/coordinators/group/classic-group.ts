@@ -1,5 +1,5 @@
 import { assert, must } from "../../../lib/assert.ts";
-import { textBytes } from "../../../lib/bytes/heap-bytes.ts";
+import { stringBytes, textBytes } from "../../../lib/bytes/heap-bytes.ts";
 import { LazyMap } from "../../../lib/collections/lazy-map.ts";
 import { subscribedTopics } from "../../protocol/consumer-protocol.ts";
 import type { DeadlineHandle } from "../deadlines.ts";
@@ -21,7 +21,8 @@ const allowedFrom: Readonly<Record<ClassicGroupState, readonly ClassicGroupState
 /** Subscriptions are parsed in every rebalance. Beyond this size they count as unknown, which keeps every offset. */
 const SUBSCRIPTION_BYTES_MAX = 2 * 1024 * 1024;
 
-const NO_TOPICS: ReadonlySet<string> = new Set();
+/** No topic has this character in its name. */
+const TOPIC_SEPARATOR = "/";
 
 /**
  * How the join phase ends. `join` ends as soon as all members have joined, or at its deadline with those that have.
@@ -62,7 +63,8 @@ export class ClassicGroup extends GroupBase {
   #protocolType: string | undefined;
   #protocolName: string | undefined;
   #leaderId: string | undefined;
-  #subscribedTopics: ReadonlySet<string> | undefined;
+  /** One string, because a set can take many times the memory that was admitted for the members' metadata. */
+  #subscribedTopics: string | undefined;
   #waiting = 0;
   readonly #staticMembers = new LazyMap<string, string>();
   readonly #protocolCounts = new LazyMap<string, number>();
@@ -74,7 +76,7 @@ export class ClassicGroup extends GroupBase {
 
   get memberBytes(): number {
     if (this.#memberBytes === 0) return 0;
-    return this.#memberBytes + Bytes.activeGroup + (this.#subscribedTopics?.size ?? 0) * Bytes.subscribedTopic;
+    return this.#memberBytes + Bytes.activeGroup + stringBytes(this.#subscribedTopics ?? null);
   }
 
   get state(): ClassicGroupState {
@@ -108,8 +110,8 @@ export class ClassicGroup extends GroupBase {
   }
 
   /** Undefined if the members are not consumers, or their subscriptions are unknown. */
-  get subscribedTopics(): ReadonlySet<string> | undefined {
-    return this.#subscribedTopics;
+  subscribedTopics(): ReadonlySet<string> | undefined {
+    return this.#subscribedTopics === undefined ? undefined : new Set(this.#subscribedTopics.split(TOPIC_SEPARATOR));
   }
 
   /** The number of members with a waiting JoinGroup. */
@@ -142,10 +144,6 @@ export class ClassicGroup extends GroupBase {
 
   staticMemberId(instanceId: string): string | undefined {
     return this.#staticMembers.get(instanceId);
-  }
-
-  isSubscribedTo(topic: string): boolean {
-    return this.#subscribedTopics?.has(topic) ?? true;
   }
 
   moveTo(state: ClassicGroupState, wallMs: number): void {
@@ -341,9 +339,8 @@ export class ClassicGroup extends GroupBase {
     }
   }
 
-  #computeSubscribedTopics(): ReadonlySet<string> | undefined {
+  #computeSubscribedTopics(): string | undefined {
     if (!this.hasConsumerProtocolType) return undefined;
-    if (this.members.size === 0) return NO_TOPICS;
     const topics = new Set<string>();
     let bytesLeft = SUBSCRIPTION_BYTES_MAX;
     let previous: Buffer | undefined;
@@ -356,6 +353,6 @@ export class ClassicGroup extends GroupBase {
       if (subscription === undefined) return undefined;
       for (const topic of subscription) topics.add(topic);
     }
-    return topics;
+    return [...topics].join(TOPIC_SEPARATOR);
   }
 }

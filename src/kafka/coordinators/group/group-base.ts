@@ -66,7 +66,4 @@ export abstract class GroupBase {
   abstract get isUnused(): boolean;
 
   abstract staticMemberId(instanceId: string): string | undefined;
-
-  /** To be safe, an unknown subscription is treated as including every topic. */
-  abstract isSubscribedTo(topic: string): boolean;
 }

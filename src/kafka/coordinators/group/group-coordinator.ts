@@ -18,17 +18,13 @@ import { produceTo, type InSyncMin } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { CoreDriver } from "../core-driver.ts";
 import { InternalTopic, type InternalTopicListener } from "../internal-topic.ts";
-import {
-  MemberEpoch,
-  type ConsumerEnvironment,
-  type ConsumerHeartbeat,
-  type ConsumerHeartbeatResult,
-} from "./consumer/types.ts";
-import { joinError } from "./context.ts";
+import type { ConsumerEnvironment, ConsumerHeartbeat, ConsumerHeartbeatResult } from "./consumer/types.ts";
+import { joinError, syncError } from "./context.ts";
 import { GroupCore, type GroupRules } from "./group-core.ts";
 import { GroupLimits } from "./group-limits.ts";
 import { GroupLoad } from "./group-load.ts";
 import { encodeRecord } from "./group-records.ts";
+import { consumerHeartbeatGrowth, joinGrowth, shareHeartbeatGrowth } from "./member-growth.ts";
 import { MissedDeletions } from "./missed-deletions.ts";
 import type { ShareCore } from "./share/share-core.ts";
 import { localShareStates } from "./share/state-store.ts";
@@ -129,6 +125,7 @@ export class GroupCoordinator {
     this.#driver = new CoreDriver({ host, core: () => this.#core, apply: (effect) => this.#apply(effect) });
     this.#limits = new GroupLimits(
       options.statePool,
+      options.consumers.topics,
       () => this.#core,
       () => this.#topic.ownPart,
     );
@@ -157,8 +154,9 @@ export class GroupCoordinator {
 
   // ---- requests
 
+  /** Like `sync`, this copies what it keeps of the request before it returns. */
   join(request: Omit<JoinRequest, "memberSuffix">, client?: StateClient): Promise<JoinResult | "superseded"> {
-    const refusal = this.#limits.refuseJoin(request, client);
+    const refusal = this.#limits.refuseMember(request, joinGrowth, client);
     if (refusal !== undefined) return Promise.resolve(joinError(refusal.error, ""));
     const memberSuffix = randomUuidText(this.#options.host.random);
     return new Promise((settle) =>
@@ -168,14 +166,17 @@ export class GroupCoordinator {
     );
   }
 
-  sync(request: SyncRequest): Promise<SyncResult | "superseded"> {
+  sync(request: SyncRequest, client?: StateClient): Promise<SyncResult | "superseded"> {
+    // As after a failed append, the leader backs off and rejoins.
+    if (!this.#limits.admitsSync(request, client))
+      return Promise.resolve(syncError(ErrorCode.COORDINATOR_NOT_AVAILABLE));
     return new Promise((settle) =>
       this.#driver.submit({ kind: "synced", settle }, (ticket, now) => this.#core.sync(request, ticket, now)),
     );
   }
 
   consumerHeartbeat(request: ConsumerHeartbeat, client?: StateClient): Promise<ConsumerHeartbeatResult> {
-    const refusal = request.memberEpoch === MemberEpoch.join ? this.#limits.refuseJoin(request, client) : undefined;
+    const refusal = this.#limits.refuseMember(request, consumerHeartbeatGrowth, client);
     if (refusal !== undefined) return Promise.resolve(refusal);
     return new Promise((settle) =>
       this.#driver.submit({ kind: "heartbeat", settle }, (ticket, now) =>
@@ -196,8 +197,8 @@ export class GroupCoordinator {
   commit(request: CommitRequest, client?: StateClient): Promise<readonly ErrorCode[]> {
     if (request.partitions.length > SLICE_ITEMS && this.#isTooLarge(request))
       return Promise.resolve(request.partitions.map(() => ErrorCode.INVALID_COMMIT_OFFSET_SIZE));
-    if (!this.#limits.admitsCommit(request, client))
-      return Promise.resolve(request.partitions.map(() => ErrorCode.POLICY_VIOLATION));
+    const refusal = this.#limits.refuseCommit(request, client);
+    if (refusal !== undefined) return Promise.resolve(request.partitions.map(() => refusal));
     return new Promise((settle) =>
       this.#driver.submit({ kind: "committed", settle }, (ticket, now) => this.#core.commit(request, ticket, now)),
     );
@@ -278,9 +279,8 @@ export class GroupCoordinator {
   // ---- share groups
 
   shareHeartbeat(request: ShareHeartbeat, client?: StateClient): Promise<ConsumerHeartbeatResult> {
-    const { groupId, memberId } = request;
-    const isJoining = request.memberEpoch === MemberEpoch.join;
-    const refusal = isJoining ? this.#limits.refuseJoin({ groupId, memberId, instanceId: null }, client) : undefined;
+    const { groupId } = request;
+    const refusal = this.#limits.refuseMember(request, shareHeartbeatGrowth, client);
     if (refusal !== undefined) return Promise.resolve(refusal);
     const admitsPartitions = (partitions: readonly TopicPartition[]): boolean =>
       this.#limits.admitsShareStates(groupId, partitions, client);

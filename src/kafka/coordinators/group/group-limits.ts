@@ -1,83 +1,111 @@
 import type { StateClient, StateEntry } from "../../../host/state-holders.ts";
-import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
-import { textBytes } from "../../../lib/bytes/heap-bytes.ts";
+import type { Demand, StateLimit, StatePool } from "../../../host/state-limits.ts";
+import { stringBytes, textBytes } from "../../../lib/bytes/heap-bytes.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
-import { Bytes, protocolBytes } from "../sizes.ts";
-import type { GroupRefusal } from "./consumer/types.ts";
+import { Bytes } from "../sizes.ts";
+import type { GroupRefusal, TopicCatalog } from "./consumer/types.ts";
 import type { GroupCore } from "./group-core.ts";
 import type { Group } from "./group.ts";
-import type { CommitRequest, JoinRequest } from "./types.ts";
+import { syncGrowth, type MemberGrowth } from "./member-growth.ts";
+import type { CommitRequest, SyncRequest } from "./types.ts";
 
-/** An offset's metadata may always grow by this much, because that of Kafka Streams varies a little. */
+/** It is routine for an offset's metadata to grow by this much, because that of Kafka Streams varies a little. */
 const METADATA_GROWTH_CHARS = 64;
+/** The part of the pool by which it is routine for a member to grow, as its owned partitions and user data do. */
+const MEMBER_GROWTH_PART = 0.01;
 
-type Joining = Pick<JoinRequest, "groupId" | "memberId" | "instanceId"> & Partial<Pick<JoinRequest, "protocols">>;
-
-/** Decides whether a request may add a group, a member or an offset. Those that add nothing always pass. */
+/** Decides whether a request may add or enlarge a group, a member or an offset. Those that add nothing always pass. */
 export class GroupLimits {
   readonly #groups: StateLimit;
   readonly #members: StateLimit;
+  readonly #catalog: TopicCatalog;
   readonly #core: () => GroupCore;
+  readonly #routineMemberBytes: number;
 
-  constructor(pool: StatePool, core: () => GroupCore, part: () => number) {
+  constructor(pool: StatePool, catalog: TopicCatalog, core: () => GroupCore, part: () => number) {
+    this.#catalog = catalog;
     this.#core = core;
+    this.#routineMemberBytes = MEMBER_GROWTH_PART * pool.bytes;
     this.#groups = pool.add("groups", { bytes: () => core().usage.groupBytes, part });
     this.#members = pool.add("group_members", { bytes: () => core().usage.memberBytes, part });
   }
 
-  refuseJoin(
-    { groupId, memberId, instanceId, protocols = [] }: Joining,
+  /** For a JoinGroup, or a heartbeat of the newer protocols. */
+  refuseMember<R extends { readonly groupId: string }>(
+    request: R,
+    growthOf: (group: Group | undefined, request: R, catalog: TopicCatalog) => MemberGrowth,
     client?: StateClient,
   ): GroupRefusal | undefined {
+    const { groupId } = request;
     const group = this.#core().find(groupId);
     if (typeof group === "number") return undefined;
-    if (group !== undefined) {
-      const replacesMember = instanceId !== null && group.staticMemberId(instanceId) !== undefined;
-      if (replacesMember || group.members.has(memberId)) return undefined;
-    }
-    // This lets the consumers of an application restart while another one at the same address leaks them.
-    const isModest = group !== undefined && group.memberBytes <= this.#members.bytes / 4;
-    const addedBytes = Bytes.member + protocolBytes(protocols) + (group?.hasMembers === true ? 0 : Bytes.activeGroup);
-    if (!this.#members.admits(client, isModest ? "more" : "new", this.#growth(groupId, "memberBytes", addedBytes)))
-      return { error: ErrorCode.GROUP_MAX_SIZE_REACHED, message: this.#members.refusal };
-    if (group !== undefined) return undefined;
-    const newGroup = this.#growth(groupId, "countedBytes", groupBytes(groupId));
-    if (this.#groups.admits(client, "new", newGroup)) return undefined;
-    return { error: ErrorCode.POLICY_VIOLATION, message: this.#groups.refusal };
+    const growth = growthOf(group, request, this.#catalog);
+    const { isNewMember, memberBytes, groupBytes = 0 } = growth;
+    const isNewGroup = isNewMember && group === undefined;
+    if (!this.#admitsGroup(groupId, isNewGroup ? "new" : "routine", groupBytes, client))
+      return { error: ErrorCode.POLICY_VIOLATION, message: this.#groups.refusal };
+    const isFirstMember = isNewMember && group?.hasMembers !== true;
+    const addedBytes = memberBytes + (isFirstMember ? Bytes.activeGroup : 0);
+    if (this.#admitsMembers(groupId, this.#memberDemand(group, growth), addedBytes, client)) return undefined;
+    return { error: ErrorCode.GROUP_MAX_SIZE_REACHED, message: this.#members.refusal };
   }
 
-  admitsCommit({ groupId, partitions }: CommitRequest, client?: StateClient): boolean {
-    const group = this.#core().find(groupId);
+  admitsSync(request: SyncRequest, client?: StateClient): boolean {
+    const group = this.#core().find(request.groupId);
     if (typeof group === "number") return true;
+    return this.#admitsMembers(request.groupId, "routine", syncGrowth(group, request), client);
+  }
+
+  refuseCommit({ groupId, partitions, producer }: CommitRequest, client?: StateClient): ErrorCode | undefined {
+    const group = this.#core().find(groupId);
+    if (typeof group === "number") return undefined;
     let addedBytes = 0;
+    let demand: Demand = "routine";
     for (const { topic, partition, metadata } of partitions) {
       const entry = group?.offsets.find(topic, partition);
-      const addedChars = metadata.length - (entry?.committed?.metadata.length ?? 0);
-      if (entry === undefined) addedBytes += Bytes.offset + addedChars;
-      else if (addedChars > METADATA_GROWTH_CHARS) addedBytes += addedChars;
+      const before = entry?.committed?.metadata ?? "";
+      addedBytes += stringBytes(metadata) - stringBytes(before) + (entry === undefined ? Bytes.offset : 0);
+      if (entry === undefined || metadata.length - before.length > METADATA_GROWTH_CHARS) demand = "more";
     }
-    return this.#admitsOffsets(groupId, group, addedBytes, client);
+    if (!this.#admitsGroup(groupId, group === undefined ? "new" : demand, addedBytes, client))
+      return ErrorCode.POLICY_VIOLATION;
+    if (producer === undefined || group === undefined) return undefined;
+    const stagedBytes = group.offsets.stagingGrowth(producer.producerId, partitions);
+    // Producers retry this error, and the end of other transactions makes room.
+    return this.#admitsGroup(groupId, "routine", stagedBytes, client)
+      ? undefined
+      : ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
   }
 
   admitsShareStates(groupId: string, partitions: readonly TopicPartition[], client?: StateClient): boolean {
     const group = this.#core().find(groupId);
     if (typeof group === "number") return true;
     const added = partitions.filter(({ topic, partition }) => group?.offsets.find(topic, partition) === undefined);
-    return this.#admitsOffsets(groupId, group, added.length * (Bytes.offset + Bytes.shareState), client);
+    const addedBytes = added.length * (Bytes.offset + Bytes.shareState);
+    return this.#admitsGroup(groupId, group === undefined ? "new" : "more", addedBytes, client);
   }
 
-  #admitsOffsets(groupId: string, group: Group | undefined, offsetBytes: number, client?: StateClient): boolean {
-    let addedBytes = offsetBytes;
-    if (group === undefined) addedBytes += groupBytes(groupId);
-    if (addedBytes === 0) return true;
-    const demand = group === undefined ? "new" : "more";
-    return this.#groups.admits(client, demand, this.#growth(groupId, "countedBytes", addedBytes));
+  #memberDemand(group: Group | undefined, { isNewMember, memberBytes }: MemberGrowth): Demand {
+    if (!isNewMember) return memberBytes <= this.#routineMemberBytes ? "routine" : "more";
+    // This lets the consumers of an application restart while another one at the same address leaks them.
+    const isModest = group !== undefined && group.memberBytes <= this.#members.bytes / 4;
+    return isModest ? "more" : "new";
+  }
+
+  #admitsMembers(groupId: string, demand: Demand, bytes: number, client?: StateClient): boolean {
+    return bytes <= 0 || this.#members.admits(client, demand, this.#growth(groupId, "memberBytes", bytes));
+  }
+
+  /** The demand "new" adds the group itself. */
+  #admitsGroup(groupId: string, demand: Demand, addedBytes: number, client?: StateClient): boolean {
+    const bytes = addedBytes + (demand === "new" ? Bytes.group + textBytes(groupId) : 0);
+    return bytes <= 0 || this.#groups.admits(client, demand, this.#growth(groupId, "countedBytes", bytes));
   }
 
   /**
    * Describes an addition to a group for the sample of holders. It counts for as long as the group is larger than it was
-   * before. The key rounds that size, so that members that leave and join again do not add up.
+   * before. The key rounds both sizes, so that a group that shrinks and grows again does not add up.
    */
   #growth(groupId: string, size: "countedBytes" | "memberBytes", bytes: number): StateEntry {
     const sizeNow = (): number => {
@@ -85,10 +113,7 @@ export class GroupLimits {
       return typeof group === "object" ? group[size] : 0;
     };
     const sizeBefore = sizeNow();
-    return { key: `${groupId} ${Math.floor(sizeBefore / bytes)}`, bytes, exists: () => sizeNow() > sizeBefore };
+    const step = 2 ** Math.floor(Math.log2(bytes));
+    return { key: `${groupId} ${step} ${Math.floor(sizeBefore / step)}`, bytes, exists: () => sizeNow() > sizeBefore };
   }
-}
-
-function groupBytes(groupId: string): number {
-  return Bytes.group + textBytes(groupId);
 }

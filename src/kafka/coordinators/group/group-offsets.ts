@@ -4,7 +4,7 @@ import type { Long } from "../../../lib/bytes/long.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { Bytes } from "../sizes.ts";
 import type { StoredShareState } from "./share/types.ts";
-import type { CommittedOffset, LoadedGroup, LoadedOffset } from "./types.ts";
+import type { CommitPartition, CommittedOffset, LoadedGroup, LoadedOffset } from "./types.ts";
 
 /** A group's offset state for one topic partition. A broker may have millions, so the commit is not a separate object. */
 export class OffsetEntry implements TopicPartition {
@@ -110,6 +110,15 @@ export class GroupOffsets {
     const key = keyOf(topic, partition);
     this.#bytes += bytesOf(offset) - bytesOf(open.get(key));
     this.transactional.set(producerId, open.set(key, offset));
+  }
+
+  /** By how much `bytes` would grow if these offsets were staged. */
+  stagingGrowth(producerId: number, partitions: readonly CommitPartition[]): number {
+    const open = this.transactional.get(producerId);
+    let bytes = open === undefined ? Bytes.topic : 0;
+    for (const { topic, partition, metadata } of partitions)
+      bytes += stagedBytes(topic, metadata) - bytesOf(open?.get(keyOf(topic, partition)));
+    return bytes;
   }
 
   /** A committed transaction's offsets take effect, except where the log has a later commit. */
@@ -232,7 +241,11 @@ export class GroupOffsets {
 }
 
 function bytesOf(offset: LoadedOffset | undefined): number {
-  return offset === undefined ? 0 : Bytes.stagedOffset + offset.topic.length + stringBytes(offset.committed.metadata);
+  return offset === undefined ? 0 : stagedBytes(offset.topic, offset.committed.metadata);
+}
+
+function stagedBytes(topic: string, metadata: string): number {
+  return Bytes.stagedOffset + topic.length + stringBytes(metadata);
 }
 
 function keyOf(topic: string, partition: number): string {

@@ -48,10 +48,9 @@ export class Member {
     this.sessionTimeoutMs = member.sessionTimeoutMs;
   }
 
-  /** An estimate of its memory. Its id repeats one of the two names. */
+  /** An estimate of its memory. */
   get bytes(): number {
-    const names = 2 * (textBytes(this.clientId) + textBytes(this.instanceId));
-    return Bytes.member + names + protocolBytes(this.protocols) + this.assignment.length;
+    return classicMemberBytes(this) + this.assignment.length;
   }
 
   get isStatic(): boolean {
@@ -114,4 +113,10 @@ export class Member {
 /** A request's protocols, copied out of its frame. */
 export function copyProtocols(protocols: readonly GroupProtocol[]): GroupProtocol[] {
   return protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) }));
+}
+
+/** Without its assignment. Its id repeats one of the two names. */
+export function classicMemberBytes(member: Pick<Member, "clientId" | "instanceId" | "protocols">): number {
+  const names = 2 * (textBytes(member.clientId) + textBytes(member.instanceId));
+  return Bytes.member + names + protocolBytes(member.protocols);
 }

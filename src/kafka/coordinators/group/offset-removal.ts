@@ -127,8 +127,9 @@ export function deleteOffsets(
   if (group.kind === "share") return { error: ErrorCode.GROUP_ID_NOT_FOUND, partitions: [] };
   if (group.hasMembers && group.protocolType !== "consumer")
     return { error: ErrorCode.NON_EMPTY_GROUP, partitions: [] };
+  const isSubscribed = subscriptionFilter(group);
   const errors = partitions.map(({ topic }) =>
-    group.hasMembers && group.isSubscribedTo(topic) ? ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC : ErrorCode.NONE,
+    group.hasMembers && isSubscribed(topic) ? ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC : ErrorCode.NONE,
   );
   const tombstones = new Tombstones(context, group.home.partition);
   removeOffsets(
@@ -140,6 +141,13 @@ export function deleteOffsets(
   );
   tombstones.finish();
   return { error: ErrorCode.NONE, partitions: errors };
+}
+
+/** To be safe, an unknown subscription is treated as including every topic. */
+function subscriptionFilter(group: ClassicGroup | ConsumerGroup): (topic: string) => boolean {
+  if (group.kind === "consumer") return (topic) => group.isSubscribedTo(topic);
+  const topics = group.subscribedTopics();
+  return (topic) => topics?.has(topic) ?? true;
 }
 
 /** Visits each group. Its tombstones are appended before a pause, or they could follow a newer commit. */
@@ -322,12 +330,13 @@ function consumerExpiry(group: ConsumerGroup): Expiry {
 }
 
 function classicExpiry(group: ClassicGroup): Expiry | undefined {
-  const { protocolType, stateWallMs, subscribedTopics } = group;
+  const { protocolType, stateWallMs } = group;
   const sinceCommit = (committed: CommittedOffset): Long => committed.commitWallMs;
   // Simple consumers have no membership, so only their commits show that an offset is still in use.
   if (protocolType === undefined) return { sinceMs: sinceCommit, keeps: () => false };
   if (group.state === "Empty")
     return { sinceMs: stateWallMs === undefined ? sinceCommit : () => stateWallMs, keeps: () => false };
+  const subscribedTopics = group.subscribedTopics();
   if (group.state !== "Stable" || !group.hasConsumerProtocolType || subscribedTopics === undefined) return undefined;
   return { sinceMs: sinceCommit, keeps: (topic) => subscribedTopics.has(topic) };
 }

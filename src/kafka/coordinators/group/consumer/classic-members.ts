@@ -1,4 +1,4 @@
-import { decodeSubscription } from "../../../protocol/consumer-protocol.ts";
+import { decodeSubscription, type ConsumerSubscription } from "../../../protocol/consumer-protocol.ts";
 import { ErrorCode } from "../../../protocol/error-codes.ts";
 import type { ClassicGroup } from "../classic-group.ts";
 import { joinError, syncError } from "../context.ts";
@@ -59,6 +59,11 @@ function isCompatible({ group }: Scope, { protocolType, protocols }: JoinRequest
   return protocolType === "consumer" && protocols.some(({ name }) => group.isCommonProtocol(name));
 }
 
+/** Undefined if the metadata is malformed or too large. */
+export function classicSubscription(metadata: Buffer): ConsumerSubscription | undefined {
+  return metadata.length > SUBSCRIPTION_BYTES_MAX ? undefined : decodeSubscription(metadata);
+}
+
 function join(scope: Scope, request: JoinRequest, memberId: string): JoinResult | ErrorCode {
   const { context, group } = scope;
   const { instanceId, clientId, clientHost, rebalanceTimeoutMs, sessionTimeoutMs } = request;
@@ -67,7 +72,7 @@ function join(scope: Scope, request: JoinRequest, memberId: string): JoinResult 
   if (context.consumers.migrationPolicy === "disabled" || !isCompatible(scope, request))
     return ErrorCode.INCONSISTENT_GROUP_PROTOCOL;
   const { name: protocolName, metadata } = firstOf(request.protocols);
-  const subscription = metadata.length > SUBSCRIPTION_BYTES_MAX ? undefined : decodeSubscription(metadata);
+  const subscription = classicSubscription(metadata);
   if (subscription === undefined) return ErrorCode.INCONSISTENT_GROUP_PROTOCOL;
   let member = group.staticMember(instanceId) ?? group.members.get(memberId);
   if (!isNew && (member !== undefined || instanceId !== null)) {

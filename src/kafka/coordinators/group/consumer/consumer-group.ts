@@ -1,11 +1,11 @@
 import { assert, must } from "../../../../lib/assert.ts";
 import { textBytes } from "../../../../lib/bytes/heap-bytes.ts";
 import { LazyMap } from "../../../../lib/collections/lazy-map.ts";
-import { Bytes, protocolBytes } from "../../sizes.ts";
+import { Bytes, holdingBytes } from "../../sizes.ts";
 import { GroupBase, type GroupIdentity } from "../group-base.ts";
 import { assignmentOf, hold, isSameAssignment, type Holdings, type TopicKey } from "./assignment.ts";
 import { assignors, type AssignorName } from "./assignors.ts";
-import { ConsumerMember } from "./member.ts";
+import { ConsumerMember, consumerMemberBytes } from "./member.ts";
 import { count, Subscriptions } from "./subscriptions.ts";
 import type { ConsumerGroupDescription, ConsumerGroupState, MemberDetails } from "./types.ts";
 import { Unsaved } from "./unsaved.ts";
@@ -31,6 +31,7 @@ export class ConsumerGroup extends GroupBase {
   activeWallMs: number;
   #classicMembers = 0;
   #memberBytes = 0;
+  #heldPartitions = 0;
   readonly #staticMembers = new LazyMap<string, ConsumerMember>();
   readonly #assignorVotes = new LazyMap<string, number>();
   readonly #protocolCounts = new LazyMap<string, number>();
@@ -57,7 +58,9 @@ export class ConsumerGroup extends GroupBase {
   }
 
   get memberBytes(): number {
-    const bytes = this.#memberBytes + this.subscriptions.bytes + this.#held.size * 2 * Bytes.topic;
+    // Partitions count from their subscription on, because the heartbeats that acquire them are never refused.
+    const heldBytes = Math.max(holdingBytes(this.#held.size, this.#heldPartitions), this.subscriptions.assignableBytes);
+    const bytes = this.#memberBytes + this.subscriptions.bytes + heldBytes;
     return bytes === 0 ? 0 : bytes + Bytes.activeGroup;
   }
 
@@ -163,9 +166,8 @@ export class ConsumerGroup extends GroupBase {
   }
 
   #count(member: ConsumerMember, change: 1 | -1): void {
-    const { instanceId, assignor, classic, clientId, rackId } = member.details;
-    const names = textBytes(member.id) + textBytes(instanceId) + textBytes(clientId) + textBytes(rackId);
-    this.#memberBytes += change * (Bytes.consumerMember + names + protocolBytes(classic?.protocols ?? []));
+    const { instanceId, assignor, classic } = member.details;
+    this.#memberBytes += change * consumerMemberBytes(member.id, member.details);
     if (instanceId !== null && change > 0) this.#staticMembers.set(instanceId, member);
     if (instanceId !== null && change < 0) this.#staticMembers.delete(instanceId);
     if (assignor !== null) count(this.#assignorVotes, assignor, change);
@@ -182,7 +184,7 @@ export class ConsumerGroup extends GroupBase {
   acquire(holdings: Holdings, topic: TopicKey, partition: number, epoch: number): boolean {
     if (this.isHeld(topic, partition)) return false;
     this.#held.set(topic, (this.#held.get(topic) ?? new Set<number>()).add(partition));
-    this.#memberBytes += Bytes.assignedPartition;
+    this.#heldPartitions++;
     hold(holdings, topic, partition, epoch);
     return true;
   }
@@ -192,7 +194,7 @@ export class ConsumerGroup extends GroupBase {
     for (const [topic, partitions] of holdings) {
       const held = must(this.#held.get(topic), `held partitions of ${topic}`);
       for (const partition of partitions.keys()) held.delete(partition);
-      this.#memberBytes -= partitions.size * Bytes.assignedPartition;
+      this.#heldPartitions -= partitions.size;
       if (held.size === 0) this.#held.delete(topic);
     }
     holdings.clear();

@@ -1,6 +1,7 @@
 import { must } from "../../../../lib/assert.ts";
 import { decodeAssignment, decodeSubscription, encodeAssignment } from "../../../protocol/consumer-protocol.ts";
 import { ErrorCode } from "../../../protocol/error-codes.ts";
+import { Bytes, holdingBytes } from "../../sizes.ts";
 import { ClassicGroup } from "../classic-group.ts";
 import { joinError, syncError, type GroupContext } from "../context.ts";
 import { Member } from "../member.ts";
@@ -11,6 +12,7 @@ import { ConsumerGroup } from "./consumer-group.ts";
 import type { ConsumerMember } from "./member.ts";
 import { restartSession, type Scope } from "./scope.ts";
 import { deleteMemberRecords } from "./storage.ts";
+import { newSubscription, subscriptionBytes } from "./subscriptions.ts";
 import type { GroupRefusal } from "./types.ts";
 
 /**
@@ -60,7 +62,7 @@ function copyMembers(context: GroupContext, group: ClassicGroup, consumer: Consu
   const claims = [];
   let bytesLeft = PARSED_BYTES_MAX;
   for (const old of group.members.values()) {
-    const { metadata } = old.protocols.find(({ name }) => name === group.protocolName) ?? firstOf(old.protocols);
+    const metadata = currentMetadata(group, old);
     if ((bytesLeft -= metadata.length + old.assignment.length) < 0)
       return refused(`their subscriptions and assignments exceed ${PARSED_BYTES_MAX} bytes`);
     const subscription = decodeSubscription(metadata);
@@ -97,6 +99,34 @@ function copyMembers(context: GroupContext, group: ClassicGroup, consumer: Consu
   for (const { member } of claims) member.target = assignmentOf(member.assigned);
   consumer.areTargetsAssumed = true;
   return undefined;
+}
+
+/** About how much `upgrade` would add to the members' memory. Parsed metadata is far larger than its bytes. */
+export function upgradeBytes(group: ClassicGroup): number {
+  if (!group.hasConsumerProtocolType) return 0;
+  const subscriptionKeys = new Set<string>();
+  let bytes = 0;
+  let bytesLeft = PARSED_BYTES_MAX;
+  for (const member of group.members.values()) {
+    const metadata = currentMetadata(group, member);
+    if ((bytesLeft -= metadata.length + member.assignment.length) < 0) break;
+    const { topics = [], ownedPartitions = [] } = decodeSubscription(metadata) ?? {};
+    const { assignedPartitions = [] } = decodeAssignment(member.assignment) ?? {};
+    const partitions = Math.max(partitionCount(ownedPartitions), partitionCount(assignedPartitions));
+    bytes += Bytes.consumerMember - Bytes.member + holdingBytes(0, partitions);
+    const subscription = newSubscription(topics, "");
+    if (!subscriptionKeys.has(subscription.key)) bytes += subscriptionBytes(subscription);
+    subscriptionKeys.add(subscription.key);
+  }
+  return bytes;
+}
+
+function partitionCount(topics: readonly { readonly partitions: readonly number[] }[]): number {
+  return topics.reduce((sum, { partitions }) => sum + partitions.length, 0);
+}
+
+function currentMetadata({ protocolName }: ClassicGroup, { protocols }: Member): Buffer {
+  return (protocols.find(({ name }) => name === protocolName) ?? firstOf(protocols)).metadata;
 }
 
 /** Whether the group can turn classic once it has `size` members, all of them classic. */

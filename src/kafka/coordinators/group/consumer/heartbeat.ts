@@ -191,7 +191,7 @@ function subscribe({ group }: Scope, member: ConsumerMember, request: ConsumerHe
     : group.subscribe(member, topicNames, pattern);
 }
 
-function detailsOf(request: ConsumerHeartbeat, before: MemberDetails | undefined): MemberDetails {
+export function detailsOf(request: ConsumerHeartbeat, before: MemberDetails | undefined): MemberDetails {
   const { instanceId, rackId, clientId, clientHost, rebalanceTimeoutMs, assignor } = request;
   return {
     instanceId: instanceId ?? before?.instanceId ?? null,

@@ -1,4 +1,6 @@
+import { textBytes } from "../../../../lib/bytes/heap-bytes.ts";
 import type { DeadlineHandle } from "../../deadlines.ts";
+import { Bytes, protocolBytes } from "../../sizes.ts";
 import { NO_PARTITIONS, type Assignment, type Holdings } from "./assignment.ts";
 import type { MemberDetails } from "./types.ts";
 
@@ -43,4 +45,12 @@ export class ConsumerMember {
   isReconciledTo(assignmentEpoch: number): boolean {
     return this.epoch === assignmentEpoch && !this.isWaiting && this.revoking.size === 0;
   }
+}
+
+export type CountedDetails = Pick<MemberDetails, "instanceId" | "clientId" | "rackId" | "classic">;
+
+/** An estimate of a member's memory, without its subscription and partitions. */
+export function consumerMemberBytes(id: string, { instanceId, clientId, rackId, classic }: CountedDetails): number {
+  const names = textBytes(id) + textBytes(instanceId) + textBytes(clientId) + textBytes(rackId);
+  return Bytes.consumerMember + names + protocolBytes(classic?.protocols ?? []);
 }

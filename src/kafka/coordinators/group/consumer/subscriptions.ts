@@ -1,6 +1,6 @@
-import { textBytes } from "../../../../lib/bytes/heap-bytes.ts";
+import { SET_ENTRY_BYTES, textBytes } from "../../../../lib/bytes/heap-bytes.ts";
 import { LazyMap } from "../../../../lib/collections/lazy-map.ts";
-import { Bytes } from "../../sizes.ts";
+import { Bytes, holdingBytes } from "../../sizes.ts";
 import { nameOf, topicKey } from "./assignment.ts";
 import type { ConsumerMember, Subscription } from "./member.ts";
 import type { AssignableTopic } from "./pools.ts";
@@ -9,6 +9,13 @@ import type { PatternMatch, TopicCatalog } from "./types.ts";
 /** No real match has this version, so the pattern is still matched at its next heartbeat. */
 const ASSUMED = "assumed";
 const NO_TOPICS: ReadonlyMap<string, AssignableTopic> = new Map();
+
+/** What a member asks to subscribe to. `matched` has the pattern's topics, unless the group knows them. */
+export interface WantedSubscription {
+  readonly names: Iterable<string>;
+  readonly pattern: string;
+  readonly matched?: ReadonlySet<string> | undefined;
+}
 
 /** What the members of one consumer group subscribe to, and the topics that this currently means. */
 export class Subscriptions {
@@ -22,7 +29,8 @@ export class Subscriptions {
   #topics: ReadonlyMap<string, AssignableTopic> | undefined;
   /** The catalog's version at the last refresh; undefined if another refresh is due. */
   #version: number | undefined;
-
+  /** The number of partitions in `#topics`. */
+  #partitions = 0;
   #bytes = 0;
 
   /** An estimate of their memory. */
@@ -30,13 +38,35 @@ export class Subscriptions {
     return this.#bytes + (this.#topics?.size ?? 0) * Bytes.subscribedTopic;
   }
 
+  /** What the members will need once they hold all subscribed partitions. */
+  get assignableBytes(): number {
+    return holdingBytes(this.#topics?.size ?? 0, this.#partitions);
+  }
+
+  /** By how much `bytes` and `assignableBytes` would grow if a member changed its subscription. */
+  growth(
+    before: Subscription | undefined,
+    { names, pattern, matched }: WantedSubscription,
+    catalog: TopicCatalog,
+  ): number {
+    const wanted = newSubscription(names, pattern);
+    if (this.#byKey.has(wanted.key)) return 0;
+    let bytes = subscriptionBytes(wanted) - (before?.members === 1 ? subscriptionBytes(before) : 0);
+    const newMatch = this.#patterns.has(pattern) ? undefined : matched;
+    for (const name of new Set([...wanted.names, ...(newMatch ?? [])])) {
+      const isCounted = this.#names.has(name) || this.#topics?.has(name) === true;
+      const found = isCounted ? undefined : catalog.find(name);
+      if (typeof found === "object") bytes += Bytes.subscribedTopic + holdingBytes(1, found.partitions);
+    }
+    return bytes + matchBytes(newMatch);
+  }
+
   /** Counts one more member with this subscription. */
   acquire(names: Iterable<string>, pattern: string): Subscription {
-    const sorted = new Set([...names].toSorted());
-    const key = JSON.stringify([pattern, ...sorted]);
-    let subscription = this.#byKey.get(key);
-    if (subscription === undefined) {
-      this.#byKey.set(key, (subscription = { key, names: sorted, pattern, members: 0 }));
+    const wanted = newSubscription(names, pattern);
+    const subscription = this.#byKey.get(wanted.key) ?? wanted;
+    if (subscription === wanted) {
+      this.#byKey.set(subscription.key, subscription);
       this.#count(subscription, 1);
     }
     subscription.members++;
@@ -47,12 +77,21 @@ export class Subscriptions {
     if (--subscription.members > 0) return;
     this.#byKey.delete(subscription.key);
     this.#count(subscription, -1);
-    if (this.#byKey.size === 0) this.#topics &&= NO_TOPICS;
-    if (!this.#patterns.has(subscription.pattern)) this.#matches.delete(subscription.pattern);
+    if (this.#byKey.size === 0 && this.#topics !== undefined) this.#setTopics(NO_TOPICS);
+    if (this.#patterns.has(subscription.pattern)) return;
+    this.#bytes -= matchBytes(this.#matches.get(subscription.pattern)?.topics);
+    this.#matches.delete(subscription.pattern);
   }
 
-  #count({ key, names, pattern }: Subscription, change: 1 | -1): void {
-    this.#bytes += change * (2 * textBytes(key) + (3 + names.size) * Bytes.subscribedTopic);
+  #setTopics(topics: ReadonlyMap<string, AssignableTopic>): void {
+    this.#topics = topics;
+    this.#partitions = 0;
+    for (const { partitions } of topics.values()) this.#partitions += partitions;
+  }
+
+  #count(subscription: Subscription, change: 1 | -1): void {
+    const { names, pattern } = subscription;
+    this.#bytes += change * subscriptionBytes(subscription);
     for (const name of names) count(this.#names, name, change);
     if (pattern !== "") count(this.#patterns, pattern, change);
     this.#version = undefined;
@@ -67,6 +106,7 @@ export class Subscriptions {
     if (!this.#patterns.has(match.pattern)) return false;
     const before = this.#matches.get(match.pattern)?.topics;
     this.#matches.set(match.pattern, match);
+    this.#bytes += matchBytes(match.topics) - matchBytes(before);
     if (before?.size === match.topics.size && [...before].every((name) => match.topics.has(name))) return false;
     this.#version = undefined;
     return before !== undefined;
@@ -125,7 +165,7 @@ export class Subscriptions {
       }
     }
     const isFirst = this.#topics === undefined;
-    this.#topics = topics;
+    this.#setTopics(topics);
     this.#version = isCurrent ? catalog.version : undefined;
     return isChanged && !isFirst ? "changed" : "same";
   }
@@ -144,6 +184,20 @@ export class Subscriptions {
     }
     return resolved;
   }
+}
+
+export function newSubscription(names: Iterable<string>, pattern: string): Subscription {
+  const sorted = new Set([...names].toSorted());
+  return { key: JSON.stringify([pattern, ...sorted]), names: sorted, pattern, members: 0 };
+}
+
+export function subscriptionBytes({ key, names }: Subscription): number {
+  return 2 * textBytes(key) + (3 + names.size) * Bytes.subscribedTopic;
+}
+
+/** The names themselves belong to the broker's metadata. */
+function matchBytes(topics: ReadonlySet<string> | undefined): number {
+  return (topics?.size ?? 0) * SET_ENTRY_BYTES;
 }
 
 /** A count that reaches 0 is removed. */

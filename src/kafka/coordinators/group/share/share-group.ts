@@ -45,16 +45,15 @@ export class Cohort {
   assignedAtMs = -Infinity;
   countedBytes = 0;
 
-  constructor(key: string, topicNames: readonly string[] | null) {
-    this.key = key;
-    this.topicNames = topicNames;
+  constructor(topicNames: readonly string[] | null) {
+    this.topicNames = topicNames && [...new Set(topicNames)].toSorted();
+    this.key = JSON.stringify(this.topicNames);
   }
 
   get bytes(): number {
     let bytes = Bytes.cohort + stringBytes(this.key);
     for (const name of this.topicNames ?? []) bytes += stringBytes(name);
-    for (const partitions of this.assignable.values())
-      bytes += Math.min(partitions, this.members.size) * Bytes.subscribedTopic + partitions * Bytes.sharedPartition;
+    for (const partitions of this.assignable.values()) bytes += sharedTopicBytes(partitions, this.members.size);
     return bytes;
   }
 }
@@ -101,10 +100,6 @@ export class ShareGroup extends GroupBase {
     return undefined;
   }
 
-  isSubscribedTo(topic: string): boolean {
-    return [...this.cohorts.values()].some(({ topicNames }) => topicNames?.includes(topic) ?? true);
-  }
-
   raiseEpoch(): void {
     this.epoch++;
     this.hasUnsavedChanges = true;
@@ -113,9 +108,8 @@ export class ShareGroup extends GroupBase {
 
   /** A new cohort becomes part of the group with its first member. */
   cohortFor(topicNames: readonly string[] | null): Cohort {
-    const sorted = topicNames && [...new Set(topicNames)].toSorted();
-    const key = JSON.stringify(sorted);
-    return this.cohorts.get(key) ?? new Cohort(key, sorted);
+    const cohort = new Cohort(topicNames);
+    return this.cohorts.get(cohort.key) ?? cohort;
   }
 
   add(member: ShareMember): void {
@@ -125,7 +119,7 @@ export class ShareGroup extends GroupBase {
     cohort.members.add(member);
     if (cohort.members.size === 1) this.recount(cohort);
     cohort.needsAssignment = true;
-    this.#memberBytes += bytesOf(details);
+    this.#memberBytes += shareMemberBytes(details);
   }
 
   remove(member: ShareMember): void {
@@ -133,14 +127,14 @@ export class ShareGroup extends GroupBase {
     this.members.delete(details.memberId);
     cohort.members.delete(member);
     cohort.needsAssignment = true;
-    this.#memberBytes -= bytesOf(details);
+    this.#memberBytes -= shareMemberBytes(details);
     if (cohort.members.size > 0) return;
     this.cohorts.delete(cohort.key);
     this.#memberBytes -= cohort.countedBytes;
   }
 
   setDetails(member: ShareMember, details: ShareMemberDetails): void {
-    this.#memberBytes += bytesOf(details) - bytesOf(member.details);
+    this.#memberBytes += shareMemberBytes(details) - shareMemberBytes(member.details);
     member.details = details;
     this.hasUnsavedChanges = true;
   }
@@ -153,8 +147,13 @@ export class ShareGroup extends GroupBase {
   }
 }
 
-function bytesOf({ memberId, rackId, clientId, clientHost }: ShareMemberDetails): number {
+export function shareMemberBytes({ memberId, rackId, clientId, clientHost }: ShareMemberDetails): number {
   return (
     Bytes.shareMember + stringBytes(memberId) + stringBytes(rackId) + stringBytes(clientId) + stringBytes(clientHost)
   );
+}
+
+/** What one topic adds to a cohort's assignments. */
+export function sharedTopicBytes(partitions: number, members: number): number {
+  return Math.min(partitions, members) * Bytes.subscribedTopic + partitions * Bytes.sharedPartition;
 }
