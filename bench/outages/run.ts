@@ -9,6 +9,7 @@ import { ThreeServers } from "../../test/support/outages/three-servers.ts";
 import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { shippedNode } from "../../test/support/harness/shipped-node.ts";
 import { built } from "../drivers/build.ts";
+import { choices, integer } from "../flags.ts";
 import { aboutThisRun } from "../saved-run.ts";
 import { measureTogether } from "./measure.ts";
 import { ROWS, type Row } from "./rows.ts";
@@ -80,19 +81,6 @@ function groups(rows: readonly Row[], size: number): Row[][] {
     ...Array.from({ length: Math.ceil(shared.length / size) }, (_, at) => shared.slice(at * size, (at + 1) * size)),
     ...rows.filter((row) => !shared.includes(row)).map((row) => [row]),
   ];
-}
-
-function choices<T extends string>(flag: string, text: string, known: readonly T[]): T[] {
-  return text.split(",").map((name) => {
-    const found = known.find((each) => each === name);
-    if (found === undefined) throw new Error(`--${flag}: "${name}" is not one of ${known.join(", ")}`);
-    return found;
-  });
-}
-
-function integer(flag: string, text: string, min: number, max: number): number {
-  if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
-  throw new Error(`--${flag} must be a whole number from ${min} to ${max}, not "${text}"`);
 }
 
 const interrupted = new AbortController();
