@@ -5,6 +5,7 @@ const PROGRAMS = new Map<string, () => Promise<unknown>>([
   ["client-state", () => import("./client-state/run.ts")],
   ["apache-state", () => import("./client-state/apache.ts")],
   ["outages", () => import("./outages/run.ts")],
+  ["busy", () => import("./busy/run.ts")],
 ]);
 
 const program = PROGRAMS.get(process.argv[2] ?? "");

@@ -7,11 +7,22 @@ export type Settings = Readonly<Record<string, string | number | boolean>>;
  * `acls`: like `plain`, with the ACL authorizer. `ensemble`: three members without brokers. `one-apart`, `apart`: like
  * `one` and `plain`, but with broker and member in separate processes on every side, as in docs/operate/servers.md. `tls`:
  * like `apart`, with TLS for clients and between brokers. `queues`: like `plain`, with share groups that form quickly.
+ * `logins`: like `one-apart`, with a second listener for TLS and SCRAM.
  */
-export type Topology = "three" | "plain" | "one" | "ensemble" | "one-apart" | "apart" | "tls" | "acls" | "queues";
+export type Topology =
+  | "three"
+  | "plain"
+  | "one"
+  | "ensemble"
+  | "one-apart"
+  | "apart"
+  | "tls"
+  | "acls"
+  | "queues"
+  | "logins";
 
 export function nodesOf(topology: Topology): number {
-  return topology === "one" || topology === "one-apart" ? 1 : 3;
+  return topology === "one" || topology === "one-apart" || topology === "logins" ? 1 : 3;
 }
 
 /** Each pass has a new group, which needs a few heartbeats to get its partitions. */

@@ -20,7 +20,7 @@ import {
 } from "../settings.ts";
 import type { Contestant, ContestantName } from "./contestant.ts";
 import { modes } from "./members.ts";
-import { ACL_SETTINGS, authorityFile, tlsSettings } from "./security.ts";
+import { ACL_SETTINGS, authorityFile, SCRAM_SETTINGS, tlsSettings } from "./security.ts";
 
 /** Where clusters write their data. It should be on the disk under test. */
 const DATA_ROOT = process.env["ODRADEK_BENCH_DIR"] ?? tmpdir();
@@ -107,7 +107,7 @@ export async function planOdradek(
     args: [brokerFile(directory, index)],
   }));
   const up = { program: join(checkout, "bin/odradek"), args: ["up", "--json", "--dir", directory] };
-  const isApart = topology === "apart" || topology === "one-apart" || topology === "tls";
+  const isApart = ["apart", "one-apart", "tls", "logins"].includes(topology);
   const commands = topology === "ensemble" ? members : isApart ? [...members, ...brokers] : [up];
   return new Deployment({ name, topology, directory, ports, commands, env });
 }
@@ -153,7 +153,7 @@ export async function planKraft(
         "node.id": index + 1,
         listeners: `${listenersOf(topology, own)},CONTROLLER://127.0.0.1:${own.quorum}`,
         "controller.listener.names": "CONTROLLER",
-        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT",
         "controller.quorum.voters": voters,
         "log.dirs": join(nodeDirectory(directory, index), "logs"),
         // By default, nothing is deleted for the first 30 s.
@@ -221,6 +221,7 @@ async function layOut(
     ...(hasTls(topology) ? await tlsSettings(directory) : {}),
     ...(topology === "tls" ? { "security.inter.broker.protocol": "SSL" } : {}),
     ...(topology === "acls" ? ACL_SETTINGS : {}),
+    ...(topology === "logins" ? SCRAM_SETTINGS : {}),
   };
   for (const [index, own] of ports.entries()) {
     const node = nodeDirectory(directory, index);
@@ -256,12 +257,13 @@ async function layOut(
 }
 
 function hasTls(topology: Topology): boolean {
-  return topology === "three" || topology === "tls";
+  return topology === "three" || topology === "tls" || topology === "logins";
 }
 
 /** The harness itself stays on the plaintext listener. */
 function listenersOf(topology: Topology, { kafka, tls }: NodePorts): string {
-  return `PLAINTEXT://127.0.0.1:${kafka}${hasTls(topology) ? `,SSL://127.0.0.1:${tls}` : ""}`;
+  const protocol = topology === "logins" ? "SASL_SSL" : "SSL";
+  return `PLAINTEXT://127.0.0.1:${kafka}${hasTls(topology) ? `,${protocol}://127.0.0.1:${tls}` : ""}`;
 }
 
 const DATA = ["zookeeper", "log/zookeeper", "logs"];
@@ -383,9 +385,10 @@ class Deployment implements Contestant {
 
   brokerProcess(id: number): number {
     const { ports, commands } = this.#plan;
-    if (commands.length !== 2 * ports.length || id < 1 || id > ports.length)
+    const hasBrokerProcesses = this.name === "kraft" || commands.length === 2 * ports.length;
+    if (!hasBrokerProcesses || id < 1 || id > ports.length)
       throw new RangeError(`${this.name} (${this.topology}) has no process for broker ${id} alone`);
-    return ports.length + id - 1;
+    return commands.length - ports.length + id - 1;
   }
 
   node(index: number): ServerProcess {

@@ -9,6 +9,12 @@ export const ACL_SETTINGS: Settings = {
   "allow.everyone.if.no.acl.found": true,
 };
 
+export const SCRAM_SETTINGS: Settings = {
+  "sasl.enabled.mechanisms": "SCRAM-SHA-256",
+  "listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config":
+    "org.apache.kafka.common.security.scram.ScramLoginModule required;",
+};
+
 export function authorityFile(directory: string): string {
   return join(directory, "ca.pem");
 }

@@ -17,7 +17,7 @@ export interface Cell {
 /** By engine and row id. */
 export type Results = Record<`${Engine} ${string}`, Cell>;
 
-const HEADINGS: Readonly<Record<Engine, string>> = {
+export const HEADINGS: Readonly<Record<Engine, string>> = {
   odradek: "Odradek",
   apache: `Apache Kafka ${versions.apache}`,
   "apache-tuned": `${versions.apache} with Odradek's timeouts`,

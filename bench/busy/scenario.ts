@@ -1,0 +1,31 @@
+/** The terms of the benchmark, which docs/reference/benchmarks.md describes. */
+
+export const ENGINES = ["odradek", "apache", "kraft"] as const;
+export const VICTIMS = ["plain", "controller"] as const;
+export const LOADS = ["saturated", "common"] as const;
+
+export type Engine = (typeof ENGINES)[number];
+export type Victim = (typeof VICTIMS)[number];
+export type Load = (typeof LOADS)[number];
+
+export interface Scenario {
+  readonly victim: Victim;
+  readonly load: Load;
+  /** Processes that compete with the servers for the CPU. */
+  readonly burners: number;
+}
+
+export interface Scale {
+  readonly partitions: number;
+  /** Batches a second. */
+  readonly commonRate: number;
+  readonly warmUpSeconds: number;
+}
+
+export const PUBLISHED_SCALE: Scale = { partitions: 3000, commonRate: 2000, warmUpSeconds: 60 };
+
+export const BROKERS = [1, 2, 3] as const;
+export const TOPIC = "busy";
+export const PARTITIONS_PER_PRODUCER = 25;
+export const DOWN_SECONDS = 20;
+export const REJOIN_SECONDS_MAX = 90;
