@@ -22,6 +22,8 @@ const BACKLOG_TOPIC = "backlog";
 const BACKLOG_PARTITIONS = [...Array(300).keys()];
 const PRODUCERS = 40;
 const NEW_CONNECTIONS = 300;
+/** Smaller requests shorten the round trip in which the wait is counted. */
+const BATCHES_BESIDE_NEW_CONNECTIONS = 12;
 /** More than Odradek keeps in its own memory. */
 const FILLER_BYTES = 200e6;
 
@@ -55,8 +57,12 @@ export async function prepareTopics(address: string): Promise<void> {
 }
 
 /** Times a task while producers saturate the broker. */
-export async function underLoad(address: string, task: () => Promise<unknown>): Promise<Duration> {
-  const request = encodeProduce(LOAD_TOPIC, LOAD_PARTITIONS, { acks: 1 });
+export async function underLoad(
+  address: string,
+  task: () => Promise<unknown>,
+  batchesPerRequest = LOAD_PARTITIONS.length,
+): Promise<Duration> {
+  const request = encodeProduce(LOAD_TOPIC, LOAD_PARTITIONS.slice(0, batchesPerRequest), { acks: 1 });
   const connections = Array.from({ length: PRODUCERS }, () => new ReplayConnection(address));
   const load = { responses: 0, isOver: false };
   const roundTrips = (): number => load.responses / (PRODUCERS * IN_FLIGHT);
@@ -107,11 +113,12 @@ export async function fetchBacklog(address: string): Promise<Duration> {
 /** 300 clients connect at once under load, and each waits for its first response. */
 export async function connectAtOnce(address: string): Promise<Duration> {
   let connections: ReplayConnection[] = [];
+  const connectAll = (): Promise<unknown> => {
+    connections = Array.from({ length: NEW_CONNECTIONS }, () => new ReplayConnection(address));
+    return Promise.all(connections.map((connection) => connection.send(API_VERSIONS)));
+  };
   try {
-    return await underLoad(address, () => {
-      connections = Array.from({ length: NEW_CONNECTIONS }, () => new ReplayConnection(address));
-      return Promise.all(connections.map((connection) => connection.send(API_VERSIONS)));
-    });
+    return await underLoad(address, connectAll, BATCHES_BESIDE_NEW_CONNECTIONS);
   } finally {
     for (const connection of connections) connection.close();
   }
