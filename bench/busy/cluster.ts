@@ -1,14 +1,13 @@
 import { appendFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { QUORUM_REQUEST, quorumOf } from "../../src/admin/health/quorum.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { partitionOffsets } from "../../src/kafka/client/partition-offsets.ts";
 import { ErrorCode, errorName } from "../../src/kafka/protocol/error-codes.ts";
 import { electLeaders } from "../../src/kafka/protocol/messages/elect-leaders.ts";
-import { describeQuorum } from "../../src/kafka/protocol/messages/kraft-admin.ts";
 import { must } from "../../src/lib/assert.ts";
 import { ignoreOperational } from "../../src/lib/error.ts";
+import { kraftLeader } from "../../test/support/apache/kraft-leader.ts";
 import { REQUEST_MS_MAX } from "../../test/support/busy/replay-connection.ts";
 import { ownClient } from "../../test/support/clusters/own-client.ts";
 import { eventually } from "../../test/support/harness/processes.ts";
@@ -129,11 +128,8 @@ export class BusyCluster {
   }
 
   async #controller(): Promise<number | undefined> {
-    // KRaft tells clients a random broker as the controller.
     const id =
-      this.servers.name === "kraft"
-        ? quorumOf((await this.#client.send("any", describeQuorum, () => QUORUM_REQUEST)).response)?.leaderId
-        : (await this.#client.metadata([])).controllerId;
+      this.servers.name === "kraft" ? await kraftLeader(this.#client) : (await this.#client.metadata([])).controllerId;
     return BROKERS.find((broker) => broker === id);
   }
 

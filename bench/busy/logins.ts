@@ -4,7 +4,6 @@ import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
 import { alterScramUser } from "../../src/kafka/client/scram-users.ts";
 import { clientSecurityOf } from "../../src/kafka/client/security-properties.ts";
 import { apiVersions } from "../../src/kafka/protocol/messages/api-versions.ts";
-import { ITERATIONS_MIN } from "../../src/kafka/security/sasl/scram-credential.ts";
 import { must } from "../../src/lib/assert.ts";
 import { ignoreOperational } from "../../src/lib/error.ts";
 import { REQUEST_MS_MAX } from "../../test/support/busy/replay-connection.ts";
@@ -14,7 +13,7 @@ import type { Contestant } from "../contestants/contestant.ts";
 
 const LOGINS = 1000;
 const USER = "app";
-const CREDENTIAL = { mechanism: "SCRAM-SHA-256", password: "secret", iterations: ITERATIONS_MIN } as const;
+const CREDENTIAL = { mechanism: "SCRAM-SHA-256", password: "secret", iterations: 4096 } as const;
 
 /** Resolves when a new connection has logged in and got a response. */
 export type LogIn = () => Promise<BrokerConnection>;
@@ -27,7 +26,11 @@ export interface LoginFigures {
 
 export async function createUser({ bootstrap, overTls }: Contestant): Promise<LogIn> {
   const client = ownClient(bootstrap, "bench", REQUEST_MS_MAX);
-  await alterScramUser(client, USER, { set: [CREDENTIAL] }).finally(() => client.close());
+  try {
+    await alterScramUser(client, USER, { set: [CREDENTIAL] });
+  } finally {
+    await client.close();
+  }
   const properties = new Map([
     ["security.protocol", "SASL_SSL"],
     ["ssl.ca.location", must(overTls["set.ssl.ca.location"], "the CA's file")],
@@ -63,7 +66,7 @@ export async function logInAtOnce(address: string, logIn: LogIn): Promise<LoginF
   const logInAll = async (): Promise<number> => {
     const beganMs = performance.now();
     await Promise.all(Array.from({ length: LOGINS }, async () => connections.push(await logIn())));
-    probe.postMessage("stop");
+    probe.postMessage("stop", []);
     return (performance.now() - beganMs) / 1000;
   };
   try {

@@ -1,8 +1,8 @@
 import { GroupMember } from "../../src/kafka/client/group-member.ts";
-import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
+import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { ignoreOperational } from "../../src/lib/error.ts";
 import { REQUEST_MS_MAX } from "../../test/support/busy/replay-connection.ts";
-import { ownClient } from "../../test/support/clusters/own-client.ts";
+import { ownClientOptions } from "../../test/support/clusters/own-client.ts";
 import { TOPIC } from "./scenario.ts";
 
 const MEMBERS = 200;
@@ -10,6 +10,15 @@ const GROUPS = 20;
 /** The defaults of the Java consumer of Kafka 2.7.1. */
 const TIMEOUTS = { sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 300_000 } as const;
 const HEARTBEAT_MS = 3000;
+/** Java's reconnect backoff grows from 50 ms to a second. */
+const BACKOFF_MS = 500;
+
+/** With our client's usual backoff, the members of a dead coordinator would take a fifth of two cores. */
+class BackingOffClient extends KafkaClient {
+  override pause(ms: number): Promise<void> {
+    return super.pause(Math.max(ms, BACKOFF_MS));
+  }
+}
 
 /** Members of classic groups, each with its own connections. They send heartbeats and rejoin, but do not fetch. */
 export class Members {
@@ -21,8 +30,8 @@ export class Members {
   #isStopped = false;
 
   constructor(bootstrap: string) {
-    const template = ownClient(bootstrap, "member");
-    this.#clients = Array.from({ length: MEMBERS }, () => template.fork(REQUEST_MS_MAX));
+    const options = ownClientOptions(bootstrap, "member", REQUEST_MS_MAX);
+    this.#clients = Array.from({ length: MEMBERS }, () => new BackingOffClient(options));
     for (const [index, client] of this.#clients.entries()) void this.#run(index, client).catch(ignoreOperational);
   }
 

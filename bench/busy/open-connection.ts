@@ -17,7 +17,7 @@ const request = encodeProduce(LOAD_TOPIC, [0], { acks: 1 });
 const stopped = new AbortController();
 parent.once("message", () => stopped.abort());
 await write(connection, request);
-parent.postMessage("ready");
+parent.postMessage("ready", []);
 
 let longestMs = 0;
 while (!stopped.signal.aborted) {
@@ -27,4 +27,4 @@ while (!stopped.signal.aborted) {
   await sleep(INTERVAL_MS);
 }
 connection.close();
-parent.postMessage(longestMs / 1000);
+parent.postMessage(longestMs / 1000, []);

@@ -22,7 +22,7 @@ export interface Scale {
   readonly warmUpSeconds: number;
 }
 
-export const PUBLISHED_SCALE: Scale = { partitions: 3000, commonRate: 2000, warmUpSeconds: 60 };
+export const PUBLISHED_SCALE: Scale = { partitions: 3000, commonRate: 1500, warmUpSeconds: 60 };
 
 export const BROKERS = [1, 2, 3] as const;
 export const TOPIC = "busy";
