@@ -165,8 +165,8 @@ export class ServerConnection implements ConnectionLife {
   /** How long requests may have held the event loop since the connection last let go of it. */
   #heldMs = 0;
   #isYielding = false;
-  /** Once `admitted`, the connection handles all the requests that it has, so that they can share their writes. */
-  #slice: "none" | "waiting" | "admitted" = "none";
+  /** Once `admitted`, or `resumed` after a wait, the connection handles all the requests that it has, so that they can share their writes. */
+  #slice: "none" | "waiting" | "admitted" | "resumed" = "none";
   #isFollower = false;
   /** Names the client for the pacer. */
   #client: string;
@@ -313,7 +313,7 @@ export class ServerConnection implements ConnectionLife {
     do this.#handlePending();
     while (this.#readRequest());
     this.#advancing = false;
-    if (this.#slice === "admitted") this.#slice = "none";
+    if (this.#slice !== "waiting") this.#slice = "none";
     if (this.#isClosed) {
       this.#finish();
       return;
@@ -396,7 +396,7 @@ export class ServerConnection implements ConnectionLife {
 
   /** Returns false if the request has to wait for a later slice. */
   #enterSlice(frame: Buffer): boolean {
-    if (this.#slice !== "none") return this.#slice === "admitted";
+    if (this.#slice !== "none") return this.#slice !== "waiting";
     const queue = this.#queueOf(frame);
     if (queue === undefined) return true;
     if (queue.admits()) {
@@ -405,7 +405,7 @@ export class ServerConnection implements ConnectionLife {
     }
     this.#slice = "waiting";
     queue.wait(() => {
-      this.#slice = "admitted";
+      this.#slice = "resumed";
       this.#heldMs = 0;
       this.#advance();
     });
@@ -506,7 +506,8 @@ export class ServerConnection implements ConnectionLife {
       connection: this,
       pace,
       repeated: request.repeated,
-      acceptsRange: this.#options.connection.fileSender?.accepts,
+      // Each range takes a turn to send, so a busy broker is quicker to read the records of many partitions at once.
+      acceptsRange: this.#slice === "resumed" ? undefined : this.#options.connection.fileSender?.accepts,
       missingFeatures: this.#options.missingFeatures,
       meter: undefined,
     };

@@ -85,7 +85,7 @@ test("pipelined requests are read in batches without losing any", () => {
   while (timers.length === 0) {
     expect(now).toBeLessThan(100);
     data(Buffer.concat([request(xid++), request(xid++), request(xid++)]));
-    nextTurn.pop()?.();
+    while (nextTurn.length > 0) nextTurn.shift()();
     now += 0.5;
   }
   expect(paused).toBe(true);

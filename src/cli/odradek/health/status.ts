@@ -132,7 +132,7 @@ export async function surveyedStatus(
         "broker",
         String(id),
         address ?? MISSING,
-        error === null ? upText({ controller, busy, isDiskFull: fullDirectories !== undefined }) : `down: ${error}`,
+        error === null ? upText(controller, fullDirectories, busy) : `down: ${error}`,
         buildCell(build),
       ]),
       ...(registries ?? []).map(({ id, address, error }) => [
@@ -154,12 +154,10 @@ export async function surveyedStatus(
   return healthy ? ExitCode.ok : ExitCode.failed;
 }
 
-function upText({
-  controller,
-  busy,
-  isDiskFull,
-}: Record<"controller" | "busy" | "isDiskFull", boolean | undefined>): string {
-  return ["up", controller && "controller", busy && "busy", isDiskFull && "disk full"].filter(Boolean).join(", ");
+function upText(isController: boolean, fullDirectories: readonly string[] | undefined, isBusy = false): string {
+  return ["up", isController && "controller", isBusy && "busy", fullDirectories && "disk full"]
+    .filter(Boolean)
+    .join(", ");
 }
 
 function buildCell(build: string | null | undefined): string {

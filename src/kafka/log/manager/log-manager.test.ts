@@ -5,7 +5,7 @@ import { World } from "../../../host/sim/world.ts";
 import { errorCode } from "../../../lib/error.ts";
 import { readDirectoryOwner, writeDirectoryOwner } from "../files/log-directory.ts";
 import { LogManager } from "./log-manager.ts";
-import { logManagerDefaults, type LogManagerOptions } from "./options.ts";
+import { LOG_CONCURRENCY, logManagerDefaults, type LogManagerOptions } from "./options.ts";
 import { defaultLogConfig, type LogConfig } from "../log-config.ts";
 import type { PartitionLog } from "../log.ts";
 import { OPEN_END, type OffsetRange } from "../files/damage.ts";
@@ -621,11 +621,11 @@ describe("periodic tasks", () => {
     await machine.settle(manager.close());
   });
 
-  test("yield to other work when retention is due for many logs at once", async () => {
+  test("apply retention to a few logs at once, and yield to other work in between", async () => {
     const machine = new Machine({ config: { retentionMs: 100_000 } });
     const manager = await machine.open();
     const logs: PartitionLog[] = [];
-    for (let partition = 0; partition < 5; partition++) {
+    for (let partition = 0; partition < 40; partition++) {
       const log = await machine.create(manager, "t", partition);
       append(log, 1, machine.host.clock.wallMs() - 200_000);
       log.setHighWatermark(1);
@@ -637,8 +637,8 @@ describe("periodic tasks", () => {
     machine.host.timers.soon(() => {
       meanwhile = cut();
     });
-    expect(await machine.settle(deletion)).toBe(5);
-    expect([meanwhile, cut()]).toEqual([1, 5]);
+    expect(await machine.settle(deletion)).toBe(40);
+    expect([meanwhile, cut()]).toEqual([LOG_CONCURRENCY, 40]);
     await machine.settle(manager.close());
   });
 
