@@ -11,14 +11,14 @@ class Loop {
     timers: { soon: (callback) => this.scheduled.push(callback) },
   });
 
-  request(name, { ms = 1, laterMs = 0 } = {}) {
+  request(name, { ms = 1, laterMs = 0, servedMs } = {}) {
     const work = () => {
       this.served.push(name);
       this.nowMs += ms;
       this.queue.charge(laterMs);
     };
     if (this.queue.admits()) work();
-    else this.queue.wait(work);
+    else this.queue.wait(work, servedMs);
   }
 
   requests(count, cost) {
@@ -59,6 +59,14 @@ test("each turn serves one slice, in order of arrival", () => {
   expect(loop.turn(() => loop.request("late", cost))).toEqual([2, 3]);
   expect(loop.turn()).toEqual([4, "late"]);
   expect(loop.scheduled).toEqual([]);
+});
+
+test("a client that was served longer ago goes first", () => {
+  const loop = new Loop();
+  const cost = { ms: SLICE_MS };
+  loop.turn(() => loop.requests(3, cost));
+  loop.request("seldom", { ...cost, servedMs: -1000 });
+  expect(loop.turns(3)).toEqual([["seldom"], [1], [2]]);
 });
 
 test.each([{ ms: 10 * SLICE_MS }, { ms: 0, laterMs: SLICE_MS }])("a request of %o gets a turn to itself", (cost) => {

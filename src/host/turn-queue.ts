@@ -1,3 +1,4 @@
+import { Heap } from "../lib/collections/heap.ts";
 import type { Host } from "./host.ts";
 
 /** How long bulk work may go on starting in one turn of the event loop. */
@@ -8,14 +9,21 @@ const TURN_PART_MIN = 0.05;
 export const GIVE_WAY_MS = 10;
 const RESUMES_MIN = 8;
 
+interface Waiter {
+  readonly servedMs: number;
+  readonly arrival: number;
+  readonly resume: () => void;
+}
+
 /**
  * Keeps the turns of a busy event loop short. Bulk work, such as produce requests, gets a slice of each turn, and what
- * does not fit waits in order of arrival. All other work therefore waits for one slice, and not for every client. That
+ * does not fit waits for a later one. All other work therefore waits for one slice, and not for every client. That
  * matters most to work that takes one step in each turn. See docs/internals/overload.md.
  */
 export class TurnQueue {
   readonly #host: Pick<Host, "clock" | "timers">;
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiting = new Heap<Waiter>((a, b) => (a.servedMs - b.servedMs || a.arrival - b.arrival) < 0);
+  #arrivals = 0;
   #sliceMs = SLICE_MS;
   /** Undefined until bulk work starts in this turn. */
   #sliceEndMs: number | undefined;
@@ -33,12 +41,15 @@ export class TurnQueue {
 
   /** Whether bulk work may start now. If not, it must `wait`. */
   admits(): boolean {
-    return this.#waiting.length === 0 && this.#hasTime();
+    return this.#waiting.size === 0 && this.#hasTime();
   }
 
-  /** Calls `resume` in a later slice, after all earlier waiters. */
-  wait(resume: () => void): void {
-    this.#waiting.push(resume);
+  /**
+   * Calls `resume` in a later slice. The client whose last slice was at the earliest `servedMs` goes first, so busy
+   * clients take turns, and one that asks seldom does not wait for all of them.
+   */
+  wait(resume: () => void, servedMs = this.#host.clock.monotonicMs()): void {
+    this.#waiting.push({ servedMs, arrival: this.#arrivals++, resume });
     this.#scheduleTurnEnd();
   }
 
@@ -84,18 +95,18 @@ export class TurnQueue {
     this.#sliceEndMs = undefined;
     this.#turnBeganMs = undefined;
     if (!this.#givesWay(nowMs)) this.#scheduleResumes();
-    if (this.#waiting.length > 0 || this.#givesWayUntilMs !== undefined) this.#scheduleTurnEnd();
+    if (this.#waiting.size > 0 || this.#givesWayUntilMs !== undefined) this.#scheduleTurnEnd();
   };
 
   /** Each waiter gets a callback of its own, so that its promise jobs and socket writes count towards the slice. */
   #scheduleResumes(): void {
-    const count = Math.min(this.#waiting.length, RESUMES_MIN + 2 * this.#resumedCount);
+    const count = Math.min(this.#waiting.size, RESUMES_MIN + 2 * this.#resumedCount);
     for (let index = 0; index < count; index++) this.#host.timers.soon(this.#resumeNext);
   }
 
   readonly #resumeNext = (): void => {
     if (!this.#hasTime()) return;
     this.#resumedCount++;
-    this.#waiting.shift()?.();
+    this.#waiting.pop()?.resume();
   };
 }

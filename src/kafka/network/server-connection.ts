@@ -167,6 +167,8 @@ export class ServerConnection implements ConnectionLife {
   #isYielding = false;
   /** Once `admitted`, or `resumed` after a wait, the connection handles all the requests that it has, so that they can share their writes. */
   #slice: "none" | "waiting" | "admitted" | "resumed" = "none";
+  /** When its last bulk request began, or else when it connected. */
+  #servedMs: number;
   #isFollower = false;
   /** Names the client for the pacer. */
   #client: string;
@@ -197,7 +199,7 @@ export class ServerConnection implements ConnectionLife {
       onReady: () => this.#advance(),
       onStalled: (reason, requestBytes) => this.#timeOut(reason, requestBytes),
     });
-    this.idleSince = options.host.clock.monotonicMs();
+    this.idleSince = this.#servedMs = options.host.clock.monotonicMs();
   }
 
   start(): void {
@@ -408,7 +410,7 @@ export class ServerConnection implements ConnectionLife {
       this.#slice = "resumed";
       this.#heldMs = 0;
       this.#advance();
-    });
+    }, this.#servedMs);
     return false;
   }
 
@@ -518,6 +520,7 @@ export class ServerConnection implements ConnectionLife {
       slot.retryWindow = route.retryWindowOf?.(body) ?? Infinity;
       this.#options.bulk.charge(route.laterWorkMsOf?.(body) ?? 0);
     }
+    if (route.isBulk) this.#servedMs = begunMs;
     // Other handlers may wait for as long as their client likes, so they must not keep memory from the budget.
     if (route.releasesFrame) slot.held = received;
     const responseVersion = body === undefined ? 0 : version;

@@ -96,6 +96,8 @@ export class ClientConnection implements Expiring, Recipient {
   #bytesLeft: number;
   /** Since the connection last let others run. */
   #cost = 0;
+  /** When it last got a slice after a wait, or else when it connected. */
+  #servedMs: number;
   /** The rest of the response to a four-letter word. */
   #text: Iterator<string> | undefined;
   /** The requests that are waiting for a response, oldest first. Their memory counts until then. */
@@ -123,6 +125,7 @@ export class ClientConnection implements Expiring, Recipient {
     this.#frameBytesMax = options.frameBytesMax;
     this.#output = options.output;
     this.#bulk = options.bulk;
+    this.#servedMs = host.clock.monotonicMs();
     this.#bytesLeft = options.needsLogin === true ? BYTES_BEFORE_LOGIN_MAX : Infinity;
     this.#reader = new RequestReader(host, {
       budget: options.budget,
@@ -264,7 +267,10 @@ export class ClientConnection implements Expiring, Recipient {
   #yieldTurn(): void {
     this.#cost = 0;
     this.hold(Hold.turn);
-    this.#bulk.wait(() => this.release(Hold.turn));
+    this.#bulk.wait(() => {
+      this.#servedMs = this.#host.clock.monotonicMs();
+      this.release(Hold.turn);
+    }, this.#servedMs);
   }
 
   #setPaused(isPaused: boolean): void {

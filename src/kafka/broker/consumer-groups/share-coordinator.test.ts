@@ -38,6 +38,7 @@ class Bench {
       ...settings,
     ]);
     const bench = new Bench(cluster);
+    await cluster.world.run({ until: () => cluster.broker(1).metadata.brokers.length === brokers, withinMs: 10_000 });
     await cluster.send(1, apis.findCoordinator, 3, { key: groupId, coordinatorKeys: [] });
     await bench.createTopic();
     return bench;
