@@ -26,6 +26,7 @@ export class DiskWatch {
   readonly #limits: DiskWatchLimits;
   /** The number of asynchronous operations in progress, by their start, oldest first. */
   readonly #running = new Map<number, { count: number }>();
+  #stepCount = 0;
   #nowMs = 0;
   /** In synchronous operations since the last `advance`, which count as one. Those of the start-up do not count. */
   #blockedMs = -Infinity;
@@ -37,6 +38,11 @@ export class DiskWatch {
   constructor(clock: Clock, limits: DiskWatchLimits) {
     this.#clock = clock;
     this.#limits = limits;
+  }
+
+  /** Whether an operation other than a write is running. Those are steps of longer work, such as a fetch or a truncation. */
+  get hasRunningSteps(): boolean {
+    return this.#stepCount > 0;
   }
 
   advance(ms: number): DiskPace {
@@ -85,10 +91,14 @@ export class DiskWatch {
     };
   }
 
-  timed<T>(operation: Promise<T>): Promise<T> {
+  timed<T>(operation: Promise<T>, kind: "step" | "write" = "step"): Promise<T> {
     const started = this.#running.get(this.#nowMs) ?? { count: 0 };
     if (started.count++ === 0) this.#running.set(this.#nowMs, started);
-    const end = (): void => void started.count--;
+    if (kind === "step") this.#stepCount++;
+    const end = (): void => {
+      started.count--;
+      if (kind === "step") this.#stepCount--;
+    };
     operation.then(end, end);
     return operation;
   }
@@ -141,7 +151,7 @@ class WatchedFile implements File {
 
   write(chunks: readonly Buffer[], position: number): Promise<void> {
     for (const { length } of chunks) this.#unsyncedBytes += length;
-    return this.#watch.timed(this.#file.write(chunks, position));
+    return this.#watch.timed(this.#file.write(chunks, position), "write");
   }
 
   writeSync(chunks: readonly Buffer[], position: number): void {

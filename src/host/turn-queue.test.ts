@@ -6,18 +6,22 @@ class Loop {
   nowMs = 0;
   scheduled = [];
   served = [];
-  queue = new TurnQueue({
-    clock: { monotonicMs: () => this.nowMs },
-    timers: { soon: (callback) => this.scheduled.push(callback) },
-  });
+  allowsLongSlice = false;
+  queue = new TurnQueue(
+    {
+      clock: { monotonicMs: () => this.nowMs },
+      timers: { soon: (callback) => this.scheduled.push(callback) },
+    },
+    () => this.allowsLongSlice,
+  );
 
-  request(name, { ms = 1, laterMs = 0, servedMs } = {}) {
+  request(name, { ms = 1, laterMs = 0, servedMs, subject = {} } = {}) {
     const work = () => {
       this.served.push(name);
       this.nowMs += ms;
-      this.queue.charge(laterMs);
+      this.queue.charge(subject, laterMs);
     };
-    if (this.queue.admits()) work();
+    if (this.queue.admits(servedMs)) work();
     else this.queue.wait(work, servedMs);
   }
 
@@ -54,7 +58,7 @@ test("work on an idle server starts at once, and leaves nothing scheduled", () =
 
 test("each turn serves one slice, in order of arrival", () => {
   const loop = new Loop();
-  const cost = { ms: SLICE_MS / 2 };
+  const cost = { ms: SLICE_MS.short / 2 };
   expect(loop.turn(() => loop.requests(5, cost))).toEqual([0, 1]);
   expect(loop.turn(() => loop.request("late", cost))).toEqual([2, 3]);
   expect(loop.turn()).toEqual([4, "late"]);
@@ -63,30 +67,64 @@ test("each turn serves one slice, in order of arrival", () => {
 
 test("a client that was served longer ago goes first", () => {
   const loop = new Loop();
-  const cost = { ms: SLICE_MS };
+  const cost = { ms: SLICE_MS.short };
   loop.turn(() => loop.requests(3, cost));
   loop.request("seldom", { ...cost, servedMs: -1000 });
   expect(loop.turns(3)).toEqual([["seldom"], [1], [2]]);
 });
 
-test.each([{ ms: 10 * SLICE_MS }, { ms: 0, laterMs: SLICE_MS }])("a request of %o gets a turn to itself", (cost) => {
+test.each([{ ms: 10 * SLICE_MS.short }, { ms: 0, laterMs: SLICE_MS.short }])(
+  "a request of %o gets a turn to itself",
+  (cost) => {
+    const loop = new Loop();
+    loop.requests(3, cost);
+    expect(loop.turns(3)).toEqual([[0], [1], [2]]);
+  },
+);
+
+test("later work on the same subject is charged once in a slice", () => {
   const loop = new Loop();
-  loop.requests(3, cost);
-  expect(loop.turns(3)).toEqual([[0], [1], [2]]);
+  expect(loop.turn(() => loop.requests(100, { ms: 0, laterMs: 1, subject: {} }))).toHaveLength(100);
+});
+
+test("slices are long only while that is allowed", () => {
+  const loop = new Loop();
+  loop.allowsLongSlice = true;
+  expect(loop.turn(() => loop.requests(100))).toHaveLength(SLICE_MS.long);
+  expect(loop.turn()).toHaveLength(SLICE_MS.long);
+  loop.allowsLongSlice = false;
+  expect(loop.turn()).toHaveLength(SLICE_MS.short);
+});
+
+test("a client that was served in this turn may go on, but not in the next", () => {
+  const loop = new Loop();
+  loop.requests(10);
+  expect(loop.turn(() => loop.request("again", { servedMs: 1 }))).toContain("again");
+  expect(loop.queue.admits(loop.nowMs)).toBe(false);
+});
+
+test("it is busy for a second after a slice has run out", () => {
+  const loop = new Loop();
+  loop.turn(() => loop.requests(SLICE_MS.short));
+  expect(loop.queue.isBusy).toBe(false);
+  loop.turn(() => loop.requests(SLICE_MS.short + 1));
+  expect(loop.queue.isBusy).toBe(true);
+  loop.turn(() => (loop.nowMs += 1000));
+  expect(loop.queue.isBusy).toBe(false);
 });
 
 test("waiters pause for a burst of connections, and go on when it ends", () => {
   const loop = new Loop();
   loop.turn(() => loop.requests(100));
   expect(loop.turns(GIVE_WAY_MS / 2, loop.accept).flat()).toEqual([]);
-  expect(loop.turns(2).flat()).toHaveLength(SLICE_MS);
+  expect(loop.turns(2).flat()).toHaveLength(SLICE_MS.short);
 });
 
 test("an endless flood of connections leaves the waiters their part of the time", () => {
   const loop = new Loop();
   loop.turn(() => loop.requests(1000));
   const servedMs = loop.turns(500, loop.accept).flat().length;
-  expect(servedMs / loop.nowMs).toBeCloseTo(SLICE_MS / (SLICE_MS + GIVE_WAY_MS), 1);
+  expect(servedMs / loop.nowMs).toBeCloseTo(SLICE_MS.short / (SLICE_MS.short + GIVE_WAY_MS), 1);
 });
 
 test("the slice grows if other work makes the turns long", () => {

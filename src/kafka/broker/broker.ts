@@ -35,7 +35,7 @@ export class Broker {
     return this.#parts.replicas.partitions;
   }
 
-  get metadata(): Pick<MetadataCache, "controllerId" | "topics" | "partitions"> {
+  get metadata(): Pick<MetadataCache, "controllerId" | "brokers" | "topics" | "partitions"> {
     return this.#parts.metadata;
   }
 

@@ -42,7 +42,7 @@ test("other requests overtake waiting producers, and each producer's requests st
   await topic.pass(200);
   brokers.node(1).resume();
 
-  expect((await world.settle(asking)).topics[0].partitions[0].offset).toBeLessThan(10);
+  expect((await world.settle(asking)).topics[0].partitions[0].offset).toBeLessThan(producers.length / 2);
   const offsets = await world.settle(writing);
   expect(offsets.filter(([first, second]) => first >= second)).toEqual([]);
   expect(new Set(offsets.flat()).size).toBe(2 * producers.length);

@@ -1,6 +1,7 @@
 import type { VersionRange } from "../../codec/model.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Pace } from "../../host/request-pacer.ts";
+import type { TurnQueue } from "../../host/turn-queue.ts";
 import type { Api } from "../protocol/api.ts";
 import type { ErrorCode } from "../protocol/error-codes.ts";
 import { requestLimitsOf, type RequestLimits } from "../protocol/request-limits.ts";
@@ -20,6 +21,7 @@ export interface RequestContext extends AuthorizationContext {
   readonly connection?: ConnectionLife;
   /** A handler passes every loop over the request's items, or over what the cluster holds, through this. */
   readonly pace: Pace;
+  readonly bulk?: Pick<TurnQueue, "charge" | "isBusy">;
   /** The items that the request named more than once. Its lists now hold each of them once (`RequestLimits`). */
   readonly repeated?: ReadonlySet<unknown> | undefined;
   readonly missingFeatures?: Pick<MissingFeatures, "report">;
@@ -112,9 +114,6 @@ export type Requirement<A extends Api> = "none" | "byHandler" | RequiredActions<
  */
 type RetryWindow<A extends Api> = (request: Decoded<A["request"]>) => number;
 
-/** Estimates the work that a bulk request causes after its handler has returned. */
-type LaterWorkMs<A extends Api> = (request: Decoded<A["request"]>) => number;
-
 /** One served API, with its message types erased. */
 export interface Route {
   readonly api: Api;
@@ -125,7 +124,6 @@ export interface Route {
   readonly retryWindowOf: RetryWindow<Api> | undefined;
   /** Whether the requests carry records, and so wait in the TurnQueue of a busy broker. */
   readonly isBulk: boolean;
-  readonly laterWorkMsOf: LaterWorkMs<Api> | undefined;
   readonly limits: RequestLimits;
   readonly requires: Requirement<Api>;
   readonly handle: Handler<Api>;
@@ -142,7 +140,6 @@ interface RouteOptions<A extends Api> {
   readonly pipelinedFrom?: number;
   readonly retryWindowOf?: RetryWindow<A>;
   readonly isBulk?: boolean;
-  readonly laterWorkMsOf?: LaterWorkMs<A>;
   readonly firstVersion?: number;
   readonly purposeOf?: Purpose<A>;
   readonly releasesFrame?: boolean;
@@ -162,7 +159,6 @@ export function route<A extends Api>(
     pipelinedFrom: options.pipelinedFrom ?? Infinity,
     retryWindowOf: options.retryWindowOf,
     isBulk: options.isBulk ?? false,
-    laterWorkMsOf: options.laterWorkMsOf,
     limits: requestLimitsOf(api),
     requires,
     handle,

@@ -165,8 +165,8 @@ export class ServerConnection implements ConnectionLife {
   /** How long requests may have held the event loop since the connection last let go of it. */
   #heldMs = 0;
   #isYielding = false;
-  /** Once `admitted`, or `resumed` after a wait, the connection handles all the requests that it has, so that they can share their writes. */
-  #slice: "none" | "waiting" | "admitted" | "resumed" = "none";
+  /** Once `admitted`, the connection handles all the requests that it has, so that they can share their writes. */
+  #slice: "none" | "waiting" | "admitted" = "none";
   /** When its last bulk request began, or else when it connected. */
   #servedMs: number;
   #isFollower = false;
@@ -315,7 +315,7 @@ export class ServerConnection implements ConnectionLife {
     do this.#handlePending();
     while (this.#readRequest());
     this.#advancing = false;
-    if (this.#slice !== "waiting") this.#slice = "none";
+    if (this.#slice === "admitted") this.#slice = "none";
     if (this.#isClosed) {
       this.#finish();
       return;
@@ -398,16 +398,16 @@ export class ServerConnection implements ConnectionLife {
 
   /** Returns false if the request has to wait for a later slice. */
   #enterSlice(frame: Buffer): boolean {
-    if (this.#slice !== "none") return this.#slice !== "waiting";
+    if (this.#slice !== "none") return this.#slice === "admitted";
     const queue = this.#queueOf(frame);
     if (queue === undefined) return true;
-    if (queue.admits()) {
+    if (queue.admits(this.#servedMs)) {
       this.#slice = "admitted";
       return true;
     }
     this.#slice = "waiting";
     queue.wait(() => {
-      this.#slice = "resumed";
+      this.#slice = "admitted";
       this.#heldMs = 0;
       this.#advance();
     }, this.#servedMs);
@@ -507,19 +507,16 @@ export class ServerConnection implements ConnectionLife {
       connectionNumber: this.#options.number,
       connection: this,
       pace,
+      bulk: this.#options.bulk,
       repeated: request.repeated,
-      // Each range takes a turn to send, so a busy broker is quicker to read the records of many partitions at once.
-      acceptsRange: this.#slice === "resumed" ? undefined : this.#options.connection.fileSender?.accepts,
+      acceptsRange: this.#options.connection.fileSender?.accepts,
       missingFeatures: this.#options.missingFeatures,
       meter: undefined,
     };
     const meter = (context.meter = this.#options.meters?.meterOf(api, body, context));
     const metrics = this.#options.metrics.of(api, body === undefined ? undefined : route.purposeOf?.(body));
     const slot = new Slot(route, version, metrics, frame.length, receivedMs, begunMs);
-    if (body !== undefined) {
-      slot.retryWindow = route.retryWindowOf?.(body) ?? Infinity;
-      this.#options.bulk.charge(route.laterWorkMsOf?.(body) ?? 0);
-    }
+    if (body !== undefined) slot.retryWindow = route.retryWindowOf?.(body) ?? Infinity;
     if (route.isBulk) this.#servedMs = begunMs;
     // Other handlers may wait for as long as their client likes, so they must not keep memory from the budget.
     if (route.releasesFrame) slot.held = received;

@@ -110,7 +110,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.#authenticator = new Authenticator(host, config, security, this.#identityLimit);
     this.#handshakes = new Handshakes(host);
     this.#handshakeQueue = new TurnQueue(host);
-    this.#bulk = new TurnQueue(host);
+    this.#bulk = new TurnQueue(host, () => true);
     this.policy = this.#authenticator.policy;
     this.#tasks = new TaskGroup((error) => host.fail(error));
     this.#output = new OutputBudget(scaledTo(host.memory, TOTAL_UNREAD_BYTES_MAX));

@@ -135,12 +135,14 @@ function sessionRequestOf(request: Request, client: RequestContext, nowMs: numbe
 
 function optionsOf(
   request: Request,
-  { apiVersion, pace, acceptsRange }: RequestContext,
+  { apiVersion, pace, acceptsRange, bulk }: RequestContext,
   quotaBytes: number,
   bytesMax: number,
   lease: FetchLease,
 ): FetchOptions {
   const committed = request.isolationLevel === READ_COMMITTED ? "lastStableOffset" : "highWatermark";
+  // Replicas, and tools that fetch as one, always get verified bytes, so that damage cannot spread.
+  const mayGetRanges = apiVersion >= BATCHES_FROM && replicaIdOf(request) === CONSUMER_REPLICA_ID;
   return {
     bound: replicaIdOf(request) === LOG_COPY_REPLICA_ID ? "end" : committed,
     lease,
@@ -150,8 +152,8 @@ function optionsOf(
     maxWaitMs: request.maxWaitMs,
     firstBatch: apiVersion < RESPONSE_LIMIT_FROM ? "whole each" : "whole once",
     pace: pace.isLong ? pace : undefined,
-    // Replicas, and tools that fetch as one, always get verified bytes, so that damage cannot spread.
-    acceptsRange: apiVersion >= BATCHES_FROM && replicaIdOf(request) === CONSUMER_REPLICA_ID ? acceptsRange : undefined,
+    // Each range takes a turn to send, so a busy broker is quicker to read many partitions at once.
+    acceptsRange: mayGetRanges && bulk?.isBusy !== true ? acceptsRange : undefined,
   };
 }
 

@@ -69,8 +69,8 @@ type Request = Decoded<typeof produce.request>;
 /** From this version on a request holds one v2 batch per partition; before, any number of messages in any format. */
 const BATCHES_FROM = 3;
 
-/** Writing and replicating a small batch takes several times as long as appending it. */
-const LATER_WORK_MS = 0.02;
+/** An estimate for writing and replicating what a partition has received in one turn. */
+const LATER_WORK_MS = 0.05;
 /** The cost of a partition, without its records: RecordWork paces those. */
 const PARTITION_ITEMS = 0.25;
 
@@ -112,14 +112,7 @@ export function produceRoute(services: ProduceServices): Route {
       return appends.reply(waiting);
     },
     // The log's tail retains the appended bytes until they are written, so the frame can be released.
-    {
-      pipelinedFrom: BATCHES_FROM,
-      retryWindowOf,
-      isBulk: true,
-      laterWorkMsOf: ({ topicData }) =>
-        topicData.reduce((ms, { partitionData }) => ms + LATER_WORK_MS * partitionData.length, 0),
-      releasesFrame: true,
-    },
+    { pipelinedFrom: BATCHES_FROM, retryWindowOf, isBulk: true, releasesFrame: true },
   );
 }
 
@@ -240,6 +233,7 @@ class Appends {
         this.#outcomes.push(partition);
         continue;
       }
+      this.#context.bulk?.charge(partition, LATER_WORK_MS);
       const { work, clock } = this.#services;
       const records = target.records ?? NO_BATCH;
       // A follower refuses the append whatever the records are.

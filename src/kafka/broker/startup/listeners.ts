@@ -1,3 +1,4 @@
+import type { DiskWatch } from "../../../host/disk-watch.ts";
 import { scaledTo } from "../../../host/memory.ts";
 import { RequestBudget } from "../../../host/request-budget.ts";
 import { TurnQueue } from "../../../host/turn-queue.ts";
@@ -34,6 +35,7 @@ export async function bindListeners(
   context: StartupContext,
   routes: readonly Route[],
   quotas: Quotas,
+  diskWatch: DiskWatch,
   shutdown: ShutdownSteps,
 ): Promise<Listeners> {
   const { host, config, settings } = context;
@@ -52,7 +54,7 @@ export async function bindListeners(
       stallMsMax: config.requestTimeoutMs,
     }),
     unsent: new UnsentResponses(host, scaledTo(host.memory, RESPONSE_BYTES_MAX)),
-    bulk: new TurnQueue(host),
+    bulk: new TurnQueue(host, () => !diskWatch.hasRunningSteps),
     queueLimit: new RequestQueueLimit(config.queuedMaxRequests),
   };
   const listeners = new ListenerSet({

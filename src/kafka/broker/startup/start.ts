@@ -169,7 +169,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
 
   const quotas = createQuotas(context);
   const served = options.wrapRoutes?.(routes.all, (id) => context.topicIds.nameOf(id)) ?? routes.all;
-  const { listeners, requests, unsent } = await bindListeners(context, served, quotas, shutdown);
+  const { listeners, requests, unsent } = await bindListeners(context, served, quotas, diskWatch, shutdown);
   const advertiser = new Advertiser(context, listeners);
   const registered = await register(context, { membership, logs, registration: advertiser.registration, owners });
   signal?.throwIfAborted();

@@ -171,7 +171,7 @@ export const logKeys = {
     importance: "high",
     update: "cluster-wide",
     min: 1,
-    doc: "Number of logs per directory that are opened, recovered or flushed concurrently",
+    doc: "Number of segments above 1 MiB that are recovered concurrently in each log directory",
   }),
   "auto.create.topics.enable": boolean(true, {
     importance: "high",
