@@ -109,6 +109,8 @@ export function produceRoute(services: ProduceServices): Route {
         const backlog = waiting.then(forget, forget);
         backlogs.set(connectionId, backlog);
       }
+      // Ends the slice. Further requests would seem to cost nothing, and pile up behind the waiting jobs.
+      if (services.work.isBehind) context.bulk?.charge(services.work, Infinity);
       return appends.reply(waiting);
     },
     // The log's tail retains the appended bytes until they are written, so the frame can be released.

@@ -58,6 +58,11 @@ export class RecordWork {
     });
   }
 
+  /** Whether jobs wait for a later turn of the event loop. */
+  get isBehind(): boolean {
+    return this.#waiting.length > 0;
+  }
+
   /** Fails the jobs that have not started. */
   close(): void {
     this.#closed = true;
