@@ -297,6 +297,7 @@ class LogLoader {
         flushedOffset: mayBeTorn ? recoveryPoint : Infinity,
         knownOffset: this.#knownOffset,
         checksHeaders: repair === undefined,
+        isRepeatedAfterCrash: !clean && nextBase === undefined,
         pace,
       });
     this.#recovered.set(

@@ -34,6 +34,8 @@ export interface SegmentRecovery {
   readonly knownOffset: number;
   /** False after a repair, which has checked the fields that no checksum covers. */
   readonly checksHeaders: boolean;
+  /** Whether the next start recovers the segment again if this one is interrupted. */
+  readonly isRepeatedAfterCrash: boolean;
   readonly pace: ScanOptions["pace"];
 }
 
@@ -93,7 +95,7 @@ export function recoverSegment(
     if (completed?.aborted === true) segment.addAbortedTxn(completed);
     return false;
   };
-  segment.startRecovery();
+  segment.startRecovery({ overwritesIndexes: recovery.isRepeatedAfterCrash });
   return segment.use(async (file) => {
     const scan = await scanBatches(file, 0, sizeBytes, { bodies: "all", windowBytes: WINDOW_BYTES, pace }, visit);
     let kind: RecoveredSegment["kind"] = scan.reason === "end" ? "intact" : "corrupt";

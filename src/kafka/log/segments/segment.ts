@@ -131,7 +131,7 @@ export class Segment implements Cached {
       this.#preallocated = true;
     }
     disk.removeSync(this.#path("txnindex"));
-    this.#startIndexes();
+    this.#startIndexes("truncate");
     this.#maxTimestamp = NO_TIMESTAMP;
     this.#offsetOfMaxTimestamp = this.baseOffset;
     this.activate();
@@ -452,9 +452,12 @@ export class Segment implements Cached {
     return (this.#txnFile ??= this.#options.disk.openSync(this.#path("txnindex"), "write"));
   }
 
-  /** Clears the indexes, size and timestamps before recovery rereads all batches. */
-  startRecovery(): void {
-    this.#startIndexes();
+  /**
+   * Clears the indexes, size and timestamps before recovery rereads all batches. With `overwritesIndexes`, their files
+   * keep old entries until `finishRecovery`. That is quicker than freeing their blocks and allocating new ones.
+   */
+  startRecovery({ overwritesIndexes }: { overwritesIndexes: boolean }): void {
+    this.#startIndexes(overwritesIndexes ? "write" : "truncate");
     this.sizeBytes = 0;
     this.writtenBytes = 0;
     this.#maxTimestamp = NO_TIMESTAMP;
@@ -467,13 +470,13 @@ export class Segment implements Cached {
     this.txns = new TxnIndex(Buffer.alloc(0));
   }
 
-  #startIndexes(): void {
+  #startIndexes(mode: OpenMode): void {
     const { config } = this.#options;
     this.#indexes = {
       offsets: new OffsetIndex(this.baseOffset, config.segmentIndexBytes, Buffer.alloc(0)),
       times: new TimeIndex(this.baseOffset, config.segmentIndexBytes, Buffer.alloc(0)),
     };
-    this.#indexFiles ??= this.#openIndexFiles("truncate");
+    this.#indexFiles ??= this.#openIndexFiles(mode);
   }
 
   #openIndexFiles(mode: OpenMode): IndexFiles {
