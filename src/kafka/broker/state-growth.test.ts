@@ -116,6 +116,26 @@ test.each([
   expect(await member.join(subscription(2000), fields)).toBe("NONE");
 });
 
+test("partitions that are created later are assigned only while there is room, and no member fails", async () => {
+  const cluster = await start();
+  const members = range(150).map((index) => heartbeats(cluster, `g${index}`));
+  for (const beat of members) expect(await beat({ subscribedTopicNames: ["late"] })).toBe("NONE");
+  const topics = [{ name: "late", numPartitions: 20, replicationFactor: 1, assignments: [], configs: [] }];
+  const created = await cluster.brokers.send(1, apis.createTopics, 5, { topics, timeoutMs: 5000, validateOnly: false });
+  expect(errorName(created.topics[0].errorCode)).toBe("NONE");
+  await fillPool(cluster);
+  const grows = async (beat) => {
+    const bytes = memberBytes(cluster);
+    expect(await beat()).toBe("NONE");
+    return memberBytes(cluster) > bytes;
+  };
+  const grown = [];
+  for (const beat of members) grown.push(await grows(beat));
+  expect([grown[10], grown.at(-1)]).toEqual([true, false]);
+  for (const beat of members.slice(0, 20)) await beat({ memberEpoch: -1 });
+  expect(await grows(members.at(-1))).toBe(true);
+});
+
 test("assignments that do not fit are refused, and the leader may try again", async () => {
   const cluster = await start();
   const member = classicMember(cluster, "g");

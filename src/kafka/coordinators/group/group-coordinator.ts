@@ -103,6 +103,7 @@ export class GroupCoordinator {
   readonly #driver: CoreDriver<GroupEffect, Waiting>;
   /** The partitions of the offsets topic that have had a replica here. */
   readonly #hosted = new Set<number>();
+  readonly #consumers: ConsumerEnvironment;
   readonly #limits: GroupLimits;
   readonly #missed = new MissedDeletions();
   /** Until the partition count is known, a placeholder that owns no partition and so returns NOT_COORDINATOR. */
@@ -121,7 +122,11 @@ export class GroupCoordinator {
       replicas: () => options.replicas(),
       partitionCount: () => options.partitionCount(),
     });
-    this.#core = new GroupCore({ rules: config.rules, consumers: options.consumers, partitionCount: 1 });
+    this.#consumers = {
+      ...options.consumers,
+      admitsPartitions: (groupId, bytes) => this.#limits.admitsPartitions(groupId, bytes),
+    };
+    this.#core = new GroupCore({ rules: config.rules, consumers: this.#consumers, partitionCount: 1 });
     this.#driver = new CoreDriver({ host, core: () => this.#core, apply: (effect) => this.#apply(effect) });
     this.#limits = new GroupLimits(
       options.statePool,
@@ -411,7 +416,7 @@ export class GroupCoordinator {
       partitionCountKnown: (partitionCount) => {
         this.#core = new GroupCore({
           rules: this.#options.config.rules,
-          consumers: this.#options.consumers,
+          consumers: this.#consumers,
           partitionCount,
         });
       },

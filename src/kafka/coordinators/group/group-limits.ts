@@ -57,6 +57,11 @@ export class GroupLimits {
     return this.#admitsMembers(request.groupId, "routine", syncGrowth(group, request), client);
   }
 
+  /** For a consumer group whose topics were created or enlarged after it subscribed. */
+  admitsPartitions(groupId: string, addedBytes: number): boolean {
+    return this.#admitsMembers(groupId, "routine", addedBytes);
+  }
+
   refuseCommit({ groupId, partitions, producer }: CommitRequest, client?: StateClient): ErrorCode | undefined {
     const group = this.#core().find(groupId);
     if (typeof group === "number") return undefined;

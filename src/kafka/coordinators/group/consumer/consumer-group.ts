@@ -57,10 +57,13 @@ export class ConsumerGroup extends GroupBase {
     return super.bytes + Bytes.consumerGroup;
   }
 
+  /** Partitions count from their subscription on, because the heartbeats that acquire them are never refused. */
+  get partitionBytes(): number {
+    return Math.max(holdingBytes(this.#held.size, this.#heldPartitions), this.subscriptions.assignableBytes);
+  }
+
   get memberBytes(): number {
-    // Partitions count from their subscription on, because the heartbeats that acquire them are never refused.
-    const heldBytes = Math.max(holdingBytes(this.#held.size, this.#heldPartitions), this.subscriptions.assignableBytes);
-    const bytes = this.#memberBytes + this.subscriptions.bytes + heldBytes;
+    const bytes = this.#memberBytes + this.subscriptions.bytes + this.partitionBytes;
     return bytes === 0 ? 0 : bytes + Bytes.activeGroup;
   }
 

@@ -15,7 +15,9 @@ export type Owned = (topic: TopicKey) => readonly number[] | undefined;
 export function updateTargets({ context, group, now }: Scope, isChanged: boolean): void {
   const environment = context.consumers;
   if (isChanged || group.epoch > group.assignmentEpoch) group.subscriptions.assumeMatches(group.members.values());
-  const topics = group.subscriptions.refresh(environment.topics);
+  const fits = (assignableBytes: number): boolean =>
+    environment.admitsPartitions?.(group.id, assignableBytes - group.partitionBytes) ?? true;
+  const topics = group.subscriptions.refresh(environment.topics, fits);
   if (isChanged || topics === "changed") group.raiseEpoch();
   const isOutdated = group.epoch > group.assignmentEpoch;
   if (topics === "pending" || !(isOutdated || group.areTargetsAssumed)) return;

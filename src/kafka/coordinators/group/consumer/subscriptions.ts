@@ -85,8 +85,7 @@ export class Subscriptions {
 
   #setTopics(topics: ReadonlyMap<string, AssignableTopic>): void {
     this.#topics = topics;
-    this.#partitions = 0;
-    for (const { partitions } of topics.values()) this.#partitions += partitions;
+    this.#partitions = partitionCount(topics);
   }
 
   #count(subscription: Subscription, change: 1 | -1): void {
@@ -146,8 +145,9 @@ export class Subscriptions {
   /**
    * Looks up the subscribed topics. "changed" if one was created, deleted or given more partitions. "pending" if a match
    * or an id is missing: an assignment without that topic would take its partitions from their owners.
+   * While the new `assignableBytes` do not fit, the group goes on with the partitions that it knows.
    */
-  refresh(catalog: TopicCatalog): "same" | "changed" | "pending" {
+  refresh(catalog: TopicCatalog, fits: (assignableBytes: number) => boolean): "same" | "changed" | "pending" {
     if (this.#version === catalog.version) return "same";
     if (this.#matches.size < this.#patterns.size) return "pending";
     const topics = new Map<string, AssignableTopic>();
@@ -165,6 +165,13 @@ export class Subscriptions {
       }
     }
     const isFirst = this.#topics === undefined;
+    if (!fits(holdingBytes(topics.size, partitionCount(topics)))) {
+      if (this.#topics === undefined) return "pending";
+      const known = [...this.#topics].filter(([name, { key }]) => topics.get(name)?.key === key);
+      const hasLostTopics = known.length < this.#topics.size;
+      this.#setTopics(new Map(known));
+      return hasLostTopics ? "changed" : "same";
+    }
     this.#setTopics(topics);
     this.#version = isCurrent ? catalog.version : undefined;
     return isChanged && !isFirst ? "changed" : "same";
@@ -184,6 +191,10 @@ export class Subscriptions {
     }
     return resolved;
   }
+}
+
+function partitionCount(topics: ReadonlyMap<string, AssignableTopic>): number {
+  return [...topics.values()].reduce((sum, { partitions }) => sum + partitions, 0);
 }
 
 export function newSubscription(names: Iterable<string>, pattern: string): Subscription {

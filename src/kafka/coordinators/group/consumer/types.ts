@@ -31,6 +31,8 @@ export interface ConsumerEnvironment {
   readonly topics: TopicCatalog;
   readonly shares: ShareEnvironment;
   timingOf(groupId: string): ConsumerTiming;
+  /** Whether there is memory for partitions that the group's topics have gained. Without it, there always is. */
+  admitsPartitions?(groupId: string, addedBytes: number): boolean;
 }
 
 /** The topics that a pattern matched when the cluster's topics and ACLs had this version. */
