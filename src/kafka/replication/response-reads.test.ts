@@ -12,12 +12,12 @@ const TURN_MS = 1000;
 /** One finds the batch, and one reads it. */
 const TURNS_PER_READ = 2;
 
-async function backlog() {
+async function backlog(maxBytes = 1e6) {
   const bench = new PartitionBench({ tailBytesMax: 0 });
   const targets = Array.from({ length: PARTITIONS }, (_, index) => {
     const partition = bench.led({}, "t", index);
     for (let batch = 0; batch < BATCHES; batch++) append(partition);
-    return { partition, fetchOffset: 0, currentLeaderEpoch: -1, lastFetchedEpoch: -1, maxBytes: 1e6 };
+    return { partition, fetchOffset: 0, currentLeaderEpoch: -1, lastFetchedEpoch: -1, maxBytes };
   });
   await bench.run(1000);
   bench.node.disk.hang({ of: ["read"], ms: TURN_MS });
@@ -47,6 +47,12 @@ test("a backlog in many partitions takes a few turns", async () => {
 test("the response stays within its limit, and no partition is read for the bytes that are left", async () => {
   const { fetch } = await backlog();
   expect(await fetch({ maxBytes: 11 * BATCH_BYTES - 1 })).toEqual({ batches: [3, 3, 3, 1], turns: 2 * TURNS_PER_READ });
+});
+
+test("room that was reserved and not used goes to further partitions", async () => {
+  const { fetch } = await backlog(2 * BATCH_BYTES - 1);
+  expect((await fetch({ minBytes: 40 * BATCH_BYTES, maxBytes: 40 * BATCH_BYTES })).batches).toHaveLength(40);
+  expect((await fetch({ maxBytes: 40 * BATCH_BYTES })).batches.length).toBeGreaterThanOrEqual(39);
 });
 
 test("only the first batch may exceed the limit", async () => {

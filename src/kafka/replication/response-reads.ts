@@ -2,6 +2,7 @@ import { toError } from "../../lib/error.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   failedFetch,
+  minBytesOf,
   readPartition,
   type Fetched,
   type FetchOptions,
@@ -56,7 +57,7 @@ export class ResponseReads {
     else this.#store(this.results.length, read, allowance);
     lease?.hold(this.#heldBytes);
     if (!(read instanceof Promise)) return undefined;
-    if (reservedBytes >= room) return this.#settleAtLimit();
+    if (reservedBytes >= room) return this.#settleAtLimit(requested.maxBytes);
     // A whole batch may be larger than what was reserved for it.
     return minOneMessage || this.#fileReads.count >= FILE_READS_MAX ? this.settle() : undefined;
   }
@@ -73,9 +74,10 @@ export class ResponseReads {
   }
 
   /** Otherwise every further partition would be read in turn, in search of a batch that fits the little that is left. */
-  async #settleAtLimit(): Promise<void> {
+  async #settleAtLimit(partitionBytesMax: number): Promise<void> {
     await this.settle();
-    this.#isFull = this.#room <= this.#bytes;
+    const hasLittleRoom = this.#room < partitionBytesMax && this.#room <= this.#bytes;
+    this.#isFull = hasLittleRoom && this.#bytes >= minBytesOf(this.#options);
   }
 
   get #room(): number {
