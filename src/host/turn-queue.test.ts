@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { GIVE_WAY_MS, SLICE_MS, TurnQueue } from "./turn-queue.ts";
+import { GIVE_WAY_MS, SLICE_MS, TurnClient, TurnQueue } from "./turn-queue.ts";
 
 /** An event loop on which time passes only in work. */
 class Loop {
@@ -15,14 +15,14 @@ class Loop {
     () => this.allowsLongSlice,
   );
 
-  request(name, { ms = 1, laterMs = 0, servedMs, subject = {} } = {}) {
+  request(name, { ms = 1, laterMs = 0, client = new TurnClient(), subject = {} } = {}) {
     const work = () => {
       this.served.push(name);
       this.nowMs += ms;
       this.queue.charge(subject, laterMs);
     };
-    if (this.queue.admits(servedMs)) work();
-    else this.queue.wait(work, servedMs);
+    if (this.queue.admits(client)) work();
+    else this.queue.wait(work, client);
   }
 
   requests(count, cost) {
@@ -65,12 +65,30 @@ test("each turn serves one slice, in order of arrival", () => {
   expect(loop.scheduled).toEqual([]);
 });
 
-test("a client that was served longer ago goes first", () => {
+test("clients that keep asking get equal work, whatever they did before", () => {
   const loop = new Loop();
-  const cost = { ms: SLICE_MS.short };
-  loop.turn(() => loop.requests(3, cost));
-  loop.request("seldom", { ...cost, servedMs: -1000 });
-  expect(loop.turns(3)).toEqual([["seldom"], [1], [2]]);
+  const clients = [
+    { name: "small", size: 9, client: new TurnClient() },
+    { name: "large", size: 99, client: new TurnClient() },
+  ];
+  clients[0].client.work = 1e6;
+  for (const { client } of clients) expect(loop.queue.admits(client)).toBe(true);
+  for (const { name, size, client } of clients) {
+    const serve = () => {
+      loop.served.push(name);
+      loop.nowMs += SLICE_MS.short;
+      client.work += size;
+      loop.queue.wait(serve, client);
+    };
+    loop.queue.wait(serve, client);
+  }
+  loop.turn();
+  expect(
+    loop
+      .turns(110)
+      .flat()
+      .filter((name) => name === "large"),
+  ).toHaveLength(10);
 });
 
 test.each([{ ms: 10 * SLICE_MS.short }, { ms: 0, laterMs: SLICE_MS.short }])(
@@ -98,9 +116,11 @@ test("slices are long only while that is allowed", () => {
 
 test("a client that was served in this turn may go on, but not in the next", () => {
   const loop = new Loop();
+  const client = new TurnClient();
+  loop.request("first", { client });
   loop.requests(10);
-  expect(loop.turn(() => loop.request("again", { servedMs: 1 }))).toContain("again");
-  expect(loop.queue.admits(loop.nowMs)).toBe(false);
+  expect(loop.turn(() => loop.request("again", { client }))).toContain("again");
+  expect(loop.queue.admits(client)).toBe(false);
 });
 
 test("it is busy for a second after a slice has run out", () => {

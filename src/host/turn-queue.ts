@@ -13,14 +13,23 @@ export const GIVE_WAY_MS = 10;
 const RESUMES_MIN = 8;
 const BUSY_MS = 1000;
 
+/** One client's account with one queue. */
+export class TurnClient {
+  /** The work that it has had done, in any unit. Its owner adds to it, and the queue keeps it near the other clients'. */
+  work = 0;
+  /** The number of the last slice that it has entered. */
+  slice = -1;
+}
+
 interface Waiter {
-  readonly servedMs: number;
+  readonly client: TurnClient;
+  readonly work: number;
   readonly arrival: number;
   readonly resume: () => void;
 }
 
 interface Slice {
-  readonly startMs: number;
+  readonly number: number;
   endMs: number;
   readonly charged: Set<object>;
 }
@@ -33,8 +42,11 @@ interface Slice {
 export class TurnQueue {
   readonly #host: Pick<Host, "clock" | "timers">;
   readonly #allowsLongSlice: () => boolean;
-  readonly #waiting = new Heap<Waiter>((a, b) => (a.servedMs - b.servedMs || a.arrival - b.arrival) < 0);
+  readonly #waiting = new Heap<Waiter>((a, b) => (a.work - b.work || a.arrival - b.arrival) < 0);
   #arrivals = 0;
+  /** The `work` of the last waiter that was resumed. No waiter has less. */
+  #servedWork = 0;
+  #sliceCount = 0;
   /** Undefined until bulk work starts in this turn. */
   #slice: Slice | undefined;
   /** How many clients the last slice had time for. */
@@ -52,26 +64,27 @@ export class TurnQueue {
     this.#allowsLongSlice = allowsLongSlice;
   }
 
-  /** Whether a client has lately found no time in a slice with charged work. */
+  /** Whether a client has lately found a slice used up. */
   get isBusy(): boolean {
     return this.#host.clock.monotonicMs() < this.#busyUntilMs;
   }
 
   /**
-   * Whether a client that was last served at `servedMs` may start bulk work now. If not, it must `wait`. One that was
-   * served in this turn may go on, and must limit itself.
+   * Whether the client may start bulk work now. If not, it must `wait`. One that was served in this turn may go on, and
+   * must limit itself.
    */
-  admits(servedMs = -Infinity): boolean {
-    if (this.#slice !== undefined && servedMs > this.#slice.startMs) return true;
-    return this.#waiting.size === 0 && this.#enterSlice();
+  admits(client: TurnClient): boolean {
+    if (client.slice === this.#slice?.number) return true;
+    if (this.#waiting.size > 0 || !this.#enterSlice(client)) return false;
+    // Its earlier work has delayed nobody who still waits.
+    client.work = this.#servedWork;
+    return true;
   }
 
-  /**
-   * Calls `resume` in a later slice. The client with the earliest `servedMs` goes first, so busy clients take turns, and
-   * one that asks seldom does not wait for all of them.
-   */
-  wait(resume: () => void, servedMs = this.#host.clock.monotonicMs()): void {
-    this.#waiting.push({ servedMs, arrival: this.#arrivals++, resume });
+  /** Calls `resume` in a later slice. The client that has had the least work done goes first, and an idle one saves no credit. */
+  wait(resume: () => void, client = new TurnClient()): void {
+    client.work = Math.max(client.work, this.#servedWork) + 1;
+    this.#waiting.push({ client, work: client.work, arrival: this.#arrivals++, resume });
     this.#scheduleTurnEnd();
   }
 
@@ -95,14 +108,15 @@ export class TurnQueue {
   }
 
   /** Returns false if this turn has no time for another client. */
-  #enterSlice(): boolean {
+  #enterSlice(client: TurnClient): boolean {
     const nowMs = this.#host.clock.monotonicMs();
     if (this.#givesWay(nowMs)) return false;
     this.#slice ??= this.#beginSlice(nowMs);
     if (nowMs >= this.#slice.endMs) {
-      if (this.#slice.charged.size > 0) this.#busyUntilMs = nowMs + BUSY_MS;
+      this.#busyUntilMs = nowMs + BUSY_MS;
       return false;
     }
+    client.slice = this.#slice.number;
     this.#enteredCount++;
     return true;
   }
@@ -112,7 +126,7 @@ export class TurnQueue {
     const sliceMs = Math.max(isLong ? SLICE_MS.long : SLICE_MS.short, TURN_PART_MIN * this.#lastTurnMs);
     this.#enteredCount = 0;
     this.#scheduleTurnEnd();
-    return { startMs, endMs: startMs + sliceMs, charged: new Set() };
+    return { number: this.#sliceCount++, endMs: startMs + sliceMs, charged: new Set() };
   }
 
   #scheduleTurnEnd(): void {
@@ -140,6 +154,10 @@ export class TurnQueue {
   }
 
   readonly #resumeNext = (): void => {
-    if (this.#enterSlice()) this.#waiting.pop()?.resume();
+    const next = this.#waiting.peek();
+    if (next === undefined || !this.#enterSlice(next.client)) return;
+    this.#waiting.pop();
+    this.#servedWork = next.work;
+    next.resume();
   };
 }

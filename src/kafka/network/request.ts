@@ -1,13 +1,13 @@
 import type { VersionRange } from "../../codec/model.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Pace } from "../../host/request-pacer.ts";
-import type { TurnQueue } from "../../host/turn-queue.ts";
 import type { Api } from "../protocol/api.ts";
 import type { ErrorCode } from "../protocol/error-codes.ts";
 import { requestLimitsOf, type RequestLimits } from "../protocol/request-limits.ts";
 import type { Action, AuthorizationContext } from "./authorizer.ts";
 import type { MissingFeatures } from "./missing-features.ts";
 import type { RequestMeter } from "./request-meter.ts";
+import type { BulkQueues, SliceGate } from "./slice-gate.ts";
 
 /** What a handler knows about a request's sender and connection. */
 export interface RequestContext extends AuthorizationContext {
@@ -21,7 +21,7 @@ export interface RequestContext extends AuthorizationContext {
   readonly connection?: ConnectionLife;
   /** A handler passes every loop over the request's items, or over what the cluster holds, through this. */
   readonly pace: Pace;
-  readonly bulk?: Pick<TurnQueue, "charge" | "isBusy">;
+  readonly gate?: Pick<SliceGate, "countBatches" | "produceQueue">;
   /** The items that the request named more than once. Its lists now hold each of them once (`RequestLimits`). */
   readonly repeated?: ReadonlySet<unknown> | undefined;
   readonly missingFeatures?: Pick<MissingFeatures, "report">;
@@ -122,8 +122,8 @@ export interface Route {
   /** From this version on, a request is handled without waiting for earlier responses on its connection. */
   readonly pipelinedFrom: number;
   readonly retryWindowOf: RetryWindow<Api> | undefined;
-  /** Whether the requests carry records, and so wait in the TurnQueue of a busy broker. */
-  readonly isBulk: boolean;
+  /** Where the requests wait on a busy broker. Only those that carry records do. */
+  readonly queue: keyof BulkQueues | undefined;
   readonly limits: RequestLimits;
   readonly requires: Requirement<Api>;
   readonly handle: Handler<Api>;
@@ -139,7 +139,7 @@ export interface Route {
 interface RouteOptions<A extends Api> {
   readonly pipelinedFrom?: number;
   readonly retryWindowOf?: RetryWindow<A>;
-  readonly isBulk?: boolean;
+  readonly queue?: keyof BulkQueues;
   readonly firstVersion?: number;
   readonly purposeOf?: Purpose<A>;
   readonly releasesFrame?: boolean;
@@ -158,7 +158,7 @@ export function route<A extends Api>(
     versions: { first: options.firstVersion ?? first, last },
     pipelinedFrom: options.pipelinedFrom ?? Infinity,
     retryWindowOf: options.retryWindowOf,
-    isBulk: options.isBulk ?? false,
+    queue: options.queue,
     limits: requestLimitsOf(api),
     requires,
     handle,

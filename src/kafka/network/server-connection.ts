@@ -7,7 +7,6 @@ import type { Connection } from "../../host/net.ts";
 import type { RequestBudget, RequestKind } from "../../host/request-budget.ts";
 import { Pace, type RequestPacer } from "../../host/request-pacer.ts";
 import { RequestReader, type ReceivedRequest } from "../../host/request-reader.ts";
-import type { TurnQueue } from "../../host/turn-queue.ts";
 import { AssertionFailure, must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import type { Steps } from "../../lib/async/steps.ts";
@@ -36,6 +35,7 @@ import {
 } from "./request.ts";
 import { ResponseWriter } from "./response-writer.ts";
 import { SaslSession, type ListenerSasl } from "./sasl-session.ts";
+import { SliceGate, type QueueName, type RequestQueues } from "./slice-gate.ts";
 import { BEHIND_BYTES_MIN, type UnsentResponses } from "./unsent-responses.ts";
 
 /** The most requests of one connection that wait to be handled, and the most that are in flight. */
@@ -65,8 +65,7 @@ interface ConnectionOptions {
   readonly unsent: UnsentResponses | undefined;
   readonly queueLimit: RequestQueueLimit;
   readonly pacer: RequestPacer;
-  readonly bulk: TurnQueue;
-  readonly logins: TurnQueue;
+  readonly queues: RequestQueues;
   readonly largeLogins: LargeLogins;
   readonly newerProtocol: NewerProtocol;
   readonly missingFeatures: MissingFeatures;
@@ -135,6 +134,7 @@ export class ServerConnection implements ConnectionLife {
   readonly #session: SaslSession | undefined;
   readonly #reader: RequestReader;
   readonly #writer: ResponseWriter;
+  readonly #gate: SliceGate;
   /** Requests received but not yet handled, oldest first. */
   readonly #pending: ReceivedRequest[] = [];
   /** When each pending request arrived. */
@@ -165,10 +165,6 @@ export class ServerConnection implements ConnectionLife {
   /** How long requests may have held the event loop since the connection last let go of it. */
   #heldMs = 0;
   #isYielding = false;
-  /** Once `admitted`, the connection handles all the requests that it has, so that they can share their writes. */
-  #slice: "none" | "waiting" | "admitted" = "none";
-  /** When its last bulk request began, or else when it connected. */
-  #servedMs: number;
   #isFollower = false;
   /** Names the client for the pacer. */
   #client: string;
@@ -199,7 +195,11 @@ export class ServerConnection implements ConnectionLife {
       onReady: () => this.#advance(),
       onStalled: (reason, requestBytes) => this.#timeOut(reason, requestBytes),
     });
-    this.idleSince = this.#servedMs = options.host.clock.monotonicMs();
+    this.#gate = new SliceGate(options.queues, () => {
+      this.#heldMs = 0;
+      this.#advance();
+    });
+    this.idleSince = options.host.clock.monotonicMs();
   }
 
   start(): void {
@@ -315,7 +315,6 @@ export class ServerConnection implements ConnectionLife {
     do this.#handlePending();
     while (this.#readRequest());
     this.#advancing = false;
-    if (this.#slice === "admitted") this.#slice = "none";
     if (this.#isClosed) {
       this.#finish();
       return;
@@ -340,7 +339,8 @@ export class ServerConnection implements ConnectionLife {
     for (let next = this.#pending[0]; next !== undefined && !this.#ended; next = this.#pending[0]) {
       // A request gets memory from the budget only when it may begin, and afterwards waits only for its slice.
       if (next.lane === undefined && !this.#mayBegin(next.frame)) return;
-      if (!this.#enterSlice(next.frame)) return;
+      const queue = this.#queueOf(next.frame);
+      if (queue !== undefined && !this.#gate.enter(queue)) return;
       this.#pending.shift();
       this.#options.queueLimit.queued--;
       const receivedMs = must(this.#pendingSince.shift(), "a request's arrival time");
@@ -389,29 +389,10 @@ export class ServerConnection implements ConnectionLife {
   }
 
   /** Undefined for a request that never waits for a slice. */
-  #queueOf(frame: Buffer): TurnQueue | undefined {
-    const { routes, bulk, logins } = this.#options;
-    if (this.#isLoggingIn) return logins;
+  #queueOf(frame: Buffer): QueueName | undefined {
+    if (this.#isLoggingIn) return "login";
     if (this.#isFollower || frame.length < 2) return undefined;
-    return routes.get(frame.readInt16BE(0))?.isBulk === true ? bulk : undefined;
-  }
-
-  /** Returns false if the request has to wait for a later slice. */
-  #enterSlice(frame: Buffer): boolean {
-    if (this.#slice !== "none") return this.#slice === "admitted";
-    const queue = this.#queueOf(frame);
-    if (queue === undefined) return true;
-    if (queue.admits(this.#servedMs)) {
-      this.#slice = "admitted";
-      return true;
-    }
-    this.#slice = "waiting";
-    queue.wait(() => {
-      this.#slice = "admitted";
-      this.#heldMs = 0;
-      this.#advance();
-    }, this.#servedMs);
-    return false;
+    return this.#options.routes.get(frame.readInt16BE(0))?.queue;
   }
 
   /** Keeps a client that sends many requests at once from having them all handled in one turn. */
@@ -507,7 +488,7 @@ export class ServerConnection implements ConnectionLife {
       connectionNumber: this.#options.number,
       connection: this,
       pace,
-      bulk: this.#options.bulk,
+      gate: this.#gate,
       repeated: request.repeated,
       acceptsRange: this.#options.connection.fileSender?.accepts,
       missingFeatures: this.#options.missingFeatures,
@@ -517,7 +498,6 @@ export class ServerConnection implements ConnectionLife {
     const metrics = this.#options.metrics.of(api, body === undefined ? undefined : route.purposeOf?.(body));
     const slot = new Slot(route, version, metrics, frame.length, receivedMs, begunMs);
     if (body !== undefined) slot.retryWindow = route.retryWindowOf?.(body) ?? Infinity;
-    if (route.isBulk) this.#servedMs = begunMs;
     // Other handlers may wait for as long as their client likes, so they must not keep memory from the budget.
     if (route.releasesFrame) slot.held = received;
     const responseVersion = body === undefined ? 0 : version;

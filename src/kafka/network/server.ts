@@ -24,6 +24,7 @@ import type { RequestMeters, Route } from "./request.ts";
 import type { ListenerSasl } from "./sasl-session.ts";
 import { acceptTls, type ListenerTls } from "./secure-accept.ts";
 import { ServerConnection } from "./server-connection.ts";
+import type { BulkQueues, RequestQueues } from "./slice-gate.ts";
 import type { UnsentResponses } from "./unsent-responses.ts";
 
 export interface ServerOptions {
@@ -51,7 +52,7 @@ export interface ServerOptions {
   /** queued.max.requests, shared by all listeners. Without it there is no limit. */
   readonly queueLimit?: RequestQueueLimit;
   /** Where bulk requests wait, shared by all listeners. Without it the listener has its own. */
-  readonly bulk?: TurnQueue;
+  readonly bulk?: BulkQueues;
   /** Shared by all listeners, so that the numbers go on when one is replaced. Without it the listener counts alone. */
   readonly nextConnectionNumber?: () => number;
   /** max.connections */
@@ -77,10 +78,9 @@ export class Server {
   readonly #budget: RequestBudget;
   readonly #queueLimit: RequestQueueLimit;
   readonly #pacer: RequestPacer;
-  readonly #bulk: TurnQueue;
+  readonly #queues: RequestQueues;
   /** Each stage has its own queue, so that new clients never stand in front of those that have come further. */
   readonly #handshakeQueue: TurnQueue;
-  readonly #loginQueue: TurnQueue;
   readonly #largeLogins = new LargeLogins();
   readonly #newerProtocol: NewerProtocol;
   readonly #missingFeatures: MissingFeatures;
@@ -101,9 +101,9 @@ export class Server {
     this.#routes = new Map(routes.map((route) => [route.api.key, route]));
     this.#metrics = metrics;
     this.#pacer = new RequestPacer(host);
-    this.#bulk = options.bulk ?? new TurnQueue(host);
+    const bulk = options.bulk ?? { produce: new TurnQueue(host), fetch: new TurnQueue(host) };
+    this.#queues = { ...bulk, login: new TurnQueue(host) };
     this.#handshakeQueue = new TurnQueue(host);
-    this.#loginQueue = new TurnQueue(host);
     this.#newerProtocol = new NewerProtocol(host, this.#log);
     this.#missingFeatures = new MissingFeatures(host, this.#log);
     this.#budget = options.budget ?? new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity });
@@ -154,7 +154,8 @@ export class Server {
   #accept(connection: Connection): void {
     const { quotas, connectionsMax, rates, listenerName } = this.#options;
     const { remoteHost } = connection;
-    this.#bulk.accepted();
+    this.#queues.produce.accepted();
+    this.#queues.fetch.accepted();
     if (this.connectionCount >= connectionsMax || quotas?.isAtLimit(remoteHost) === true) {
       this.#log.info("Rejected connection: too many connections", {
         from: remoteHost,
@@ -230,8 +231,7 @@ export class Server {
       unsent: this.#options.unsent,
       queueLimit: this.#queueLimit,
       pacer: this.#pacer,
-      bulk: this.#bulk,
-      logins: this.#loginQueue,
+      queues: this.#queues,
       largeLogins: this.#largeLogins,
       newerProtocol: this.#newerProtocol,
       missingFeatures: this.#missingFeatures,

@@ -3,7 +3,7 @@ import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
 import type { RequestBudget } from "../../host/request-budget.ts";
 import { RequestReader, type ReceivedRequest } from "../../host/request-reader.ts";
-import type { TurnQueue } from "../../host/turn-queue.ts";
+import { TurnClient, type TurnQueue } from "../../host/turn-queue.ts";
 import { must } from "../../lib/assert.ts";
 import { decodeConnectRequest, FRAME_HEADER_BYTES, type ConnectRequest } from "../protocol/connect.ts";
 import { NO_SESSION, ZXID_ZERO, type SessionId, type Zxid } from "../protocol/ids.ts";
@@ -85,6 +85,8 @@ export class ClientConnection implements Expiring, Recipient {
   readonly #frameBytesMax: number;
   readonly #output: OutputBudget;
   readonly #bulk: TurnQueue;
+  /** Its work is counted in requests. */
+  readonly #account = new TurnClient();
   readonly #reader: RequestReader;
   readonly #batcher = new ReadBatcher();
   #ids: readonly Id[];
@@ -96,8 +98,6 @@ export class ClientConnection implements Expiring, Recipient {
   #bytesLeft: number;
   /** Since the connection last let others run. */
   #cost = 0;
-  /** When it last got a slice after a wait, or else when it connected. */
-  #servedMs: number;
   /** The rest of the response to a four-letter word. */
   #text: Iterator<string> | undefined;
   /** The requests that are waiting for a response, oldest first. Their memory counts until then. */
@@ -125,7 +125,6 @@ export class ClientConnection implements Expiring, Recipient {
     this.#frameBytesMax = options.frameBytesMax;
     this.#output = options.output;
     this.#bulk = options.bulk;
-    this.#servedMs = host.clock.monotonicMs();
     this.#bytesLeft = options.needsLogin === true ? BYTES_BEFORE_LOGIN_MAX : Infinity;
     this.#reader = new RequestReader(host, {
       budget: options.budget,
@@ -267,10 +266,7 @@ export class ClientConnection implements Expiring, Recipient {
   #yieldTurn(): void {
     this.#cost = 0;
     this.hold(Hold.turn);
-    this.#bulk.wait(() => {
-      this.#servedMs = this.#host.clock.monotonicMs();
-      this.release(Hold.turn);
-    }, this.#servedMs);
+    this.#bulk.wait(() => this.release(Hold.turn), this.#account);
   }
 
   #setPaused(isPaused: boolean): void {
@@ -312,7 +308,7 @@ export class ClientConnection implements Expiring, Recipient {
     if ((this.#bytesLeft -= frames.length) < 0) return this.refuse(LOGIN_LIMIT);
     this.#reader.push(frames);
     const wouldStartRequests = this.#phase === "session" && this.reading;
-    if (wouldStartRequests && !this.#bulk.admits()) this.#yieldTurn();
+    if (wouldStartRequests && !this.#bulk.admits(this.#account)) this.#yieldTurn();
     this.#readRequests();
     this.#reader.keepInput();
     if (
@@ -407,6 +403,7 @@ export class ClientConnection implements Expiring, Recipient {
     const body = frame.subarray(reader.position);
     const cost = requestCost(type, body);
     this.#cost += cost;
+    this.#account.work++;
     this.#listener.request(this, xid, type, body, cost);
   }
 

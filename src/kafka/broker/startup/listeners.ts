@@ -41,6 +41,7 @@ export async function bindListeners(
   const { host, config, settings } = context;
   const requests = new RequestMetrics();
   let connectionCount = 0;
+  const allowsLongSlice = (): boolean => !diskWatch.hasRunningSteps;
   const shared: SharedOptions = {
     nextConnectionNumber: () => connectionCount++,
     quotas: new ConnectionQuotas(
@@ -54,7 +55,7 @@ export async function bindListeners(
       stallMsMax: config.requestTimeoutMs,
     }),
     unsent: new UnsentResponses(host, scaledTo(host.memory, RESPONSE_BYTES_MAX)),
-    bulk: new TurnQueue(host, () => !diskWatch.hasRunningSteps),
+    bulk: { produce: new TurnQueue(host, allowsLongSlice), fetch: new TurnQueue(host, allowsLongSlice) },
     queueLimit: new RequestQueueLimit(config.queuedMaxRequests),
   };
   const listeners = new ListenerSet({
