@@ -51,15 +51,24 @@ const DEMANDS = {
 
 /**
  * Routine growth, such as that of a rebalance, must work however full the pool is. So each kind has a margin for it
- * beyond the reserve, or beyond its loaded state. One holder may add only so much to a full pool, which leaves the
- * margin and some of the reserve to the others. Both are parts of the pool.
+ * beyond the reserve, or beyond its loaded state. It is a part of the pool.
  */
-const ROUTINE_PART = { margin: 0.05, holder: 0.1 } as const;
+const MARGIN_PART = 0.05;
+/**
+ * The part of the pool that one holder may add to a full pool, which leaves the margin to the others. A rebalance may go
+ * further, because a healthy application can have the same address as one that has used up the routine part.
+ */
+const ROUTINE_HOLDER_PART = { routine: 0.1, rebalance: 0.15 } as const;
 
 /** Parts of the pool: what a large holder has of one kind, what is worth naming, and what one sampled entry stands for. */
 const HOLDER_PART = { large: 0.25, named: 0.05, sample: 1 / 2000 } as const;
 
-export type Demand = keyof typeof DEMANDS | "routine";
+export type Demand = keyof typeof DEMANDS | RoutineDemand;
+type RoutineDemand = keyof typeof ROUTINE_HOLDER_PART;
+
+function isRoutine(demand: Demand): demand is RoutineDemand {
+  return demand in ROUTINE_HOLDER_PART;
+}
 
 export interface StateUsage {
   /** An estimate. It is read for each new entry, so it must be cheap. */
@@ -187,7 +196,7 @@ export class StateLimit {
       this.#full.holds(() => this.report("Refusing new client state at its memory limit"));
       return false;
     }
-    if (!isNear || demand !== "routine") this.#marginStartBytes = Infinity;
+    if (!isNear || !isRoutine(demand)) this.#marginStartBytes = Infinity;
     if (needsPool && client !== undefined && entry !== undefined) {
       const isInReserve = isNear && wantedBytes >= this.limitBytes;
       this.#holders.add(client, entry, isInReserve, this.#host.clock.monotonicMs());
@@ -241,7 +250,7 @@ export class StateLimit {
   }
 
   #hasRoom(client: StateClient | undefined, demand: Demand, addedBytes: number): boolean {
-    if (demand === "routine") return this.#hasRoutineRoom(client, addedBytes);
+    if (isRoutine(demand)) return this.#hasRoutineRoom(client, demand, addedBytes);
     const { fillMax, roomFactor } = DEMANDS[demand];
     const wantedBytes = this.bytes + addedBytes;
     if (wantedBytes < this.bytesAt(fillMax)) return true;
@@ -252,14 +261,14 @@ export class StateLimit {
     return reserveBytes + addedBytes < roomFactor * roomBytes;
   }
 
-  #hasRoutineRoom(client: StateClient | undefined, addedBytes: number): boolean {
+  #hasRoutineRoom(client: StateClient | undefined, demand: RoutineDemand, addedBytes: number): boolean {
     if (this.#hasRoom(client, "more", addedBytes)) return true;
     const poolBytes = this.#pool.bytes * this.#part;
     const holder = client && this.#holders.find(client);
-    if ((holder?.reserveBytes ?? 0) + addedBytes > ROUTINE_PART.holder * poolBytes) return false;
+    if ((holder?.reserveBytes ?? 0) + addedBytes > ROUTINE_HOLDER_PART[demand] * poolBytes) return false;
     this.#marginStartBytes = Math.min(this.#marginStartBytes, this.bytes);
     const startBytes = Math.max(this.#marginStartBytes, this.bytesAt(Fill.reserve));
-    return this.bytes + addedBytes < startBytes + ROUTINE_PART.margin * poolBytes;
+    return this.bytes + addedBytes < startBytes + MARGIN_PART * poolBytes;
   }
 
   /** A warning about a smaller kind would name a client that is not the cause. */

@@ -157,6 +157,17 @@ test("a member that grows in small steps is stopped, and others still join and r
   expect(errors).toEqual(["NONE", "NONE", "NONE"]);
 });
 
+test("a group rebalances although another application at its address has grown as far as it may", async () => {
+  const cluster = await start();
+  const member = classicMember(cluster, "g");
+  await member.join();
+  const beat = heartbeats(cluster, "leaking");
+  await beat();
+  await fillPool(cluster);
+  expect(await repeat((round) => beat({ subscribedTopicNames: names(2 * round + 1, 240) }))).toBe(FULL);
+  expect([await member.join(subscription(4000)), await member.sync(Buffer.alloc(4000))]).toEqual(["NONE", "NONE"]);
+});
+
 test("classic metadata is charged for its parsed size only in a consumer group", async () => {
   const cluster = await start();
   const manyTopics = subscription(0, names(9000));

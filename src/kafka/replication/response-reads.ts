@@ -31,7 +31,7 @@ export class ResponseReads {
   /** The part of `#bytes` that is in memory, and not a range of a file. */
   #heldBytes = 0;
   #isFull = false;
-  #running: Promise<void>[] = [];
+  readonly #running: Promise<void>[] = [];
   #failure: Error | undefined;
 
   constructor(options: FetchOptions) {
@@ -64,13 +64,13 @@ export class ResponseReads {
 
   /** Returns a promise if file reads are running. It rejects only after all of them have ended. */
   settle(): Promise<void> | undefined {
-    const running = this.#running;
-    if (running.length === 0) return undefined;
-    this.#running = [];
-    return Promise.all(running).then(() => {
-      this.#options.lease?.hold(this.#heldBytes);
-      if (this.#failure !== undefined) throw this.#failure;
-    });
+    return this.#running.length === 0 ? undefined : this.#awaitRunning();
+  }
+
+  async #awaitRunning(): Promise<void> {
+    await Promise.all(this.#running.splice(0));
+    this.#options.lease?.hold(this.#heldBytes);
+    if (this.#failure !== undefined) throw this.#failure;
   }
 
   /** Otherwise every further partition would be read in turn, in search of a batch that fits the little that is left. */

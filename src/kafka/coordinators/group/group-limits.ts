@@ -14,6 +14,8 @@ import type { CommitRequest, SyncRequest } from "./types.ts";
 const METADATA_GROWTH_CHARS = 64;
 /** The part of the pool by which it is routine for a member to grow, as its owned partitions and user data do. */
 const MEMBER_GROWTH_PART = 0.01;
+/** The average size up to which a classic group's members are taken to grow only by rebalancing. */
+const ORDINARY_MEMBER_BYTES = 64 * 1024;
 
 /** Decides whether a request may add or enlarge a group, a member or an offset. Those that add nothing always pass. */
 export class GroupLimits {
@@ -54,7 +56,8 @@ export class GroupLimits {
   admitsSync(request: SyncRequest, client?: StateClient): boolean {
     const group = this.#core().find(request.groupId);
     if (typeof group === "number") return true;
-    return this.#admitsMembers(request.groupId, "routine", syncGrowth(group, request), client);
+    const addedBytes = syncGrowth(group, request);
+    return this.#admitsMembers(request.groupId, routineDemand(group, addedBytes), addedBytes, client);
   }
 
   /** For a consumer group whose topics were created or enlarged after it subscribed. */
@@ -92,7 +95,7 @@ export class GroupLimits {
   }
 
   #memberDemand(group: Group | undefined, { isNewMember, memberBytes }: MemberGrowth): Demand {
-    if (!isNewMember) return memberBytes <= this.#routineMemberBytes ? "routine" : "more";
+    if (!isNewMember) return memberBytes <= this.#routineMemberBytes ? routineDemand(group, memberBytes) : "more";
     // This lets the consumers of an application restart while another one at the same address leaks them.
     const isModest = group !== undefined && group.memberBytes <= this.#members.bytes / 4;
     return isModest ? "more" : "new";
@@ -121,4 +124,11 @@ export class GroupLimits {
     const step = 2 ** Math.floor(Math.log2(bytes));
     return { key: `${groupId} ${step} ${Math.floor(sizeBefore / step)}`, bytes, exists: () => sizeNow() > sizeBefore };
   }
+}
+
+/** In the other kinds of group, a rebalance adds nothing. */
+function routineDemand(group: Group | undefined, addedBytes: number): Demand {
+  if (group?.kind !== "classic") return "routine";
+  const staysOrdinary = group.memberBytes + addedBytes <= ORDINARY_MEMBER_BYTES * group.members.size;
+  return staysOrdinary ? "rebalance" : "routine";
 }
