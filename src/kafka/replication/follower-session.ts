@@ -99,7 +99,9 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
     if (this.#first === undefined) return entries;
     const [awaited, lagging]: [Entry[], Entry[]] = [[], []];
     for (const entry of entries) (this.#isLagging(entry) ? lagging : awaited).push(entry);
-    return this.#first === "awaited" ? awaited.concat(lagging) : lagging.concat(awaited);
+    // Served in turn, none would catch up while producers write as fast as the follower reads.
+    const nearestFirst = lagging.toSorted((a, b) => lagOf(a) - lagOf(b));
+    return this.#first === "awaited" ? awaited.concat(nearestFirst) : nearestFirst.concat(awaited);
   }
 
   /** Whether the partition commits records without this follower. */
@@ -185,6 +187,10 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
       if (fetched.bytes > 0 && throttle.covers(entry.requested))
         throttle.record(fetched.bytes, !this.#isThrottled(entry));
   }
+}
+
+function lagOf({ found, requested }: Entry): number {
+  return typeof found === "number" ? 0 : found.log.endOffset - requested.fetchOffset;
 }
 
 /** Whether the fetch can be served. If not, the read returns the error or divergence. */

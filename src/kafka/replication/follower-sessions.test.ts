@@ -787,3 +787,16 @@ test("a follower that catches up gets its in-sync partitions in every other resp
   while (served.length < 6) served.push(Object.keys(await session.fetch()).join());
   expect(served).toEqual(["awaited-0", "lagging-1", "awaited-1", "lagging-2", "awaited-0", "lagging-3"]);
 });
+
+test("a follower that catches up finishes the nearest partition first", async () => {
+  const bench = new Bench();
+  for (const [index, batches] of [9, 6, 3].entries()) {
+    const partition = bench.led({ isr: [1] }, "t", index);
+    for (let batch = 0; batch < batches; batch++) append(partition);
+  }
+  const session = await bench.session({ "t-0": {}, "t-1": {}, "t-2": {} }, { maxBytes: BATCH_BYTES });
+  const served = [];
+  for (const fetchOffset of [0, 1, 2, 3])
+    served.push(Object.keys(await session.fetch({ "t-2": { fetchOffset } })).join());
+  expect(served).toEqual(["t-2", "t-2", "t-2", "t-1"]);
+});
