@@ -57,6 +57,10 @@ test("follows traffic, a failover, the loss of every broker, and their return", 
 
   brokers.kill(1);
   expect(causesOf((await level("unavailable")).sample)).toContainEqual({ kind: "unreachable", brokers: [1] });
+  // The controller moves the leaders first, and a sample may come before it shrinks the other ISRs.
+  await until((observed) =>
+    causesOf(observed.sample).some(({ kind, count }) => kind === "underReplicated" && count === 3),
+  );
   const { timeline, sample } = await level("degraded");
   expect(causesOf(sample)).toEqual([
     { kind: "down", brokers: [1] },
