@@ -217,6 +217,13 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
     return this.#read(options);
   }
 
+  /** Waits regardless of data. `endWait` cuts it short. */
+  protected async pause(ms: number): Promise<void> {
+    this.#wait = new DataWait<E>([], { timers: this.#timers, minBytes: 1, maxWaitMs: ms, availableIn: () => 0 });
+    await this.#wait.done;
+    this.#wait = undefined;
+  }
+
   /** Whether the result is sent at once, regardless of `minBytes`. */
   protected isDue({ fetched }: EntryResult<E>): boolean {
     return isUrgent(fetched);

@@ -3,6 +3,7 @@ import { partitionName } from "../log/files/names.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FetchSession, SessionEntry, type EntryResult } from "./fetch-session.ts";
+import { FetchSpeed } from "./fetch-speed.ts";
 import { availableBytes, type FetchOptions, type PartitionFetch } from "./fetch.ts";
 import type { FetchClock } from "./leader-state.ts";
 import type { Partition } from "./partition.ts";
@@ -31,6 +32,8 @@ export interface Follower {
   readonly clientId: string;
   /** The longest that the follower's fetch may wait at present. */
   waitMsMax(): number;
+  /** The sessions of all followers. */
+  sessions(): Iterable<FollowerSession>;
 }
 
 class Entry extends SessionEntry<FollowerPartition> {
@@ -51,6 +54,9 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
   readonly #clock: FetchClock = { ms: Number.NEGATIVE_INFINITY };
   /** Which entries the next response begins with. Undefined while all of them fit. */
   #first: "awaited" | "lagging" | undefined;
+  readonly #speed = new FetchSpeed();
+  /** How long the next fetch gives way to a follower that catches up. */
+  #pauseMs = 0;
 
   constructor(id: number, follower: Follower, options: FollowerSessionOptions) {
     super(id, options.timers);
@@ -64,7 +70,17 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
    */
   fetch(options: FetchOptions): Promise<EntryResult<Entry>[] | undefined> {
     this.#acknowledge();
-    return this.readOrWait(options);
+    return this.#pauseMs >= 1 ? this.#readAfterPause(options) : this.readOrWait(options);
+  }
+
+  /** The pause is a part of the wait that the follower has allowed. */
+  async #readAfterPause(options: FetchOptions): Promise<EntryResult<Entry>[] | undefined> {
+    const { clock } = this.#options;
+    const beganMs = clock.monotonicMs();
+    await this.pause(Math.min(this.#pauseMs, options.maxWaitMs));
+    const pausedMs = clock.monotonicMs() - beganMs;
+    this.#speed.paused(pausedMs);
+    return this.readOrWait({ ...options, maxWaitMs: Math.max(0, options.maxWaitMs - pausedMs) });
   }
 
   /** Reports the follower's fetch offset to each dirty partition for which the request is valid. */
@@ -111,10 +127,41 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
 
   /** Call with the results of each fetch. */
   responded(results: readonly EntryResult<Entry>[], maxBytes: number): void {
-    const mayBeFull = 2 * results.reduce((sum, { fetched }) => sum + fetched.bytes, 0) >= maxBytes;
+    const bytes = bytesOf(results);
+    const mayBeFull = 2 * bytes >= maxBytes;
     if (mayBeFull) this.#first = this.#first === "awaited" ? "lagging" : "awaited";
     else this.#first = undefined;
     this.#recordThrottled(results);
+    this.#pauseMs = 0;
+    if (mayBeFull || results.some(mayFillPartitionLimit)) this.#planPause(results, bytes);
+    else this.#speed.sentPartial();
+  }
+
+  /**
+   * If producers write as fast as this follower reads, another one that is no faster never catches up. Pausing this one
+   * slows those producers. Without acks=all they would not notice, and this follower would fall behind too.
+   */
+  #planPause(results: readonly EntryResult<Entry>[], bytes: number): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    this.#speed.sentFull(bytes, nowMs);
+    const awaited = results.filter(({ entry }) => this.#holdsProducers(entry));
+    if (2 * bytesOf(awaited) <= bytes) return;
+    for (const other of this.follower.sessions()) {
+      const pauseMs = other === this ? 0 : this.#speed.pauseMsFor(other.#speed, nowMs);
+      if (pauseMs > this.#pauseMs && awaited.some(({ entry }) => other.#catchesUpIn(entry.requested)))
+        this.#pauseMs = pauseMs;
+    }
+  }
+
+  #holdsProducers(entry: Entry): boolean {
+    return typeof entry.found !== "number" && entry.found.hasWaitingProducers && !this.#isLagging(entry);
+  }
+
+  /** A throttled follower is meant to be slow. */
+  #catchesUpIn(partition: TopicPartition): boolean {
+    const entry = this.entries.get(this.keyOf(partition));
+    if (entry === undefined || !entry.isAcknowledged || entry.isNonReplica) return false;
+    return this.#isLagging(entry) && !this.#isThrottled(entry);
   }
 
   protected keyOf({ topic, partition }: TopicPartition): string {
@@ -187,6 +234,14 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
       if (fetched.bytes > 0 && throttle.covers(entry.requested))
         throttle.record(fetched.bytes, !this.#isThrottled(entry));
   }
+}
+
+function bytesOf(results: readonly EntryResult<Entry>[]): number {
+  return results.reduce((sum, { fetched }) => sum + fetched.bytes, 0);
+}
+
+function mayFillPartitionLimit({ entry, fetched }: EntryResult<Entry>): boolean {
+  return 2 * fetched.bytes > entry.requested.maxBytes;
 }
 
 function lagOf({ found, requested }: Entry): number {

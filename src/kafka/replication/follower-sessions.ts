@@ -139,7 +139,7 @@ export class FollowerSessions {
     if (before !== undefined) this.#drop(before);
     const waitMsMax = (): number => (this.#expected.has(replicaId) ? WAIT_MS_MAX_WHILE_EXPECTED : Infinity);
     const create = (id: number): FollowerSession =>
-      new FollowerSession(id, { replicaId, owner, clientId, waitMsMax }, this.#options);
+      new FollowerSession(id, { replicaId, owner, clientId, waitMsMax, sessions: () => this.#all }, this.#options);
     const isCached = sessionEpoch === INITIAL_EPOCH && partitions.length > 0 && this.#reserveSlot();
     const session = isCached ? this.#cache.add(create) : create(NO_SESSION);
     if (isCached) this.#byOwner.set(owner, session);

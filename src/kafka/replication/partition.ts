@@ -368,6 +368,11 @@ export class Partition implements FollowedReplica, IsrSubject {
     return this.#leaderState()?.mayJoin(broker) === true;
   }
 
+  /** Whether an acks=all request waits for the followers. */
+  get hasWaitingProducers(): boolean {
+    return this.#acknowledgements.size > 0;
+  }
+
   /** Whether this broker is the leader and commits wait for the follower: it is in the ISR or about to join it. */
   waitsFor(broker: number): boolean {
     const { clock, lagMsMax } = this.#options;
