@@ -30,6 +30,7 @@ interface Waiter {
 
 interface Slice {
   readonly number: number;
+  readonly isLong: boolean;
   endMs: number;
   readonly charged: Set<object>;
 }
@@ -71,10 +72,12 @@ export class TurnQueue {
 
   /**
    * Whether the client may start bulk work now. If not, it must `wait`. One that was served in this turn may go on, and
-   * must limit itself.
+   * must limit itself. While others wait, it may not stretch a short slice.
    */
   admits(client: TurnClient): boolean {
-    if (client.slice === this.#slice?.number) return true;
+    const slice = this.#slice;
+    if (client.slice === slice?.number)
+      return slice.isLong || this.#waiting.size === 0 || this.#host.clock.monotonicMs() < slice.endMs;
     if (this.#waiting.size > 0 || !this.#enterSlice(client)) return false;
     // Its earlier work has delayed nobody who still waits.
     client.work = this.#servedWork;
@@ -126,7 +129,7 @@ export class TurnQueue {
     const sliceMs = Math.max(isLong ? SLICE_MS.long : SLICE_MS.short, TURN_PART_MIN * this.#lastTurnMs);
     this.#enteredCount = 0;
     this.#scheduleTurnEnd();
-    return { number: this.#sliceCount++, endMs: startMs + sliceMs, charged: new Set() };
+    return { number: this.#sliceCount++, isLong, endMs: startMs + sliceMs, charged: new Set() };
   }
 
   #scheduleTurnEnd(): void {
