@@ -39,6 +39,15 @@ export function heapOption(environment: Environment): string {
   return bytes === undefined ? "" : `--max-old-space-size=${(bytes - BASE_BYTES) / MIB}`;
 }
 
+/** With less memory, Node.js may choose a smaller young generation by itself. */
+const LARGE_MACHINE_BYTES = 4096 * MIB;
+
+/** Keeps Node.js 20's size. Node.js 24 takes four times as much, and collecting that stops a busy broker for longer. */
+export function youngGenerationOption(machineBytes: number, nodeOptions: string): string {
+  const isChosen = /--m(ax|in)[-_]semi[-_]space[-_]size/.test(nodeOptions);
+  return isChosen || machineBytes < LARGE_MACHINE_BYTES ? "" : "--max-semi-space-size=16";
+}
+
 export function memoryOf(bytes: number, hardLimitBytes = Infinity): Memory {
   const heapBytes = (Math.min(bytes - BASE_BYTES, hardLimitBytes) * 2) / 3;
   return { bytes, heapBytes: Math.floor(Math.max(HEAP_BYTES_MIN, heapBytes)) };

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { heapOptionAdvice } from "../../../lib/java/java-options.ts";
-import { heapOption, memoryOf, memorySetting } from "../../memory.ts";
+import { heapOption, memoryOf, memorySetting, youngGenerationOption } from "../../memory.ts";
 
 test.each([
   ["512m", 512],
@@ -31,4 +31,10 @@ test("the planned heap leaves room below the hard limit, whoever has set that", 
 test("-Xmx is explained in terms of ODRADEK_MEMORY, unless that is set", () => {
   expect(heapOptionAdvice({ KAFKA_HEAP_OPTS: "-Xms1G -Xmx1G" })).toContain("-Xmx1G, set ODRADEK_MEMORY=2048m");
   expect(heapOptionAdvice({ KAFKA_HEAP_OPTS: "-Xmx1G", ODRADEK_MEMORY: "1g" })).toBeUndefined();
+});
+
+test("the young generation is limited only on a large machine, and only if the user has not chosen its size", () => {
+  expect(youngGenerationOption(8 * 2 ** 30, "")).toBe("--max-semi-space-size=16");
+  expect(youngGenerationOption(2 ** 28, "")).toBe("");
+  expect(youngGenerationOption(8 * 2 ** 30, "--max_semi_space_size=64")).toBe("");
 });
