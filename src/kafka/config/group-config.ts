@@ -2,7 +2,6 @@ import { int, type ConfigTable } from "../../lib/config/key.ts";
 import type { ConfigReading } from "../../lib/config/read.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { ALL_BOUNDED, BOUNDED, boundedValue, type GroupDefaults, type GroupOverrides } from "./group-bounds.ts";
-import { NO_DEAD_LETTER_TOPICS } from "./keys/later.ts";
 import { ownShareGroupKeys } from "./share-group-config.ts";
 
 /** Assignors always run on the event loop, so these may only be false. */
@@ -46,7 +45,6 @@ export function groupConfigProblem(broker: GroupDefaults, overrides: GroupOverri
   const keys = groupKeysOf(broker);
   for (const [name, text] of overrides) {
     if (OFFLOAD_KEYS.has(name) && text.trim().toLowerCase() === "false") continue;
-    if (name.startsWith("errors.deadletterqueue.")) return `${name} can't be set: ${NO_DEAD_LETTER_TOPICS}`;
     const key = Object.hasOwn(keys, name) ? keys[name] : undefined;
     if (key === undefined) return `unknown group config ${name}: expected one of ${Object.keys(keys).join(", ")}`;
     if (key.parse(text) === undefined) return `${name}=${text}: expected ${key.allowed}`;

@@ -1,5 +1,6 @@
 import { boolean, oneOf, string } from "../../lib/config/key.ts";
 import { parseIsoDuration } from "../../lib/text/duration.ts";
+import { DeadLetterConfig } from "../protocol/dead-letters.ts";
 import {
   BOUNDED,
   boundedValue,
@@ -19,6 +20,8 @@ export interface ShareGroupSettings extends GroupTiming {
   readonly offsetReset: OffsetReset;
   readonly readsCommitted: boolean;
   readonly mayRenew: boolean;
+  readonly deadLetterTopic: string | undefined;
+  readonly copiesDeadRecords: boolean;
 }
 
 const BY_DURATION = "by_duration:";
@@ -43,6 +46,13 @@ export const ownShareGroupKeys = {
     doc: "Whether the group gets the records of open and aborted transactions",
   }),
   "share.renew.acknowledge.enable": boolean(true, { doc: "Whether members may renew the lock of a record" }),
+  [DeadLetterConfig.topicName]: string("", {
+    doc: "The topic that gets a dead letter for each record that is rejected or reaches the delivery limit",
+    check: { allowed: "a topic name that does not begin with __", test: (text) => !text.startsWith("__") },
+  }),
+  [DeadLetterConfig.copyRecord]: boolean(false, {
+    doc: "Whether a dead letter has the key and value of its record, besides the headers that say where that is",
+  }),
 };
 
 export function shareGroupSettings(broker: GroupDefaults, overrides: GroupOverrides | undefined): ShareGroupSettings {
@@ -55,5 +65,7 @@ export function shareGroupSettings(broker: GroupDefaults, overrides: GroupOverri
     offsetReset: parseOffsetReset(textOf("share.auto.offset.reset")) ?? "latest",
     readsCommitted: textOf("share.isolation.level") === "read_committed",
     mayRenew: textOf("share.renew.acknowledge.enable").toLowerCase() !== "false",
+    deadLetterTopic: textOf(DeadLetterConfig.topicName) || undefined,
+    copiesDeadRecords: textOf(DeadLetterConfig.copyRecord).toLowerCase() === "true",
   };
 }

@@ -21,7 +21,7 @@ import {
   parseApiVersion,
 } from "./api-version.ts";
 import type { BrokerKey } from "./broker-keys.ts";
-import { NO_DEAD_LETTER_TOPICS, NO_TIERED_STORAGE, sharedLaterKeys, timestampBound } from "./keys/later.ts";
+import { NO_TIERED_STORAGE, sharedLaterKeys, timestampBound } from "./keys/later.ts";
 import { oneFormat } from "./keys/log.ts";
 
 const throttled = {
@@ -40,7 +40,7 @@ function from<T>(brokerKey: BrokerKey | undefined, key: ConfigKey<T>): Inherited
 /** As in Kafka, these do nothing for a topic without remote.storage.enable. */
 const tiered = { importance: "low", noEffect: NO_TIERED_STORAGE } as const;
 
-/** The topic configs of features that this broker lacks. */
+/** The later topic configs that have no default in a broker config. */
 const topicOnlyKeys = {
   "remote.storage.enable": from(
     undefined,
@@ -89,8 +89,7 @@ const topicOnlyKeys = {
     boolean(false, {
       since: "4.4",
       importance: "low",
-      doc: "Whether share groups may write undeliverable records to the topic",
-      refused: NO_DEAD_LETTER_TOPICS,
+      doc: "Whether share groups may use the topic as their dead-letter topic",
     }),
   ),
   "internal.segment.bytes": from(

@@ -69,4 +69,6 @@ export const ShareTag = {
   leaderEpoch: 10_001,
   nextStateEpoch: 10_002,
   epochStarts: 10_003,
+  dropped: 10_004,
+  deadLetters: 10_005,
 } as const;

@@ -1,4 +1,4 @@
-import { NO_DEAD_LETTER_TOPICS, NO_TIERED_STORAGE } from "./later.ts";
+import { NO_TIERED_STORAGE } from "./later.ts";
 
 /**
  * The broker configs of Kafka 3 and 4 that tune something which this broker does not have. They are accepted with any
@@ -33,7 +33,7 @@ export const IGNORED_KEYS: readonly { readonly reason: string; readonly names: r
     reason: NO_TIERED_STORAGE,
     names: ["remote.*", "log.local.retention.*", "log.remote.*", "follower.fetch.last.tiered.offset.enable"],
   },
-  { reason: NO_DEAD_LETTER_TOPICS, names: ["errors.deadletterqueue.*", "group.share.dlq.*"] },
+  { reason: "the writer of dead letters is built in", names: ["group.share.dlq.*"] },
   {
     reason: "the group coordinator keeps the state of share groups, in __consumer_offsets",
     names: ["share.coordinator.*", "group.share.persister.*", "group.share.initialize.*"],

@@ -4,7 +4,6 @@ import { ZSTD_LEVEL_MAX } from "../../../lib/bytes/zstd-level.ts";
 /** The configs that came after Kafka 2.7.1 and are in a table. Source: the ConfigDefs of Kafka 4.4.0. */
 
 export const NO_TIERED_STORAGE = "tiered storage is not implemented";
-export const NO_DEAD_LETTER_TOPICS = "dead-letter topics of share groups are not implemented";
 
 /** Topics and brokers have these under the same name. */
 export const sharedLaterKeys = {

@@ -1,4 +1,4 @@
-import { int } from "../../../lib/config/key.ts";
+import { boolean, int, string } from "../../../lib/config/key.ts";
 
 /** Share groups (KIP-932). Source: GroupCoordinatorConfig and ShareGroupConfig at 4.4.0. */
 export const shareGroupKeys = {
@@ -65,5 +65,13 @@ export const shareGroupKeys = {
   "group.share.max.share.sessions": int(2000, {
     min: 1,
     doc: "Maximum number of share consumers that fetch from one broker",
+  }),
+  "errors.deadletterqueue.topic.name.prefix": string("dlq.", {
+    update: "cluster-wide",
+    doc: "What the name of a share group's dead-letter topic must begin with; empty allows any name",
+  }),
+  "errors.deadletterqueue.auto.create.topics.enable": boolean(false, {
+    update: "cluster-wide",
+    doc: "Whether a share group's dead-letter topic is created if it is missing",
   }),
 };

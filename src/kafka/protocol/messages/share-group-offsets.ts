@@ -38,6 +38,8 @@ export const describeShareGroupOffsets = api({
           lag: int64("1+", { default: -1 }),
           ...outcome,
           redeliveries: int64("0+", { tag: ShareTag.redeliveries, default: -1 }),
+          dropped: int64("0+", { tag: ShareTag.dropped, default: -1 }),
+          deadLetters: int64("0+", { tag: ShareTag.deadLetters, default: -1 }),
         }),
       }),
       ...outcome,
