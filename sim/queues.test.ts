@@ -3,7 +3,7 @@ import { runQueues } from "./queues.ts";
 
 const INCIDENTS = ["stall", "renew", "forget", "disconnect", "close", "die"];
 const TOPIC_EVENTS = ["aborted", "deleted records", "recreated"];
-const RECORD_EVENTS = ["polled", "redelivered", "abandoned", "gap"];
+const RECORD_EVENTS = ["polled", "redelivered", "abandoned", "gap", "dead letter"];
 const CONFIRMED = ["accept NONE", "release NONE", "reject NONE", "renew NONE"];
 const REFUSED = ["accept INVALID_RECORD_STATE", "accept NOT_LEADER_OR_FOLLOWER", "accept SHARE_SESSION_NOT_FOUND"];
 

@@ -6,7 +6,7 @@ import { BrokerFaultInjector, type FaultKind } from "./kafka/faults.ts";
 import { Harness, known } from "./kafka/harness.ts";
 import { Coordinators } from "./queues/coordinator.ts";
 import { drawQueues } from "./queues/draw.ts";
-import { JOBS, LOOSE, QUEUE_TOPICS, RECREATED } from "./queues/producers.ts";
+import { JOBS, LETTERS, LOOSE, QUEUE_TOPICS, RECREATED } from "./queues/producers.ts";
 import { tapShareRequests } from "./queues/tap.ts";
 import { QueuesWork } from "./queues/work.ts";
 import type { RunOptions, RunResult } from "./seed-runner.ts";
@@ -32,7 +32,7 @@ async function run(seed: string, { print, onEvent, ...part }: RunOptions<FaultKi
       ...drawn.shape,
       brokerHost: (host, id) => tapShareRequests(host, id, (request) => work.observer(request)),
     },
-    topics: [...QUEUE_TOPICS.filter((topic) => topic !== RECREATED.name), GROUP_METADATA_TOPIC],
+    topics: [...QUEUE_TOPICS.filter((topic) => topic !== RECREATED.name), LETTERS.name, GROUP_METADATA_TOPIC],
     mayBeUnclean: (topic) => topic === LOOSE.name,
     print,
     onEvent,

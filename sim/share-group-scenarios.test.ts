@@ -1,11 +1,15 @@
+import { dirname } from "node:path";
 import { expect, test } from "vitest";
+import { ClusterAdmin } from "../src/kafka/client/cluster-admin.ts";
 import { GroupAdmin } from "../src/kafka/client/group-admin.ts";
 import type { KafkaClient } from "../src/kafka/client/kafka-client.ts";
 import { ShareGroupAdmin } from "../src/kafka/client/share-group-admin.ts";
 import { apis } from "../src/kafka/protocol/apis.ts";
+import { DeadLetterConfig, DeadLetterMessage } from "../src/kafka/protocol/dead-letters.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../src/kafka/protocol/internal-topics.ts";
 import { AcquireMode, type AcknowledgeType } from "../src/kafka/protocol/messages/share-fetch.ts";
+import { headerOf, readLetters } from "../test/support/simulated/dead-letters.ts";
 import { Scenario } from "./kafka/scenario.ts";
 import { kafkaClient } from "./kafka/transaction-clients.ts";
 import { acknowledgementsOf, WireSession, type Delivery } from "./queues/session.ts";
@@ -37,8 +41,8 @@ class Queue {
     this.client = kafkaClient(scenario.cluster, scenario.cluster.clients[0]!, "operator");
   }
 
-  static play(script: (queue: Queue, scenario: Scenario) => Promise<void>): Promise<void> {
-    return Scenario.play(OPTIONS, async (scenario) => {
+  static play(script: (queue: Queue, scenario: Scenario) => Promise<void>, options = {}): Promise<void> {
+    return Scenario.play({ ...OPTIONS, ...options }, async (scenario) => {
       const queue = new Queue(scenario);
       await queue.#create();
       await script(queue, scenario);
@@ -75,7 +79,35 @@ class Queue {
     expect(await this.scenario.world.settle(altering)).toMatchObject([{ code: NONE }]);
   }
 
-  /** What the coordinator has. */
+  /** Each of the brokers gets the only replica of a partition. */
+  async addDeadLetterTopic(...brokers: number[]): Promise<void> {
+    const { groupEnable, topicName, copyRecord } = DeadLetterConfig;
+    const changes = [
+      { kind: "set", name: topicName, value: "dlq.t" },
+      { kind: "set", name: copyRecord, value: "true" },
+    ] as const;
+    await this.scenario.world.settle(new ClusterAdmin(this.client).alterConfigs({ type: "group", name: "g" }, changes));
+    const assignments = brokers.map((id) => [id]);
+    await this.scenario.topic("dlq.t", {
+      partitions: brokers.length,
+      replicas: 1,
+      assignments,
+      settings: { [groupEnable]: "true" },
+    });
+  }
+
+  async letters(partition = 0): Promise<string[]> {
+    const letters = await this.scenario.world.settle(readLetters(this.client, "dlq.t", partition));
+    return letters.map((letter) => `${String(letter.value)}: ${headerOf(letter, "message")}`);
+  }
+
+  async position(coordinator = COORDINATOR) {
+    const { world, client } = this.scenario;
+    const request = { groups: [{ groupId: "g", topics: null }] };
+    const { groups } = await world.settle(client.send(coordinator, apis.describeShareGroupOffsets, 1, request));
+    return groups[0]?.topics[0]?.partitions[0];
+  }
+
   async startOffset(): Promise<number | undefined> {
     return (await this.scenario.world.settle(new ShareGroupAdmin(this.client).offsetsOrErrors("g")))[0]?.startOffset;
   }
@@ -241,6 +273,8 @@ test.each([
       scenario.start(NEXT_LEADER);
       await queue.failOver(LEADER, NEXT_LEADER);
       await queue.write(NEXT_LEADER, written);
+      const startOffset = expected.startsWith("b") ? 1 : 3;
+      expect(await queue.position()).toMatchObject({ startOffset, lag: expected.split(" ").length });
       expect(await queue.worker(NEXT_LEADER).take()).toBe(expected);
     }),
 );
@@ -273,4 +307,79 @@ test("a leader does not bring back a deleted group, and a new group of that name
     expect(await world.settle(new GroupAdmin(queue.client).list())).toEqual([]);
     await queue.reset(0);
     expect(await queue.worker(LEADER).take()).toBe("a1 b1 c1");
+  }));
+
+test("a leader that starts once without its disk does not move the group back", () =>
+  Queue.play(async (queue, scenario) => {
+    await scenario.stop(NEXT_LEADER);
+    const worker = queue.worker(LEADER);
+    expect(await worker.take(3)).toBe("a1 b1 c1");
+    expect(await worker.send("accept", "a b c")).toBe(NONE);
+    const directory = dirname(scenario.directoryOf(LEADER, "t"));
+    const restartAfter = async (...renames: [string, string][]) => {
+      await scenario.stop(LEADER);
+      const { disk } = scenario.cluster.node(LEADER).host;
+      for (const [from, to] of renames) await scenario.world.settle(disk.rename(from, to));
+      scenario.start(LEADER);
+      await queue.untilLeads(LEADER);
+    };
+    await restartAfter([directory, "/unmounted"]);
+    expect(scenario.replica(LEADER, "t")?.log.endOffset).toBe(0);
+    expect(await queue.worker(LEADER).take()).toBe("");
+    await restartAfter([directory, "/hidden"], ["/unmounted", directory]);
+    await queue.write(LEADER, "d");
+    expect(await queue.worker(LEADER).take()).toBe("d1");
+  }));
+
+test("a queue and its dead letters go around a cut link, and no leader moves", () =>
+  Queue.play(
+    async (queue, scenario) => {
+      const { world, cluster } = scenario;
+      await queue.addDeadLetterTopic(COORDINATOR, CONTROLLER);
+      const worker = queue.worker(LEADER);
+      expect(await worker.take(1)).toBe("a1");
+      world.net.partition([cluster.node(LEADER)], [cluster.node(COORDINATOR)]);
+      void worker.sending("reject", "a");
+      await scenario.run(15_000);
+      const next = queue.worker(LEADER);
+      expect(await next.take(2)).toBe("b1 c1");
+      expect(await next.send("accept", "b c")).toBe(NONE);
+      expect(await queue.letters(1)).toEqual([`a: ${DeadLetterMessage.rejected}`]);
+      expect([scenario.leader("t"), scenario.leader(GROUP_METADATA_TOPIC)]).toEqual([LEADER, COORDINATOR]);
+    },
+    { shipped: true },
+  ));
+
+test("a dead letter that waits survives the loss of both the leader and the coordinator", () =>
+  Queue.play(async (queue, scenario) => {
+    await queue.addDeadLetterTopic(CONTROLLER);
+    const worker = queue.worker(LEADER);
+    expect(await worker.take(3)).toBe("a1 b1 c1");
+    expect(await worker.send("reject", "a")).toBe(NONE);
+    await scenario.run(500);
+    await scenario.stop(CONTROLLER);
+    expect(await worker.send("reject", "b")).toBe(NONE);
+    await scenario.run(3000);
+    await queue.failOver(LEADER, NEXT_LEADER);
+    await queue.failOver(COORDINATOR, NEXT_COORDINATOR, GROUP_METADATA_TOPIC);
+    expect(await queue.worker(NEXT_LEADER).take()).toBe("c1");
+    scenario.start(CONTROLLER);
+    await scenario.run(10_000);
+    expect(await queue.letters()).toEqual(["a", "b"].map((value) => `${value}: ${DeadLetterMessage.rejected}`));
+    expect(await queue.position(NEXT_COORDINATOR)).toMatchObject({ startOffset: 2, dropped: 2, deadLetters: 2 });
+  }));
+
+test("a dead-letter topic that stays offline holds the start offset for only a minute", () =>
+  Queue.play(async (queue, scenario) => {
+    await queue.addDeadLetterTopic(CONTROLLER);
+    await scenario.stop(CONTROLLER);
+    const worker = queue.worker(LEADER);
+    expect(await worker.take(3)).toBe("a1 b1 c1");
+    expect(await worker.send("reject", "a b c")).toBe(NONE);
+    await scenario.run(59_000);
+    expect(await queue.position()).toMatchObject({ startOffset: 0, lag: 3, dropped: 0 });
+    expect(scenario.logLines("Failed to write dead letters; retrying")).not.toEqual([]);
+    await scenario.run(10_000);
+    expect(await queue.position()).toMatchObject({ startOffset: 3, dropped: 3, deadLetters: 0 });
+    expect(scenario.logLines("A share group has dropped records without their dead letters")).toHaveLength(1);
   }));

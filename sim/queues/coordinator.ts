@@ -26,7 +26,7 @@ export class Coordinators {
     return replicas.find(({ replica }) => replica.isLeader && replica.leaderEpoch === newest)?.id;
   }
 
-  /** Whether the stored state has the offset as finished. Undefined if no coordinator can tell now. */
+  /** Whether the stored state has the offset as finished or dropped. Undefined if no coordinator can tell now. */
   hasFinished(key: SharePartitionKey, offset: number): boolean | undefined {
     const { cluster, convergence } = this.#harness;
     const broker = this.of(key.groupId);
@@ -37,6 +37,7 @@ export class Coordinators {
     const batch = state.stateBatches.find(
       ({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset,
     );
+    if (batch?.awaitedLetter !== undefined) return true;
     return offset < state.startOffset || batch?.deliveryState === DeliveryState.finished;
   }
 }

@@ -13,6 +13,7 @@ export interface QueueGroup {
   readonly recordLocksMax: number;
   readonly readsCommitted: boolean;
   readonly offsetReset: "earliest" | "latest";
+  readonly hasDeadLetters: boolean;
   /** One fetch with records in this many is followed by an incident. */
   readonly incidentOneIn: number;
 }
@@ -57,6 +58,7 @@ export function drawQueues(seed: string): QueuesDraw {
     recordLocksMax: draws.pick([100, 100, 2000]),
     offsetReset: draws.pick(["earliest", "latest"] as const),
     incidentOneIn: draws.pick([6, 20]),
+    hasDeadLetters: new Prng(seed).fork(`dead letters/${id}`).chance(2, 3),
   });
   const brokerSettings = [
     ...shape.brokerSettings,

@@ -25,7 +25,8 @@ interface Job {
   readonly value: string;
   readonly locks: Lock[];
   /** The accepts and rejects that a broker has received and not refused. */
-  finishes: number;
+  accepts: number;
+  rejects: number;
   /** Each confirmed acknowledgement: from that step on, a delivery needs a higher count. */
   readonly confirmed: { readonly step: number; readonly count: number }[];
   readonly history: string[];
@@ -77,6 +78,7 @@ const LOCK_SHARE = 0.99;
  * 5. With read_committed, no record of an open or aborted transaction is delivered.
  * 6. An accept or reject is confirmed only when the coordinator has it.
  * 7. In the end, every record was accepted, rejected, or delivered with the highest count.
+ * 8. With a dead-letter topic, every record that nobody accepted has a letter, and only a dropped record has one.
  *
  * A connection can close after a fetch has acquired records, while it reads its next partition. That delivery counts but
  * is never sent, so invariants 3 and 7 allow for the requests that were cut off since a record was last sent.
@@ -121,15 +123,19 @@ export class QueueLedger {
     };
   }
 
-  /** Invariant 7. */
-  checkFinished(value: string, place: string): void {
+  /** Invariants 7 and 8. */
+  checkFinished(value: string, place: string, hasLetter: boolean): void {
     const job = this.#jobOf(value);
-    if (job.finishes > 0) return;
+    const violation = (rule: string): Violation => new Violation(rule, `at ${place}, ${this.#describe(job)}`);
     const unsent = Math.min(1, this.#cutOffSinceSent(job));
     const hasReachedLimit = job.locks.some(({ count }) => count + unsent >= this.group.deliveryLimit);
-    if (!hasReachedLimit)
-      throw new Violation("every record is delivered until it is finished", `at ${place}, ${this.#describe(job)}`);
-    this.#context.count("abandoned");
+    const mayBeDropped = job.rejects > 0 || hasReachedLimit;
+    if (hasLetter && !mayBeDropped) throw violation("only a dropped record has a dead letter");
+    if (hasLetter) this.#context.count("dead letter");
+    if (job.accepts > 0) return;
+    if (!mayBeDropped) throw violation("every record is delivered until it is finished");
+    if (this.group.hasDeadLetters && !hasLetter) throw violation("every dropped record has a dead letter");
+    if (job.rejects === 0) this.#context.count("abandoned");
   }
 
   #onAcknowledgement(
@@ -141,7 +147,8 @@ export class QueueLedger {
     const { job } = lock;
     const { type } = acknowledgement;
     const finishes = type === AcknowledgeType.accept || type === AcknowledgeType.reject;
-    if (finishes) job.finishes++;
+    const tally = type === AcknowledgeType.accept ? "accepts" : "rejects";
+    if (finishes) job[tally]++;
     if (type !== AcknowledgeType.renew) lock.untilMs = 0;
     this.#note(job, arrival, `${TYPE_NAMES[type]} arrives`);
     return ({ errorCode, acknowledgeCodes }) => {
@@ -149,7 +156,7 @@ export class QueueLedger {
       const outcome = `${TYPE_NAMES[type]} ${errorName(code)}`;
       this.#note(job, arrival, outcome);
       this.#context.count(outcome);
-      if (finishes && REFUSALS.has(code)) job.finishes--;
+      if (finishes && REFUSALS.has(code)) job[tally]--;
       if (code !== ErrorCode.NONE) return;
       if (finishes) this.#checkStored(job, acknowledgement);
       if (type === AcknowledgeType.renew) lock.untilMs = this.#lockEndMs(arrival);
@@ -221,7 +228,7 @@ export class QueueLedger {
   }
 
   #jobOf(value: string): Job {
-    const job = this.#jobs.get(value) ?? { value, locks: [], finishes: 0, confirmed: [], history: [] };
+    const job = this.#jobs.get(value) ?? { value, locks: [], accepts: 0, rejects: 0, confirmed: [], history: [] };
     this.#jobs.set(value, job);
     return job;
   }

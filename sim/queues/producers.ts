@@ -1,4 +1,5 @@
 import { apis } from "../../src/kafka/protocol/apis.ts";
+import { DeadLetterConfig } from "../../src/kafka/protocol/dead-letters.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
 import { TaskGroup } from "../../src/lib/async/task-group.ts";
@@ -33,6 +34,11 @@ export const LOOSE: TopicSpec = {
   settings: { "min.insync.replicas": "1", "unclean.leader.election.enable": "true" },
 };
 export const RECREATED: TopicSpec = { ...SAFE, name: "recreated" };
+export const LETTERS: TopicSpec = {
+  ...SAFE,
+  name: "dlq.all",
+  settings: { ...SAFE.settings, [DeadLetterConfig.groupEnable]: "true" },
+};
 const TOPICS = [JOBS, COMPACTED, TRIMMED, LOOSE, RECREATED];
 export const QUEUE_TOPICS: readonly string[] = TOPICS.map(({ name }) => name);
 
@@ -63,7 +69,7 @@ export class QueueProducers {
   }
 
   async createTopics(): Promise<void> {
-    for (const topic of TOPICS) await ensureTopic(this.#harness.checkerClient, topic);
+    for (const topic of [...TOPICS, LETTERS]) await ensureTopic(this.#harness.checkerClient, topic);
   }
 
   start(): void {

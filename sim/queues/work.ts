@@ -2,11 +2,13 @@ import { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
 import type { ConsumedRecord } from "../../src/kafka/client/fetched-batches.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { ShareGroupAdmin } from "../../src/kafka/client/share-group-admin.ts";
+import { DeadLetterConfig } from "../../src/kafka/protocol/dead-letters.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { must } from "../../src/lib/assert.ts";
 import { TaskGroup } from "../../src/lib/async/task-group.ts";
 import { pushAll } from "../../src/lib/collections/lists.ts";
+import { headerOf, readLetters } from "../../test/support/simulated/dead-letters.ts";
 import { orUndefined } from "../kafka/client.ts";
 import type { Harness } from "../kafka/harness.ts";
 import { identityOf } from "../kafka/producers.ts";
@@ -16,7 +18,7 @@ import { runClientWorker } from "./client-worker.ts";
 import type { Coordinators } from "./coordinator.ts";
 import type { QueueGroup } from "./draw.ts";
 import { QueueLedger, type LedgerContext } from "./ledger.ts";
-import { JOBS, LOOSE, QUEUE_TOPICS, QueueProducers, RECREATED, topicOf, TRIMMED } from "./producers.ts";
+import { JOBS, LETTERS, LOOSE, QUEUE_TOPICS, QueueProducers, RECREATED, topicOf, TRIMMED } from "./producers.ts";
 import type { ShareObserver } from "./tap.ts";
 import { WireWorker } from "./wire-worker.ts";
 
@@ -104,6 +106,8 @@ export class QueuesWork {
       "share.partition.max.record.locks": group.recordLocksMax,
       "share.auto.offset.reset": group.offsetReset,
       "share.isolation.level": group.readsCommitted ? "read_committed" : "read_uncommitted",
+      [DeadLetterConfig.topicName]: group.hasDeadLetters ? LETTERS.name : "",
+      [DeadLetterConfig.copyRecord]: true,
     }).map(([name, value]) => ({ kind: "set" as const, name, value: String(value) }));
     const admin = new ClusterAdmin(this.#client, { timeoutMs: 2000 });
     for (;;) {
@@ -177,6 +181,7 @@ export class QueuesWork {
   async #check(ledger: QueueLedger): Promise<void> {
     const { group, delivered } = ledger;
     const stored = new Set<string>();
+    const letters = await this.#lettersOf(group);
     for (const leader of this.#leaders()) {
       let mayStartLater = leader.topic === RECREATED.name && group.offsetReset === "latest";
       for (const record of await this.#read(leader, group.readsCommitted)) {
@@ -184,7 +189,8 @@ export class QueuesWork {
         const value = identityOf(must(record.value, "value"));
         stored.add(value);
         if (delivered.has(value)) mayStartLater = false;
-        if (!mayStartLater) ledger.checkFinished(value, `offset ${record.offset} of ${leader.log.name}`);
+        const hasLetter = letters.has([record.topic, record.partition, record.offset, value].join());
+        if (!mayStartLater) ledger.checkFinished(value, `offset ${record.offset} of ${leader.log.name}`, hasLetter);
       }
     }
     const lost = this.#producers.acknowledged.find((value) => !stored.has(value));
@@ -192,6 +198,17 @@ export class QueuesWork {
     const phantom = [...delivered].find((value) => topicOf(value) === JOBS.name && !stored.has(value));
     if (phantom !== undefined)
       throw new Violation("only committed records are delivered", `${group.id} got ${phantom}`);
+  }
+
+  /** The place that each letter names, and the value that it has copied. */
+  async #lettersOf({ id }: QueueGroup): Promise<Set<string>> {
+    const found = new Set<string>();
+    for (const letter of await readLetters(this.#client, LETTERS.name)) {
+      if (headerOf(letter, "group") !== id || letter.value === null) continue;
+      const place = (["topic", "partition", "offset"] as const).map((name) => headerOf(letter, name));
+      found.add([...place, identityOf(letter.value)].join());
+    }
+    return found;
   }
 
   async #read({ topic, partition, log }: Partition, readCommitted: boolean): Promise<ConsumedRecord[]> {

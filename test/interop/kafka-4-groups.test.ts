@@ -48,7 +48,15 @@ const CONFIGS = {
 /** What our coordinator stores for a share group at those positions. */
 function storedRecords(groupId: string) {
   const timestamp = Date.now();
-  const state = { stateBatches: [], redeliveries: 0, epochStarts: [], stateEpoch: 7, leaderEpoch: 0 };
+  const state = {
+    stateBatches: [],
+    redeliveries: 0,
+    dropped: 0,
+    deadLetters: 0,
+    epochStarts: [],
+    stateEpoch: 7,
+    leaderEpoch: 0,
+  };
   const offsets = POSITIONS.map(({ startOffset, ...partition }): StoredRecord => {
     return {
       kind: "offset",

@@ -6,6 +6,7 @@ import { shortOrFull } from "../support/harness/iterations.ts";
 import { inclusiveRange, transcript, type Sequence } from "../support/share-requests/conversation.ts";
 import { generatedDeliveries } from "../support/share-requests/generated-deliveries.ts";
 import { generatedGroup } from "../support/share-requests/generated-groups.ts";
+import { SCRIPTED_DEAD_LETTERS } from "../support/share-requests/scripted-dead-letters.ts";
 import { SCRIPTED_DELIVERIES } from "../support/share-requests/scripted-deliveries.ts";
 import { SCRIPTED_GROUPS } from "../support/share-requests/scripted-groups.ts";
 import { startApacheTarget, startOurTarget } from "../support/share-requests/target.ts";
@@ -75,8 +76,9 @@ describe.runIf(classPath !== undefined)(`the responses are equivalent to those o
     expect(await transcript(await startOurTarget(), name, sequence)).toEqual(expected);
   }
 
-  test.for(Object.entries({ ...SCRIPTED_GROUPS, ...SCRIPTED_DELIVERIES }))("%s", ([name, sequence]) =>
-    expectEquivalent(name, sequence),
+  test.for(Object.entries({ ...SCRIPTED_GROUPS, ...SCRIPTED_DELIVERIES, ...SCRIPTED_DEAD_LETTERS }))(
+    "%s",
+    ([name, sequence]) => expectEquivalent(name, sequence),
   );
 
   test.for(inclusiveRange(1, shortOrFull(6, 60)))("deliveries from seed %i", (seed) =>

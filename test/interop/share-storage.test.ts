@@ -3,6 +3,9 @@ import { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
 import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { ShareGroupAdmin } from "../../src/kafka/client/share-group-admin.ts";
+import { ShareConsumer } from "../../src/kafka/client/share-consumer.ts";
+import { apis } from "../../src/kafka/protocol/apis.ts";
+import { DeadLetterConfig } from "../../src/kafka/protocol/dead-letters.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { KafkaCluster, type ClusterBroker } from "../support/clusters/kafka-cluster.ts";
 import { ownClient } from "../support/clusters/own-client.ts";
@@ -12,6 +15,7 @@ import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, run } from "../support/harness/processes.ts";
 import { hasKcat } from "../support/client-matrix/drivers/kcat.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
+import { headerOf, readLetters } from "../support/simulated/dead-letters.ts";
 
 /** Brokers without share groups run on a directory in which ours has stored some, and ours then takes it back. */
 
@@ -36,6 +40,7 @@ const SETTINGS = {
 };
 const JOBS = { topic: "jobs", partition: 0 };
 const UNFINISHED = [2, 5];
+const LETTERS = "failed.jobs";
 
 describe.runIf(able)("stored share groups", () => {
   let cluster: KafkaCluster;
@@ -43,6 +48,28 @@ describe.runIf(able)("stored share groups", () => {
   let groups: GroupAdmin;
 
   const groupIds = async () => (await groups.list()).map(({ groupId }) => groupId);
+
+  async function configure(type: "topic" | "group" | "broker", name: string, key: string, value: string) {
+    const altering = new ClusterAdmin(client).alterConfigs({ type, name }, [{ kind: "set", name: key, value }]);
+    expect(await altering).toMatchObject({ code: 0 });
+  }
+
+  /** The group has dropped record 0, and record 1 waits for its dead letter. */
+  async function leaveLetterWaiting(groupId: string): Promise<void> {
+    await new ShareGroupAdmin(client).alterOffsets(groupId, [{ ...JOBS, startOffset: 0 }]);
+    await configure("topic", LETTERS, "min.insync.replicas", "2");
+    const consumer = new ShareConsumer(client, { groupId, topics: [JOBS.topic] });
+    const [first, second] = await consumer.poll(30_000);
+    consumer.acknowledge(first!, "reject");
+    await consumer.commit();
+    await configure("group", groupId, DeadLetterConfig.topicName, LETTERS);
+    await eventually("the broker has the group's config", async () => {
+      const { response } = await client.send(1, apis.listConfigResources, () => ({ resourceTypes: [32] }));
+      return JSON.stringify(response).includes(groupId);
+    });
+    consumer.acknowledge(second!, "reject");
+    await consumer.close();
+  }
 
   async function switchTo(...engine: Parameters<ClusterBroker["switchTo"]>): Promise<void> {
     const broker = cluster.broker(1);
@@ -69,6 +96,11 @@ describe.runIf(able)("stored share groups", () => {
       await takeJobs(client, { groupId, topic: JOBS.topic, count: 8 }, ({ offset }) => !UNFINISHED.includes(offset));
     }
     await groups.resetOffsets("younger", [{ ...JOBS, offset: 1 }]);
+    await cluster.createTopic(LETTERS, 1);
+    await configure("topic", LETTERS, DeadLetterConfig.groupEnable, "true");
+    await configure("broker", "", DeadLetterConfig.topicPrefix, "failed.");
+    await configure("broker", "", DeadLetterConfig.autoCreate, "true");
+    for (const groupId of ["waiting", "downgraded"]) await leaveLetterWaiting(groupId);
   });
 
   afterAll(async () => {
@@ -109,8 +141,26 @@ describe.runIf(able)("stored share groups", () => {
     },
   );
 
-  test("our broker finds the position, the finished records and the delivery counts, and no deleted group", async () => {
+  test("0.7.0 delivers a record again that waits for its dead letter", async () => {
+    await switchTo("odradek", { installation: await earlierRelease("3b4b217") });
+    const records = await takeJobs(client, { groupId: "downgraded", topic: JOBS.topic, count: 7 });
+    expect(records.map(({ offset }) => offset)).toEqual([1, 2, 3, 4, 5, 6, 7]);
+    expect(await groups.delete(["downgraded"])).toEqual([0]);
+  });
+
+  test("our broker still has the settings for dead letters, and writes the one that was waiting", async () => {
     await switchTo("odradek", { installation: packageRoot });
+    await configure("topic", LETTERS, "min.insync.replicas", "1");
+    await takeJobs(client, { groupId: "waiting", topic: JOBS.topic, count: 6 });
+    await eventually(
+      "all are finished",
+      async () => (await new ShareGroupAdmin(client).offsets("waiting"))[0]?.lag === 0,
+    );
+    expect((await readLetters(client, LETTERS)).map((letter) => headerOf(letter, "offset"))).toEqual(["1"]);
+    expect(await groups.delete(["waiting"])).toEqual([0]);
+  });
+
+  test("our broker finds the position, the finished records and the delivery counts, and no deleted group", async () => {
     expect(await new ShareGroupAdmin(client).offsets("workers")).toMatchObject([{ ...JOBS, startOffset: 2, lag: 2 }]);
     expect(await groups.list()).toMatchObject([{ groupId: "workers", type: "share" }]);
     const records = await takeJobs(client, { groupId: "workers", topic: JOBS.topic, count: 2 });

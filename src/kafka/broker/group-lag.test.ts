@@ -68,11 +68,21 @@ test("a share group's lag leaves out its finished records, and only it has redel
   const stateBatches = [{ firstOffset: 4, lastOffset: 6, deliveryState: 2, deliveryCount: 1 }];
   const state = await shareStates.read(key);
   await world.settle(
-    shareStates.write(key, { ...state, stateBatches, redeliveries: 6, leaderEpoch: 0, nextStateEpoch: 1 }),
+    shareStates.write(key, {
+      ...state,
+      stateBatches,
+      redeliveries: 6,
+      dropped: 3,
+      deadLetters: 2,
+      leaderEpoch: 0,
+      nextStateEpoch: 1,
+    }),
   );
   const families = await scrape();
-  expect(valuesOf(families, LAG)).toEqual([9, 18, 27, 5]);
-  expect(valuesOf(families, "odradek_share_group_redeliveries_total")).toEqual([6]);
+  expect(valuesOf(families, LAG)).toEqual([9, 18, 27, 5, 20, 30]);
+  expect(valuesOf(families, "odradek_share_group_redeliveries_total")).toEqual([6, 0, 0]);
+  expect(valuesOf(families, "odradek_share_group_dropped_total")).toEqual([3, 0, 0]);
+  expect(valuesOf(families, "odradek_share_group_dead_letters_total")).toEqual([2, 0, 0]);
 });
 
 test("the series move with the coordinator", async () => {

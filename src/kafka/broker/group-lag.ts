@@ -1,4 +1,3 @@
-import type { Timers } from "../../host/clock.ts";
 import { runInTurns } from "../../host/wait.ts";
 import { family, labels, single, type Family, type Sample } from "../../lib/metrics.ts";
 import type { Steps } from "../../lib/async/steps.ts";
@@ -6,15 +5,16 @@ import type { GroupCoordinator } from "../coordinators/group/group-coordinator.t
 import type { Group } from "../coordinators/group/group.ts";
 import type { SharePosition } from "../coordinators/group/share/types.ts";
 import { isRestoreGroup } from "../protocol/restore-groups.ts";
-import type { MetadataCache, PartitionMetadata } from "./metadata/metadata-cache.ts";
-import { partitionKey, type PartitionEnds } from "./partition-ends.ts";
+import type { ShareTotals } from "../protocol/share-state.ts";
+import { partitionKey } from "./leader-queries.ts";
+import type { PartitionMetadata } from "./metadata/metadata-cache.ts";
+import type { PartitionEnds } from "./partition-ends.ts";
+import { findBacklogs, shareLag, type Backlog, type BacklogSources } from "./share-fetch/backlogs.ts";
 
-export interface GroupLagSources {
+export interface GroupLagSources extends BacklogSources {
   /** The groups that this broker coordinates. */
   groups(): Iterable<Group>;
   readonly sharePositions: GroupCoordinator["sharePositions"];
-  readonly timers: Timers;
-  readonly metadata: Pick<MetadataCache, "partition">;
   readonly ends: Pick<PartitionEnds, "find">;
   /** odradek.metrics.group.offsets.max */
   readonly offsetsMax: number;
@@ -41,6 +41,7 @@ interface Report {
   readonly groups: readonly GroupCommits[];
   readonly omitted: number;
   readonly ends: ReadonlyMap<string, number>;
+  readonly backlogs: ReadonlyMap<SharePosition, Backlog>;
 }
 
 /**
@@ -49,13 +50,15 @@ interface Report {
  */
 export function groupLagFamilies(sources: GroupLagSources): Family[] {
   if (sources.offsetsMax === 0) return [];
-  let report: Report = { groups: [], omitted: 0, ends: new Map() };
+  let report: Report = { groups: [], omitted: 0, ends: new Map(), backlogs: new Map() };
   let preparing: Promise<void> | undefined;
   const refresh = async (): Promise<void> => {
     // Commits are read first, so that none is beyond the end that it is compared with.
     const { groups, omitted } = await runInTurns(sources.timers, readCommits(sources));
     const partitions = new Set(groups.flatMap(({ commits }) => commits.map(({ partition }) => partition)));
-    report = { groups, omitted, ends: await sources.ends.find(partitions) };
+    const positions = groups.flatMap(({ commits }) => commits.flatMap(({ share }) => share ?? []));
+    const [ends, backlogs] = await Promise.all([sources.ends.find(partitions), findBacklogs(sources, positions)]);
+    report = { groups, omitted, ends, backlogs };
   };
   const gauge = (
     name: string,
@@ -76,15 +79,30 @@ export function groupLagFamilies(sources: GroupLagSources): Family[] {
       prepare: () => (preparing ??= refresh().finally(() => (preparing = undefined))),
     },
     gauge("lag_sum", "The group's lag on all partitions of a topic; absent if one of them is unknown", topicLags),
-    gauge("current_offset", "The group's committed offset, or a share group's start offset", ({ label, commits }) =>
-      commits.map((commit) => [commitLabels(label, commit), commit.offset]),
+    gauge(
+      "current_offset",
+      "The group's committed offset, or a share group's start offset",
+      ({ label, commits }, current) =>
+        commits.map((commit) => [commitLabels(label, commit), offsetOf(commit, current)]),
     ),
     gauge("members", "Members of the group", ({ label, members }) => [[label, members]]),
     family(
       "counter",
       "odradek_share_group_redeliveries_total",
       "Deliveries to a share group other than a record's first, since its offset was last reset",
-      () => redeliveries(report),
+      () => shareTotals(report, "redeliveries"),
+    ),
+    family(
+      "counter",
+      "odradek_share_group_dropped_total",
+      "Records that a share group has rejected or delivered too often, since its offset was last reset",
+      () => shareTotals(report, "dropped"),
+    ),
+    family(
+      "counter",
+      "odradek_share_group_dead_letters_total",
+      "The dropped records of a share group that were written to its dead-letter topic",
+      () => shareTotals(report, "deadLetters"),
     ),
     single(
       "gauge",
@@ -118,8 +136,8 @@ function* readCommits(sources: GroupLagSources): Steps<Pick<Report, "groups" | "
         omitted += 1;
         continue;
       }
-      room -= offsets.size;
       const commits = group.kind === "share" ? shareCommitsOf(sources, id) : commitsOf(sources, group);
+      room -= Math.max(offsets.size, commits.length);
       taken.set(label, { label, members: members.size, commits });
     }
   return { groups: [...taken.values()], omitted };
@@ -144,15 +162,20 @@ function shareCommitsOf({ metadata, sharePositions }: GroupLagSources, groupId: 
   });
 }
 
-function* redeliveries({ groups }: Report): Iterable<Sample> {
+function* shareTotals({ groups }: Report, name: keyof ShareTotals): Iterable<Sample> {
   for (const { label, commits } of groups)
     for (const commit of commits)
-      if (commit.share !== undefined) yield [commitLabels(label, commit), commit.share.redeliveries];
+      if (commit.share !== undefined) yield [commitLabels(label, commit), commit.share[name]];
 }
 
-function lagOf({ partition, offset, share }: Commit, { ends }: Report): number | undefined {
+function offsetOf({ offset, share }: Commit, { backlogs }: Report): number {
+  return (share && backlogs.get(share)?.startOffset) ?? offset;
+}
+
+function lagOf({ partition, offset, share }: Commit, { ends, backlogs }: Report): number | undefined {
   const end = ends.get(partitionKey(partition));
-  return end === undefined ? undefined : Math.max(0, end - offset - (share?.finishedRecords ?? 0));
+  if (share !== undefined) return shareLag(backlogs.get(share), end);
+  return end === undefined ? undefined : Math.max(0, end - offset);
 }
 
 function commitLabels(group: string, { partition: { topic, partition } }: Commit): string {

@@ -1,9 +1,11 @@
 import { PRESSURE_CONFIG } from "../../host/memory-pressure.ts";
 import { SATURATION_CONFIG } from "../../host/saturation.ts";
+import { must } from "../../lib/assert.ts";
 import { BUILD, BUILD_CONFIG } from "../../lib/build.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { brokerSynonyms, effectiveProperties, isDynamic, isDynamicOnly, type BrokerLayers } from "./dynamic.ts";
+import { defaultNameOf } from "./group-config.ts";
 import { dynamicOnlyKeys } from "./keys/coordinator.ts";
 import { isBrokerKey, parseListenerKey } from "./listener-keys.ts";
 import { isTopicKey, topicKeys, type TopicConfig } from "./topic-config.ts";
@@ -130,10 +132,13 @@ export function describeGroup(
   options: DescribeOptions,
 ): ConfigEntry[] {
   return wanted(Object.keys(keys), options).map((name) => {
-    const value = overrides.get(name);
-    const own: ConfigSynonym[] = value === undefined ? [] : [{ name, value, source: ConfigSource.group }];
-    const synonyms = [...own, ...brokerValues(layers, `group.${name}`)];
-    return entry(name, value ?? keys[name]?.default?.text ?? null, keys[name], synonyms, { readOnly: false, options });
+    const spec = must(keys[name], "a group's key");
+    const value = shown(spec, overrides.get(name));
+    const synonyms: ConfigSynonym[] = overrides.has(name) ? [{ name, value, source: ConfigSource.group }] : [];
+    const defaultName = defaultNameOf(name);
+    if (isBrokerKey(defaultName)) pushAll(synonyms, brokerValues(layers, defaultName));
+    else synonyms.push({ name: defaultName, value: shown(spec, undefined), source: ConfigSource.default });
+    return entry(name, value, spec, synonyms, { readOnly: false, options });
   });
 }
 

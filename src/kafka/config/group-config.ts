@@ -1,8 +1,9 @@
-import { int, type ConfigTable } from "../../lib/config/key.ts";
+import { boolean, int, type ConfigTable } from "../../lib/config/key.ts";
 import type { ConfigReading } from "../../lib/config/read.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { ALL_BOUNDED, BOUNDED, boundedValue, type GroupDefaults, type GroupOverrides } from "./group-bounds.ts";
 import { ownShareGroupKeys } from "./share-group-config.ts";
+import { NO_STREAMS_GROUPS, streamsGroupKeys } from "./streams-group-config.ts";
 
 /** Assignors always run on the event loop, so these may only be false. */
 const OFFLOAD_KEYS = new Set(["consumer.assignor.offload.enable", "share.assignor.offload.enable"]);
@@ -41,10 +42,24 @@ export function groupKeysOf(broker: GroupDefaults): ConfigTable {
   return { ...Object.fromEntries(numbers), ...ownShareGroupKeys };
 }
 
+/** As in Kafka, the internal keys are described only if the group sets them. */
+export function describedGroupKeys(broker: GroupDefaults, overrides: GroupOverrides): ConfigTable {
+  const offload = boolean(true, { doc: "It has no effect, because assignors always run on the event loop" });
+  const internal = [...OFFLOAD_KEYS].filter((name) => overrides.has(name)).map((name) => [name, offload] as const);
+  return { ...groupKeysOf(broker), ...streamsGroupKeys, ...Object.fromEntries(internal) };
+}
+
+/** The name under which the default of a group's config is described. */
+export function defaultNameOf(name: string): string {
+  if (Object.hasOwn(ownShareGroupKeys, name)) return name;
+  return name === "streams.assignor.name" ? "group.streams.assignors" : `group.${name}`;
+}
+
 export function groupConfigProblem(broker: GroupDefaults, overrides: GroupOverrides): string | undefined {
   const keys = groupKeysOf(broker);
   for (const [name, text] of overrides) {
     if (OFFLOAD_KEYS.has(name) && text.trim().toLowerCase() === "false") continue;
+    if (Object.hasOwn(streamsGroupKeys, name)) return `${name} can't be set: ${NO_STREAMS_GROUPS}`;
     const key = Object.hasOwn(keys, name) ? keys[name] : undefined;
     if (key === undefined) return `unknown group config ${name}: expected one of ${Object.keys(keys).join(", ")}`;
     if (key.parse(text) === undefined) return `${name}=${text}: expected ${key.allowed}`;

@@ -21,7 +21,7 @@ export const Bytes = {
   /** A partition in a share group's assignment. */
   sharedPartition: 12,
   /** What a share partition adds to its offset, without its batches and epochs. */
-  shareState: 138,
+  shareState: 162,
   pendingMember: 270,
   protocol: 200,
   subscribedTopic: 250,

@@ -26,3 +26,6 @@ export const DeadLetterMessage = {
   rejected: "Offset rejected by client.",
   abandoned: "Offset delivery count exceeded the threshold.",
 } as const;
+
+/** Why a share group gives up on a record. `abandoned`: it has reached the delivery limit. */
+export type DropCause = keyof typeof DeadLetterMessage;

@@ -71,4 +71,6 @@ export const ShareTag = {
   epochStarts: 10_003,
   dropped: 10_004,
   deadLetters: 10_005,
+  awaitedLetter: 10_006,
+  isRelayed: 10_007,
 } as const;

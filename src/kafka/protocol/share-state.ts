@@ -5,6 +5,12 @@ import { ErrorCode } from "./error-codes.ts";
 /** Accepted, rejected and abandoned records are all stored as `finished`, which is Kafka's "acknowledged". */
 export const DeliveryState = { available: 0, finished: 2 } as const;
 
+/**
+ * A dropped record stays `available` until its dead letter is written, with the cause's index in this list. So a release
+ * that knows no dead letters delivers the record again, instead of losing it.
+ */
+export const AWAITED_LETTERS = [undefined, "rejected", "abandoned"] as const;
+
 /** The start offset until the leader has applied `share.auto.offset.reset`. */
 export const UNRESOLVED_START_OFFSET = -1;
 
@@ -23,16 +29,28 @@ export interface StateBatch {
   readonly lastOffset: number;
   readonly deliveryState: number;
   readonly deliveryCount: number;
+  /** See `AWAITED_LETTERS`. */
+  readonly awaitedLetter?: number;
 }
 
+/** What has happened in a partition since its start offset was last set by an operator. */
+export interface ShareTotals {
+  /** The deliveries other than a record's first. */
+  readonly redeliveries: number;
+  /** The finished records that were rejected, or reached the delivery limit. */
+  readonly dropped: number;
+  /** The dropped records that have a dead letter. */
+  readonly deadLetters: number;
+}
+
+export const NO_TOTALS: ShareTotals = { redeliveries: 0, dropped: 0, deadLetters: 0 };
+
 /** How far a share group has got in one partition. */
-export interface ShareProgress {
+export interface ShareProgress extends ShareTotals {
   /** Every record below it is finished. */
   readonly startOffset: number;
   /** They ascend from the start offset without overlap. An offset in none of them has not been delivered. */
   readonly stateBatches: readonly StateBatch[];
-  /** The deliveries other than a record's first, since the start offset was last set by an operator. */
-  readonly redeliveries: number;
 }
 
 /** The leader that wrote a state. A later leader finds from this where its own log differs. */
@@ -72,6 +90,8 @@ const DEFINITE_RESULTS: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.FENCED_STATE_EPOCH,
   ErrorCode.FENCED_LEADER_EPOCH,
+  // From `openWindow`.
+  ErrorCode.OFFSET_OUT_OF_RANGE,
 ]);
 
 export function isTemporaryStateError(error: ErrorCode): boolean {

@@ -55,7 +55,8 @@ export class ReadBatches {
         this.pieces.push({
           from: Math.max(offset, baseOffset),
           to,
-          hasRecords: !aborted.has(chunk, start),
+          // librdkafka never acknowledges a marker that comes alone.
+          hasRecords: !batchIsControl(chunk, start) && !aborted.has(chunk, start),
           chunk,
           start,
           end,
@@ -69,7 +70,7 @@ export class ReadBatches {
     return offset;
   }
 
-  /** Marks the compacted offsets before the first record. A member that asks for few records would otherwise crawl through them. */
+  /** Marks the compacted offsets before the first record, so that every delivery has a record. */
   async skipToFirstRecord(work: RecordWork): Promise<void> {
     for (const [index, piece] of this.pieces.entries()) {
       if (!piece.hasRecords) continue;
@@ -120,7 +121,7 @@ class AbortedBatches {
   }
 
   has(chunk: Buffer, at: number): boolean {
-    if (!batchIsTransactional(chunk, at) || batchIsControl(chunk, at)) return false;
+    if (!batchIsTransactional(chunk, at)) return false;
     const offset = batchLastOffset(chunk, at);
     for (
       let next = this.#upcoming.at(-1);

@@ -14,9 +14,12 @@ import {
 /** Not even a batch is finished beyond this width, so that the state can always be stored. */
 const WINDOW_WIDTH_MAX = STATE_BATCHES_MAX - 1;
 
-export type WindowRules = Pick<ShareGroupSettings, "deliveryLimit" | "lockDurationMs" | "mayRenew" | "recordLocksMax">;
+export type WindowRules = Pick<
+  ShareGroupSettings,
+  "deadLetterTopic" | "deliveryLimit" | "lockDurationMs" | "mayRenew" | "recordLocksMax"
+>;
 
-/** What a read of the log has shown: one batch, or offsets with nothing to deliver, because they were compacted or aborted. */
+/** What a read of the log has shown: one batch, or offsets with nothing to deliver (compacted, aborted or a marker). */
 export interface LogPiece extends OffsetRange {
   readonly hasRecords: boolean;
 }
@@ -26,6 +29,8 @@ export interface Demand {
   readonly recordsMax: number;
   /** Whether the limits on records may be exceeded up to the end of a batch. */
   readonly finishesBatch: boolean;
+  /** Whether the response may have records of other partitions. */
+  readonly sharesResponse: boolean;
 }
 
 /** Nothing is delivered from this offset on until the start offset has moved. */
@@ -52,6 +57,7 @@ export function selectRecords(spans: Spans, pieces: readonly LogPiece[], demand:
         continue;
       }
       // Records that keep failing do not share a delivery with others, which they could use up too.
+      if (demand.sharesResponse && keepsFailing(state, rules)) return selected;
       const portion = portionOf(state, rules);
       firstPortion ??= portion;
       if (portion !== firstPortion) return selected;
@@ -63,6 +69,10 @@ export function selectRecords(spans: Spans, pieces: readonly LogPiece[], demand:
     }
   }
   return selected;
+}
+
+export function keepsFailing(state: RecordState, rules: WindowRules): boolean {
+  return portionOf(state, rules) < Infinity;
 }
 
 /** From half of the delivery limit on, each delivery has half as many records as the one before, and the last has one. */

@@ -14,6 +14,7 @@ import { refused, type Refusal } from "../records/validate.ts";
 import type { Partition } from "../replication/partition.ts";
 import type { PartitionChange } from "../replication/ports.ts";
 import type { AcknowledgementBatch } from "./acknowledgements.ts";
+import { DeadLetterOutbox, type LetterWriter } from "./dead-letter-outbox.ts";
 import { openWindow } from "./open-window.ts";
 import { ReadBatches } from "./read-batches.ts";
 import { SavedWindow, type Sequence } from "./saved-window.ts";
@@ -35,6 +36,7 @@ export interface ShareEnvironment {
   readonly host: Host;
   readonly logger: Logger;
   readonly store: ShareStateStore;
+  readonly letters: LetterWriter;
   readonly sequence: Sequence;
   settingsOf(groupId: string): ShareGroupSettings;
   onEvent(share: SharePartition, event: RecordEvent, offsets: OffsetRange): void;
@@ -72,6 +74,7 @@ export class SharePartition {
   /** As of the last moment at which this broker led the partition. */
   #writer: StateWriter;
   #expiry: { readonly atMs: number; readonly timer: Timer } | undefined;
+  #outbox: DeadLetterOutbox | undefined;
   #sessions = 0;
   #countedSpans = 0;
   #isClosed = false;
@@ -168,6 +171,7 @@ export class SharePartition {
     this.#isClosed = true;
     this.#unwatch();
     this.#expiry?.timer.cancel();
+    this.#outbox?.close();
     this.saved.close();
     this.#countSpans(0);
     this.#environment.onClosed(this);
@@ -180,7 +184,7 @@ export class SharePartition {
     if (window === undefined || !this.saved.isSavedSince(request.arrivedAt)) return ErrorCode.NONE;
     const error = await this.#reader.read(window, request, request.settings, batches);
     if (batches.pieces.length === 0) return error;
-    if (!request.finishesBatch) await batches.skipToFirstRecord(this.partition.log.work);
+    await batches.skipToFirstRecord(this.partition.log.work);
     const isCurrent = !this.#isClosed && this.saved.window === window;
     if (!isCurrent || !request.isWanted()) return ErrorCode.NONE;
     const acquired = window.acquire(
@@ -213,8 +217,23 @@ export class SharePartition {
     this.#expireAt(expiryMs);
     this.saved.saveChanges();
     this.#wakeIfAvailable();
-    const isUsed = this.#sessions > 0 || expiryMs < Infinity;
+    const awaitsLetters = window?.awaitsLetters === true;
+    if (awaitsLetters) (this.#outbox ??= this.#newOutbox()).start(window);
+    const isUsed = this.#sessions > 0 || expiryMs < Infinity || awaitsLetters;
     if (!isUsed && !this.saved.isBusy) this.close();
+  }
+
+  #newOutbox(): DeadLetterOutbox {
+    const { host, sequence, letters: writer } = this.#environment;
+    const source = { groupId: this.key.groupId, partition: this.partition };
+    return new DeadLetterOutbox({
+      host,
+      source,
+      saved: this.saved,
+      sequence,
+      writer,
+      onProgress: () => this.#afterChange(),
+    });
   }
 
   /** A timer that fires too early sets the next one, so most acknowledgements leave it alone. */

@@ -8,7 +8,7 @@ import { sizeOf, type OffsetRange } from "./spans.ts";
 
 /** Estimated memory. */
 export const SHARE_PARTITION_BYTES = 2400;
-const SPAN_BYTES = 130;
+const SPAN_BYTES = 140;
 
 /** The share partitions that are in use on this broker. */
 export class SharePartitions {
@@ -21,7 +21,7 @@ export class SharePartitions {
   #size = 0;
   #spans = 0;
 
-  constructor(options: Pick<ShareEnvironment, "host" | "logger" | "store" | "settingsOf">) {
+  constructor(options: Pick<ShareEnvironment, "host" | "logger" | "store" | "letters" | "settingsOf">) {
     this.#abandoning = new Condition(options.host, options.logger, { level: "warn", recurring: true });
     this.#environment = {
       ...options,

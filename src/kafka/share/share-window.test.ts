@@ -11,7 +11,8 @@ import { ShareWindow } from "./share-window.ts";
 const { accept, release, reject, renew } = AcknowledgeType;
 const RULES = { deliveryLimit: 5, lockDurationMs: 1000, mayRenew: true, recordLocksMax: 100 };
 
-const empty = (startOffset = 0) => new ShareWindow({ startOffset, stateBatches: [], redeliveries: 0 }, Infinity);
+const empty = (startOffset = 0) =>
+  new ShareWindow({ startOffset, stateBatches: [], redeliveries: 0, dropped: 0, deadLetters: 0 }, Infinity);
 const batch = (firstOffset: number, lastOffset: number, ...acknowledgeTypes: number[]) => ({
   firstOffset,
   lastOffset,
@@ -59,7 +60,7 @@ test("records that keep failing come in smaller portions, and the last attempt c
     window.releaseAll("a", RULES);
   }
   expect(deliveries.join(", ")).toBe("0-3#1, 0-3#2, 0-3#3, 0-1#4, 0-0#5, 1-1#5, 2-3#4, 2-2#5, 3-3#5");
-  expect(window.snapshot()).toEqual({ startOffset: 4, stateBatches: [], redeliveries: 16 });
+  expect(window.snapshot()).toEqual({ startOffset: 4, stateBatches: [], redeliveries: 16, dropped: 4, deadLetters: 0 });
 });
 
 test("only a renewed lock outlasts its first duration", () => {

@@ -1,10 +1,12 @@
-import { assert } from "../../lib/assert.ts";
+import { assert, must } from "../../lib/assert.ts";
+import type { DropCause } from "../protocol/dead-letters.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { AcknowledgeType } from "../protocol/messages/share-fetch.ts";
-import { DeliveryState, type ShareProgress, type StateBatch } from "../protocol/share-state.ts";
+import { AWAITED_LETTERS, DeliveryState, type ShareProgress, type StateBatch } from "../protocol/share-state.ts";
+import type { DeadLetter } from "../records/dead-letter-batch.ts";
 import { refused, type Refusal } from "../records/validate.ts";
 import { acknowledgementsOf, type AcknowledgementBatch } from "./acknowledgements.ts";
-import { selectRecords, windowLimit, type Demand, type LogPiece, type WindowRules } from "./selection.ts";
+import { keepsFailing, selectRecords, windowLimit, type Demand, type LogPiece, type WindowRules } from "./selection.ts";
 import {
   FINISHED,
   isAvailable,
@@ -31,6 +33,8 @@ export const RECORD_EVENTS = [
   "released",
   "expired",
   "abandoned",
+  "dead_lettered",
+  "dead_letter_failed",
 ] as const;
 export type RecordEvent = (typeof RECORD_EVENTS)[number];
 
@@ -45,17 +49,24 @@ export class ShareWindow {
   hasChanged = false;
   readonly #spans: Spans;
   #redeliveries: number;
+  #dropped: number;
+  #deadLetters: number;
+  #awaitedLetters: number;
+  #logStartOffset = 0;
 
   /** What `stored` says of `validEndOffset` and later offsets is dropped, because other records will take them. */
   constructor(stored: ShareProgress, validEndOffset: number) {
     this.#spans = new Spans(Math.min(stored.startOffset, validEndOffset));
     this.#redeliveries = stored.redeliveries;
+    this.#dropped = stored.dropped;
+    this.#deadLetters = stored.deadLetters;
     const spans = stored.stateBatches.map((batch) => ({
       from: batch.firstOffset,
       to: Math.min(batch.lastOffset + 1, validEndOffset),
       state: loadedState(batch),
     }));
     this.#apply(spans.filter((span) => sizeOf(span) > 0));
+    this.#awaitedLetters = totalSize(this.awaitingLetters());
   }
 
   get startOffset(): number {
@@ -64,6 +75,10 @@ export class ShareWindow {
 
   get spanCount(): number {
     return this.#spans.all.length;
+  }
+
+  get awaitsLetters(): boolean {
+    return this.#awaitedLetters > 0;
   }
 
   /** Infinity if no record is locked. */
@@ -75,6 +90,11 @@ export class ShareWindow {
   nextAvailable(offset: number, rules: WindowRules): number {
     const next = this.#spans.nextAvailable(offset);
     return next < windowLimit(this.#spans, rules) ? next : Infinity;
+  }
+
+  /** Whether the next delivery would have records that keep failing. */
+  needsOwnResponse(rules: WindowRules): boolean {
+    return keepsFailing(this.#spans.firstAvailableState, rules);
   }
 
   countAvailable({ from, to }: OffsetRange, rules: WindowRules): number {
@@ -103,14 +123,20 @@ export class ShareWindow {
       return {
         from,
         to,
-        state: { isFinished: false, lock, deliveries, lotSize: isFirst ? newLotSize : state.lotSize },
+        state: {
+          isFinished: false,
+          lock,
+          deliveries,
+          lotSize: isFirst ? newLotSize : state.lotSize,
+          dropCause: undefined,
+        },
       };
     });
     this.#apply(changes);
     return acquired;
   }
 
-  /** Applies all of the well-formed batches, or none. Offsets below the start offset are ignored. */
+  /** Applies all of the well-formed batches, or none. Deleted offsets, and those below the start offset, are ignored. */
   acknowledge(
     memberId: string,
     batches: readonly AcknowledgementBatch[],
@@ -124,7 +150,7 @@ export class ShareWindow {
     const renewed = { memberId, expiresMs: nowMs + rules.lockDurationMs };
     const changes: Span[] = [];
     for (const batch of batches) {
-      for (const acknowledgement of acknowledgementsOf(batch, this.startOffset)) {
+      for (const acknowledgement of acknowledgementsOf(batch, this.#firstKeptOffset)) {
         for (const span of this.#spans.within(acknowledgement))
           changes.push({
             from: span.from,
@@ -145,10 +171,37 @@ export class ShareWindow {
     this.#endLocks((lock) => lock.expiresMs <= nowMs, "expired", rules);
   }
 
-  /** Forgets the records that the log has deleted, including locked ones. */
+  /** Forgets the records that the log has deleted, including locked ones. Dropped ones still get their dead letters. */
   dropBelow(logStartOffset: number): void {
-    if (logStartOffset > this.startOffset)
-      this.#change([{ from: this.startOffset, to: logStartOffset, state: FINISHED }]);
+    if (logStartOffset <= this.#firstKeptOffset) return;
+    const deleted = this.#spans.within({ from: this.#firstKeptOffset, to: logStartOffset });
+    this.#logStartOffset = logStartOffset;
+    this.#change(deleted.filter(({ state }) => state.dropCause === undefined).map(finished));
+  }
+
+  /** The dropped records that have no dead letter yet. Only `settleLetters` changes them. */
+  awaitingLetters(): OffsetRange[] {
+    return this.#spans.all.filter(({ state }) => state.dropCause !== undefined);
+  }
+
+  lettersOf(awaiting: readonly OffsetRange[], countMax: number): DeadLetter[] {
+    const letters: DeadLetter[] = [];
+    for (const { from, to, state } of awaiting.flatMap((range) => this.#spans.within(range))) {
+      const cause = must(state.dropCause, "the cause of a dead letter");
+      for (let offset = from; offset < to && letters.length < countMax; offset++)
+        letters.push({ offset, deliveries: state.deliveries, cause });
+    }
+    return letters;
+  }
+
+  settleLetters(awaiting: readonly OffsetRange[], event: "dead_lettered" | "dead_letter_failed"): void {
+    const count = totalSize(awaiting);
+    assert(count <= this.#awaitedLetters, "only an awaited dead letter can be settled");
+    this.#awaitedLetters -= count;
+    this.#dropped += count;
+    if (event === "dead_lettered") this.#deadLetters += count;
+    for (const offsets of awaiting) this.events.push({ event, offsets });
+    this.#change(awaiting.map(finished));
   }
 
   /** A delivery in progress is left out, so that a broker's failure does not count against the record's limit. */
@@ -158,20 +211,37 @@ export class ShareWindow {
       const deliveryCount = state.lock === undefined ? state.deliveries : state.deliveries - 1;
       if (!state.isFinished && deliveryCount === 0) continue;
       const deliveryState = state.isFinished ? DeliveryState.finished : DeliveryState.available;
-      stateBatches.push({ firstOffset: from, lastOffset: to - 1, deliveryState, deliveryCount });
+      const batch = { firstOffset: from, lastOffset: to - 1, deliveryState, deliveryCount };
+      const { dropCause } = state;
+      stateBatches.push(
+        dropCause === undefined ? batch : { ...batch, awaitedLetter: AWAITED_LETTERS.indexOf(dropCause) },
+      );
     }
     this.hasChanged = false;
-    return { startOffset: this.startOffset, stateBatches, redeliveries: this.#redeliveries };
+    return {
+      startOffset: this.startOffset,
+      stateBatches,
+      redeliveries: this.#redeliveries,
+      dropped: this.#dropped,
+      deadLetters: this.#deadLetters,
+    };
+  }
+
+  get #firstKeptOffset(): number {
+    return Math.max(this.startOffset, this.#logStartOffset);
   }
 
   #refusalOf(memberId: string, batch: AcknowledgementBatch, rules: WindowRules): Refusal | undefined {
     const { startOffset, endOffset } = this.#spans;
-    if (batch.lastOffset < startOffset) return undefined;
+    if (batch.lastOffset < this.#firstKeptOffset) return undefined;
     if (batch.lastOffset >= endOffset) {
       const error = startOffset === endOffset ? ErrorCode.INVALID_RECORD_STATE : ErrorCode.INVALID_REQUEST;
       return refused(error, `Offset ${batch.lastOffset} has not been delivered by this leader.`);
     }
-    const spans = this.#spans.within({ from: batch.firstOffset, to: batch.lastOffset + 1 });
+    const spans = this.#spans.within({
+      from: Math.max(batch.firstOffset, this.#firstKeptOffset),
+      to: batch.lastOffset + 1,
+    });
     const foreign = spans.find(({ state }) => state.lock?.memberId !== memberId);
     if (foreign !== undefined) {
       return refused(
@@ -189,7 +259,7 @@ export class ShareWindow {
     if (type === AcknowledgeType.renew) return { ...span.state, lock: renewed };
     if (type === AcknowledgeType.release) return this.#unlocked(span, "released", rules);
     if (type === AcknowledgeType.accept) this.events.push({ event: "accepted", offsets: span });
-    if (type === AcknowledgeType.reject) this.events.push({ event: "rejected", offsets: span });
+    if (type === AcknowledgeType.reject) return this.#drop(span, "rejected", rules);
     return FINISHED;
   }
 
@@ -198,12 +268,22 @@ export class ShareWindow {
     this.#change(ended.map((span) => ({ ...span, state: this.#unlocked(span, event, rules) })));
   }
 
-  #unlocked(span: Span, event: RecordEvent, { deliveryLimit }: WindowRules): RecordState {
+  #unlocked(span: Span, event: RecordEvent, rules: WindowRules): RecordState {
+    const { deliveryLimit } = rules;
     assert(span.state.lock !== undefined && span.state.deliveries > 0, "only a delivered record can be unlocked");
     this.events.push({ event, offsets: span });
     if (span.state.deliveries < deliveryLimit) return { ...span.state, lock: undefined };
-    this.events.push({ event: "abandoned", offsets: span });
-    return FINISHED;
+    return this.#drop(span, "abandoned", rules);
+  }
+
+  #drop(span: Span, dropCause: DropCause, { deadLetterTopic }: WindowRules): RecordState {
+    this.events.push({ event: dropCause, offsets: span });
+    if (deadLetterTopic === undefined) {
+      this.#dropped += sizeOf(span);
+      return FINISHED;
+    }
+    this.#awaitedLetters += sizeOf(span);
+    return { ...span.state, lock: undefined, dropCause };
   }
 
   #change(changes: readonly Span[]): void {
@@ -216,11 +296,27 @@ export class ShareWindow {
   }
 }
 
-function loadedState({ firstOffset, lastOffset, deliveryState, deliveryCount }: StateBatch): RecordState {
+function loadedState({
+  firstOffset,
+  lastOffset,
+  deliveryState,
+  deliveryCount,
+  awaitedLetter = 0,
+}: StateBatch): RecordState {
   if (deliveryState !== DeliveryState.available) return FINISHED;
-  return { isFinished: false, lock: undefined, deliveries: deliveryCount, lotSize: lastOffset - firstOffset + 1 };
+  return {
+    isFinished: false,
+    lock: undefined,
+    deliveries: deliveryCount,
+    lotSize: lastOffset - firstOffset + 1,
+    dropCause: AWAITED_LETTERS[awaitedLetter],
+  };
 }
 
 function totalSize(ranges: readonly OffsetRange[]): number {
   return ranges.reduce((sum, range) => sum + sizeOf(range), 0);
+}
+
+function finished({ from, to }: OffsetRange): Span {
+  return { from, to, state: FINISHED };
 }

@@ -1,4 +1,5 @@
 import { assert, must } from "../../lib/assert.ts";
+import type { DropCause } from "../protocol/dead-letters.ts";
 
 /** `to` is exclusive. */
 export interface OffsetRange {
@@ -11,7 +12,7 @@ export interface Lock {
   readonly expiresMs: number;
 }
 
-/** A record that is neither finished nor locked is available. */
+/** A record that is not finished, locked or dropped is available. */
 export interface RecordState {
   readonly isFinished: boolean;
   readonly lock: Lock | undefined;
@@ -19,6 +20,8 @@ export interface RecordState {
   readonly deliveries: number;
   /** How many records were first delivered together with this one. Later deliveries come in parts of that. */
   readonly lotSize: number;
+  /** Set while a dropped record waits for its dead letter. */
+  readonly dropCause: DropCause | undefined;
 }
 
 /** Consecutive offsets in the same state. */
@@ -26,11 +29,23 @@ export interface Span extends OffsetRange {
   readonly state: RecordState;
 }
 
-export const FINISHED: RecordState = { isFinished: true, lock: undefined, deliveries: 0, lotSize: 0 };
-export const UNDELIVERED: RecordState = { isFinished: false, lock: undefined, deliveries: 0, lotSize: 0 };
+export const FINISHED: RecordState = {
+  isFinished: true,
+  lock: undefined,
+  deliveries: 0,
+  lotSize: 0,
+  dropCause: undefined,
+};
+export const UNDELIVERED: RecordState = {
+  isFinished: false,
+  lock: undefined,
+  deliveries: 0,
+  lotSize: 0,
+  dropCause: undefined,
+};
 
-export function isAvailable({ isFinished, lock }: RecordState): boolean {
-  return !isFinished && lock === undefined;
+export function isAvailable({ isFinished, lock, dropCause }: RecordState): boolean {
+  return !isFinished && lock === undefined && dropCause === undefined;
 }
 
 export function sizeOf({ from, to }: OffsetRange): number {
@@ -68,6 +83,13 @@ export class Spans {
       parts.push(part);
     }
     return parts;
+  }
+
+  get firstAvailableState(): RecordState {
+    return must(
+      this.#all.find(({ state }) => isAvailable(state)),
+      "an available span",
+    ).state;
   }
 
   /** The first available offset from `offset` on. */
@@ -120,5 +142,5 @@ export function append(spans: Span[], span: Span): void {
 
 function isSameState(one: RecordState, other: RecordState): boolean {
   if (one.isFinished !== other.isFinished || one.lock !== other.lock) return false;
-  return one.deliveries === other.deliveries && one.lotSize === other.lotSize;
+  return one.deliveries === other.deliveries && one.lotSize === other.lotSize && one.dropCause === other.dropCause;
 }

@@ -22,6 +22,7 @@ import { buildBatch } from "../../../src/kafka/records/build.ts";
 import type { Partition } from "../../../src/kafka/replication/partition.ts";
 import { AclIndex } from "../../../src/kafka/security/acl/acl-index.ts";
 import { SharePartitions } from "../../../src/kafka/share/share-partitions.ts";
+import type { LetterWriter } from "../../../src/kafka/share/dead-letter-outbox.ts";
 import { ShareWindow } from "../../../src/kafka/share/share-window.ts";
 import { decodeAcls, encodeAcls } from "../../../src/kafka/znodes/acl.ts";
 import { must } from "../../../src/lib/assert.ts";
@@ -244,6 +245,7 @@ function shareSessions(count: number, partitions: number): State {
 function sharePartitions(count: number, records: number): State {
   const settings = { deliveryLimit: 5, lockDurationMs: 1, recordLocksMax: 2000 } as ShareGroupSettings;
   const shares = new SharePartitions({
+    letters: {} as LetterWriter,
     host,
     logger: host.log,
     store: {} as ShareStateStore,
@@ -256,10 +258,13 @@ function sharePartitions(count: number, records: number): State {
     offset % 2 === 0 ? AcknowledgeType.release : AcknowledgeType.accept,
   );
   for (const partition of range(count)) {
-    const window = new ShareWindow({ startOffset: 0, stateBatches: [], redeliveries: 0 }, 0);
+    const window = new ShareWindow(
+      { startOffset: 0, stateBatches: [], redeliveries: 0, dropped: 0, deadLetters: 0 },
+      0,
+    );
     window.acquire(
       [{ from: 0, to: records, hasRecords: true }],
-      { memberId: "m", recordsMax: 1, finishesBatch: true },
+      { memberId: "m", recordsMax: 1, finishesBatch: true, sharesResponse: false },
       settings,
       0,
     );

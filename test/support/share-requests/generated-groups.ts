@@ -56,6 +56,8 @@ export async function generatedGroup(talk: Conversation, seed: number): Promise<
     const subscribed = [...subscriptions.values()].flat();
     await group.untilAssigned(topics.filter(({ name }) => subscribed.includes(name)));
     talk.note("describe and list", `${await group.describe()} ${await group.list()}`);
-    talk.note("offsets", await group.offsets());
+    // Only we list the empty partitions that have no state yet; see the sequence offsetAdministration.
+    const offsets = await group.offsets();
+    talk.note("offsets", offsets.replaceAll(/, \S+:[1-9]\d* with id at 0 lag 0/g, ""));
   }
 }

@@ -19,8 +19,14 @@ export class Topic {
     this.name = name;
   }
 
-  static async create(talk: Conversation, numPartitions = 1, name = talk.name): Promise<Topic> {
-    const topics = [{ name, numPartitions, replicationFactor: 1, assignments: [], configs: [] }];
+  static async create(
+    talk: Conversation,
+    numPartitions = 1,
+    name = talk.name,
+    settings: Record<string, string> = {},
+  ): Promise<Topic> {
+    const configs = Object.entries(settings).map(([key, value]) => ({ name: key, value }));
+    const topics = [{ name, numPartitions, replicationFactor: 1, assignments: [], configs }];
     const create = async () =>
       (await talk.send(apis.createTopics, 7, { topics, timeoutMs, validateOnly: false })).topics[0];
     const topic = new Topic(talk, name);

@@ -53,6 +53,12 @@ export class Queue {
     await this.pass(500);
   }
 
+  async positions() {
+    const request = { groups: [{ groupId: this.name, topics: null }] };
+    const { groups } = await this.brokers.send(1, apis.describeShareGroupOffsets, 1, request);
+    return groups[0]?.topics[0]?.partitions;
+  }
+
   /** One batch. */
   async produce(count: number, { index = 0, bytes = 10, codec = 0 } = {}): Promise<void> {
     const record = { key: null, value: Buffer.alloc(bytes), timestamp: this.brokers.node(1).host.clock.wallMs() };

@@ -11,7 +11,7 @@ import {
   type ConfigEntry,
   type Strain,
 } from "../../config/describe.ts";
-import { groupKeysOf } from "../../config/group-config.ts";
+import { describedGroupKeys } from "../../config/group-config.ts";
 import { topicNameProblem } from "../../controller/create-topics.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -112,7 +112,7 @@ async function groupEntries(
 ): Promise<ConfigEntry[] | ResourceProblem> {
   try {
     const config = await zookeeper.run(readConfig({ type: "groups", name: sanitizeName(groupId) }));
-    return describeGroup(settings.layers, groupKeysOf(settings.config), config, options);
+    return describeGroup(settings.layers, describedGroupKeys(settings.config, config), config, options);
   } catch (error) {
     if (errorCode(error) !== "ERR_ZNODE") throw error;
     return { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: toError(error).message };

@@ -8,11 +8,13 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeShareGroupOffsets } from "../../protocol/messages/share-group-offsets.ts";
 import { UNRESOLVED_START_OFFSET } from "../../protocol/share-state.ts";
 import { byTopicInSteps } from "../by-topic.ts";
+import { partitionKey } from "../leader-queries.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
-import { partitionKey, type PartitionEnds } from "../partition-ends.ts";
+import type { PartitionEnds } from "../partition-ends.ts";
+import { findBacklogs, shareLag, type BacklogSources } from "../share-fetch/backlogs.ts";
 
-interface Services {
+interface Services extends BacklogSources {
   readonly groups: Pick<GroupCoordinator, "sharePositions">;
   readonly metadata: MetadataCache;
   readonly topicIds: TopicIds;
@@ -31,10 +33,11 @@ const UNKNOWN_LAG = -1;
 const NO_SUCH_GROUP: readonly ErrorCode[] = [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.INVALID_GROUP_ID];
 
 /**
- * DescribeShareGroupOffsets, versions 0 to 1. A partition whose leader does not respond has its start offset and no lag,
+ * DescribeShareGroupOffsets, versions 0 to 1. A partition whose leader does not respond has its stored start offset and no lag,
  * whereas Kafka gives it an error. Source: KafkaApis.handleDescribeShareGroupOffsetsRequest at 4.4.0.
  */
-export function describeShareGroupOffsetsRoute({ groups, metadata, topicIds, ends }: Services): Route {
+export function describeShareGroupOffsetsRoute(services: Services): Route {
+  const { groups, metadata, topicIds, ends } = services;
   const requires = eachItem(describeShareGroupOffsets, {
     items: "groups",
     results: "groups",
@@ -74,18 +77,20 @@ export function describeShareGroupOffsetsRoute({ groups, metadata, topicIds, end
   ): Promise<Map<string, PartitionResult>> {
     const needLag = apiVersion < LAG_FROM ? [] : positions.filter(({ startOffset }) => startOffset >= 0);
     const partitions = needLag.flatMap(({ topic, partition }) => metadata.partition(topic, partition) ?? []);
-    const endOffsets = partitions.length === 0 ? undefined : await ends.find(partitions);
+    const [endOffsets, backlogs] = await Promise.all([ends.find(partitions), findBacklogs(services, positions)]);
     const results = new Map<string, PartitionResult>();
     await pace.map(positions, (position) => {
-      const { partition, startOffset, leaderEpoch, finishedRecords, redeliveries } = position;
+      const { partition, leaderEpoch, redeliveries, dropped, deadLetters } = position;
       const key = partitionKey(position);
-      const endOffset = endOffsets?.get(key);
+      const backlog = backlogs.get(position);
       results.set(key, {
         partitionIndex: partition,
-        startOffset,
+        startOffset: (backlog ?? position).startOffset,
         leaderEpoch: Math.max(0, leaderEpoch),
-        lag: endOffset === undefined ? UNKNOWN_LAG : Math.max(0, endOffset - startOffset - finishedRecords),
+        lag: shareLag(backlog, endOffsets.get(key)) ?? UNKNOWN_LAG,
         redeliveries,
+        dropped,
+        deadLetters,
         errorCode: ErrorCode.NONE,
       });
     });

@@ -12,20 +12,22 @@ const ITEMS = { batch: 0.1, append: 4 } as const;
 /** One connection carries several groups, which must not wait for each other's replication. */
 const PIPELINED = { pipelinedFrom: 0 };
 
+type Stores = Readonly<Record<"local" | "relayed", ShareStateStore>>;
+
 /** ReadShareGroupState 0 and WriteShareGroupState 0 to 1, from the leaders of partitions. See protocol/share-state.ts. */
-export function shareGroupStateRoutes(states: ShareStateStore): Route[] {
-  return [readRoute(states), writeRoute(states)];
+export function shareGroupStateRoutes(stores: Stores): Route[] {
+  return [readRoute(stores), writeRoute(stores)];
 }
 
-function readRoute(states: ShareStateStore): Route {
+function readRoute({ local, relayed }: Stores): Route {
   return route(
     readShareGroupState,
     () => [onCluster("ClusterAction")],
-    async ({ groupId, topics }, { pace }) => {
+    async ({ groupId, topics, isRelayed }, { pace }) => {
       let batchesLeft = RESPONSE_BATCHES_MAX;
       const read = async (topicId: string, partition: number) => {
         if (batchesLeft <= 0) return { partition, errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ...NO_STATE };
-        const state = await states.read({ groupId, topicId, partition });
+        const state = await (isRelayed ? relayed : local).read({ groupId, topicId, partition });
         if (typeof state === "number") return { partition, errorCode: state, ...NO_STATE };
         batchesLeft -= state.stateBatches.length;
         pace.spend(state.stateBatches.length * ITEMS.batch);
@@ -41,17 +43,20 @@ function readRoute(states: ShareStateStore): Route {
   );
 }
 
-function writeRoute(states: ShareStateStore): Route {
+function writeRoute({ local, relayed }: Stores): Route {
   return route(
     writeShareGroupState,
     () => [onCluster("ClusterAction")],
-    async ({ groupId, topics }, { pace }) => ({
+    async ({ groupId, topics, isRelayed }, { pace }) => ({
       results: await pace.map(topics, async ({ topicId, partitions }) => ({
         topicId,
         partitions: await pace.map(partitions, async (write) => {
           const { partition } = write;
           pace.spend(ITEMS.append + write.stateBatches.length * ITEMS.batch);
-          return { partition, errorCode: await states.write({ groupId, topicId, partition }, write) };
+          return {
+            partition,
+            errorCode: await (isRelayed ? relayed : local).write({ groupId, topicId, partition }, write),
+          };
         }),
       })),
     }),

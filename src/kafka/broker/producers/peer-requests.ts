@@ -83,6 +83,12 @@ export class PeerRequests<Item, Result> {
     return new Promise((settle) => peer.queue.push({ item, settle }));
   }
 
+  /** Ends the attempts that wait for this broker. */
+  abandon(brokerId: number): void {
+    const peer = this.#known.get(brokerId);
+    if (peer !== undefined) this.#drop(peer);
+  }
+
   close(): void {
     this.#closed = true;
     for (const peer of this.#known.values()) this.#drop(peer);

@@ -4,7 +4,7 @@ import type { ShareGroupSettings } from "../../config/share-group-config.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { RecordsLease } from "../../replication/fetch.ts";
 import { FILE_READS_MAX } from "../../replication/response-reads.ts";
-import type { Delivery, SharePartition } from "../../share/share-partition.ts";
+import type { Delivery, DeliveryRequest, SharePartition } from "../../share/share-partition.ts";
 import type { SessionPartition, ShareSession } from "./share-session.ts";
 import type { ShareView } from "./share-view.ts";
 
@@ -144,14 +144,17 @@ export class SessionFetch {
   }
 
   /** Each partition costs a write, so no more are chosen than the fetch needs. */
-  #choose(): Promise<Target[]> {
+  async #choose(): Promise<Target[]> {
     let wanted = this.#limits.recordsMax;
-    return this.#view.context.pace.filter(this.#targets, ({ entry, share }) => {
+    const chosen = await this.#view.context.pace.filter(this.#targets, ({ entry, share }) => {
       if (wanted <= 0 || this.results.has(entry)) return false;
       const available = share.availableRecords(this.#limits.settings);
       wanted -= available;
       return available > 0;
     });
+    // Records that keep failing get a response to themselves, after the partitions whose turn comes first.
+    const failing = chosen.findIndex(({ share }) => share.saved.window?.needsOwnResponse(this.#limits.settings));
+    return failing < 0 ? chosen : chosen.slice(0, Math.max(1, failing));
   }
 
   /** Resolves with false if the coordinator has answered for none of them in time. */
@@ -181,7 +184,8 @@ export class SessionFetch {
       const minOneMessage = heldBytes === 0;
       const together = minOneMessage ? [] : this.#smallBacklogs(targets, at, { recordsMax, bytesMax });
       const reads = together.length > 1 ? together : [{ target: must(targets[at], "a target"), recordsMax, bytesMax }];
-      for (const delivery of await Promise.all(reads.map((read) => this.#deliver(read, minOneMessage)))) {
+      const place = { minOneMessage, sharesResponse: targets.length > 1 };
+      for (const delivery of await Promise.all(reads.map((read) => this.#deliver(read, place)))) {
         heldBytes += delivery?.readBytes ?? 0;
         for (const { firstOffset, lastOffset } of delivery?.acquired ?? []) recordsMax -= lastOffset - firstOffset + 1;
       }
@@ -213,7 +217,10 @@ export class SessionFetch {
   }
 
   /** Resolves with undefined if no record was acquired. */
-  async #deliver({ target, recordsMax, bytesMax }: Read, minOneMessage: boolean): Promise<Delivery | undefined> {
+  async #deliver(
+    { target, recordsMax, bytesMax }: Read,
+    { minOneMessage, sharesResponse }: Pick<DeliveryRequest, "minOneMessage" | "sharesResponse">,
+  ): Promise<Delivery | undefined> {
     const { lease, settings, finishesBatch } = this.#limits;
     this.#session.nextIndex = target.index + 1;
     lease.fileReads.count++;
@@ -224,6 +231,7 @@ export class SessionFetch {
         finishesBatch,
         bytesMax,
         minOneMessage,
+        sharesResponse,
         settings,
         arrivedAt: this.#arrivedAt,
         isWanted: this.#isWanted,

@@ -1,4 +1,5 @@
 import { beforeAll, expect, test } from "vitest";
+import { transactionalProducer } from "../../../../sim/kafka/transaction-clients.ts";
 import { aclOf } from "../../../../test/support/requests/authorization-table.ts";
 import { Queue, summaryOf } from "../../../../test/support/simulated/share-queue.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
@@ -277,4 +278,60 @@ test("new records are delivered if a power loss has taken finished ones at their
   expect(endOffset).toBeLessThan(10);
   await queue.produce(20);
   expect(await (await queue.worker("b")).fetch()).toBe(`0:${endOffset}-${endOffset + 19}#1`);
+});
+
+test("a transaction's marker is finished without a delivery", async () => {
+  const queue = await newQueue();
+  const worker = await queue.worker("a");
+  const producer = transactionalProducer(brokers.client(), queue.name, 60_000);
+  await brokers.world.settle(producer.init());
+  await brokers.world.settle(producer.begin());
+  await brokers.world.settle(producer.send({ topic: queue.name, key: null, value: Buffer.from("job") }));
+  expect(await worker.fetch()).toBe("0:0-0#1");
+  await worker.acknowledge(0, 0, [accept]);
+  await brokers.world.settle(producer.commit());
+  expect(await worker.fetch({ maxWaitMs: 1000 })).toBe("");
+  expect(await queue.positions()).toMatchObject([{ startOffset: 2, lag: 0, dropped: 0 }]);
+});
+
+test("a last attempt has the response to itself, and gets its turn among busy partitions", async () => {
+  const queue = await newQueue(3);
+  await queue.configure("share.delivery.count.limit", "3");
+  await queue.produce(1);
+  const worker = await queue.worker("a");
+  for (const count of [1, 2]) {
+    expect(await worker.fetch()).toBe(`0:0-0#${count}`);
+    await worker.acknowledge(0, 0, [release]);
+  }
+  for (const expected of ["1:0-0#1 2:0-0#1", "0:0-0#3", "1:1-2#1 2:1-2#1"]) {
+    for (const index of [1, 2]) await queue.produce(1, { index });
+    expect(await worker.fetch()).toBe(expected);
+  }
+  await worker.acknowledge(0, 0, [release]);
+  expect(await queue.positions()).toMatchObject([{ dropped: 1, deadLetters: 0 }, { dropped: 0 }, { dropped: 0 }]);
+});
+
+test("the start offset and the lag follow deleted records and added partitions while no worker runs", async () => {
+  const queue = await newQueue();
+  await queue.produce(10);
+  const worker = await queue.worker("a");
+  await worker.fetch();
+  await worker.acknowledge(2, 5, [accept]);
+  worker.connection.close();
+  await queue.pass(500);
+  const [{ name }, timeoutMs] = [queue, 5000];
+  await brokers.send(1, apis.deleteRecords, 2, {
+    topics: [{ name, partitions: [{ partitionIndex: 0, offset: 4 }] }],
+    timeoutMs,
+  });
+  await brokers.send(1, apis.createPartitions, 3, {
+    topics: [{ name, count: 2, assignments: null }],
+    timeoutMs,
+    validateOnly: false,
+  });
+  await queue.produce(3, { index: 1 });
+  expect(await queue.positions()).toMatchObject([
+    { startOffset: 6, lag: 4 },
+    { startOffset: 0, lag: 3 },
+  ]);
 });

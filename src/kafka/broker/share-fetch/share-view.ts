@@ -5,6 +5,7 @@ import { onTopic, permits } from "../../network/authorizer.ts";
 import type { RequestContext } from "../../network/request.ts";
 import type { Api } from "../../protocol/api.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { ShareStateStore } from "../../protocol/share-state.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { SharePartitions } from "../../share/share-partitions.ts";
@@ -22,6 +23,8 @@ export interface ShareServices {
   readonly replicas: Pick<ReplicaManager, "find">;
   readonly sessions: ShareSessions;
   readonly partitions: SharePartitions;
+  /** Passes on the calls of a leader that cannot reach the coordinator. */
+  readonly relayedStates: ShareStateStore;
   readonly limit: StateLimit;
   readonly fetchBytesMax: number;
   settingsOf(groupId: string): ShareGroupSettings;

@@ -14,6 +14,8 @@ import type { PeerProtocol } from "../producers/peer-requests.ts";
 export interface StateCall {
   readonly key: SharePartitionKey;
   readonly write: ShareStateWrite | undefined;
+  /** Whether the receiver is to pass the call on to the coordinator. */
+  readonly isRelayed: boolean;
 }
 
 /** A write's result is an error code, which may be NONE. */
@@ -26,6 +28,7 @@ const READS_PER_REQUEST = 50;
 interface Bundle {
   readonly groupId: string;
   readonly isWrite: boolean;
+  readonly isRelayed: boolean;
   readonly calls: StateCall[];
   /** The part of a request's capacity that they take. */
   fill: number;
@@ -56,12 +59,12 @@ function bundlesOf(calls: readonly StateCall[]): Bundle[] {
   const bundles: Bundle[] = [];
   const latest = new Map<string, Bundle>();
   for (const call of calls) {
-    const { key, write } = call;
+    const { key, write, isRelayed } = call;
     const isWrite = write !== undefined;
-    const name = `${isWrite} ${key.groupId}`;
+    const name = `${isWrite} ${isRelayed} ${key.groupId}`;
     let bundle = latest.get(name);
     if (bundle === undefined || bundle.fill >= 1) {
-      bundle = { groupId: key.groupId, isWrite, calls: [], fill: 0 };
+      bundle = { groupId: key.groupId, isWrite, isRelayed, calls: [], fill: 0 };
       bundles.push(bundle);
       latest.set(name, bundle);
     }
@@ -73,14 +76,16 @@ function bundlesOf(calls: readonly StateCall[]): Bundle[] {
 
 async function sendReads(
   connection: NegotiatedConnection,
-  { groupId, calls }: Bundle,
+  { groupId, isRelayed, calls }: Bundle,
   timeoutMs: number,
 ): Promise<[string, StateResult][]> {
   const topics = calls.map(({ key }) => ({
     topicId: key.topicId,
     partitions: [{ partition: key.partition, leaderEpoch: -1 }],
   }));
-  const { response } = await connection.send(readShareGroupState, () => ({ groupId, topics }), { timeoutMs });
+  const { response } = await connection.send(readShareGroupState, () => ({ groupId, topics, isRelayed }), {
+    timeoutMs,
+  });
   return response.results.flatMap(({ topicId, partitions }) =>
     partitions.map((result): [string, StateResult] => [
       textOf({ groupId, topicId, partition: result.partition }),
@@ -91,14 +96,16 @@ async function sendReads(
 
 async function sendWrites(
   connection: NegotiatedConnection,
-  { groupId, calls }: Bundle,
+  { groupId, isRelayed, calls }: Bundle,
   timeoutMs: number,
 ): Promise<[string, StateResult][]> {
   const topics = calls.map(({ key, write }) => ({
     topicId: key.topicId,
     partitions: [{ partition: key.partition, ...must(write, "a write") }],
   }));
-  const { response } = await connection.send(writeShareGroupState, () => ({ groupId, topics }), { timeoutMs });
+  const { response } = await connection.send(writeShareGroupState, () => ({ groupId, topics, isRelayed }), {
+    timeoutMs,
+  });
   return response.results.flatMap(({ topicId, partitions }) =>
     partitions.map(({ partition, errorCode }): [string, StateResult] => [
       textOf({ groupId, topicId, partition }),

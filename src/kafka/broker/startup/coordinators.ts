@@ -6,7 +6,8 @@ import {
 } from "../../coordinators/transaction/transaction-coordinator.ts";
 import { consumerEnvironment } from "../consumer-groups/environment.ts";
 import { CONSUMER_PROTOCOL, ProtocolSupport, SHARE_PROTOCOL } from "../consumer-groups/protocol-support.ts";
-import { PartitionEnds } from "../partition-ends.ts";
+import { createPartitionEnds, type PartitionEnds } from "../partition-ends.ts";
+import { createLogOutlines, type LogOutlines } from "../share-fetch/log-outlines.ts";
 import { MarkerSender } from "../producers/marker-sender.ts";
 import { MarkerWriter } from "../producers/marker-writer.ts";
 import { PartitionVerifier } from "../producers/partition-verifier.ts";
@@ -24,6 +25,7 @@ export interface Coordinators {
   readonly shareProtocol: ProtocolSupport;
   /** For the lag of groups. */
   readonly partitionEnds: PartitionEnds;
+  readonly logOutlines: LogOutlines;
   readonly offsetsTopic: CoordinatorTopic;
   readonly transactions: TransactionCoordinator;
   readonly transactionTopic: CoordinatorTopic;
@@ -89,13 +91,15 @@ export function createCoordinators(
     config.groupCoordinatorRebalanceProtocols.includes("consumer"),
   );
   const shareProtocol = new ProtocolSupport(peers, log, SHARE_PROTOCOL);
-  const partitionEnds = new PartitionEnds(peers, replicas);
+  const partitionEnds = createPartitionEnds(peers, replicas);
+  const logOutlines = createLogOutlines(peers, replicas);
 
   return {
     groups,
     consumerProtocol,
     shareProtocol,
     partitionEnds,
+    logOutlines,
     offsetsTopic,
     transactions,
     transactionTopic,
@@ -113,6 +117,7 @@ export function createCoordinators(
       consumerProtocol.close();
       shareProtocol.close();
       partitionEnds.close();
+      logOutlines.close();
       markerSender.close();
       await Promise.all([transactions.close(), groups.close()]);
     },

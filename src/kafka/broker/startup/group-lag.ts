@@ -6,7 +6,7 @@ import type { Coordinators } from "./coordinators.ts";
 /** Creates the metrics of consumer lag, which do nothing until they are scraped. */
 export function createGroupLag(
   { host, metadata, config }: StartupContext,
-  { groups, partitionEnds }: Coordinators,
+  { groups, partitionEnds, logOutlines }: Coordinators,
 ): Family[] {
   return groupLagFamilies({
     groups: () => groups.core.groups(),
@@ -14,6 +14,7 @@ export function createGroupLag(
     timers: host.timers,
     metadata,
     ends: partitionEnds,
+    outlines: logOutlines,
     offsetsMax: config.metricsGroupOffsetsMax,
   });
 }

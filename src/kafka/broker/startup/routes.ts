@@ -309,13 +309,16 @@ function groupRoutes(
   ];
 }
 
-function shareGroupRoutes({ metadata, topicIds }: StartupContext, { coordinators }: RouteServices): Route[] {
-  const { groups, shareProtocol: support, partitionEnds: ends } = coordinators;
+function shareGroupRoutes(
+  { host, metadata, topicIds }: StartupContext,
+  { coordinators, shares }: RouteServices,
+): Route[] {
+  const { groups, shareProtocol: support, partitionEnds: ends, logOutlines: outlines } = coordinators;
   return [
     shareGroupHeartbeatRoute({ groups, metadata, topicIds, support }),
     shareGroupDescribeRoute(groups),
-    ...shareGroupStateRoutes(groups.shareStates),
-    describeShareGroupOffsetsRoute({ groups, metadata, topicIds, ends }),
+    ...shareGroupStateRoutes({ local: groups.shareStates, relayed: shares.relayedStates }),
+    describeShareGroupOffsetsRoute({ groups, metadata, topicIds, ends, outlines, timers: host.timers }),
     ...changeShareGroupOffsetsRoutes({ groups, metadata, topicIds, support }),
   ];
 }

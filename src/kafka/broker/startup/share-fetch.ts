@@ -1,7 +1,9 @@
 import type { StateLimit } from "../../../host/state-limits.ts";
 import { shareGroupSettings, type ShareGroupSettings } from "../../config/share-group-config.ts";
 import { SharePartitions } from "../../share/share-partitions.ts";
+import type { Faults } from "../../znodes/demotion-policy.ts";
 import { sanitizeName } from "../../znodes/names.ts";
+import { DeadLetterWriter } from "../dead-letters/dead-letter-writer.ts";
 import { ShareSessions } from "../share-fetch/share-sessions.ts";
 import type { ShareServices } from "../share-fetch/share-view.ts";
 import { ShareStateClient } from "../share-fetch/state-client.ts";
@@ -20,8 +22,11 @@ export function createShareServices(
   const log = host.log.child("share");
   const settingsOf = (groupId: string): ShareGroupSettings =>
     shareGroupSettings(config, groupConfigs.get(sanitizeName(groupId)));
-  const store = new ShareStateClient({ peers: peersOf(context), log, offsetsTopic, local: groups.shareStates });
-  const partitions = new SharePartitions({ host, logger: log, store, settingsOf });
+  const peers = peersOf(context);
+  const faults = (): Faults => context.membership.faults;
+  const letters = new DeadLetterWriter({ ...context, peers, faults, log, settingsOf });
+  const store = new ShareStateClient({ peers, faults, log, offsetsTopic, local: groups.shareStates });
+  const partitions = new SharePartitions({ host, logger: log, store, letters, settingsOf });
   const limit: StateLimit = context.statePool.add("share_sessions", { bytes: () => sessions.bytes + partitions.bytes });
   const sessions = new ShareSessions(config.groupShareMaxShareSessions, limit);
   return {
@@ -32,6 +37,7 @@ export function createShareServices(
     replicas,
     sessions,
     partitions,
+    relayedStates: store.relayed,
     limit,
     fetchBytesMax: config.fetchMaxBytes,
     settingsOf,
@@ -39,6 +45,7 @@ export function createShareServices(
       partitions.close();
       sessions.close();
       store.close();
+      letters.close();
     },
   };
 }

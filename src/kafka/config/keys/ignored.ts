@@ -1,3 +1,4 @@
+import { NO_STREAMS_GROUPS } from "../streams-group-config.ts";
 import { NO_TIERED_STORAGE } from "./later.ts";
 
 /**
@@ -43,7 +44,7 @@ export const IGNORED_KEYS: readonly { readonly reason: string; readonly names: r
     names: ["group.share.enable", "group.share.assignors"],
   },
   { reason: "a waiting share fetch is removed when it ends", names: ["share.fetch.purgatory.*"] },
-  { reason: "streams groups are not implemented", names: ["group.streams.*"] },
+  { reason: NO_STREAMS_GROUPS, names: ["group.streams.*"] },
   {
     reason: "the group coordinator runs on the event loop, and appends each change at once",
     names: [

@@ -45,7 +45,10 @@ export class OffsetEntry implements TopicPartition {
     const attachedBytes =
       typeof attachment === "string"
         ? stringBytes(attachment)
-        : Bytes.shareState + stringBytes(attachment.packedBatches) + stringBytes(attachment.packedEpochs);
+        : Bytes.shareState +
+          stringBytes(attachment.packedBatches) +
+          stringBytes(attachment.packedEpochs) +
+          attachment.packedLetters.length;
     return Bytes.offset + attachedBytes + (this.#expireWallMs === undefined ? 0 : Bytes.time);
   }
 

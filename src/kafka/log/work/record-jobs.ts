@@ -4,6 +4,7 @@ import type { Long } from "../../../lib/bytes/long.ts";
 import { BATCH_PREFIX_BYTES, Codec, batchCodec, batchMagic, wholeBatchSize } from "../../records/batch.ts";
 import { decompress } from "../../records/compression.ts";
 import { downConvert, upConvert } from "../../records/conversion.ts";
+import { buildDeadLetters } from "../../records/dead-letter-batch.ts";
 import type { LegacyMagic } from "../../records/legacy.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 import { validateRecords, type ProduceRules, type Validated } from "../../records/validate.ts";
@@ -88,6 +89,12 @@ const table = {
       findInBatch(batch, timestamp, startOffset, bytesMax),
     inputBytes: ({ batch }) => batch.length,
     isSlow: ({ batch }) => batchCodec(batch, 0) === Codec.gzip,
+  }),
+
+  deadLetters: job({
+    run: buildDeadLetters,
+    inputBytes: ({ chunks }) => totalBytes(chunks),
+    isSlow: ({ chunks }) => chunks.some((chunk) => batchCodec(chunk, 0) === Codec.gzip),
   }),
 
   decompress: job({

@@ -1,4 +1,4 @@
-import { array, int16, int32, int64, int8, message, string, text, uuid } from "../../../codec/notation.ts";
+import { array, bool, int16, int32, int64, int8, message, string, text, uuid } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 import { ShareTag } from "../extensions.ts";
 import { leaderEpoch, offset } from "../ids.ts";
@@ -17,8 +17,12 @@ const stateBatches = array("0+", "StateBatch", {
   lastOffset: offset("0+"),
   deliveryState: int8("0+"),
   deliveryCount: int16("0+"),
+  awaitedLetter: int8("0+", { tag: ShareTag.awaitedLetter, default: 0 }),
 });
 const redeliveries = int64("0+", { tag: ShareTag.redeliveries, default: 0 });
+const dropped = int64("0+", { tag: ShareTag.dropped, default: 0 });
+const deadLetters = int64("0+", { tag: ShareTag.deadLetters, default: 0 });
+const isRelayed = bool("0+", { tag: ShareTag.isRelayed, default: false });
 const epochStarts = array(
   "0+",
   "EpochStart",
@@ -35,6 +39,7 @@ export const readShareGroupState = api({
       topicId: uuid("0+"),
       partitions: array("0+", "PartitionData", { partition: int32("0+"), leaderEpoch: leaderEpoch("0+") }),
     }),
+    isRelayed,
   }),
   response: message("ReadShareGroupStateResponse", READ_VERSIONS, {
     results: array("0+", "ReadStateResult", {
@@ -47,6 +52,8 @@ export const readShareGroupState = api({
         redeliveries,
         leaderEpoch: leaderEpoch("0+", { tag: ShareTag.leaderEpoch, default: -1 }),
         epochStarts,
+        dropped,
+        deadLetters,
       }),
     }),
   }),
@@ -69,8 +76,11 @@ export const writeShareGroupState = api({
         redeliveries,
         nextStateEpoch: int32("0+", { tag: ShareTag.nextStateEpoch, default: -1 }),
         epochStarts,
+        dropped,
+        deadLetters,
       }),
     }),
+    isRelayed,
   }),
   response: message("WriteShareGroupStateResponse", WRITE_VERSIONS, {
     results: array("0+", "WriteStateResult", {

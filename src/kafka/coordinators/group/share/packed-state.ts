@@ -1,4 +1,5 @@
 import {
+  AWAITED_LETTERS,
   DeliveryState,
   EPOCH_STARTS_MAX,
   STATE_BATCHES_MAX,
@@ -13,11 +14,18 @@ const DELIVERY_COUNT_MAX = 0x7fff;
 const STATE_VALUES = 8;
 const VARINT_BASE = 0x80;
 
-export function isValidProgress({ startOffset, stateBatches, redeliveries }: ShareProgress): boolean {
-  if (redeliveries < 0 || stateBatches.length > STATE_BATCHES_MAX) return false;
+export function isValidProgress({
+  startOffset,
+  stateBatches,
+  redeliveries,
+  dropped,
+  deadLetters,
+}: ShareProgress): boolean {
+  if (Math.min(redeliveries, dropped, deadLetters) < 0 || stateBatches.length > STATE_BATCHES_MAX) return false;
   if (startOffset < 0) return startOffset === UNRESOLVED_START_OFFSET && stateBatches.length === 0;
   let nextOffset = startOffset;
-  for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of stateBatches) {
+  for (const { firstOffset, lastOffset, deliveryState, deliveryCount, awaitedLetter = 0 } of stateBatches) {
+    if (awaitedLetter < 0 || awaitedLetter >= AWAITED_LETTERS.length) return false;
     if (firstOffset < nextOffset || lastOffset < firstOffset) return false;
     if (deliveryState !== DeliveryState.available && deliveryState !== DeliveryState.finished) return false;
     if (deliveryCount < 0 || deliveryCount > DELIVERY_COUNT_MAX) return false;
@@ -31,10 +39,12 @@ export function isValidWriter({ leaderEpoch, epochStarts }: StateWriter): boolea
   return epochStarts.every(({ epoch, startOffset }) => epoch >= 0 && startOffset >= 0);
 }
 
-export function countFinished(batches: readonly StateBatch[]): number {
+/** `to` is exclusive. */
+export function countFinished(batches: readonly StateBatch[], from = 0, to = Infinity): number {
   let count = 0;
   for (const { firstOffset, lastOffset, deliveryState } of batches)
-    if (deliveryState === DeliveryState.finished) count += lastOffset - firstOffset + 1;
+    if (deliveryState === DeliveryState.finished)
+      count += Math.max(0, Math.min(lastOffset + 1, to) - Math.max(firstOffset, from));
   return count;
 }
 
@@ -55,7 +65,13 @@ export function packBatches({ startOffset, stateBatches }: ShareProgress): strin
   return Buffer.from(bytes).toString("latin1");
 }
 
-export function unpackBatches(startOffset: number, packed: string): StateBatch[] {
+/** One byte for each batch, or none if no batch awaits dead letters. */
+export function packLetters({ stateBatches }: ShareProgress): string {
+  if (stateBatches.every(({ awaitedLetter = 0 }) => awaitedLetter === 0)) return "";
+  return Buffer.from(stateBatches.map(({ awaitedLetter = 0 }) => awaitedLetter)).toString("latin1");
+}
+
+export function unpackBatches(startOffset: number, packed: string, packedLetters = ""): StateBatch[] {
   const varints = new VarintReader(packed);
   const batches: StateBatch[] = [];
   let nextOffset = startOffset;
@@ -64,7 +80,9 @@ export function unpackBatches(startOffset: number, packed: string): StateBatch[]
     const lastOffset = firstOffset + varints.read();
     const countAndState = varints.read();
     const deliveryCount = Math.floor(countAndState / STATE_VALUES);
-    batches.push({ firstOffset, lastOffset, deliveryState: countAndState % STATE_VALUES, deliveryCount });
+    const batch = { firstOffset, lastOffset, deliveryState: countAndState % STATE_VALUES, deliveryCount };
+    const awaitedLetter = packedLetters.codePointAt(batches.length) ?? 0;
+    batches.push(awaitedLetter === 0 ? batch : { ...batch, awaitedLetter });
     nextOffset = lastOffset + 1;
   }
   return batches;

@@ -16,6 +16,8 @@ const STATE = {
   startOffset: 5,
   stateBatches: [batch(6, 206)],
   redeliveries: 4,
+  dropped: 3,
+  deadLetters: 2,
   stateEpoch: 7,
   leaderEpoch: 3,
   epochStarts: [{ epoch: 3, startOffset: 2 }],

@@ -1,9 +1,9 @@
 import { array, bytes, int32, int64, list, message, string, struct } from "../../../../codec/notation.ts";
 import type { TopicIdentity } from "../../../log/files/topic-identity.ts";
-import { UNRESOLVED_START_OFFSET, type ShareState } from "../../../protocol/share-state.ts";
+import { NO_TOTALS, UNRESOLVED_START_OFFSET, type ShareState } from "../../../protocol/share-state.ts";
 import { decode, encode } from "../../record-codec.ts";
 import type { CommittedOffset, StoredGroup, StoredRecord } from "../types.ts";
-import { countFinished, packBatches, packEpochs, unpackBatches, unpackEpochs } from "./packed-state.ts";
+import { countFinished, packBatches, packEpochs, packLetters, unpackBatches, unpackEpochs } from "./packed-state.ts";
 import {
   SHARE_PROTOCOL_TYPE,
   STATE_EPOCHS,
@@ -36,6 +36,9 @@ const stateSuffix = message("ShareStateSuffix", versions, {
   finishedRecords: int64("1+"),
   batches: bytes("1+"),
   epochs: bytes("1+"),
+  dropped: int64("1+", { tag: 0, default: 0 }),
+  deadLetters: int64("1+", { tag: 1, default: 0 }),
+  letters: string("1+", { tag: 2, default: "" }),
 });
 
 const membersSuffix = message("ShareMembersSuffix", versions, {
@@ -51,10 +54,21 @@ const membersSuffix = message("ShareMembersSuffix", versions, {
 });
 
 export function encodeStateSuffix(state: StoredShareState): Buffer {
-  const { identity = null, stateEpoch, leaderEpoch, redeliveries, finishedRecords } = state;
+  const { identity = null, stateEpoch, leaderEpoch, redeliveries, dropped, deadLetters, finishedRecords } = state;
   const batches = Buffer.from(state.packedBatches, "latin1");
   const epochs = Buffer.from(state.packedEpochs, "latin1");
-  const fields = { identity, stateEpoch, leaderEpoch, redeliveries, finishedRecords, batches, epochs };
+  const fields = {
+    identity,
+    stateEpoch,
+    leaderEpoch,
+    redeliveries,
+    dropped,
+    deadLetters,
+    finishedRecords,
+    batches,
+    epochs,
+    letters: state.packedLetters,
+  };
   return encode(stateSuffix, fields, VERSION);
 }
 
@@ -62,15 +76,19 @@ export function encodeStateSuffix(state: StoredShareState): Buffer {
 export function decodeStateSuffix(suffix: Buffer): StoredShareState | undefined {
   const decoded = suffix.length === 0 ? undefined : decode(stateSuffix, suffix);
   if (typeof decoded !== "object") return undefined;
-  const { identity, stateEpoch, leaderEpoch, redeliveries, finishedRecords, batches, epochs } = decoded.fields;
+  const { identity, stateEpoch, leaderEpoch, redeliveries, dropped, deadLetters, finishedRecords, batches, epochs } =
+    decoded.fields;
   return {
     identity: identity ?? undefined,
     stateEpoch,
     leaderEpoch,
     redeliveries,
+    dropped,
+    deadLetters,
     finishedRecords,
     packedBatches: batches.toString("latin1"),
     packedEpochs: epochs.toString("latin1"),
+    packedLetters: decoded.fields.letters,
   };
 }
 
@@ -110,16 +128,19 @@ export function shareGroupRecords(groupId: string, offsets: readonly StartOffset
 }
 
 export function stateValue(state: ShareState, identity: TopicIdentity | undefined, wallMs: number): CommittedOffset {
-  const { stateEpoch, leaderEpoch, redeliveries } = state;
+  const { stateEpoch, leaderEpoch, redeliveries, dropped, deadLetters } = state;
   const finishedRecords = countFinished(state.stateBatches);
   const share = {
     identity,
     stateEpoch,
     leaderEpoch,
     redeliveries,
+    dropped,
+    deadLetters,
     finishedRecords,
     packedBatches: packBatches(state),
     packedEpochs: packEpochs(state),
+    packedLetters: packLetters(state),
   };
   return offsetValue(Math.min(state.startOffset, START_OFFSET_MAX), share, wallMs);
 }
@@ -133,27 +154,34 @@ export function startOffsetOf({ offset }: CommittedOffset): number {
   return Math.max(UNRESOLVED_START_OFFSET, Math.min(Number(offset), START_OFFSET_MAX));
 }
 
+/** The suffix of a partition in which nothing has been delivered. */
+export const BARE_SUFFIX: StoredShareState = {
+  identity: undefined,
+  stateEpoch: 0,
+  leaderEpoch: NO_LEADER_EPOCH,
+  ...NO_TOTALS,
+  finishedRecords: 0,
+  packedBatches: "",
+  packedEpochs: "",
+  packedLetters: "",
+};
+
 /** A value without a suffix is a bare start offset. Every coordinator derives the same state epoch for it. */
 export function suffixOf(value: CommittedOffset): StoredShareState {
   if (value.share !== undefined) return value.share;
-  return {
-    identity: undefined,
-    stateEpoch: Math.abs(Number(value.commitWallMs) + Number(value.offset)) % STATE_EPOCHS,
-    leaderEpoch: NO_LEADER_EPOCH,
-    redeliveries: 0,
-    finishedRecords: 0,
-    packedBatches: "",
-    packedEpochs: "",
-  };
+  return { ...BARE_SUFFIX, stateEpoch: Math.abs(Number(value.commitWallMs) + Number(value.offset)) % STATE_EPOCHS };
 }
 
 export function shareStateOf(value: CommittedOffset): ShareState {
-  const { stateEpoch, leaderEpoch, redeliveries, packedBatches, packedEpochs } = suffixOf(value);
+  const { stateEpoch, leaderEpoch, redeliveries, dropped, deadLetters, packedBatches, packedEpochs, packedLetters } =
+    suffixOf(value);
   const startOffset = startOffsetOf(value);
   return {
     startOffset,
-    stateBatches: unpackBatches(startOffset, packedBatches),
+    stateBatches: unpackBatches(startOffset, packedBatches, packedLetters),
     redeliveries,
+    dropped,
+    deadLetters,
     stateEpoch,
     leaderEpoch,
     epochStarts: unpackEpochs(packedEpochs),

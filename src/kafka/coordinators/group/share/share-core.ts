@@ -14,7 +14,7 @@ import { applyHeartbeat, invalidShareField, removeShareMember } from "./members.
 import { shareStateOf, stateValue } from "./records.ts";
 import { setSessionDeadline, type ShareScope } from "./scope.ts";
 import { ShareGroup, type ShareMember } from "./share-group.ts";
-import { appendChanges, checkWrite, freshState, positionOf, settleChange, storedState } from "./states.ts";
+import { appendChanges, checkWrite, freshState, positionsOf, settleChange, storedState } from "./states.ts";
 import { onShareGroupSaved, saveShareGroup, shareGroupRecord } from "./storage.ts";
 import type { OffsetsChange, ShareMemberDetails, SharePosition, StartOffset, WaitingHeartbeat } from "./types.ts";
 
@@ -78,7 +78,7 @@ export class ShareCore {
   positions(groupId: string): SharePosition[] | GroupRefusal {
     const group = this.#group(groupId, "refuse");
     if ("error" in group) return group;
-    return [...group.offsets.entries()].flatMap((entry) => positionOf(this.#context, entry) ?? []);
+    return positionsOf(this.#context, group);
   }
 
   read(key: SharePartitionKey): ShareState | ErrorCode {

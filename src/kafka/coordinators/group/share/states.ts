@@ -1,10 +1,10 @@
 import { isOtherTopic } from "../../../log/files/topic-identity.ts";
 import { ErrorCode } from "../../../protocol/error-codes.ts";
-import { NO_WRITER, type ShareStateWrite } from "../../../protocol/share-state.ts";
+import { NO_TOTALS, NO_WRITER, type ShareStateWrite } from "../../../protocol/share-state.ts";
 import type { GroupContext, ShareAppend, StateChange } from "../context.ts";
 import type { OffsetEntry } from "../group-offsets.ts";
 import type { CommittedOffset, StoredRecord } from "../types.ts";
-import { startOffsetOf, stateValue, suffixOf } from "./records.ts";
+import { BARE_SUFFIX, startOffsetOf, stateValue, suffixOf } from "./records.ts";
 import type { ShareScope } from "./scope.ts";
 import type { ShareGroup } from "./share-group.ts";
 import { isValidProgress, isValidWriter } from "./packed-state.ts";
@@ -19,12 +19,23 @@ export function storedState(context: GroupContext, entry: OffsetEntry | undefine
   return isOtherTopic(value?.share?.identity, context.shares.identityOf(entry.topic)) ? undefined : value;
 }
 
-export function positionOf(context: GroupContext, entry: OffsetEntry): SharePosition | undefined {
-  const value = storedState(context, entry);
-  if (value === undefined) return undefined;
-  const { topic, partition } = entry;
-  const { leaderEpoch, finishedRecords, redeliveries } = suffixOf(value);
-  return { topic, partition, startOffset: startOffsetOf(value), leaderEpoch, finishedRecords, redeliveries };
+/** Grouped by topic. It includes the partitions that `partitionsToInitialize` will start at offset 0. */
+export function positionsOf(context: GroupContext, group: ShareGroup): SharePosition[] {
+  const partitionCounts = new Map<string, number>();
+  for (const { topic, partition, committed } of group.offsets.entries())
+    if (committed !== undefined) partitionCounts.set(topic, Math.max(partition + 1, partitionCounts.get(topic) ?? 0));
+  const positions: SharePosition[] = [];
+  for (const [topic, storedCount] of partitionCounts) {
+    const found = context.consumers.topics.find(topic);
+    const expectedCount = typeof found === "object" && group.partlyInitialized !== topic ? found.partitions : 0;
+    for (let partition = 0; partition < Math.max(storedCount, expectedCount); partition++) {
+      const value = storedState(context, group.offsets.find(topic, partition));
+      if (value !== undefined)
+        positions.push({ topic, partition, startOffset: startOffsetOf(value), ...suffixOf(value) });
+      else if (partition < expectedCount) positions.push({ topic, partition, startOffset: 0, ...BARE_SUFFIX });
+    }
+  }
+  return positions;
 }
 
 /** A state that no leader has seen. Its random epoch fences whoever still has an earlier one. */
@@ -33,7 +44,7 @@ export function freshState(
   { topic, partition, startOffset }: StartOffset,
 ): StateChange {
   const stateEpoch = context.shares.randomStateEpoch();
-  const state = { startOffset, stateBatches: [], redeliveries: 0, stateEpoch, ...NO_WRITER };
+  const state = { startOffset, stateBatches: [], ...NO_TOTALS, stateEpoch, ...NO_WRITER };
   const value = stateValue(state, context.shares.identityOf(topic), now.wallMs);
   return { entry: group.offsets.entry(topic, partition), value };
 }

@@ -1,4 +1,5 @@
 import type { TopicIdentity } from "../../../log/files/topic-identity.ts";
+import type { ShareTotals } from "../../../protocol/share-state.ts";
 import type { TopicPartition } from "../../../protocol/topic-partition.ts";
 
 /** Inputs and outputs of share groups (KIP-932). See docs/internals/share-group-coordinator.md. */
@@ -54,17 +55,18 @@ export type OffsetsChange =
   | { readonly kind: "delete"; readonly partitions: readonly TopicPartition[] };
 
 /** What a share partition adds to the offset commit that holds its start offset. */
-export interface StoredShareState {
+export interface StoredShareState extends ShareTotals {
   /** A load replaces it with an equal one that the topic's states share. */
   identity: TopicIdentity | undefined;
   readonly stateEpoch: number;
   readonly leaderEpoch: number;
-  readonly redeliveries: number;
   /** The number of finished records above the start offset. */
   readonly finishedRecords: number;
   /** See `packBatches`. */
   readonly packedBatches: string;
   readonly packedEpochs: string;
+  /** See `packLetters`. */
+  readonly packedLetters: string;
 }
 
 /** The members that subscribe to the same topics. */
@@ -74,9 +76,5 @@ export interface StoredCohort {
   readonly members: readonly ShareMemberDetails[];
 }
 
-/** A share partition's state without its batches. */
-export interface SharePosition extends StartOffset {
-  readonly leaderEpoch: number;
-  readonly finishedRecords: number;
-  readonly redeliveries: number;
-}
+/** A share partition's state as it is stored. The partition's log may have changed since. */
+export type SharePosition = StartOffset & StoredShareState;

@@ -83,7 +83,15 @@ export class ShareScript {
       }
       case "write": {
         const epochs = { stateEpoch: number("epoch"), nextStateEpoch: number("next"), leaderEpoch: number("leader") };
-        const write = { ...epochs, startOffset: number("start"), stateBatches: [], redeliveries: 0, epochStarts: [] };
+        const write = {
+          ...epochs,
+          startOffset: number("start"),
+          stateBatches: [],
+          redeliveries: 0,
+          dropped: 0,
+          deadLetters: 0,
+          epochStarts: [],
+        };
         core.write(key, write, plain.includes("confirmed"), line.ticket(command), now);
         return [];
       }

@@ -1,0 +1,26 @@
+import { expect, test } from "vitest";
+import { backupClusters } from "../../../../test/support/simulated/backup-clusters.ts";
+import { readLetters } from "../../../../test/support/simulated/dead-letters.ts";
+import { queueOf } from "../../../../test/support/simulated/queue-jobs.ts";
+import { DeadLetterConfig } from "../../protocol/dead-letters.ts";
+
+test("a restored queue writes its dead letters to the restored topic", async () => {
+  const { source, target, world } = await backupClusters({ source: 1 });
+  const configs = { [DeadLetterConfig.topicName]: "dlq.t", [DeadLetterConfig.copyRecord]: "true" };
+  await source.succeed("topics create t");
+  await source.succeed(`topics create dlq.t --config ${DeadLetterConfig.groupEnable}=true`);
+  await source.write("t", "a");
+  const [queue, restored] = [source, target].map(({ admin }) => queueOf(world, admin, "q", "t"));
+  await queue.configure(configs);
+  await queue.startAt(0);
+  await source.succeed("backup /b");
+  await target.succeed("restore /b");
+  expect(await restored.configs()).toEqual(configs);
+
+  const worker = restored.newWorker();
+  const [job] = await world.settle(worker.poll(6000));
+  worker.acknowledge(job, "reject");
+  await world.settle(worker.close());
+  await world.run({ forMs: 1000 });
+  expect(await world.settle(readLetters(target.admin.client, "dlq.t"))).toMatchObject([{ value: job.value }]);
+});

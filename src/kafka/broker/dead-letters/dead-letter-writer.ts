@@ -1,0 +1,143 @@
+import { Condition } from "../../../host/condition.ts";
+import type { LogFields, Logger } from "../../../host/log.ts";
+import { must } from "../../../lib/assert.ts";
+import { Slots } from "../../../lib/async/slots.ts";
+import type { ShareGroupSettings } from "../../config/share-group-config.ts";
+import { RecordWorkError } from "../../log/work/record-work.ts";
+import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
+import type { DeadLetter, DeadLetterBatch } from "../../records/dead-letter-batch.ts";
+import { readPartition } from "../../replication/fetch.ts";
+import type { Partition } from "../../replication/partition.ts";
+import type { LetterOutcome, LetterProblem, LetterSource, LetterWriter } from "../../share/dead-letter-outbox.ts";
+import type { OffsetRange } from "../../share/spans.ts";
+import { PeerRequests } from "../producers/peer-requests.ts";
+import { Destinations, type Destination, type DestinationOptions } from "./destinations.ts";
+import { afterProduce, unreadable } from "./problems.ts";
+import { produceProtocol, type LetterBatch } from "./requests.ts";
+
+/** A broker holds no more batches of dead letters in memory. */
+const BATCHES_AT_ONCE = 8;
+const READ_BYTES = 1024 * 1024;
+
+interface WriterOptions extends DestinationOptions {
+  readonly log: Logger;
+  settingsOf(groupId: string): ShareGroupSettings;
+}
+
+/** Builds the dead letters of all share partitions of a broker, and produces them. It connects at first use. */
+export class DeadLetterWriter implements LetterWriter {
+  readonly #options: WriterOptions;
+  readonly #destinations: Destinations;
+  readonly #requests: PeerRequests<LetterBatch, ErrorCode>;
+  readonly #slots = new Slots(BATCHES_AT_ONCE);
+  readonly #conditions: Readonly<Record<"delayed" | "lost" | "uncopied", Condition>>;
+  #lastId = 0;
+
+  constructor(options: WriterOptions) {
+    const { peers, log } = options;
+    const condition = (level: "warn" | "error"): Condition =>
+      new Condition(peers.host, log, { level, recurring: true });
+    this.#options = options;
+    this.#destinations = new Destinations(options);
+    this.#requests = new PeerRequests(peers, produceProtocol(peers.requestTimeoutMs));
+    this.#conditions = { delayed: condition("warn"), lost: condition("error"), uncopied: condition("warn") };
+  }
+
+  async write(source: LetterSource, take: () => readonly DeadLetter[]): Promise<LetterOutcome> {
+    const { deadLetterTopic, copiesDeadRecords } = this.#options.settingsOf(source.groupId);
+    const destination = await this.#destinations.find(deadLetterTopic, source.partition.partition);
+    if ("kind" in destination) return { endOffset: Infinity, problem: destination };
+    return this.#slots.run(async () => {
+      const letters = take();
+      const built = await this.#build(source, letters, destination, copiesDeadRecords);
+      if (built.kind !== "letters") return { endOffset: Infinity, problem: built };
+      const { topic, partition, leader } = destination;
+      const error = await this.#requests.send(leader, { id: ++this.#lastId, topic, partition, batch: built.batch });
+      const lacksCopies = copiesDeadRecords && built.copies < built.count;
+      if (lacksCopies && error === ErrorCode.NONE) this.#reportUncopied(source);
+      const endOffset = must(letters[built.count - 1], "the batch's last letter").offset + 1;
+      return { endOffset, problem: afterProduce(error, leader) };
+    });
+  }
+
+  reportDelay(source: LetterSource, { reason, action }: LetterProblem): void {
+    const fields = this.#fieldsOf(source);
+    this.#conditions.delayed.holds(() => ({
+      message: "Failed to write dead letters; retrying",
+      reason,
+      action,
+      fields,
+    }));
+  }
+
+  reportLoss(source: LetterSource, { reason, action }: LetterProblem, { from, to }: OffsetRange): void {
+    const message = "A share group has dropped records without their dead letters";
+    const fields = { ...this.#fieldsOf(source), firstOffset: from, lastOffset: to - 1 };
+    this.#conditions.lost.holds(() => ({ message, reason, action, fields }));
+  }
+
+  close(): void {
+    this.#destinations.close();
+    this.#requests.close();
+    for (const condition of Object.values(this.#conditions)) condition.close();
+  }
+
+  async #build(
+    { groupId, partition }: LetterSource,
+    letters: readonly DeadLetter[],
+    { bytesMax }: Destination,
+    copiesRecords: boolean,
+  ): Promise<DeadLetterBatch | LetterProblem> {
+    const { buffers, clock } = this.#options.peers.host;
+    const chunks = copiesRecords ? await readOriginals(partition, letters) : [];
+    if (typeof chunks === "number") return unreadable(errorName(chunks));
+    const origin = { groupId, topic: partition.topic, partition: partition.partition };
+    try {
+      return await partition.log.work.run("deadLetters", {
+        ...origin,
+        letters,
+        chunks,
+        bytesMax,
+        wallMs: clock.wallMs(),
+      });
+    } catch (error) {
+      if (error instanceof RecordWorkError) return unreadable(error.message);
+      throw error;
+    } finally {
+      for (const chunk of chunks) buffers.release(chunk);
+    }
+  }
+
+  #reportUncopied(source: LetterSource): void {
+    const fields = this.#fieldsOf(source);
+    this.#conditions.uncopied.holds(() => ({
+      message: "A dead letter has no copy of its record",
+      reason: "the record is too large for the dead-letter topic, or retention or compaction has removed it",
+      action: "Give the dead-letter topic a max.message.bytes above the largest uncompressed record",
+      fields,
+    }));
+  }
+
+  #fieldsOf({ groupId, partition }: LetterSource): LogFields {
+    const { deadLetterTopic = "" } = this.#options.settingsOf(groupId);
+    return { group: groupId, partition: partition.log.name, deadLetterTopic };
+  }
+}
+
+/** The batches from the first letter whose record the log still has. The caller must release them. */
+async function readOriginals(
+  partition: Partition,
+  letters: readonly DeadLetter[],
+): Promise<readonly Buffer[] | ErrorCode> {
+  const first = letters.find(({ offset }) => offset >= partition.log.startOffset);
+  if (first === undefined) return [];
+  // A new leader's high watermark may still be below a record that was delivered.
+  if (first.offset >= partition.log.highWatermark) return ErrorCode.OFFSET_NOT_AVAILABLE;
+  const maxBytes = first === letters.at(-1) ? 1 : READ_BYTES;
+  const { error, chunks } = await readPartition(
+    partition,
+    { fetchOffset: first.offset, currentLeaderEpoch: -1, lastFetchedEpoch: -1, maxBytes },
+    { bound: "highWatermark", leaderOnly: true, maxBytes, minOneMessage: true },
+  );
+  return error === ErrorCode.NONE ? chunks : error;
+}
