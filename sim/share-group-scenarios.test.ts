@@ -9,7 +9,7 @@ import { DeadLetterConfig, DeadLetterMessage } from "../src/kafka/protocol/dead-
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../src/kafka/protocol/internal-topics.ts";
 import { AcquireMode, type AcknowledgeType } from "../src/kafka/protocol/messages/share-fetch.ts";
-import { headerOf, readLetters } from "../test/support/simulated/dead-letters.ts";
+import { headerOf, readLetters } from "./queues/letters.ts";
 import { Scenario } from "./kafka/scenario.ts";
 import { kafkaClient } from "./kafka/transaction-clients.ts";
 import { acknowledgementsOf, WireSession, type Delivery } from "./queues/session.ts";
@@ -98,7 +98,7 @@ class Queue {
 
   async letters(partition = 0): Promise<string[]> {
     const letters = await this.scenario.world.settle(readLetters(this.client, "dlq.t", partition));
-    return letters.map((letter) => `${String(letter.value)}: ${headerOf(letter, "message")}`);
+    return letters.map((letter) => `${String(letter.value).trim()}: ${headerOf(letter, "message")}`);
   }
 
   async position(coordinator = COORDINATOR) {
@@ -318,8 +318,8 @@ test("a leader that starts once without its disk does not move the group back", 
     const directory = dirname(scenario.directoryOf(LEADER, "t"));
     const restartAfter = async (...renames: [string, string][]) => {
       await scenario.stop(LEADER);
-      const { disk } = scenario.cluster.node(LEADER).host;
-      for (const [from, to] of renames) await scenario.world.settle(disk.rename(from, to));
+      const { disk } = scenario.cluster.node(LEADER);
+      for (const [from, to] of renames) disk.files.rename(from, to);
       scenario.start(LEADER);
       await queue.untilLeads(LEADER);
     };

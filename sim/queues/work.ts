@@ -8,7 +8,7 @@ import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { must } from "../../src/lib/assert.ts";
 import { TaskGroup } from "../../src/lib/async/task-group.ts";
 import { pushAll } from "../../src/lib/collections/lists.ts";
-import { headerOf, readLetters } from "../../test/support/simulated/dead-letters.ts";
+import { headerOf, readLetters } from "./letters.ts";
 import { orUndefined } from "../kafka/client.ts";
 import type { Harness } from "../kafka/harness.ts";
 import { identityOf } from "../kafka/producers.ts";

@@ -10,7 +10,7 @@ import { QueueCluster } from "../support/client-matrix/share/queue-cluster.ts";
 import { franzGoWorker, javaWorker, librdkafkaWorker, Worker } from "../support/client-matrix/share/worker.ts";
 import { ownClient } from "../support/clusters/own-client.ts";
 import { eventually } from "../support/harness/processes.ts";
-import { readLetters } from "../support/simulated/dead-letters.ts";
+import { readLetters } from "../../sim/queues/letters.ts";
 
 /** Workers in Java, Python and Go take jobs from transactional producers, while each broker is killed in turn. */
 

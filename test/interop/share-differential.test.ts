@@ -47,9 +47,15 @@ const INTENDED: Readonly<Record<string, Differences>> = {
     'open with {"shareAcquireMode":2}': { ours: "INVALID_REQUEST", apache: "UNKNOWN_SERVER_ERROR" },
   },
   offsetAdministration: {
+    "all offsets": { ours: "[X:0 with id at 2 lag 3, X:1 with id at 0 lag 0, X:2 with id at 0 lag 0]", apache: position(2, 3) },
+    "offsets of an omitted partition": { ours: "[X:1 with id at 0 lag 0]", apache: "[X:1 with id at -1 lag -1]" },
     "offsets after altering to 50": { ours: position(50, 0), apache: position(50, -45) },
     "alter to -2": { ours: "[X:0 with id INVALID_REQUEST]", apache: "[X:0 with id OK]" },
     "offsets after altering to -2": { ours: position(-1, -1), apache: position(-2, 7) },
+  },
+  readCommitted: {
+    "fetch after the commit": { ours: acquired("1-3"), apache: "[0: 1-4 #1, locked 600000 ms, no record at 4]" },
+    "fetch after the abort": { ours: acquired("8-8"), apache: "[0: 8-9 #1, locked 600000 ms, no record at 9]" },
   },
   shareApisOnOtherGroups: { "an empty id: one offset": { ours: position(-1, -1), apache: "UNKNOWN_SERVER_ERROR" } },
   startOffsets: {

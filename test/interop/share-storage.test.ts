@@ -15,7 +15,7 @@ import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, run } from "../support/harness/processes.ts";
 import { hasKcat } from "../support/client-matrix/drivers/kcat.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { headerOf, readLetters } from "../support/simulated/dead-letters.ts";
+import { headerOf, readLetters } from "../../sim/queues/letters.ts";
 
 /** Brokers without share groups run on a directory in which ours has stored some, and ours then takes it back. */
 

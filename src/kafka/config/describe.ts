@@ -133,11 +133,13 @@ export function describeGroup(
 ): ConfigEntry[] {
   return wanted(Object.keys(keys), options).map((name) => {
     const spec = must(keys[name], "a group's key");
-    const value = shown(spec, overrides.get(name));
-    const synonyms: ConfigSynonym[] = overrides.has(name) ? [{ name, value, source: ConfigSource.group }] : [];
     const defaultName = defaultNameOf(name);
-    if (isBrokerKey(defaultName)) pushAll(synonyms, brokerValues(layers, defaultName));
-    else synonyms.push({ name: defaultName, value: shown(spec, undefined), source: ConfigSource.default });
+    const synonyms = defaultName === name ? [] : brokerValues(layers, defaultName);
+    const brokerText = isBrokerKey(defaultName) ? undefined : synonyms[0]?.value;
+    const value = shown(spec, overrides.get(name) ?? brokerText ?? undefined);
+    if (overrides.has(name)) synonyms.unshift({ name, value, source: ConfigSource.group });
+    if (!isBrokerKey(defaultName))
+      synonyms.push({ name: defaultName, value: shown(spec, undefined), source: ConfigSource.default });
     return entry(name, value, spec, synonyms, { readOnly: false, options });
   });
 }

@@ -42,10 +42,10 @@ export function groupKeysOf(broker: GroupDefaults): ConfigTable {
   return { ...Object.fromEntries(numbers), ...ownShareGroupKeys };
 }
 
-/** As in Kafka, the internal keys are described only if the group sets them. */
-export function describedGroupKeys(broker: GroupDefaults, overrides: GroupOverrides): ConfigTable {
+/** As in Kafka, the internal keys are described only if the group or the broker sets them. */
+export function describedGroupKeys(broker: GroupDefaults, isSet: (name: string) => boolean): ConfigTable {
   const offload = boolean(true, { doc: "It has no effect, because assignors always run on the event loop" });
-  const internal = [...OFFLOAD_KEYS].filter((name) => overrides.has(name)).map((name) => [name, offload] as const);
+  const internal = [...OFFLOAD_KEYS].filter((name) => isSet(name) || isSet(defaultNameOf(name))).map((name) => [name, offload] as const);
   return { ...groupKeysOf(broker), ...streamsGroupKeys, ...Object.fromEntries(internal) };
 }
 

@@ -73,4 +73,5 @@ export const ShareTag = {
   deadLetters: 10_005,
   awaitedLetter: 10_006,
   isRelayed: 10_007,
+  storedStartOffset: 10_008,
 } as const;

@@ -23,6 +23,8 @@ export interface DeadLetterInput {
   readonly letters: readonly DeadLetter[];
   /** Whole batches of the log, from the first letter on. Without any, no record is copied. */
   readonly chunks: readonly Buffer[];
+  /** A batch may still hold deleted records, which must not be copied. */
+  readonly logStartOffset: number;
   /** The largest batch that the dead-letter topic takes. */
   readonly bytesMax: number;
   readonly wallMs: number;
@@ -50,7 +52,8 @@ export function buildDeadLetters(input: DeadLetterInput, decompressedBytesMax: n
   const originals = new Originals(chunks, decompressedBytesMax);
   let copies = 0;
   for (const letter of letters) {
-    const found = chunks.length === 0 ? undefined : originals.find(letter.offset);
+    const mayCopy = chunks.length > 0 && letter.offset >= input.logStartOffset;
+    const found = mayCopy ? originals.find(letter.offset) : undefined;
     if (found === "not read" && builder.count > 0) break;
     const headers = headersOf(input, letter);
     const content = typeof found === "object" && bytesAlone(headers, found) <= bytesMax ? found : undefined;

@@ -25,6 +25,7 @@ const SETTINGS = {
   "transaction.state.log.min.isr": 1,
   "group.initial.rebalance.delay.ms": 0,
   "group.share.assignment.interval.ms": 0,
+  "group.share.assignor.offload.enable": false,
   "group.share.max.size": 4,
   "group.share.min.record.lock.duration.ms": 1000,
   // On a busy machine, nothing may expire unless a sequence asks for it.
@@ -48,7 +49,6 @@ export async function startApacheTarget(classPath: string): Promise<Target & { s
   const directory = temporaryDirectory();
   const { bootstrap, server } = await startNewestKafka(classPath, directory.path, {
     ...SETTINGS,
-    "group.share.assignor.offload.enable": false,
     "share.coordinator.state.topic.num.partitions": 1,
     "share.coordinator.state.topic.replication.factor": 1,
     "share.coordinator.state.topic.min.isr": 1,

@@ -179,7 +179,7 @@ test.for([
   await bench.createTopic();
   await bench.cluster.stop(1);
   await bench.cluster.start(1);
-  expect(await bench.startOffsets()).toEqual([]);
+  expect(await bench.startOffsets()).toEqual(how === "sees" ? [] : expected);
   expect(await bench.write()).toBe("UNKNOWN_TOPIC_OR_PARTITION");
   expect(await bench.beat("a", 0)).toBe("epoch 2 [0,1]");
   expect(await bench.startOffsets()).toEqual(expected);
@@ -190,7 +190,7 @@ test("each partition of a reset has its own outcome", async () => {
   const { responses } = await bench.reset(2 ** 62, -2, 0);
   const outcomes = responses[0]?.partitions.map(({ errorCode }) => errorName(errorCode));
   expect(outcomes).toEqual(["NONE", "INVALID_REQUEST", "UNKNOWN_TOPIC_OR_PARTITION"]);
-  expect(await bench.startOffsets()).toEqual([Number.MAX_SAFE_INTEGER]);
+  expect(await bench.startOffsets()).toEqual([Number.MAX_SAFE_INTEGER, 0]);
 });
 
 test("a topic whose states exceed one batch is reset, deleted and initialized in parts", async () => {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { backupClusters } from "../../../../test/support/simulated/backup-clusters.ts";
-import { readLetters } from "../../../../test/support/simulated/dead-letters.ts";
+import { readLetters } from "../../../../sim/queues/letters.ts";
 import { queueOf } from "../../../../test/support/simulated/queue-jobs.ts";
 import { DeadLetterConfig } from "../../protocol/dead-letters.ts";
 

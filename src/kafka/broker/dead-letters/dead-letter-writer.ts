@@ -97,6 +97,7 @@ export class DeadLetterWriter implements LetterWriter {
         ...origin,
         letters,
         chunks,
+        logStartOffset: partition.log.startOffset,
         bytesMax,
         wallMs: clock.wallMs(),
       });

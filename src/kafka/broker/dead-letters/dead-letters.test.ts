@@ -1,6 +1,6 @@
 import { beforeAll, expect, test } from "vitest";
 import { aclOf } from "../../../../test/support/requests/authorization-table.ts";
-import { headerOf, readLetters } from "../../../../test/support/simulated/dead-letters.ts";
+import { headerOf, readLetters } from "../../../../sim/queues/letters.ts";
 import { Queue } from "../../../../test/support/simulated/share-queue.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { aclsThroughBrokers } from "../../../admin/acls.ts";

@@ -83,7 +83,8 @@ export function describeConfigsRoute(services: DescribeConfigsServices): Route {
             })
           : {
               errorCode: ErrorCode.NONE,
-              errorMessage: null,
+              // Groups follow Kafka 4.4.
+              errorMessage: resource.resourceType === ResourceType.group ? "" : null,
               resourceType: resource.resourceType,
               resourceName: resource.resourceName,
               configs,
@@ -112,7 +113,8 @@ async function groupEntries(
 ): Promise<ConfigEntry[] | ResourceProblem> {
   try {
     const config = await zookeeper.run(readConfig({ type: "groups", name: sanitizeName(groupId) }));
-    return describeGroup(settings.layers, describedGroupKeys(settings.config, config), config, options);
+    const keys = describedGroupKeys(settings.config, (name) => config.has(name) || settings.layers.static.has(name));
+    return describeGroup(settings.layers, keys, config, options);
   } catch (error) {
     if (errorCode(error) !== "ERR_ZNODE") throw error;
     return { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: toError(error).message };

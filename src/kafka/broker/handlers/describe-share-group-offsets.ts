@@ -91,6 +91,7 @@ export function describeShareGroupOffsetsRoute(services: Services): Route {
         redeliveries,
         dropped,
         deadLetters,
+        storedStartOffset: position.isStored ? position.startOffset : UNRESOLVED_START_OFFSET,
         errorCode: ErrorCode.NONE,
       });
     });

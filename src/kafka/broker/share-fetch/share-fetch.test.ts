@@ -154,10 +154,10 @@ test("read_committed skips aborted records, and waits for an open transaction", 
       .then(send),
   );
   const worker = await queue.worker("a");
-  // Offsets 1 and 3 are markers, which the client acknowledges as gaps.
-  expect(await worker.fetch()).toBe("0:1-1#1");
+  // Offsets 1 and 3 are markers.
+  expect(await worker.fetch()).toBe("");
   await brokers.world.settle(producer.commit());
-  expect(await worker.fetch({ maxWaitMs: 1000 })).toBe("0:2-3#1");
+  expect(await worker.fetch({ maxWaitMs: 1000 })).toBe("0:2-2#1");
 });
 
 test("deleted records leave the window, and a deleted topic ends a waiting fetch", async () => {
@@ -331,7 +331,7 @@ test("the start offset and the lag follow deleted records and added partitions w
   });
   await queue.produce(3, { index: 1 });
   expect(await queue.positions()).toMatchObject([
-    { startOffset: 6, lag: 4 },
-    { startOffset: 0, lag: 3 },
+    { startOffset: 6, lag: 4, storedStartOffset: 0 },
+    { startOffset: 0, lag: 3, storedStartOffset: -1 },
   ]);
 });

@@ -7,6 +7,9 @@ import { leaderEpoch, wantedOffset } from "../ids.ts";
 const DESCRIBE_VERSIONS = { versions: "0-1", flexible: "0+" } as const;
 const CHANGE_VERSIONS = { versions: "0", flexible: "0+" } as const;
 
+/** The `storedStartOffset` of a broker that does not fit start offsets to the log. */
+export const SAME_AS_START_OFFSET = -2;
+
 const throttleTimeMs = int32("0+", { default: 0 });
 const outcome = { errorCode: int16("0+"), errorMessage: text("0+", { nullable: "0+", default: null }) };
 const topic = { topicName: string("0+"), topicId: uuid("0+") };
@@ -40,6 +43,7 @@ export const describeShareGroupOffsets = api({
           redeliveries: int64("0+", { tag: ShareTag.redeliveries, default: -1 }),
           dropped: int64("0+", { tag: ShareTag.dropped, default: -1 }),
           deadLetters: int64("0+", { tag: ShareTag.deadLetters, default: -1 }),
+          storedStartOffset: int64("0+", { tag: ShareTag.storedStartOffset, default: SAME_AS_START_OFFSET }),
         }),
       }),
       ...outcome,

@@ -16,8 +16,8 @@ const STATE = {
   startOffset: 5,
   stateBatches: [batch(6, 206)],
   redeliveries: 4,
-  dropped: 3,
-  deadLetters: 2,
+  dropped: 0,
+  deadLetters: 0,
   stateEpoch: 7,
   leaderEpoch: 3,
   epochStarts: [{ epoch: 3, startOffset: 2 }],
@@ -33,6 +33,16 @@ test("a state is an offset commit of version 1, followed by its suffix", () => {
   const suffix =
     "0001 01 04314032 04334034 00 00000007 00000003 0000000000000004 00000000000000c9 05 01c8010a 03 03 02 00";
   expect(encoded(STATE).value?.toString("hex")).toBe((commit + suffix).replaceAll(" ", ""));
+});
+
+test("what dead letters add is in tagged fields, after the bytes that earlier releases read", () => {
+  const plain = { ...STATE, stateBatches: [batch(5, 5, 0, 1), batch(6, 6, 0, 5)] };
+  const stateBatches = [batch(5, 5, 0, 1), { ...batch(6, 6, 0, 5), awaitedLetter: 2 }];
+  const state = { ...plain, stateBatches, dropped: 3, deadLetters: 2 };
+  const { key, value } = encoded(state);
+  const tags = "03 0008 0000000000000003 0108 0000000000000002 0203 030002".replaceAll(" ", "");
+  expect(value.toString("hex")).toBe(encoded(plain).value.toString("hex").slice(0, -2) + tags);
+  expect(shareStateOf(decodeRecord(key, value).value)).toEqual(state);
 });
 
 test("any valid state is read as it was written", () => {

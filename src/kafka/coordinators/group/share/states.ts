@@ -31,8 +31,8 @@ export function positionsOf(context: GroupContext, group: ShareGroup): SharePosi
     for (let partition = 0; partition < Math.max(storedCount, expectedCount); partition++) {
       const value = storedState(context, group.offsets.find(topic, partition));
       if (value !== undefined)
-        positions.push({ topic, partition, startOffset: startOffsetOf(value), ...suffixOf(value) });
-      else if (partition < expectedCount) positions.push({ topic, partition, startOffset: 0, ...BARE_SUFFIX });
+        positions.push({ topic, partition, startOffset: startOffsetOf(value), isStored: true, ...suffixOf(value) });
+      else if (partition < expectedCount) positions.push({ topic, partition, startOffset: 0, isStored: false, ...BARE_SUFFIX });
     }
   }
   return positions;

@@ -77,4 +77,7 @@ export interface StoredCohort {
 }
 
 /** A share partition's state as it is stored. The partition's log may have changed since. */
-export type SharePosition = StartOffset & StoredShareState;
+export interface SharePosition extends StartOffset, StoredShareState {
+  /** False if the next member to join will store it. */
+  readonly isStored: boolean;
+}

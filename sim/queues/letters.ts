@@ -1,9 +1,9 @@
-import { consumerOf } from "../../../sim/kafka/transaction-clients.ts";
-import type { ConsumedRecord } from "../../../src/kafka/client/fetched-batches.ts";
-import type { KafkaClient } from "../../../src/kafka/client/kafka-client.ts";
-import { DeadLetterHeader } from "../../../src/kafka/protocol/dead-letters.ts";
-import { listOffsets } from "../../../src/kafka/protocol/messages/list-offsets.ts";
-import { pushAll } from "../../../src/lib/collections/lists.ts";
+import { consumerOf } from "../kafka/transaction-clients.ts";
+import type { ConsumedRecord } from "../../src/kafka/client/fetched-batches.ts";
+import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
+import { DeadLetterHeader } from "../../src/kafka/protocol/dead-letters.ts";
+import { listOffsets } from "../../src/kafka/protocol/messages/list-offsets.ts";
+import { pushAll } from "../../src/lib/collections/lists.ts";
 
 /** Everything that the partition holds now. */
 export async function readLetters(client: KafkaClient, topic: string, partition = 0): Promise<ConsumedRecord[]> {
