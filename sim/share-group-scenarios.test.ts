@@ -1,4 +1,3 @@
-import { dirname } from "node:path";
 import { expect, test } from "vitest";
 import { ClusterAdmin } from "../src/kafka/client/cluster-admin.ts";
 import { GroupAdmin } from "../src/kafka/client/group-admin.ts";
@@ -315,7 +314,7 @@ test("a leader that starts once without its disk does not move the group back", 
     const worker = queue.worker(LEADER);
     expect(await worker.take(3)).toBe("a1 b1 c1");
     expect(await worker.send("accept", "a b c")).toBe(NONE);
-    const directory = dirname(scenario.directoryOf(LEADER, "t"));
+    const directory = scenario.directoryOf(LEADER, "t");
     const restartAfter = async (...renames: [string, string][]) => {
       await scenario.stop(LEADER);
       const { disk } = scenario.cluster.node(LEADER);

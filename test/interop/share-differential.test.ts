@@ -47,7 +47,10 @@ const INTENDED: Readonly<Record<string, Differences>> = {
     'open with {"shareAcquireMode":2}': { ours: "INVALID_REQUEST", apache: "UNKNOWN_SERVER_ERROR" },
   },
   offsetAdministration: {
-    "all offsets": { ours: "[X:0 with id at 2 lag 3, X:1 with id at 0 lag 0, X:2 with id at 0 lag 0]", apache: position(2, 3) },
+    "all offsets": {
+      ours: "[X:0 with id at 2 lag 3, X:1 with id at 0 lag 0, X:2 with id at 0 lag 0]",
+      apache: position(2, 3),
+    },
     "offsets of an omitted partition": { ours: "[X:1 with id at 0 lag 0]", apache: "[X:1 with id at -1 lag -1]" },
     "offsets after altering to 50": { ours: position(50, 0), apache: position(50, -45) },
     "alter to -2": { ours: "[X:0 with id INVALID_REQUEST]", apache: "[X:0 with id OK]" },

@@ -32,6 +32,8 @@ const ENGINES = [
 const SETTINGS = {
   "inter.broker.protocol.version": "2.7",
   "min.insync.replicas": 1,
+  // So the one broker cannot create a dead-letter topic, and its letters wait.
+  "default.replication.factor": 2,
   "offsets.topic.num.partitions": 1,
   "offsets.topic.replication.factor": 1,
   "offsets.retention.minutes": 1,
@@ -57,7 +59,6 @@ describe.runIf(able)("stored share groups", () => {
   /** The group has dropped record 0, and record 1 waits for its dead letter. */
   async function leaveLetterWaiting(groupId: string): Promise<void> {
     await new ShareGroupAdmin(client).alterOffsets(groupId, [{ ...JOBS, startOffset: 0 }]);
-    await configure("topic", LETTERS, "min.insync.replicas", "2");
     const consumer = new ShareConsumer(client, { groupId, topics: [JOBS.topic] });
     const [first, second] = await consumer.poll(30_000);
     consumer.acknowledge(first!, "reject");
@@ -96,8 +97,7 @@ describe.runIf(able)("stored share groups", () => {
       await takeJobs(client, { groupId, topic: JOBS.topic, count: 8 }, ({ offset }) => !UNFINISHED.includes(offset));
     }
     await groups.resetOffsets("younger", [{ ...JOBS, offset: 1 }]);
-    await cluster.createTopic(LETTERS, 1);
-    await configure("topic", LETTERS, DeadLetterConfig.groupEnable, "true");
+    await configure("topic", JOBS.topic, DeadLetterConfig.groupEnable, "true");
     await configure("broker", "", DeadLetterConfig.topicPrefix, "failed.");
     await configure("broker", "", DeadLetterConfig.autoCreate, "true");
     for (const groupId of ["waiting", "downgraded"]) await leaveLetterWaiting(groupId);
@@ -150,7 +150,8 @@ describe.runIf(able)("stored share groups", () => {
 
   test("our broker still has the settings for dead letters, and writes the one that was waiting", async () => {
     await switchTo("odradek", { installation: packageRoot });
-    await configure("topic", LETTERS, "min.insync.replicas", "1");
+    await cluster.createTopic(LETTERS, 1);
+    await configure("topic", LETTERS, DeadLetterConfig.groupEnable, "true");
     await takeJobs(client, { groupId: "waiting", topic: JOBS.topic, count: 6 });
     await eventually(
       "all are finished",

@@ -45,7 +45,9 @@ export function groupKeysOf(broker: GroupDefaults): ConfigTable {
 /** As in Kafka, the internal keys are described only if the group or the broker sets them. */
 export function describedGroupKeys(broker: GroupDefaults, isSet: (name: string) => boolean): ConfigTable {
   const offload = boolean(true, { doc: "It has no effect, because assignors always run on the event loop" });
-  const internal = [...OFFLOAD_KEYS].filter((name) => isSet(name) || isSet(defaultNameOf(name))).map((name) => [name, offload] as const);
+  const internal = [...OFFLOAD_KEYS]
+    .filter((name) => isSet(name) || isSet(defaultNameOf(name)))
+    .map((name) => [name, offload] as const);
   return { ...groupKeysOf(broker), ...streamsGroupKeys, ...Object.fromEntries(internal) };
 }
 

@@ -89,17 +89,17 @@ test.for([
 });
 
 test("a record that is deleted while its letter waits still gets one", async () => {
-  const { queue, worker, topic, letters } = await newQueue({ ...ENABLED, "min.insync.replicas": "2" });
+  // The letter waits because one broker cannot create the topic.
+  const brokers = await SimulatedBrokers.start(1, [`${DeadLetterConfig.autoCreate}=true`, "default.replication.factor=2", "offsets.topic.replication.factor=1"]);
+  const { queue, worker, topic, letters } = await newQueue(undefined, { brokers });
   await queue.configure(DeadLetterConfig.copyRecord, "true");
   await queue.produce(3);
   await worker.fetch();
   await worker.acknowledge(0, 0, [reject]);
   const topics = [{ name: queue.name, partitions: [{ partitionIndex: 0, offset: 2 }] }];
-  await shared.send(1, apis.deleteRecords, 2, { topics, timeoutMs: 5000 });
+  await brokers.send(1, apis.deleteRecords, 2, { topics, timeoutMs: 5000 });
   expect(await worker.acknowledge(1, 2, [accept, reject])).toBe("NONE");
-  const configs = [{ name: "min.insync.replicas", value: "1", configOperation: 0 }];
-  const resources = [{ resourceType: 2, resourceName: topic, configs }];
-  await shared.send(1, apis.incrementalAlterConfigs, 1, { resources, validateOnly: false });
+  await new Queue(brokers, topic).create(ENABLED);
   await queue.pass(6000);
   const found = (await letters()).map((letter) => `${headerOf(letter, "offset")}: ${letter.value?.length}`);
   expect(found).toEqual(["0: undefined", "2: 10"]);

@@ -32,7 +32,8 @@ export function positionsOf(context: GroupContext, group: ShareGroup): SharePosi
       const value = storedState(context, group.offsets.find(topic, partition));
       if (value !== undefined)
         positions.push({ topic, partition, startOffset: startOffsetOf(value), isStored: true, ...suffixOf(value) });
-      else if (partition < expectedCount) positions.push({ topic, partition, startOffset: 0, isStored: false, ...BARE_SUFFIX });
+      else if (partition < expectedCount)
+        positions.push({ topic, partition, startOffset: 0, isStored: false, ...BARE_SUFFIX });
     }
   }
   return positions;
