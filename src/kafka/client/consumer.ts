@@ -18,7 +18,7 @@ import {
 } from "./fetched-batches.ts";
 import { GroupMember, type Assignment } from "./group-member.ts";
 import type { GroupMetadata } from "./group-offsets.ts";
-import { brokerError, isLeaderMoving, type KafkaClient } from "./kafka-client.ts";
+import { brokerError, isLeaderMoving, type ClusterMetadata, type KafkaClient } from "./kafka-client.ts";
 import { partitionOffsets, type OffsetSpec } from "./partition-offsets.ts";
 
 export type { ConsumedRecord } from "./fetched-batches.ts";
@@ -406,7 +406,7 @@ export class Consumer {
     const leaderStale = [...this.#partitions.values()].filter((state) => state.leaderStale);
     if (source.kind === "partitions") {
       const topics = [...new Set(source.partitions.map(({ topic }) => topic))];
-      await this.#client.metadata(topics, { create });
+      throwIfUnreadable((await this.#client.metadata(topics, { create })).topics);
       if (first)
         for (const { topic, partition, offset } of source.partitions)
           this.#assign({ topic, partition }, offset ?? this.#options.reset);
@@ -425,11 +425,7 @@ export class Consumer {
         whole === undefined
           ? results
           : results.filter(({ name, isInternal }) => name !== null && (internal || !isInternal) && whole.test(name));
-      const refused = chosen.find(
-        ({ errorCode: code }) =>
-          code === ErrorCode.TOPIC_AUTHORIZATION_FAILED || code === ErrorCode.INVALID_TOPIC_EXCEPTION,
-      );
-      if (refused !== undefined) throw brokerError(`cannot read topic ${refused.name ?? ""}`, refused.errorCode);
+      throwIfUnreadable(chosen);
       const missing = chosen.find(({ errorCode: code }) => code !== ErrorCode.NONE);
       const names = chosen.map(({ name }) => name ?? "").toSorted();
       if (source.kind === "topics")
@@ -763,4 +759,12 @@ const FATAL: ReadonlySet<string> = new Set([
 
 export function isRecoverable(error: unknown): boolean {
   return !FATAL.has(errorCode(error) ?? "");
+}
+
+/** A missing topic may still be created, but waiting does not help with these. */
+function throwIfUnreadable(topics: ClusterMetadata["topics"]): void {
+  const refused = topics.find(
+    ({ errorCode: code }) => code === ErrorCode.TOPIC_AUTHORIZATION_FAILED || code === ErrorCode.INVALID_TOPIC_EXCEPTION,
+  );
+  if (refused !== undefined) throw brokerError(`cannot read topic ${refused.name ?? ""}`, refused.errorCode);
 }

@@ -66,6 +66,18 @@ async function setUp(autoCreateTopics: boolean) {
   return { cache, created, ids, idLookups, offsetsTopic, ask, route: must(routes[0], "the route") };
 }
 
+test.each([true, false])("an illegal name is invalid, with auto.create.topics.enable=%s", async (enabled) => {
+  const { ask, created } = await setUp(enabled);
+  const names = ["orders, refunds", "", "..", "x".repeat(250)];
+  for (const version of [0, 4, 12])
+    for (const allowed of [true, false])
+      expect(await ask(version, names, allowed)).toMatchObject(
+        names.map((name) => ({ name, errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION })),
+      );
+  expect(await ask(12, ["absent"], false)).toMatchObject([{ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }]);
+  expect(created).toEqual([]);
+});
+
 describe("the offsets topic", () => {
   test.each([
     [true, true],

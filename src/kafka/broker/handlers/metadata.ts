@@ -169,8 +169,8 @@ export function metadataRoute(services: MetadataServices): Route {
       ).ensure();
       return outcome === ErrorCode.NONE ? knownTopic(name, context) : failedTopic(name, outcome);
     }
-    if (!autoCreates) return failedTopic(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     if (topicNameProblem(name) !== undefined) return failedTopic(name, ErrorCode.INVALID_TOPIC_EXCEPTION);
+    if (!autoCreates) return failedTopic(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     const error = creations.left-- > 0 ? await services.createTopic(name, context.pace, context) : ErrorCode.NONE;
     return failedTopic(
       name,
