@@ -200,7 +200,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "A repair on {{ $labels.instance }} gave up records"
+          summary: "{{ $labels.instance }} has lost records that no other replica has"
           runbook: docs/operate/alerts.md#odradekrecordslost
       - alert: OdradekRecordsSetAside
         expr: odradek_set_aside_logs{job=~"odradek.*"} > 0

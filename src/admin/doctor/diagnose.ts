@@ -4,6 +4,7 @@ import { checkAddresses } from "./check-addresses.ts";
 import { checkBackups, expectsBackups } from "./check-backups.ts";
 import { checkCluster, checkPartitions } from "./check-cluster.ts";
 import { checkIds } from "./check-ids.ts";
+import { checkLostPartitions } from "./check-lost-partitions.ts";
 import { checkDisks, checkFiles, checkLimits, checkUnits } from "./check-machine.ts";
 import { checkMemory } from "./check-memory.ts";
 import { checkReplication } from "./check-replication.ts";
@@ -69,7 +70,12 @@ const CHECKS: readonly Check[] = [
     name: "partitions",
     title: "Partitions",
     skip: needsBroker,
-    run: (facts) => [...checkPartitions(facts), ...checkSharedMachines(facts), ...checkRetention(facts)],
+    run: (facts) => [
+      ...checkPartitions(facts),
+      ...checkLostPartitions(facts),
+      ...checkSharedMachines(facts),
+      ...checkRetention(facts),
+    ],
   },
   {
     name: "memory",

@@ -122,6 +122,8 @@ export interface BrokerFacts {
   /** Set if something is near its limit. */
   readonly memory?: readonly MemoryPressure[] | undefined;
   readonly saturation?: Saturation | undefined;
+  /** Names some of the partitions whose only replica it has lost. */
+  readonly lostPartitions?: string | undefined;
   readonly rack?: string | undefined;
   /** The values in effect, and those of them that were set with kafka-configs.sh. */
   readonly settings: ReplicationSettings;

@@ -20,7 +20,7 @@ import { isBeingReassigned } from "../znodes/topic.ts";
 export interface BrokerSources {
   readonly clock: Clock;
   readonly requests: RequestMetrics;
-  readonly replicas: Pick<ReplicaManager, "partitions" | "offlineCount" | "traffic" | "repairs">;
+  readonly replicas: Pick<ReplicaManager, "lostLogs" | "partitions" | "offlineCount" | "traffic" | "repairs">;
   readonly inSyncMin: InSyncMin;
   readonly logLatencies: LogLatencies;
   readonly logs: Pick<LogManager, "cleaner" | "directories" | "maintenance" | "setAside">;
@@ -180,8 +180,8 @@ function replicaFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
     single(
       "counter",
       "odradek_repair_losses_total",
-      "Repairs that gave up records because no replica had them",
-      () => replicas.repairs.counts.losses,
+      "Repairs that gave up records because no replica had them, and partitions whose only replica was lost",
+      () => replicas.repairs.counts.losses + replicas.lostLogs.total,
     ),
     single(
       "counter",

@@ -75,3 +75,6 @@ export const ShareTag = {
   isRelayed: 10_007,
   storedStartOffset: 10_008,
 } as const;
+
+/** A read-only broker config that names some of the partitions whose only replica the broker has lost. */
+export const LOST_LOGS_CONFIG = "odradek.lost.partitions";

@@ -18,6 +18,7 @@ import type { leaderAndIsrRequest, leaderAndIsrResponse } from "../protocol/mess
 import type { stopReplicaRequest, stopReplicaResponse } from "../protocol/messages/stop-replica.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FollowerSessions } from "./follower-sessions.ts";
+import { LostLogs } from "./lost-logs.ts";
 import { Partition, type Demotions, type Leadership } from "./partition.ts";
 import type { Followers, IsrPort } from "./ports.ts";
 import type { RepairCluster, RepairConfig } from "./repair/context.ts";
@@ -62,6 +63,8 @@ export interface ReplicaManagerOptions {
   readonly throttle?: ReplicaThrottle;
   /** Whether replica.selector.class sends consumers to a follower in their rack. */
   readonly isRackAware?: boolean;
+  /** Whether the disks showed at the start that this partition's log may have been removed from them. */
+  readonly mayHaveHeld?: (name: string) => boolean;
   /** Whether the partition is in the metadata received from the controller. */
   isKnown(topic: string, partition: number): boolean;
   /** Called before logs of these topics are opened or created, to load their configs. */
@@ -98,6 +101,7 @@ interface Item<S> {
 export class ReplicaManager {
   readonly sessions: FollowerSessions;
   readonly repairs: Repairs;
+  readonly lostLogs: LostLogs;
   readonly traffic = new BrokerTraffic();
   readonly #options: ReplicaManagerOptions;
   readonly #log: Logger;
@@ -132,6 +136,7 @@ export class ReplicaManager {
         return typeof partition === "object" && partition.isLeader ? partition.leaderEpoch : -1;
       },
     });
+    this.lostLogs = new LostLogs({ ...options, logger: this.#log, tasks: this.#tasks });
     this.sessions = new FollowerSessions({
       slots: sessions.slots,
       throttle: options.throttle,
@@ -195,6 +200,7 @@ export class ReplicaManager {
     this.#shrinkTimer?.cancel();
     this.sessions.close();
     this.repairs.close();
+    this.lostLogs.close();
     for (const partition of this.partitions) this.#stopPartition(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER);
     await this.#options.followers.close();
     await this.#tasks.settled();
@@ -295,10 +301,11 @@ export class ReplicaManager {
         await this.#options.logs.assignments.restore(topic, state.partitionIndex, identities.get(topic));
     });
     const vanished = new Set(missing.filter((item) => this.#hasVanished(item)));
-    if (vanished.size > 0)
+    const replicated = [...vanished].filter(({ state }) => state.replicas.length > 1);
+    if (replicated.length > 0)
       this.#log.warn("Logs of in-sync replicas are missing; repairing them from the other replicas", {
-        partitions: vanished.size,
-        first: [...vanished][0]?.name,
+        partitions: replicated.length,
+        first: replicated[0]?.name,
       });
     await forEach(missing, LOGS_AT_ONCE, async (item) => {
       await this.#create(item, vanished.has(item), identities.get(item.topic));
@@ -334,10 +341,12 @@ export class ReplicaManager {
     try {
       const log = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
       await logs.assignments.confirm(log, identity, this.#options.topicIdOf?.(topic));
-      if (vanished) await markOutdated(log, logs.mayBeUnflushed(name));
+      if (vanished)
+        await (state.replicas.length > 1 ? markOutdated(log, logs.mayBeUnflushed(name)) : this.lostLogs.mark(log));
       // The log directory may have failed since the log was created.
       if (logs.get(topic, state.partitionIndex) === log) {
         this.#install(log);
+        this.lostLogs.opened(log);
         if (!this.#isClosed) this.repairs.opened(log);
       } else this.#partitions.set(name, "offline");
     } catch (thrown) {
@@ -352,10 +361,14 @@ export class ReplicaManager {
    * Whether the log of an in-sync replica went missing while the broker was down, say with a replaced disk. The first
    * LeaderAndIsr request lists all of a broker's replicas, so a log that is missing later has not been created yet.
    */
-  #hasVanished({ topic, state: { partitionIndex, isNew, isr, replicas } }: Item<PartitionState>): boolean {
-    const { brokerId, logs } = this.#options;
-    const expected = !this.#hasReplicaList && !isNew && replicas.length > 1 && isr.some((id) => id === brokerId);
-    return expected && logs.get(topic, partitionIndex) === undefined;
+  #hasVanished({ topic, name, state }: Item<PartitionState>): boolean {
+    const { brokerId, logs, mayHaveHeld } = this.#options;
+    const isExpected = !this.#hasReplicaList && !state.isNew && state.isr.some((id) => id === brokerId);
+    if (!isExpected || logs.get(topic, state.partitionIndex) !== undefined) return false;
+    if (state.replicas.length > 1) return true;
+    // No other replica can tell whether there were records. The partition may have been created while the broker was down.
+    const hadLeader = state.leaderEpoch > 0;
+    return hadLeader && mayHaveHeld?.(name) === true;
   }
 
   get #isClosed(): boolean {

@@ -3,7 +3,14 @@ import type { Disk } from "../../../host/disk.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { ignoreOperational, isOperational, OperationalError, plainMessage, toError } from "../../../lib/error.ts";
+import {
+  ignoreCodes,
+  ignoreOperational,
+  isOperational,
+  OperationalError,
+  plainMessage,
+  toError,
+} from "../../../lib/error.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { maxOf, minOf } from "../../../lib/collections/lists.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
@@ -36,6 +43,8 @@ export interface GenerationsOptions {
   readonly zookeeper: ZooKeeperSession;
   readonly zookeeperTasks: TaskGroup;
   readonly logs: Pick<LogManager, "directories" | "logs">;
+  /** Whether a log directory has no meta.properties. */
+  readonly hasBlankDirectory: boolean;
 }
 
 /** The generations that ZooKeeper may have. They differ while a write to it is under way. */
@@ -52,6 +61,8 @@ interface Expected {
  * ends were lost. An older ZooKeeper would also hand out leader epochs and producer ids a second time.
  */
 export class Generations {
+  /** The broker has run before, and one of its log directories is now blank or an older copy. */
+  readonly mayLackLogs: boolean;
   readonly #options: GenerationsOptions;
   /** The last one that ZooKeeper is known to have had. */
   #stored: number;
@@ -63,7 +74,8 @@ export class Generations {
   #writing: Promise<unknown> | undefined;
   #closed = false;
 
-  private constructor(options: GenerationsOptions, stored: number, highest: number) {
+  private constructor(options: GenerationsOptions, stored: number, highest: number, mayLackLogs: boolean) {
+    this.mayLackLogs = mayLackLogs;
     this.#options = options;
     this.#stored = stored;
     this.#highest = highest;
@@ -88,8 +100,9 @@ export class Generations {
       });
     if (isZooKeeperOlder || ahead.length > 0) await catchUpZooKeeper(options, ahead);
     if (older.length > 0)
-      log.warn("Log directory was restored from an older copy; other replicas will supply the newer records", {
+      log.warn("Log directory was restored from an older copy; it lacks any newer records", {
         directories: older,
+        action: "Check the topics with one replica: they go on without those records. Replicated ones need no action",
       });
     const doubtful = [...logs.logs].filter(
       ({ name, directory }) =>
@@ -104,6 +117,7 @@ export class Generations {
         Array.from(expected.values(), ({ to }) => to),
         stored,
       ),
+      older.length > 0 || (await hasLostDirectory(options, stored)),
     );
   }
 
@@ -208,6 +222,14 @@ async function refusalIfGivenUp(
       "discard the records that only it has. To use them, run odradek recover again with this server. To join without " +
       "them, move the contents of log.dirs away. See docs/operate/recover.md#a-lost-server-comes-back",
   );
+}
+
+async function hasLostDirectory(options: GenerationsOptions, generation: number): Promise<boolean> {
+  const { brokerId, zookeeper, hasBlankDirectory } = options;
+  if (!hasBlankDirectory || generation === 0) return false;
+  // A recovery has told the operator what is lost with the brokers that it gave up.
+  const recovery = await zookeeper.run(readRecovery()).catch(ignoreCodes("ERR_ZNODE"));
+  return recovery?.givenUp[brokerId] !== generation;
 }
 
 type Owner = Pick<GenerationsOptions, "brokerId" | "clusterId">;

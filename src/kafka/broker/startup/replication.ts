@@ -12,6 +12,7 @@ import { ReplicaManager } from "../../replication/replica-manager.ts";
 import { readTopicIdentities } from "../../znodes/operations.ts";
 import { LeaderWatch } from "../health/leader-watch.ts";
 import { healthTiming } from "../health/timing.ts";
+import type { Generations } from "../lifecycle/generations.ts";
 import { addressOf } from "../metadata/endpoints.ts";
 import { moveFamilies } from "../move-metrics.ts";
 import type { StartupContext } from "./context.ts";
@@ -38,7 +39,11 @@ export interface Replication {
 }
 
 /** Creates the replica manager with its fetchers and its link to the controller. The caller starts it. */
-export function createReplication(context: StartupContext, storage: Storage): Replication {
+export function createReplication(
+  context: StartupContext,
+  storage: Storage,
+  { mayLackLogs }: Pick<Generations, "mayLackLogs">,
+): Replication {
   const { host, brokerId, zookeeper, config, topicConfigs, topicIds, metadata, membership } = context;
   const tasks = new TaskGroup((error) => host.fail(error));
   const link = openControlLink(context, () => findController(context));
@@ -81,6 +86,7 @@ export function createReplication(context: StartupContext, storage: Storage): Re
     cluster: createRepairCluster(context),
     repairs: config.repairs,
     sessions: { slots: config.maxIncrementalFetchSessionCacheSlots },
+    mayHaveHeld: (name) => mayLackLogs || storage.logs.wasRemoved(name),
     isKnown: (topic, partition) => metadata.partition(topic, partition) !== undefined,
     beforeCreate: async (created) => {
       // A replica must know its topic's id, because clients may fetch with an id that they got from another broker.

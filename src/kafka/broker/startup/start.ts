@@ -150,12 +150,13 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     (path) => [...logs.logs].filter(({ logDirectory }) => logDirectory === path).length,
   );
   shutdown.add(() => ballast.close());
-  const generations = await Generations.open({ ...context, logs });
+  const hasBlankDirectory = options.config.logDirs.some((path) => !owners.has(path));
+  const generations = await Generations.open({ ...context, logs, hasBlankDirectory });
   shutdown.add(() => generations.close());
   logs.maintenance.start();
 
   // These do nothing until they are started or receive a request, so their shutdown steps can be added later.
-  const replication = createReplication(context, storage);
+  const replication = createReplication(context, storage, generations);
   const { replicas } = replication;
   const topics = createTopicAdmin(context, partitionLimit);
   const coordinators = createCoordinators(context, replication, topics);

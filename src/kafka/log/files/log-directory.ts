@@ -37,6 +37,8 @@ export class LogDirectory {
   failure: Error | undefined;
   /** If it was in use and not shut down cleanly: the high watermarks that it had saved. */
   beforeCrash: PartitionOffsets | undefined;
+  /** The partitions that had records by its checkpoints, but no log, when it was loaded. */
+  readonly missingLogs = new Set<string>();
   readonly reserve: DiskReserve;
   readonly recoveryPoints: CoalescingWriter;
   readonly startOffsets: CoalescingWriter;

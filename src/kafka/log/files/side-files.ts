@@ -5,7 +5,7 @@ import type { Segment } from "../segments/segment.ts";
 import { readTextFile } from "./checkpoint.ts";
 import type { OffsetRange, Suspect } from "./damage.ts";
 import { convertEarlierFiles, EARLIER_FILES } from "./earlier-side-files.ts";
-import { TOPIC_ID_FILE } from "./names.ts";
+import { LOSS_FILE, TOPIC_ID_FILE } from "./names.ts";
 import {
   decodeSideFile,
   encodeSideFile,
@@ -20,7 +20,7 @@ import type { TopicIdentity } from "./topic-identity.ts";
 
 const NONE: readonly never[] = [];
 
-/** Reads and writes a log's two side files. */
+/** Reads and writes a log's side files. */
 export class SideFiles {
   state: StoredState = {};
   /** As it was last read or written. */
@@ -29,6 +29,7 @@ export class SideFiles {
   absentStart: OffsetRange | undefined;
   /** The files that loading has ignored because of their version or checksum. */
   readonly unreadable: string[] = [];
+  hasLossFile = false;
   /** From Apache's TOPIC_ID_FILE. */
   #topicId: string | undefined;
   readonly #disk: Disk;
@@ -58,6 +59,7 @@ export class SideFiles {
     files.state = ((await decode(STATE_FILE)) as StoredState | undefined) ?? {};
     files.manifest = ((await decode(MANIFEST_FILE)) as Manifest | undefined) ?? NO_MANIFEST;
     files.absentStart = files.state.absentStart;
+    files.hasLossFile = has(LOSS_FILE);
     if (has(TOPIC_ID_FILE)) files.#topicId = await readTopicId(disk, directory.path);
     if (!EARLIER_FILES.some(has)) return files;
     const earlier = await convertEarlierFiles(read);
@@ -101,6 +103,16 @@ export class SideFiles {
   async removeTopicId(): Promise<void> {
     this.#topicId = undefined;
     await this.#disk.remove(`${this.#directory.path}/${TOPIC_ID_FILE}`);
+  }
+
+  /** Without an fsync, because a lost disk may have had thousands of logs. */
+  createLossFile(): void {
+    writeFileSync(this.#disk, `${this.#directory.path}/${LOSS_FILE}`, Buffer.alloc(0));
+    this.hasLossFile = true;
+  }
+
+  async checkLossFile(): Promise<void> {
+    this.hasLossFile = (await this.#disk.stat(`${this.#directory.path}/${LOSS_FILE}`)) !== undefined;
   }
 
   saveManifest(all: readonly Segment[], isFinal = false): void {

@@ -152,6 +152,11 @@ export class LogManager {
     return this.#store.directories.every(({ beforeCrash }) => beforeCrash && (beforeCrash.get(name) ?? 0) === 0);
   }
 
+  /** Whether a checkpoint showed at the start that the partition had records, although its log was gone. */
+  wasRemoved(name: string): boolean {
+    return this.#store.directories.some(({ missingLogs }) => missingLogs.has(name));
+  }
+
   /** False does not prove that the log was never compacted. */
   isCompacted(log: PartitionLog): boolean {
     return log.config.cleanupPolicy.includes("compact") || this.#store.cleanerOffsetOf(log) !== undefined;

@@ -1,0 +1,91 @@
+import { expect, test } from "vitest";
+import { append, jobs } from "../../../test/support/clusters/queue.ts";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
+import { ClusterAdmin } from "../../kafka/client/cluster-admin.ts";
+import { surveyCluster } from "../health/survey.ts";
+import { diagnose } from "./diagnose.ts";
+
+const QUIET = { findings: [], losses: 0 };
+const LOST = { findings: [expect.stringMatching(/^Broker 2 has lost the only replica .*: t-0\.$/)], losses: 1 };
+
+/** Broker 2 has the only replica of t, and one of two of another topic. */
+async function setUp() {
+  const brokers = await SimulatedBrokers.start(2, ["odradek.fast.failover.enable=false"]);
+  const { world, clientNode } = brokers;
+  const client = brokers.client();
+  const admin = new ClusterAdmin(client);
+  const create = (name, replicas) => world.settle(admin.createTopic({ name, assignment: [replicas] }));
+  const write = (topic) => world.settle(append(client, { topic, partition: 0 }, jobs(3)));
+  await create("t", [2]);
+  await create("replicated", [1, 2]);
+  for (const topic of ["t", "replicated"]) await write(topic);
+
+  async function restart(change = () => undefined) {
+    await brokers.stop(2);
+    brokers.kill(2);
+    await change(brokers.node(2).start().disk);
+    await brokers.start(2);
+  }
+  async function reports() {
+    await world.run({ forMs: 6000 });
+    const target = { bootstrap: [{ host: "kafka1", port: 9092 }], zookeeper: undefined };
+    const cluster = await world.settle(surveyCluster(clientNode.host, target, { timeoutMs: 2000, thorough: false }));
+    const all = diagnose({ nodes: [], cluster }).flatMap(({ findings }) => findings);
+    const metric = brokers.broker(2).families.find(({ name }) => name === "odradek_repair_losses_total");
+    return {
+      findings: all.filter(({ code }) => code === "only-replica-lost").map(({ message }) => message),
+      losses: Number([...metric.lines()].at(-1).split(" ")[1]),
+    };
+  }
+  const log = () => brokers.node(2).log.lines().join("\n");
+  return { brokers, world, admin, create, write, restart, reports, log };
+}
+
+test.each(["/kafka", "/kafka/t-0"])("the loss of %s is reported until the operator accepts it", async (path) => {
+  const { brokers, world, write, restart, reports, log } = await setUp();
+  await restart((disk) => world.settle(disk.removeDirectory(path)));
+  expect(await reports()).toEqual(LOST);
+  expect(log()).toMatch(/Records are lost: the partition's only replica is missing.*t-0/);
+  await write("t");
+  await restart();
+  expect(await reports()).toEqual(LOST);
+  brokers.node(2).host.disk.removeSync("/kafka/t-0/records-lost");
+  expect((await reports()).findings).toEqual([]);
+});
+
+test("the report ends when the disk is back", async () => {
+  const { world, admin, restart, reports, log } = await setUp();
+  await restart((disk) => disk.renameSync("/kafka", "/disk"));
+  expect(await reports()).toEqual(LOST);
+  await restart((disk) => {
+    disk.renameSync("/kafka", "/hidden");
+    disk.renameSync("/disk", "/kafka");
+  });
+  expect(await reports()).toEqual(QUIET);
+  expect(await world.settle(admin.offsets([{ topic: "t", partition: 0 }], "latest"))).toMatchObject([{ offset: 3 }]);
+  expect(log()).toMatch(/older copy.*topics with one replica: they go on without/);
+});
+
+test("an empty disk has not lost a topic that was created while it was down, or one that is deleted since", async () => {
+  const { world, admin, create, write, restart, reports } = await setUp();
+  await restart(async (disk) => {
+    disk.renameSync("/kafka", "/disk");
+    await create("meanwhile", [2]);
+  });
+  await create("later", [2]);
+  for (const topic of ["meanwhile", "later"]) await write(topic);
+  expect(await reports()).toEqual(LOST);
+  await world.settle(admin.deleteTopics(["t"]));
+  expect((await reports()).findings).toEqual([]);
+});
+
+test("partitions that were given to a dead broker that was still registered are not lost", async () => {
+  const { brokers, world, admin, create, write, reports } = await setUp();
+  brokers.kill(2);
+  await create("unseen", [2]);
+  await world.settle(admin.createPartitions({ topic: "t", count: 3 }));
+  await brokers.start(2);
+  await write("unseen");
+  expect(brokers.broker(2).metadata.partition("unseen", 0).leaderEpoch).toBeGreaterThan(0);
+  expect(await reports()).toEqual(QUIET);
+});
