@@ -52,6 +52,12 @@ export class RegistryError extends OperationalError {
     super("ERR_SCHEMA_REGISTRY", message);
     this.status = status;
   }
+
+  /** Whether the registry serves nothing now, as opposed to lacking or refusing what was asked for. */
+  get isOutage(): boolean {
+    const { status } = this;
+    return status === undefined || status >= 500 || [401, 408, 429].includes(status);
+  }
 }
 
 /** Asks for references with their context. */

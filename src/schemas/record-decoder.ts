@@ -35,6 +35,11 @@ interface Group {
   readonly items: Item[];
 }
 
+interface Failure {
+  readonly problem: string;
+  readonly isOutage: boolean;
+}
+
 interface Item {
   readonly bytes: Buffer;
   /** What follows the id: Protobuf's message indexes, and the data. */
@@ -54,8 +59,9 @@ export class RecordDecoder {
   readonly #clock: Clock;
   readonly #sources = new Map<string, { schemaId: number; source: SchemaSource }>();
   /** Both are by the key of a group. Under "" is a failure of the registry as a whole. */
-  readonly #failures = new Map<string, { problem: string; untilMs: number }>();
+  readonly #failures = new Map<string, Failure & { untilMs: number }>();
   readonly #results = new WeakMap<Buffer, Decoded>();
+  readonly #postponed = new WeakSet<Buffer>();
 
   constructor(client: RegistryClient, worker: SchemaWorker, clock: Clock) {
     this.#client = client;
@@ -68,11 +74,17 @@ export class RecordDecoder {
     return bytes === null ? undefined : this.#results.get(bytes);
   }
 
+  /** Whether an outage of the registry has kept it from being decoded. A later `decode` tries it again. */
+  awaitsRegistry(bytes: Buffer): boolean {
+    return this.#postponed.has(bytes);
+  }
+
   async decode(records: readonly DecodableRecord[]): Promise<void> {
     const groups = new Map<string, Group>();
     for (const record of records)
       for (const part of ["key", "value"] as const) {
         const bytes = record[part];
+        if (bytes !== null && this.#postponed.delete(bytes)) this.#results.delete(bytes);
         if (bytes === null || this.#results.has(bytes)) continue;
         const named = schemaNamed(bytes, schemaHeader(record, part));
         if (named === undefined) continue;
@@ -86,13 +98,19 @@ export class RecordDecoder {
     let unknown = 0;
     for (const [key, group] of groups) {
       const isSkipped = unknown >= UNKNOWN_IDS_MAX && !this.#sources.has(key);
-      const problem = isSkipped
-        ? `not looked up, because ${UNKNOWN_IDS_MAX} other ids of these records were unknown`
+      const failure = isSkipped
+        ? {
+            isOutage: false,
+            problem: `not looked up, because ${UNKNOWN_IDS_MAX} other ids of these records were unknown`,
+          }
         : await this.#decodeAll(key, group);
-      if (problem === undefined) continue;
+      if (failure === undefined) continue;
       unknown++;
-      for (const { bytes } of group.items)
-        if (!this.#results.has(bytes)) this.#results.set(bytes, { schemaId: group.id, problem });
+      for (const { bytes } of group.items) {
+        if (this.#results.has(bytes)) continue;
+        this.#results.set(bytes, { schemaId: group.id, problem: failure.problem });
+        if (failure.isOutage) this.#postponed.add(bytes);
+      }
     }
   }
 
@@ -104,11 +122,11 @@ export class RecordDecoder {
   }
 
   /** Returns why the schema cannot be used, if it cannot. */
-  async #decodeAll(key: string, group: Group): Promise<string | undefined> {
+  async #decodeAll(key: string, group: Group): Promise<Failure | undefined> {
     const known = this.#sources.get(key);
     const failures = [this.#failures.get(key), known === undefined ? this.#failures.get("") : undefined];
     const failure = failures.find((one) => one !== undefined && one.untilMs > this.#clock.monotonicMs());
-    if (failure !== undefined) return failure.problem;
+    if (failure !== undefined) return failure;
     try {
       const { schemaId, source } = known ?? (await this.#fetch(group));
       remember(this.#sources, key, { schemaId, source });
@@ -129,11 +147,12 @@ export class RecordDecoder {
     } catch (error) {
       if (!(error instanceof OperationalError)) throw error;
       const isGeneral = error instanceof RegistryError && (error.status === undefined || error.status === 401);
+      const found = { problem: error.message, isOutage: error instanceof RegistryError && error.isOutage };
       remember(this.#failures, isGeneral ? "" : key, {
-        problem: error.message,
+        ...found,
         untilMs: this.#clock.monotonicMs() + FAILURE_KEPT_MS,
       });
-      return error.message;
+      return found;
     }
   }
 }

@@ -11,7 +11,11 @@ import { writerSource } from "../../schemas/writer-source.ts";
 import type { LineRecord } from "./record-line.ts";
 
 export function recordDecoder(address: RegistryAddress, { clock }: Host): RecordDecoder {
-  return new RecordDecoder(new RegistryClient(address, sendHttp), new SchemaWorker(boundedThread), clock);
+  return new RecordDecoder(registryClient(address), new SchemaWorker(boundedThread), clock);
+}
+
+export function registryClient(address: RegistryAddress): RegistryClient {
+  return new RegistryClient(address, sendHttp);
 }
 
 export interface Subjects {
@@ -27,7 +31,7 @@ export async function lineEncoder(
   topic: string,
   { subject, schemaVersion, message, keySubject }: Subjects,
 ): Promise<(record: LineRecord, number: number) => Promise<LineRecord>> {
-  const client = new RegistryClient(address, sendHttp);
+  const client = registryClient(address);
   const worker = new SchemaWorker(boundedThread);
 
   async function encoder(part: "key" | "value", name: string | undefined, version: number | "latest", type?: string) {

@@ -15,16 +15,18 @@ import { errorReporter, waitForCluster } from "../connection/bootstrap.ts";
 import { waitReporter } from "../connection/wait-reporter.ts";
 import { unlessAborted, type ToolIo } from "../io/tool-io.ts";
 import type { ConsumeOutcome, ConsumeRequest } from "./consume.ts";
+import type { JobDecoder } from "./job-decoder.ts";
 import { selectedPartitions } from "./offset-ranges.ts";
-import { Printer, type PrintEnd } from "./printer.ts";
+import { Printer, type PrintEnd, type PrintRules } from "./printer.ts";
 import { startAtBeginning } from "./share-start.ts";
 
 /** With `skipErrors`, a record that can't be formatted is rejected. */
-export interface ShareConsumeRequest extends Omit<ConsumeRequest, "consumer" | "selection" | "matches"> {
+export interface ShareConsumeRequest extends Omit<ConsumeRequest, "consumer" | "selection" | "matches" | "prepare"> {
   readonly consumer: Omit<ShareConsumerOptions, "fetchesInTurn" | "onAcknowledged" | "onRetriableError">;
   /** What becomes of a record once it is in the output. */
   readonly acknowledgeAs: "accept" | "release" | "reject";
   readonly fromBeginning: boolean;
+  readonly jobDecoder?: JobDecoder | undefined;
   /** The most records to acquire at once. */
   readonly portionMax?: number | undefined;
 }
@@ -48,6 +50,19 @@ const RENEW_MS_MIN = 100;
  */
 export function consumeShared(request: ShareConsumeRequest, io: ToolIo): Promise<ConsumeOutcome> {
   return new ShareConsumeRun(request, io).run();
+}
+
+function printRulesOf(request: ShareConsumeRequest): PrintRules {
+  const { jobDecoder, format } = request;
+  if (jobDecoder === undefined) return request;
+  return {
+    ...request,
+    prepare: (records) => jobDecoder.decode(records),
+    format: (record) => {
+      jobDecoder.requireDecoded(record);
+      return format(record);
+    },
+  };
 }
 
 class ShareConsumeRun {
@@ -92,7 +107,7 @@ class ShareConsumeRun {
         report(error);
       },
     });
-    this.#printer = new Printer(request, { ...io, interrupt: this.#giveUp.signal });
+    this.#printer = new Printer(printRulesOf(request), { ...io, interrupt: this.#giveUp.signal });
     this.#printer.onSkipped = (record) => this.#unformatted.add(record);
     this.#printer.onWritten = (last) => this.#acknowledgeThrough(last);
   }
@@ -139,6 +154,8 @@ class ShareConsumeRun {
         continue;
       }
       const ended = await this.#print(records);
+      // An interrupt also ends the wait for a registry, which leaves jobs undecoded.
+      if (ended === "failure" && interrupt.aborted) break;
       if (ended !== undefined) return ended;
       const wasQuick = host.clock.monotonicMs() - polledMs < QUICK_WRITE_MS;
       portion = wasQuick ? Math.min(2 * portion, portionMax) : 1;
@@ -153,6 +170,7 @@ class ShareConsumeRun {
     const { bootstrap, idleMs, requestTimeoutMs, fromBeginning, consumer } = this.#request;
     await waitForCluster(this.#client, bootstrap, idleMs ?? requestTimeoutMs, this.#io.err);
     if (fromBeginning) await startAtBeginning(this.#client, consumer.groupId, consumer.topics);
+    await this.#request.jobDecoder?.awaitRegistry(this.#client, consumer.groupId, consumer.topics);
   }
 
   /** Rejects if no record has arrived because the topics cannot be read. */

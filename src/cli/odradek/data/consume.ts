@@ -7,7 +7,8 @@ import type { RecordDecoder } from "../../../schemas/record-decoder.ts";
 import { bootstrapOf, type BootstrapOptions } from "../../connection/bootstrap.ts";
 import { securityOf } from "../../connection/client-security.ts";
 import { addRegistryAddressOptions, registryOf, type RegistryOptions } from "../../connection/registry-address.ts";
-import { recordDecoder } from "../../records/schema-records.ts";
+import { JobDecoder } from "../../records/job-decoder.ts";
+import { recordDecoder, registryClient } from "../../records/schema-records.ts";
 import { consume, type ConsumeOutcome, type ConsumeRequest } from "../../records/consume.ts";
 import type { Selection } from "../../records/offset-ranges.ts";
 import { jsonLine, jsonPart } from "../../records/record-json.ts";
@@ -98,6 +99,8 @@ async function consumeQueue(
   checkQueueOptions(groupId, options);
   const registry = options.raw === true ? undefined : await registryOf(options, io.host.disk);
   const decoder = registry && recordDecoder(registry, io.host);
+  const parts = (["key", "value"] as const).filter((part) => options.json === true || options.print.includes(part));
+  const waitMs = options.timeout ?? Infinity;
   const outcome = await consumeShared(
     {
       ...(await connectionOf(options, io)),
@@ -106,7 +109,7 @@ async function consumeQueue(
       fromBeginning: options.fromBeginning === true,
       recordsMax: options.max ?? Infinity,
       idleMs: options.timeout,
-      prepare: decoder && ((records) => decoder.decode(records)),
+      jobDecoder: decoder && new JobDecoder({ registry: registryClient(registry), decoder, parts, waitMs }, io),
       format: formatter(options, decoder),
       skipErrors: false,
     },
@@ -134,7 +137,7 @@ function checkQueueOptions(groupId: string, options: ConsumeOptions): void {
   refuse(
     "--isolation",
     options.isolation,
-    `set it for the whole group, with kafka-configs.sh --alter --group ${groupId} --add-config share.isolation.level=${options.isolation}`,
+    `set it for the whole group, with odradek groups config ${groupId} --set share.isolation.level=${options.isolation}`,
   );
 }
 
