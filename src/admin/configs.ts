@@ -32,6 +32,13 @@ async function resourcesOf(admin: ClusterAdmin, { type, name }: ConfigTarget): P
   return [...brokers.map(({ id }) => ({ type, name: String(id) })), { type, name: "" }];
 }
 
+/** Sorted by name. Rejects with the resource's error. */
+export async function configsOf(admin: ClusterAdmin, resource: ConfigResource): Promise<DescribedConfig[]> {
+  const result = must((await admin.describeConfigs([resource], { synonyms: false }))[0], "described configs");
+  throwIfFailed(result);
+  return result.entries.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
 export interface ConfigEdit {
   readonly set: ReadonlyMap<string, string>;
   readonly unset: readonly string[];
@@ -46,12 +53,10 @@ export async function alterConfigs(
   resource: ConfigResource,
   { set, unset }: ConfigEdit,
 ): Promise<void> {
-  const [described] = await admin.describeConfigs([resource], { synonyms: false });
-  const result = must(described, "described configs");
-  throwIfFailed(result);
+  const entries = await configsOf(admin, resource);
   const loggers = resource.type === "broker-logger";
   const present = new Set(
-    result.entries.filter(({ source }) => loggers || source === ownSource(resource)).map(({ name }) => name),
+    entries.filter(({ source }) => loggers || source === ownSource(resource)).map(({ name }) => name),
   );
   const missing = [...unset, ...(loggers ? set.keys() : [])].filter((name) => !present.has(name));
   if (missing.length > 0)

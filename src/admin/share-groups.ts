@@ -35,6 +35,8 @@ export interface ShareOffsetRow extends TopicPartition {
   /** The records between the start and the end that are not finished. */
   readonly lag: number | undefined;
   readonly redeliveries: number | undefined;
+  readonly dropped: number | undefined;
+  readonly deadLetters: number | undefined;
   readonly leaderEpoch: number | undefined;
 }
 
@@ -81,7 +83,7 @@ export function shareGroupView(described: DescribedShareGroup): ShareGroupView {
 export async function shareOffsetRows({ shareGroups, cluster }: Admin, group: string): Promise<ShareOffsetRow[]> {
   const offsets = (await shareGroups.offsetsOrErrors(group)).toSorted(comparePartitions);
   const ends = await cluster.offsets(offsets, "latest");
-  return offsets.map(({ topic, partition, errorCode, startOffset, lag, redeliveries, leaderEpoch }, index) => {
+  return offsets.map(({ topic, partition, errorCode, startOffset, lag, leaderEpoch, ...counts }, index) => {
     const hasStart = errorCode === ErrorCode.NONE && startOffset >= 0;
     const known = (value: number): number | undefined => (hasStart && value >= 0 ? value : undefined);
     const end = ends[index];
@@ -91,7 +93,9 @@ export async function shareOffsetRows({ shareGroups, cluster }: Admin, group: st
       start: known(startOffset),
       end: end?.code === ErrorCode.NONE ? end.offset : undefined,
       lag: known(lag),
-      redeliveries: known(redeliveries),
+      redeliveries: known(counts.redeliveries),
+      dropped: known(counts.dropped),
+      deadLetters: known(counts.deadLetters),
       leaderEpoch: known(leaderEpoch),
     };
   });

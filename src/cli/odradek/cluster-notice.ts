@@ -21,6 +21,8 @@ interface Options extends BootstrapOptions {
 const DESTRUCTIVE: Readonly<Record<string, readonly string[]>> = {
   "topics delete": [],
   "topics alter": [],
+  "groups config": ["set", "unset"],
+  "groups retry": ["execute"],
   "groups delete": [],
   "groups reset": ["execute"],
   "transactions abort": ["yes"],

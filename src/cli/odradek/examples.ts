@@ -28,6 +28,8 @@ export const EXAMPLES: readonly string[] = [
   "consume orders --group billing --print offset,key,value",
   "consume jobs --share-group workers --max 1",
   "groups describe billing",
+  "groups config workers --set errors.deadletterqueue.topic.name=dlq.jobs",
+  "groups retry workers --execute",
   "groups reset billing --topic orders --to-earliest --execute",
   "transactions find-hanging",
   "schemas register orders-value order.avsc",

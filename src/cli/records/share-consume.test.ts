@@ -1,30 +1,13 @@
-import { Command } from "commander";
 import { expect, test } from "vitest";
-import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
-import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";
+import { queueCommands } from "../../../test/support/commands/queue-commands.ts";
 import { PRODUCER } from "../../../test/support/simulated/backup-clusters.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { sleep } from "../../host/wait.ts";
 import { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
 import { decodeOffsetsRecord } from "../dump/decoders.ts";
-import { reportFailure } from "../io/advice.ts";
 import { OutputError } from "../io/output.ts";
-import { kafkaConfigs } from "../kafka/configs.ts";
-import { consoleShareConsumer } from "../kafka/console-share-consumer.ts";
-import { kafkaConsumerGroups } from "../kafka/consumer-groups.ts";
-import { kafkaShareGroups } from "../kafka/share-groups.ts";
-import { addConsume } from "../odradek/data/consume.ts";
-import { addGroups } from "../odradek/data/groups.ts";
-import { addProduce } from "../odradek/data/produce.ts";
-import { addTopics } from "../odradek/data/topics.ts";
 import { INTERNAL_FORMATTERS } from "../print/internal-records.ts";
 
-const SCRIPTS = {
-  configs: kafkaConfigs,
-  "console-share-consumer": consoleShareConsumer,
-  "consumer-groups": kafkaConsumerGroups,
-  "share-groups": kafkaShareGroups,
-};
 const TAKE = "consume t --share-group q --from-beginning";
 
 /** The topic t has the jobs 0, 1, 2 and so on. */
@@ -39,32 +22,7 @@ async function setUp({ count = 1, partitions = count, jobs = 6, offsetsReplicas 
   const { world } = brokers;
   const { host } = brokers.clientNode;
 
-  /** `beforeWrite` gets the number of the write and the streams. It returns false to close the output. */
-  async function start(line, { input = "", beforeWrite } = {}) {
-    const printed = new PrintedIo(host);
-    const io = Object.assign(new PrintedToolIo(host), printed);
-    const { write } = io.output;
-    let writes = 0;
-    io.output.write = async (bytes) => (await beforeWrite?.(++writes, io)) !== false && write(bytes);
-    io.input = (async function* () {
-      yield Buffer.from(input);
-    })();
-    const [name, ...words] = `${line} --bootstrap-server kafka1:9092`.split(" ");
-    let code;
-    const program = new Command().exitOverride();
-    for (const add of [addConsume, addGroups, addProduce, addTopics])
-      add(program, "/nowhere", async (command) => void (code = await command(io)));
-    if (name in SCRIPTS) code = await SCRIPTS[name](words, io);
-    else
-      await program.parseAsync([name, ...words], { from: "user" }).catch((error) => (code = reportFailure(io, error)));
-    return { code, stdout: printed.stdout + io.stdout, stderr: printed.stderr };
-  }
-  const run = (line, streams) => world.settle(start(line, streams));
-  async function output(line, streams) {
-    const { code, stdout, stderr } = await run(line, streams);
-    expect({ code, stderr }).toEqual({ code: 0, stderr });
-    return stdout;
-  }
+  const { start, run, output } = queueCommands(brokers);
   /** Takes all available jobs, and returns each as `job#delivery`. */
   async function drain() {
     const records = jsonLines(await output(`${TAKE} --timeout 1s --json`));
@@ -352,4 +310,10 @@ test.each(["uncompressed", "gzip"])("does not crawl through the compacted offset
   const startMs = host.clock.monotonicMs();
   expect(await offsetsOf("--share-group q --timeout 1s")).toEqual([2800, 5300, 5999, 6000]);
   expect(host.clock.monotonicMs() - startMs).toBeLessThan(3000);
+});
+
+test("no consumer waits for a topic with an illegal name", async () => {
+  const { run } = await setUp();
+  for (const options of ["--max 1", "--partition 0", "--group g", "--share-group q"])
+    expect(await run(`consume a,b ${options}`)).toMatchObject(failure(1, "a,b.*INVALID_TOPIC_EXCEPTION"));
 });

@@ -2,7 +2,6 @@ import { basename, dirname } from "node:path/posix";
 import type { Disk } from "../../host/disk.ts";
 import { replaceTextFile } from "../../host/durable-file.ts";
 import { readFetched } from "../../kafka/client/fetched-batches.ts";
-import { Producer } from "../../kafka/client/producer.ts";
 import { readTextFile, withOffset } from "../../kafka/log/files/checkpoint.ts";
 import { otherSpelling } from "../../kafka/log/files/directory-conflict.ts";
 import { LOCK_FILE, LOG_START_FILE, partitionName } from "../../kafka/log/files/names.ts";
@@ -27,6 +26,7 @@ import {
 } from "../../kafka/records/batch.ts";
 import { OperationalError, toError, UsageError } from "../../lib/error.ts";
 import type { Admin } from "../../admin/admin.ts";
+import { copyProducer } from "../../admin/copy-producer.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
 
 const WINDOW_BYTES = 1024 * 1024;
@@ -57,21 +57,7 @@ export async function produceEntry(
 ): Promise<Restored> {
   await partitionsIn(admin, to);
   const hidden = await uncommittedTransactions(disk, entry);
-  const producer = new Producer(admin.client, {
-    acks: -1,
-    codec: 0,
-    lingerMs: 5,
-    batchBytes: 16 * 1024,
-    bufferBytes: 8 * 1024 * 1024,
-    recordBytesMax: 2 ** 30,
-    retries: Infinity,
-    giveUpAfterMs: to.timeoutMs,
-    retryBackoffMs: 100,
-    requestTimeoutMs: to.timeoutMs,
-    metadataTimeoutMs: to.timeoutMs,
-    metadataMaxAgeMs: 60_000,
-    idempotent: true,
-  });
+  const producer = copyProducer(admin.client, to.timeoutMs);
   const counts = { records: 0, uncommitted: 0, corruptBytes: 0 };
   const state = new ProducerState();
   let failure: Error | undefined;

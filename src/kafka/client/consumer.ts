@@ -764,7 +764,8 @@ export function isRecoverable(error: unknown): boolean {
 /** A missing topic may still be created, but waiting does not help with these. */
 function throwIfUnreadable(topics: ClusterMetadata["topics"]): void {
   const refused = topics.find(
-    ({ errorCode: code }) => code === ErrorCode.TOPIC_AUTHORIZATION_FAILED || code === ErrorCode.INVALID_TOPIC_EXCEPTION,
+    ({ errorCode: code }) =>
+      code === ErrorCode.TOPIC_AUTHORIZATION_FAILED || code === ErrorCode.INVALID_TOPIC_EXCEPTION,
   );
   if (refused !== undefined) throw brokerError(`cannot read topic ${refused.name ?? ""}`, refused.errorCode);
 }

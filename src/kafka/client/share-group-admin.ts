@@ -3,6 +3,7 @@ import { must } from "../../lib/assert.ts";
 import { errorCode as codeOf, OperationalError } from "../../lib/error.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import { apiVersions } from "../protocol/messages/api-versions.ts";
 import {
   alterShareGroupOffsets,
   deleteShareGroupOffsets,
@@ -14,6 +15,10 @@ import { outcomeOf, type AdminOutcome } from "./cluster-admin.ts";
 import { askForEach, GroupAdmin, type ListedGroup } from "./group-admin.ts";
 import { perTopic } from "./group-offsets.ts";
 import { brokerError, isCoordinatorMoving, type KafkaClient, type RetryOptions } from "./kafka-client.ts";
+
+export const SHARE_FEATURE = "share.version";
+/** Level 1 has share groups without dead-letter topics. */
+export const DEAD_LETTERS_LEVEL = 2;
 
 export type DescribedShareGroup = Decoded<typeof shareGroupDescribe.response>["groups"][number];
 
@@ -29,6 +34,10 @@ export interface SharePartitionOffset extends ShareStartOffset {
   readonly lag: number;
   /** The deliveries other than a record's first. Apache Kafka does not report them. */
   readonly redeliveries: number;
+  /** The records that were rejected or reached the delivery limit. Apache Kafka reports neither this nor the next. */
+  readonly dropped: number;
+  /** Those of the dropped records that were written to a dead-letter topic. */
+  readonly deadLetters: number;
   readonly errorCode: number;
 }
 
@@ -48,6 +57,17 @@ export class ShareGroupAdmin {
   async list(): Promise<ListedGroup[]> {
     const groups = await new GroupAdmin(this.#client).list();
     return groups.filter(({ type }) => type === "share");
+  }
+
+  /** The level of Apache Kafka's feature share.version. Undefined if the brokers have no such feature. */
+  async featureLevel(): Promise<number | undefined> {
+    const software = { clientSoftwareName: "odradek", clientSoftwareVersion: "unknown" };
+    const { response } = await this.#client.send("any", apiVersions, () => software);
+    const isShare = ({ name }: { readonly name: string }): boolean => name === SHARE_FEATURE;
+    return (
+      response.finalizedFeatures.find(isShare)?.maxVersionLevel ??
+      (response.supportedFeatures.some(isShare) ? 0 : undefined)
+    );
   }
 
   /** Returns results in the order of `groupIds`. A name that is not a share group's has the code GROUP_ID_NOT_FOUND. */
@@ -95,6 +115,8 @@ export class ShareGroupAdmin {
         leaderEpoch: result.leaderEpoch,
         lag: result.lag,
         redeliveries: result.redeliveries,
+        dropped: result.dropped,
+        deadLetters: result.deadLetters,
         errorCode: result.errorCode,
       })),
     );

@@ -135,6 +135,11 @@ export const FAILURES: Readonly<Record<string, Row>> = {
 
   "groups list": client("", HIDDEN, NAMES_NOTHING),
   "groups describe": client("g", GROUP_DENIED, simulated("none", NO_GROUP)),
+  "groups config": client("g", GROUP_DENIED, "A group has configs before it exists."),
+  "groups retry": {
+    ...client("g", GROUP_DENIED, simulated("none", NO_GROUP)),
+    full: "It needs a queue with a dead-letter topic. It prints as groups config does.",
+  },
   "groups reset": client("g --topic t --to-earliest --execute", GROUP_DENIED, [
     simulated("none --all-topics --to-earliest --execute", NO_GROUP),
     simulated("g --topic none --to-earliest", NO_TOPIC),

@@ -1,4 +1,6 @@
 import type { Admin } from "../../../admin/admin.ts";
+import { checkDeadLetterTopic } from "../../../admin/dead-letters/topic.ts";
+import { groupConfigs } from "../../../admin/group-configs.ts";
 import {
   groupMemberRows,
   groupOffsetRows,
@@ -8,11 +10,12 @@ import {
 } from "../../../admin/groups.ts";
 import { describeShareGroups, shareOffsetRows, type ShareGroupView } from "../../../admin/share-groups.ts";
 import { mapGroups } from "../../../kafka/client/group-admin.ts";
-import { UsageError } from "../../../lib/error.ts";
+import { ignoreOperational, UsageError } from "../../../lib/error.ts";
 import { exactJson } from "../../../lib/text/long-text.ts";
 import { printText, type AdminIo } from "../../connection/admin-session.ts";
 import { printAdvice } from "../../io/advice.ts";
 import { ExitCode } from "../../io/command-io.ts";
+import { deadLetterWarnings, droppedJobsNote } from "../../print/dropped-jobs.ts";
 import { groupMembers, groupOffsets, groupState } from "../../print/groups.ts";
 import { shareMembers, shareProgress } from "../../print/share-groups.ts";
 import { withCluster, type ClusterOptions } from "../cluster-command.ts";
@@ -88,7 +91,7 @@ async function printTables(
   admin: Admin,
   { states, consumerGroups, shareGroups }: FoundGroups,
   { state = false, members = false, verbose = false }: DescribeGroupsOptions,
-  { out }: AdminIo,
+  { out, err }: AdminIo,
 ): Promise<void> {
   if (state) {
     for (const row of states) if (row.state !== "Dead") printText(out, groupState(row));
@@ -102,6 +105,11 @@ async function printTables(
     for (const group of shareGroups.keys()) {
       const rows = await shareOffsetRows(admin, group);
       if (rows.length > 0) printText(out, shareProgress(group, rows));
+      // Scripts cut the table's lines, so these go to the standard error.
+      const note = droppedJobsNote(group, rows);
+      if (note !== undefined) err(note);
+      const configs = (await groupConfigs(admin, group).catch(ignoreOperational)) ?? [];
+      for (const line of deadLetterWarnings(await checkDeadLetterTopic(admin, configs))) err(line);
     }
   }
 }

@@ -10,8 +10,10 @@ import { printText, type AdminIo } from "../../connection/admin-session.ts";
 import { resetScenario, SCENARIO_FLAGS } from "../../options/reset-scenario.ts";
 import { groupStates, groupTypes, resetRows } from "../../print/groups.ts";
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
+import { configureGroup, type ConfigureGroupOptions } from "./configure-group.ts";
 import { deleteNamedGroups, type DeleteGroupsOptions } from "./delete-groups.ts";
 import { describeGroups, type DescribeGroupsOptions } from "./describe-groups.ts";
+import { retryJobs, type RetryJobsOptions } from "./retry-jobs.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { TIME_EXAMPLES } from "../../options/quantities.ts";
 import { parseDuration } from "../../../lib/text/duration.ts";
@@ -160,18 +162,27 @@ async function scopeOf({ topic, allTopics, fromFile }: ResetGroupOptions, { host
 }
 
 export function addGroups(program: Command, directory: string, run: RunAdmin): void {
-  const groups = program.command("groups").description("list, describe, reset or delete consumer and share groups");
+  const groups = program
+    .command("groups")
+    .description("list, describe, configure, reset or delete consumer and share groups");
   clusterCommand(groups, "list", "list consumer groups and share groups", directory)
     .option("--state", "also show each group's state")
     .option("--type", "also show each group's type: classic, consumer or share")
     .action((options: ListGroupsOptions) => run((io) => listNamedGroups(options, io)));
-  clusterCommand(groups, "describe <group...>", "show offsets and lag, and a share group's redeliveries", directory)
+  clusterCommand(groups, "describe <group...>", "show offsets and lag, and a share group's dropped jobs", directory)
     .option("--members", "show members instead of offsets")
     .option("--verbose", "with --members: show each member's assigned partitions")
     .option("--state", "show state, coordinator and assignment strategy instead of offsets")
     .action((names: readonly string[], options: DescribeGroupsOptions) =>
       run((io) => describeGroups(names, options, io)),
     );
+  clusterCommand(groups, "config <group>", "show or change a group's configs; it need not exist yet", directory)
+    .option("--set <name=value>", "set a group config; repeatable", collect)
+    .option("--unset <name>", "return a group config to its default; repeatable", collect)
+    .action((name: string, options: ConfigureGroupOptions) => run((io) => configureGroup(name, options, io)));
+  clusterCommand(groups, "retry <group>", "queue the jobs in a share group's dead-letter topic again", directory)
+    .option("--execute", "write the jobs to their topics (default: only list them)")
+    .action((name: string, options: RetryJobsOptions) => run((io) => retryJobs(name, options, io)));
   clusterCommand(groups, "reset <group>", "reset the offsets of a group that has no active members", directory)
     .option("--topic <topic>", "reset this topic, or only some partitions (topic:0,1); repeatable", collect)
     .option("--all-topics", "reset every partition with a committed offset")

@@ -1,0 +1,74 @@
+import type { DescribedConfig } from "../../kafka/client/cluster-admin.ts";
+import { DEAD_LETTERS_LEVEL, SHARE_FEATURE } from "../../kafka/client/share-group-admin.ts";
+import { DeadLetterConfig } from "../../kafka/protocol/dead-letters.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { assertNever } from "../../lib/assert.ts";
+import { ignoreOperational } from "../../lib/error.ts";
+import { shellWord } from "../../lib/text/shell-word.ts";
+import type { Admin } from "../admin.ts";
+import { configsOf } from "../configs.ts";
+
+/** Brokers accept any name for a group's dead-letter topic, and check it only when a job has already failed. */
+
+export type DeadLetterObstacle =
+  | { readonly kind: "featureOff" | "illegalName" | "missing" | "notEnabled" }
+  | { readonly kind: "prefix"; readonly prefix: string };
+
+export interface DeadLetterTopic {
+  readonly topic: string;
+  /** Why brokers would not write to it. Leaves out what the user may not look at. */
+  readonly obstacles: DeadLetterObstacle[];
+}
+
+type Configs = readonly Pick<DescribedConfig, "name" | "value">[];
+
+function valueOf(configs: Configs | undefined, key: string): string | undefined {
+  return configs?.find(({ name }) => name === key)?.value ?? undefined;
+}
+
+export function deadLetterTopicName(groupConfigs: Configs): string | undefined {
+  return valueOf(groupConfigs, DeadLetterConfig.topicName) || undefined;
+}
+
+/** Undefined if the group names none. */
+export async function checkDeadLetterTopic(admin: Admin, groupConfigs: Configs): Promise<DeadLetterTopic | undefined> {
+  const { client, cluster, shareGroups } = admin;
+  const topic = deadLetterTopicName(groupConfigs);
+  if (topic === undefined) return undefined;
+  const { topics, controllerId } = await client.metadata([topic]);
+  const [level = DEAD_LETTERS_LEVEL, ofTopic, ofBroker] = await Promise.all([
+    shareGroups.featureLevel().catch(ignoreOperational),
+    configsOf(cluster, { type: "topic", name: topic }).catch(ignoreOperational),
+    controllerId < 0
+      ? undefined
+      : configsOf(cluster, { type: "broker", name: String(controllerId) }).catch(ignoreOperational),
+  ]);
+  const prefix = valueOf(ofBroker, DeadLetterConfig.topicPrefix) ?? "";
+  const code = topics[0]?.errorCode;
+  const obstacles: DeadLetterObstacle[] = [];
+  if (level < DEAD_LETTERS_LEVEL) obstacles.push({ kind: "featureOff" });
+  if (code === ErrorCode.INVALID_TOPIC_EXCEPTION) obstacles.push({ kind: "illegalName" });
+  if (!topic.startsWith(prefix)) obstacles.push({ kind: "prefix", prefix });
+  if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && valueOf(ofBroker, DeadLetterConfig.autoCreate) !== "true")
+    obstacles.push({ kind: "missing" });
+  if (valueOf(ofTopic, DeadLetterConfig.groupEnable) === "false") obstacles.push({ kind: "notEnabled" });
+  return { topic, obstacles };
+}
+
+export function obstacleText(topic: string, obstacle: DeadLetterObstacle): string {
+  const enable = `${DeadLetterConfig.groupEnable}=true`;
+  switch (obstacle.kind) {
+    case "featureOff":
+      return `the cluster has the feature turned off. Run kafka-features.sh upgrade --feature ${SHARE_FEATURE}=${DEAD_LETTERS_LEVEL}`;
+    case "illegalName":
+      return "no topic can have this name. Use only letters, digits, dots, underscores and hyphens";
+    case "prefix":
+      return `its name must begin with "${obstacle.prefix}", the brokers' ${DeadLetterConfig.topicPrefix}`;
+    case "missing":
+      return `it does not exist. Run odradek topics create ${shellWord(topic)} --config ${enable}`;
+    case "notEnabled":
+      return `it does not allow them. Run odradek topics alter ${shellWord(topic)} --set ${enable}`;
+    default:
+      return assertNever(obstacle);
+  }
+}

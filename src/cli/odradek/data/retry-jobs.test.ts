@@ -1,0 +1,157 @@
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { queueCommands } from "../../../../test/support/commands/queue-commands.ts";
+import { packageRoot } from "../../../../test/support/harness/package-root.ts";
+import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
+import { deletePartitionRecords } from "../../../admin/partitions.ts";
+
+const MANUAL = readFileSync(`${packageRoot}/docs/develop/dead-letters.md`, "utf8");
+const RETRY = "groups retry mailers --execute";
+const BINARY = { base64: "AP8KgA==" };
+const JOBS = [
+  {
+    key: "ann",
+    value: BINARY,
+    headers: [
+      { key: "h", value: BINARY },
+      { key: "h", value: null },
+    ],
+  },
+  { key: BINARY, value: null, headers: [] },
+  { key: null, value: "", headers: [{ key: "language", value: "en" }] },
+];
+
+async function setUp() {
+  const brokers = await SimulatedBrokers.start(1);
+  const { world } = brokers;
+  const { run, output } = queueCommands(brokers);
+  /** Runs the admin commands of a section, and returns their outputs. */
+  async function follow(heading) {
+    const section = MANUAL.split(/^## /m).find((text) => text.startsWith(heading));
+    const outputs = [];
+    for (const [, line] of section.matchAll(/^odradek ((?:topics|groups) .*)$/gm)) outputs.push(await output(line));
+    return outputs;
+  }
+  const produce = (topic, records) =>
+    output(`produce ${topic} --json`, { input: records.map((one) => JSON.stringify(one)).join("\n") });
+  async function fail(jobs) {
+    await produce("mails", jobs);
+    await output(`console-share-consumer --topic mails --group mailers --reject --max-messages ${jobs.length}`);
+    await world.run({ forMs: 1000 });
+  }
+  async function take() {
+    const lines = (await output("consume mails --share-group mailers --timeout 1s --json")).split("\n").slice(0, -1);
+    return lines.map((line) => JSON.parse(line)).map(({ key, value, headers }) => ({ key, value, headers }));
+  }
+  const deleteBefore = (offset) =>
+    world.settle(deletePartitionRecords(brokers.client(), [{ topic: "mails", partition: 0, offset }], 5000));
+  await follow("Set it up");
+  return { run, output, follow, produce, fail, take, deleteBefore };
+}
+
+function letter(origin, value = null) {
+  const fields = Object.entries({ topic: "mails", partition: 0, offset: 0, group: "mailers", ...origin });
+  return {
+    value,
+    partition: 0,
+    headers: fields.map(([name, text]) => ({ key: `__dlq.errors.${name}`, value: String(text) })),
+  };
+}
+
+test.each([true, false])(
+  "the manual's commands run each failed job again, whole and once (copies: %s)",
+  async (copies) => {
+    const { output, follow, fail, take } = await setUp();
+    await output(`groups config mailers --set errors.deadletterqueue.copy.record.enable=${copies}`);
+    await fail(JOBS);
+    expect(await follow("Run failed jobs again")).toEqual([
+      expect.stringContaining("offset 2 of mails-0\nwould queue 3 jobs again"),
+      expect.stringContaining("queued 3 jobs again"),
+    ]);
+    expect(await take()).toEqual(JOBS);
+    await fail(JOBS.slice(0, 1));
+    expect(JSON.parse(await output(`${RETRY} --json`))).toMatchObject({ jobs: 1, withoutHeaders: 0, skipped: 0 });
+    expect(await take()).toEqual(JOBS.slice(0, 1));
+  },
+);
+
+test("a job whose record is gone comes from its copy, or is reported", async () => {
+  const { run, output, fail, take, deleteBefore } = await setUp();
+  await fail(JOBS.slice(0, 1));
+  await output("groups config mailers --unset errors.deadletterqueue.copy.record.enable");
+  await fail(JOBS.slice(1));
+  await deleteBefore(2);
+  expect(await run(RETRY)).toEqual({
+    code: 1,
+    stdout: expect.stringMatching(/offset 0 of mails-0 is gone.*queued 2 jobs/s),
+    stderr: expect.stringContaining("skipped the job at offset 1 of mails-0"),
+  });
+  expect(await take()).toEqual([{ ...JOBS[0], headers: [] }, JOBS[2]]);
+});
+
+test("repeated, foreign and malformed letters queue nothing, and an outdated one no other record", async () => {
+  const { run, output, produce, take } = await setUp();
+  await produce("mails", JOBS);
+  await produce("payments", JOBS.slice(0, 1));
+  await take();
+  const ignored = [letter({}), letter({ offset: 1, group: "others" }), letter({ offset: "-1" }), { value: "plain" }];
+  await produce("dlq.mails", [
+    letter({}),
+    ...ignored,
+    letter({ topic: "payments" }, "x"),
+    letter({ offset: 2 }, "older"),
+  ]);
+  expect(await run(RETRY)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("payments-0: the group does not read"),
+  });
+  expect(await take()).toEqual([JOBS[0], { key: null, value: "older", headers: [] }]);
+  expect(await output("consume payments --to-end --print key")).toBe("ann\n");
+});
+
+test("jobs of many fetches are all queued, except one that the topic refuses", async () => {
+  const { run, output, fail, take } = await setUp();
+  const jobs = Array.from({ length: 12 }, (_, job) => ({
+    key: String(job),
+    value: "x".repeat(job === 3 ? 90_000 : 50_000),
+  }));
+  await fail(jobs);
+  await output("topics alter mails --set max.message.bytes=60000");
+  expect(await run(RETRY)).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/offset 3 of mails-0.*MESSAGE_TOO_LARGE/),
+  });
+  expect((await take()).map(({ key }) => key).join(" ")).toBe("0 1 2 4 5 6 7 8 9 10 11");
+});
+
+test("describe counts the dropped jobs, with or without dead letters", async () => {
+  const { run, output, fail } = await setUp();
+  expect((await run("groups describe mailers")).stderr).toBe("group mailers has no members\n");
+  await fail(JOBS.slice(0, 1));
+  await output("groups config mailers --unset errors.deadletterqueue.topic.name");
+  await fail(JOBS);
+  expect((await run("groups describe mailers")).stderr).toMatch(/dropped 4 jobs of mails-0 .* 1 dead letter\n/);
+  expect(JSON.parse(await output("groups describe mailers --json"))[0].offsets).toMatchObject([
+    { lag: 0, dropped: 4, deadLetters: 1 },
+  ]);
+  expect(await run(RETRY)).toMatchObject({ code: 1, stderr: expect.stringContaining("has no dead-letter topic") });
+});
+
+test("config shows a group's settings, and warns of a topic that cannot be used", async () => {
+  const { run, output } = await setUp();
+  expect(await output("groups config mailers")).toMatch(
+    /topic\.name +dlq\.mails +group\n.*count\.limit +5 +default\n/s,
+  );
+  const warningsFor = async (topic) =>
+    (await run(`groups config mailers --set errors.deadletterqueue.topic.name=${topic}`)).stderr;
+  expect(await warningsFor("mails")).toMatch(/must begin with "dlq\.".*odradek topics alter mails/s);
+  expect(await warningsFor("dlq.a/b")).toContain("no topic can have this name");
+  const [, advice] = /Run odradek (.*)/.exec(await warningsFor("dlq.new"));
+  expect((await run("groups describe mailers")).stderr).toContain(advice);
+  await output(advice);
+  expect(await warningsFor("dlq.new")).toBe("");
+  expect(await run("groups config mailers --set share.delivery.count.limit=1")).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("share.delivery.count.limit"),
+  });
+});

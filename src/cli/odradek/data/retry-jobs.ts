@@ -1,0 +1,32 @@
+import { retryDeadLetters, type RetryOutcome } from "../../../admin/dead-letters/retry.ts";
+import { placeText, type RecordPlace } from "../../../admin/records-at.ts";
+import { counted } from "../../../lib/text/wording.ts";
+import type { AdminIo } from "../../connection/admin-session.ts";
+import { ExitCode } from "../../io/command-io.ts";
+import { withCluster, type ClusterOptions } from "../cluster-command.ts";
+
+export interface RetryJobsOptions extends ClusterOptions {
+  readonly execute?: boolean;
+}
+
+/** Exits with 1 if a job was skipped. */
+export async function retryJobs(group: string, options: RetryJobsOptions, io: AdminIo): Promise<number> {
+  const { execute = false, json = false, timeout: timeoutMs } = options;
+  const verb = execute ? "queued" : "would queue";
+  const counts = { original: 0, copy: 0, skipped: 0 };
+  const onJob = (job: RecordPlace, outcome: RetryOutcome): void => {
+    counts[outcome.kind]++;
+    if (outcome.kind === "skipped") io.err(`skipped the job at ${placeText(job)}: ${outcome.reason}`);
+    else if (!json)
+      io.out(
+        placeText(job) + (outcome.kind === "copy" ? " is gone: using the dead letter's copy, without headers" : ""),
+      );
+  };
+  await withCluster(options, io, (admin) => retryDeadLetters(admin, { group, execute, timeoutMs, onJob }));
+  const { original, copy, skipped } = counts;
+  const jobs = original + copy;
+  if (json) io.out(JSON.stringify({ group, executed: execute, jobs, withoutHeaders: copy, skipped }));
+  else io.out(`${verb} ${counted(jobs, "job")} again`);
+  if (!execute && jobs > 0) io.err("dry run: add --execute to queue these jobs");
+  return skipped > 0 ? ExitCode.failed : ExitCode.ok;
+}
