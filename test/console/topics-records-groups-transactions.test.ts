@@ -248,6 +248,46 @@ test("shows a share group's members, lag and redeliveries, resets it, and delete
   await sees("No groups yet");
 });
 
+test("shows dropped jobs, sets a dead-letter topic, and links a dead letter to its original", async () => {
+  const { admin } = app;
+  const groupId = "mailers";
+  await fill("mails", 2, 1);
+  await admin.shareGroups.alterOffsets(groupId, [{ topic: "mails", partition: 0, startOffset: 0 }]);
+  const rejectOne = async () => {
+    const worker = new ShareConsumer(admin.client, {
+      groupId,
+      topics: ["mails"],
+      acquireMode: "recordLimit",
+      fetchesInTurn: true,
+    });
+    for (const record of await worker.poll(20_000, 1)) worker.acknowledge(record, "reject");
+    await worker.close();
+  };
+  await rejectOne();
+  await open("/groups");
+  await page.getByRole("columnheader", { name: "Dropped" }).waitFor();
+  await page.getByRole("link", { name: groupId }).click();
+  await sees("This group has dropped jobs");
+
+  await page.getByRole("button", { name: "errors.deadletterqueue.topic.name" }).click();
+  await dialog().getByLabel("Value").fill("dlq.mails");
+  await confirm("Save");
+  await sees("Dead letters cannot be written to dlq.mails. Create the topic");
+  const configs = new Map([["errors.deadletterqueue.group.enable", "true"]]);
+  await admin.cluster.createTopic({ name: "dlq.mails", partitions: 1, replicationFactor: 1, configs });
+  await sees("Dropped jobs go to the dead-letter topic");
+  await rejectOne();
+  await sees("Dead letters: 1");
+  await check("dropped-jobs");
+
+  await open("/records?topic=dlq.mails&record=0-0");
+  await sees("Dead letter of group mailers");
+  await check("dead-letter");
+  await page.getByRole("link", { name: "Original record: mails-0, offset 1" }).click();
+  await page.getByRole("region", { name: "Key", exact: true }).getByText("customer-1").waitFor();
+  await admin.groups.delete([groupId]);
+});
+
 test("shows which transaction blocks a partition, and aborts it", async () => {
   await fill("ledger", 40, 2);
   const writer = new TransactionalProducer(app.admin.client, {

@@ -32,16 +32,22 @@ export interface GroupSummary {
   readonly members: number | null;
 }
 
-export interface GroupLag {
+/** Only a share group has these. Each counts from the last reset, and is null if unknown. */
+export interface ShareCounts {
+  readonly redeliveries: number | null;
+  /** The records that were rejected or reached the delivery limit, and how many of them became dead letters. */
+  readonly dropped: number | null;
+  readonly deadLetters: number | null;
+}
+
+export interface GroupLag extends Partial<ShareCounts> {
   readonly id: string;
   /** Null if the group has no offsets, or if any part of the sum is unknown. */
   readonly lag: number | null;
   readonly topics: { readonly topic: string; readonly lag: number | null }[];
-  /** Only of a share group. Null if unknown. */
-  readonly redeliveries?: number | null;
 }
 
-export interface GroupPartition extends TopicPartition {
+export interface GroupPartition extends TopicPartition, Partial<ShareCounts> {
   /** In a share group, the start offset. */
   readonly committed: number | string | null;
   readonly start: number | null;
@@ -49,8 +55,6 @@ export interface GroupPartition extends TopicPartition {
   readonly lag: number | null;
   /** Null in a share group, where no member owns a partition. */
   readonly memberId: string | null;
-  /** Only in a share group. Null if unknown. */
-  readonly redeliveries?: number | null;
 }
 
 export interface GroupMemberView {
@@ -84,7 +88,7 @@ interface Position extends TopicPartition {
   /** Null if a share group has not fetched from the partition yet, or its state could not be read. */
   readonly offset: Long | null;
   /** A share group's coordinator reports the lag, because records above the start offset may be finished. */
-  readonly share?: { readonly lag: number | null; readonly redeliveries: number | null; readonly isFailed: boolean };
+  readonly share?: ShareCounts & { readonly lag: number | null; readonly isFailed: boolean };
 }
 
 type Membership = Pick<GroupDetail, "state" | "protocolType" | "assignor" | "epochs" | "members">;
@@ -169,9 +173,14 @@ export async function groupLags(admin: Admin, page?: readonly ListedGroup[]): Pr
       id,
       lag: sum([...topics.values()]),
       topics: [...topics].map(([topic, lag]) => ({ topic, lag })),
-      ...(type === "share" && { redeliveries: sum(own.map(({ share }) => share?.redeliveries ?? null)) }),
+      ...(type === "share" && shareCounts(own)),
     };
   });
+}
+
+function shareCounts(positions: readonly Position[]): ShareCounts {
+  const total = (count: keyof ShareCounts): number | null => sum(positions.map(({ share }) => share?.[count] ?? null));
+  return { redeliveries: total("redeliveries"), dropped: total("dropped"), deadLetters: total("deadLetters") };
 }
 
 /** A partition that could not be read makes the total unknown. One that the group has not begun adds nothing. */
@@ -201,7 +210,7 @@ export async function groupDetail(admin: Admin, id: string): Promise<GroupDetail
     partitions: all.toSorted(comparePartitions).map((at): GroupPartition => {
       const position = byName.get(partitionName(at)) ?? { ...at, offset: null };
       const row = { ...at, ...ranges(at), committed: shownOffset(position), lag: lagAt(position, ranges(at)) };
-      if (isShare) return { ...row, memberId: null, redeliveries: position.share?.redeliveries ?? null };
+      if (isShare) return { ...row, memberId: null, ...shareCounts([position]) };
       return { ...row, memberId: owners.get(partitionName(at)) ?? null };
     }),
   };
@@ -315,14 +324,20 @@ async function positionsOf({ client, shareGroups }: Admin, { groupId, type }: Li
   const options = { retryTimeoutMs: LEADER_WAIT_MS };
   if (type !== "share") return (await fetchOffsets(client, groupId, null, options)).filter(({ offset }) => offset >= 0);
   const offsets = await shareGroups.offsetsOrErrors(groupId, options);
-  return offsets.map(({ topic, partition, errorCode, startOffset, lag, redeliveries }) => {
+  return offsets.map(({ topic, partition, errorCode, startOffset, lag, redeliveries, dropped, deadLetters }) => {
     const isFailed = errorCode !== ErrorCode.NONE;
     const known = (value: number): number | null => (isFailed || value < 0 ? null : value);
     return {
       topic,
       partition,
       offset: known(startOffset),
-      share: { lag: known(lag), redeliveries: known(redeliveries), isFailed },
+      share: {
+        lag: known(lag),
+        redeliveries: known(redeliveries),
+        dropped: known(dropped),
+        deadLetters: known(deadLetters),
+        isFailed,
+      },
     };
   });
 }

@@ -1,5 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import { formatCsv, spreadsheetText } from "../../admin/csv.ts";
+import { originOf, type Origin } from "../../admin/dead-letters/origin.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import { printable } from "../../lib/text/printable.ts";
@@ -30,6 +31,8 @@ export interface RecordView {
   readonly value: Payload | null;
   readonly headers: { readonly name: string; readonly value: Payload | null }[];
   readonly headerCount: number;
+  /** Only in the detail of a dead letter. */
+  readonly origin?: Origin;
 }
 
 export interface ViewLimits {
@@ -65,6 +68,7 @@ export function recordView(record: ConsumedRecord, limits: ViewLimits, decoder?:
     const json = payloadOf(Buffer.from(printable(decoded.json)), payloadBytesMax) ?? payload;
     return { ...payload, schema: { id: decoded.schemaId, type: decoded.schemaType, json } };
   };
+  const origin = limits === DETAIL ? originOf(record) : undefined;
   return {
     partition: record.partition,
     offset: record.offset,
@@ -77,6 +81,7 @@ export function recordView(record: ConsumedRecord, limits: ViewLimits, decoder?:
       value: payloadOf(value, headerBytesMax),
     })),
     headerCount: record.headers.length,
+    ...(origin && { origin }),
   };
 }
 

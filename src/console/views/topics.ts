@@ -1,4 +1,4 @@
-import { throwIfFailed, type Admin } from "../../admin/admin.ts";
+import type { Admin } from "../../admin/admin.ts";
 import { isOffline, isUnderReplicated, replicationFactor } from "../../admin/health/predicates.ts";
 import { takeSnapshot, withMoves } from "../../admin/health/snapshot.ts";
 import { deletePartitionRecords, partitionName } from "../../admin/partitions.ts";
@@ -10,7 +10,6 @@ import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { isOperational, OperationalError } from "../../lib/error.ts";
-import { mentionsSecret } from "../../lib/text/secrets.ts";
 import { LEADER_WAIT_MS } from "./records.ts";
 
 /** Topics as the console shows them. What a broker cannot report is null, so that the rest can still be shown. */
@@ -46,14 +45,6 @@ export interface TopicView extends TopicSummary {
   /** The live brokers, and any other that has a replica. */
   readonly brokers: { readonly id: number; readonly live: boolean }[];
   readonly partitionViews: PartitionView[];
-}
-
-export interface TopicSetting {
-  readonly name: string;
-  /** Null if it is sensitive. */
-  readonly value: string | null;
-  readonly source: string;
-  readonly sensitive: boolean;
 }
 
 /** Sorted by name. */
@@ -124,18 +115,6 @@ export async function topicView(admin: Admin, topic: string): Promise<TopicView>
       })),
     })),
   };
-}
-
-/** Sorted by name. */
-export async function topicSettings({ cluster }: Admin, name: string): Promise<TopicSetting[]> {
-  const result = must((await cluster.describeConfigs([{ type: "topic", name }], { synonyms: false }))[0], "configs");
-  throwIfFailed(result);
-  return result.entries
-    .map((entry): TopicSetting => {
-      const sensitive = entry.sensitive || mentionsSecret(entry.name);
-      return { name: entry.name, value: sensitive ? null : entry.value, source: entry.source, sensitive };
-    })
-    .toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /** Deletes all records of a topic, or of one partition. Offsets continue where they were. */

@@ -1,11 +1,13 @@
 import { z } from "zod";
 import type { Admin } from "../../../admin/admin.ts";
+import { alterGroupConfigs } from "../../../admin/group-configs.ts";
 import type { ResetScenario } from "../../../admin/reset-plan.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { route } from "../../server/route.ts";
 import { groupPage, type GroupPage, type GroupPageQuery } from "../../views/group-pages.ts";
 import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "../../views/groups.ts";
-import { identifier, offset, partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
+import { groupSettings } from "../../views/settings.ts";
+import { identifier, offset, partitionNumber, PARTITIONS_MAX, settingChanges, topicName } from "./schemas.ts";
 
 // A group's id is never part of a path, because it may be empty or "..".
 const named = z.object({ group: identifier });
@@ -49,7 +51,8 @@ export const groupRoutes = {
   "GET /group-lag": route({
     changes: false,
     summary:
-      "Each group's lag, in total and by topic, and a share group's redeliveries. Null if unknown. Paged like `/api/groups`.",
+      "Each group's lag, in total and by topic, and a share group's redeliveries and dropped jobs. " +
+      "Null if unknown. Paged like `/api/groups`.",
     input: paged,
     handle: (input, { admin }) => pageOf(admin, input, groupLags),
   }),
@@ -59,6 +62,20 @@ export const groupRoutes = {
       "A group's members, assignment, committed offsets and lag. A share group's `committed` is its start offset.",
     input: named,
     handle: ({ group }, { admin }) => groupDetail(admin, group),
+  }),
+  "GET /group/settings": route({
+    changes: false,
+    summary: "A group's settings and their sources, and what keeps brokers from writing to its dead-letter topic.",
+    input: named,
+    handle: ({ group }, { admin }) => groupSettings(admin, group),
+  }),
+  "POST /group/settings": route({
+    changes: true,
+    summary: "Sets and unsets settings of a group, all or none.",
+    input: named.extend(settingChanges),
+    handle: async ({ group, set, unset }, { admin }) => {
+      await alterGroupConfigs(admin, group, { set: new Map(Object.entries(set)), unset });
+    },
   }),
   "GET /group/reset": route({
     changes: false,

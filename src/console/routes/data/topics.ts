@@ -4,14 +4,13 @@ import { alterConfigs } from "../../../admin/configs.ts";
 import { createTopic } from "../../../admin/topics.ts";
 import { must } from "../../../lib/assert.ts";
 import { NO_INPUT, route } from "../../server/route.ts";
-import { purgeTopic, topicSettings, topicSummaries, topicUsages, topicView } from "../../views/topics.ts";
-import { partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
+import { topicSettings } from "../../views/settings.ts";
+import { purgeTopic, topicSummaries, topicUsages, topicView } from "../../views/topics.ts";
+import { partitionNumber, PARTITIONS_MAX, settingChanges, settings, topicName } from "./schemas.ts";
 
 const PURGE_TIMEOUT_MS = 15_000;
 
 const named = z.object({ topic: topicName });
-const settingName = z.string().min(1).max(249);
-const settings = z.record(settingName, z.string().max(32_767));
 const partitionCount = z.int().min(1).max(PARTITIONS_MAX);
 
 export const topicRoutes = {
@@ -63,7 +62,7 @@ export const topicRoutes = {
   "POST /topics/:topic/settings": route({
     changes: true,
     summary: "Sets and unsets settings of a topic, all or none.",
-    input: named.extend({ set: settings.default({}), unset: z.array(settingName).max(100).default([]) }),
+    input: named.extend(settingChanges),
     handle: async ({ topic: name, set, unset }, { admin }) => {
       await alterConfigs(admin.cluster, { type: "topic", name }, { set: new Map(Object.entries(set)), unset });
     },

@@ -1,5 +1,5 @@
 import { useEffect, useState, type ReactNode } from "react";
-import type { GroupDetail, GroupMemberView, GroupPartition } from "../../../views/groups.ts";
+import type { GroupDetail, GroupMemberView, GroupPartition, ShareCounts } from "../../../views/groups.ts";
 import {
   Button,
   Card,
@@ -17,7 +17,8 @@ import {
   useFormat,
 } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
-import { GroupState, Lag } from "./groups-page.tsx";
+import { DeadLetterNotice, GroupSettings } from "./group-settings.tsx";
+import { GroupState, hasDropped, Lag } from "./groups-page.tsx";
 import { largest, Pending, recordsPath } from "./parts.tsx";
 import { visible } from "./payload.ts";
 import { useProtocolText, useShareText } from "./protocol-texts.ts";
@@ -68,14 +69,10 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
       <Loaded query={query}>
         {(loaded) => (
           <>
+            {isShare && <DeadLetterNotice group={group} hasDropped={loaded.partitions.some(hasDropped)} />}
             <Stats>
               <Stat label={t.groups.totalLag} value={lag === null ? "–" : format.number(lag)} />
-              {isShare && (
-                <Stat
-                  label={share.redeliveries}
-                  value={<Pending value={total(loaded, "redeliveries")} format={format.number} />}
-                />
-              )}
+              {isShare && <ShareStats detail={loaded} />}
               <Stat label={t.groups.members} value={loaded.members.length} />
               <Stat label={protocol.type} value={loaded.type} />
               {shownEpochs && (
@@ -99,6 +96,7 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
             </Card>
             <Offsets detail={loaded} onReset={active ? undefined : setResetting} />
             <Members members={loaded.members} />
+            <GroupSettings group={group} type={loaded.type} />
           </>
         )}
       </Loaded>
@@ -120,7 +118,24 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
   );
 }
 
-function total({ partitions }: GroupDetail, figure: "lag" | "redeliveries"): number | null {
+function ShareStats({ detail }: { readonly detail: GroupDetail }): ReactNode {
+  const share = useShareText();
+  const { number } = useFormat();
+  const deadLetters = total(detail, "deadLetters");
+  return (
+    <>
+      <Stat label={share.redeliveries} value={<Pending value={total(detail, "redeliveries")} format={number} />} />
+      <Stat
+        label={share.dropped}
+        value={<Pending value={total(detail, "dropped")} format={number} />}
+        tone={detail.partitions.some(hasDropped) ? "warn" : undefined}
+        hint={deadLetters === null ? undefined : share.deadLetters(number(deadLetters))}
+      />
+    </>
+  );
+}
+
+function total({ partitions }: GroupDetail, figure: "lag" | keyof ShareCounts): number | null {
   const committed = partitions.filter((one) => one.committed !== null);
   if (committed.length === 0 || committed.some((one) => one[figure] === null)) return null;
   return committed.reduce((sum, one) => sum + (one[figure] ?? 0), 0);
@@ -139,14 +154,15 @@ function Offsets({
   const format = useFormat();
   const isShare = detail.type === "share";
   const assigned = membersByPartition(detail.members);
-  const redeliveriesColumn = {
-    id: "redeliveries",
-    header: share.redeliveries,
-    width: 140,
-    align: "right",
-    sort: ({ redeliveries }: GroupPartition) => redeliveries ?? -1,
-    cell: ({ redeliveries }: GroupPartition) => <Pending value={redeliveries} format={format.number} />,
-  } as const;
+  const countColumn = (count: "redeliveries" | "dropped") =>
+    ({
+      id: count,
+      header: share[count],
+      width: 140,
+      align: "right",
+      sort: (row: GroupPartition) => row[count] ?? -1,
+      cell: (row: GroupPartition) => <Pending value={row[count]} format={format.number} />,
+    }) as const;
   return (
     <Card flush title={t.topics.offsets}>
       <Table
@@ -191,7 +207,8 @@ function Offsets({
             sort: ({ lag }) => lag ?? -1,
             cell: ({ lag }) => <Lag lag={lag} max={max} />,
           },
-          ...(isShare ? [redeliveriesColumn] : []),
+          ...(isShare ? [countColumn("redeliveries")] : []),
+          ...(detail.partitions.some(hasDropped) ? [countColumn("dropped")] : []),
           onReset === undefined
             ? {
                 id: "member",

@@ -1,5 +1,5 @@
 import { useMemo, useState, type ReactNode } from "react";
-import type { GroupSummary } from "../../../views/groups.ts";
+import type { GroupSummary, ShareCounts } from "../../../views/groups.ts";
 import { visible } from "./payload.ts";
 import {
   Badge,
@@ -48,15 +48,16 @@ export function GroupsPage(): ReactNode {
       .join(", ") ?? "";
   const active = isPaged ? counts.active : all.filter(({ members }) => (members ?? 0) > 0).length;
   const hasShareGroups = all.some(({ type }) => type === "share");
-  const redeliveriesColumn = {
-    id: "redeliveries",
-    header: share.redeliveries,
-    width: 140,
-    align: "right",
-    sort: ({ id }: GroupSummary) => lags.get(id)?.redeliveries ?? -1,
-    cell: ({ id, type }: GroupSummary) =>
-      type === "share" && <Pending value={lags.get(id)?.redeliveries} format={format.number} />,
-  } as const;
+  const countColumn = (count: "redeliveries" | "dropped") =>
+    ({
+      id: count,
+      header: share[count],
+      width: 140,
+      align: "right",
+      sort: ({ id }: GroupSummary) => lags.get(id)?.[count] ?? -1,
+      cell: ({ id, type }: GroupSummary) =>
+        type === "share" && <Pending value={lags.get(id)?.[count]} format={format.number} />,
+    }) as const;
   return (
     <Page
       title={t.groups.title}
@@ -122,7 +123,8 @@ export function GroupsPage(): ReactNode {
                   sort: ({ members }) => members ?? -1,
                   cell: ({ members }) => members ?? "–",
                 },
-                ...(hasShareGroups ? [redeliveriesColumn] : []),
+                ...(hasShareGroups ? [countColumn("redeliveries")] : []),
+                ...([...lags.values()].some(hasDropped) ? [countColumn("dropped")] : []),
                 {
                   id: "lag",
                   header: t.common.lag,
@@ -231,6 +233,10 @@ function GroupLink({ id, isShare }: { readonly id: string; readonly isShare: boo
       {link} <Badge tone="neutral">{share.label}</Badge>
     </>
   );
+}
+
+export function hasDropped({ dropped }: Partial<ShareCounts>): boolean {
+  return (dropped ?? 0) > 0;
 }
 
 export function GroupState({ state }: { readonly state: string }): ReactNode {

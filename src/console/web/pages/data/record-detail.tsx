@@ -1,9 +1,21 @@
 import { useMemo, useState, type ReactNode } from "react";
-import type { Payload } from "../../../views/record-formats.ts";
-import { Button, Card, DownloadLink, Loaded, Notice, Segmented, useApi, useFormat } from "../../ui/index.ts";
+import type { Payload, RecordView } from "../../../views/record-formats.ts";
+import {
+  Button,
+  Card,
+  DownloadLink,
+  Link,
+  Loaded,
+  Notice,
+  Segmented,
+  links,
+  useApi,
+  useFormat,
+} from "../../ui/index.ts";
 import { FORMAT_NAMES } from "../schemas/schema-text.tsx";
 import { timestampText } from "./parts.tsx";
 import { bytesOf, hexDump, jsonTokens, textOf, visible } from "./payload.ts";
+import { useShareText } from "./protocol-texts.ts";
 import { Inline } from "./record-lists.tsx";
 import { useText } from "./texts.ts";
 
@@ -31,11 +43,12 @@ export function RecordDetail({ onClose, ...place }: Place & { readonly onClose: 
         }
       >
         <Loaded query={query}>
-          {({ timestamp, timestampType, key, value, headers, headerCount }) => (
+          {({ timestamp, timestampType, key, value, headers, headerCount, origin }) => (
             <>
               <p className="mono muted">
                 {timestampText(timestamp)} · {timestampType}
               </p>
+              {origin && <OriginLinks {...origin} />}
               <PayloadView place={place} part="key" payload={key} />
               <PayloadView place={place} part="value" payload={value} />
               {headers.length > 0 && (
@@ -61,6 +74,18 @@ export function RecordDetail({ onClose, ...place }: Place & { readonly onClose: 
         </Loaded>
       </Card>
     </aside>
+  );
+}
+
+function OriginLinks({ topic, partition, offset, group }: NonNullable<RecordView["origin"]>): ReactNode {
+  const share = useShareText();
+  const original = links.records(topic, { partition, from: "offset", at: offset, record: `${partition}-${offset}` });
+  return (
+    <Notice>
+      {share.droppedBy} <Link href={links.group(group)}>{visible(group)}</Link>
+      <br />
+      <Link href={original}>{share.original(`${topic}-${partition}`, offset)}</Link>
+    </Notice>
   );
 }
 

@@ -23,7 +23,7 @@ import { call, FormDialog } from "./forms.tsx";
 import { GroupsOfTopic } from "./groups-page.tsx";
 import { isInternal, largest, recordsPath } from "./parts.tsx";
 import { useText } from "./texts.ts";
-import { TopicSettings } from "./topic-settings.tsx";
+import { TopicSettings } from "./settings.tsx";
 import { Health } from "./topics-page.tsx";
 
 export function TopicPage({ topic }: { readonly topic: string }): ReactNode {

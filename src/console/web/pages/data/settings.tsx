@@ -1,0 +1,152 @@
+import { useState, type ReactNode } from "react";
+import type { Setting } from "../../../views/settings.ts";
+import {
+  Badge,
+  Button,
+  Card,
+  Empty,
+  Field,
+  Input,
+  Loaded,
+  Notice,
+  SearchInput,
+  Table,
+  useApi,
+  useParam,
+} from "../../ui/index.ts";
+import { call, FormDialog } from "./forms.tsx";
+import { Check, includes } from "./parts.tsx";
+import { useText } from "./texts.ts";
+
+const isOwn = ({ source }: Setting): boolean => source === "DYNAMIC_TOPIC_CONFIG" || source === "DYNAMIC_GROUP_CONFIG";
+
+type Save = (change: { set: Record<string, string>; unset: string[] }) => Promise<unknown>;
+
+export function TopicSettings({ topic }: { readonly topic: string }): ReactNode {
+  const t = useText();
+  const [search, setSearch] = useParam("q");
+  const query = useApi("GET /topics/:topic/settings", { topic }, { refreshMs: 2000 });
+  return (
+    <Card
+      flush
+      title={t.topics.settings}
+      actions={<SearchInput label={t.topics.searchSettings} value={search} onChange={setSearch} />}
+    >
+      <Loaded query={query}>
+        {({ settings }) => (
+          <SettingsTable
+            settings={settings.filter(({ name }) => includes(name, search))}
+            ownLabel={t.topics.own}
+            onSave={(change) => call("POST /topics/:topic/settings", { topic, ...change })}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+export function SettingsTable({
+  settings,
+  ownLabel,
+  onSave,
+}: {
+  readonly settings: readonly Setting[];
+  readonly ownLabel: string;
+  readonly onSave: Save;
+}): ReactNode {
+  const t = useText();
+  const [editing, setEditing] = useState<Setting>();
+  return (
+    <>
+      <Table
+        label={t.topics.settings}
+        rows={settings
+
+          .toSorted((a, b) => Number(isOwn(b)) - Number(isOwn(a)))}
+        rowKey={({ name }) => name}
+        empty={<Empty title={t.common.noMatch}>{t.common.noMatchHint}</Empty>}
+        columns={[
+          {
+            id: "name",
+            header: t.topics.name,
+            width: "minmax(16rem, 2fr)",
+            cell: ({ name }) => <span className="mono">{name}</span>,
+          },
+          {
+            id: "value",
+            header: t.topics.value,
+            width: "minmax(10rem, 2fr)",
+            cell: ({ value, sensitive }) =>
+              sensitive ? <Badge>{t.topics.hidden}</Badge> : <span className="mono">{value}</span>,
+          },
+          {
+            id: "source",
+            header: t.topics.source,
+            cell: (one) =>
+              isOwn(one) ? (
+                <Badge tone="info">{ownLabel}</Badge>
+              ) : (
+                <span className="muted">
+                  {one.source === "DEFAULT_CONFIG" ? t.topics.default : t.topics.fromBroker}
+                </span>
+              ),
+          },
+          {
+            id: "actions",
+            header: t.common.actions,
+            width: 120,
+            align: "right",
+            cell: (one) => (
+              <Button
+                changes
+                small
+                variant="ghost"
+                label={t.topics.editSetting(one.name)}
+                onClick={() => setEditing(one)}
+              >
+                {t.topics.edit}
+              </Button>
+            ),
+          },
+        ]}
+      />
+      {editing && <EditSetting setting={editing} onSave={onSave} onClose={() => setEditing(undefined)} />}
+    </>
+  );
+}
+
+function EditSetting({
+  setting,
+  onSave,
+  onClose,
+}: {
+  readonly setting: Setting;
+  readonly onSave: Save;
+  readonly onClose: () => void;
+}): ReactNode {
+  const t = useText();
+  const [inherit, setInherit] = useState("");
+  const { name } = setting;
+  return (
+    <FormDialog
+      title={t.topics.editSetting(name)}
+      action={t.topics.save}
+      onSubmit={(field) =>
+        onSave(inherit === "" ? { set: { [name]: field("value").trim() }, unset: [] } : { set: {}, unset: [name] })
+      }
+      onClose={onClose}
+    >
+      <Field label={t.topics.value}>
+        <Input
+          name="value"
+          type={setting.sensitive ? "password" : "text"}
+          className="mono"
+          disabled={inherit !== ""}
+          defaultValue={setting.value ?? ""}
+        />
+      </Field>
+      {isOwn(setting) && <Check label={t.topics.useDefault} value={inherit} onChange={setInherit} />}
+      {/retention|cleanup/.test(name) && <Notice tone="warn">{t.topics.retentionWarning}</Notice>}
+    </FormDialog>
+  );
+}
