@@ -279,6 +279,28 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not report the lag of all its groups"
           runbook: docs/operate/alerts.md#odradekgrouplagincomplete
+      - alert: OdradekJobsDropped
+        expr: |
+          count without (partition) (
+            max without (instance) (odradek_share_group_dropped_total{job=~"odradek.*"}) > 0
+            unless max without (instance) (odradek_share_group_dropped_total{job=~"odradek.*"})
+            == max without (instance) (last_over_time(odradek_share_group_dropped_total{job=~"odradek.*"}[30m] offset 1h))
+          )
+        labels:
+          severity: warning
+        annotations:
+          summary: "Share group {{ $labels.consumergroup }} has dropped jobs of {{ $labels.topic }}"
+          runbook: docs/operate/alerts.md#odradekjobsdropped
+      - alert: OdradekDeadLettersFailed
+        expr: |
+          odradek_share_records_total{job=~"odradek.*", event="dead_letter_failed"} > 0
+          unless odradek_share_records_total{job=~"odradek.*"}
+          == last_over_time(odradek_share_records_total{job=~"odradek.*"}[30m] offset 1h)
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has dropped jobs that it could not write to their dead-letter topic"
+          runbook: docs/operate/alerts.md#odradekdeadlettersfailed
   - name: odradek-backups
     rules:
       - alert: OdradekBackupOverdue

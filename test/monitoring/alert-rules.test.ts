@@ -29,6 +29,7 @@ const LAG = 'kafka_consumergroup_lag{consumergroup="g",topic="t",partition="0"}'
 const LAG_SUM = 'kafka_consumergroup_lag_sum{consumergroup="g",topic="t"}';
 const OFFSET = 'kafka_consumergroup_current_offset{consumergroup="g",topic="t",partition="0"}';
 const MEMBERS = 'kafka_consumergroup_members{consumergroup="g"}';
+const DROPPED = 'odradek_share_group_dropped_total{consumergroup="g",topic="t",partition="0"}';
 const EXPIRY = "odradek_certificate_expiry_timestamp_seconds";
 
 const controllers = (a: number, b: number, cluster = "main"): Series => ({
@@ -132,6 +133,16 @@ const CASES: Readonly<Record<string, Case>> = {
     ],
   },
   GroupLagIncomplete: { minute: 30, fires: lagReport(1, 0), quiet: [lagReport(0, 0), lagReport(0, "3x20 0x10")] },
+  JobsDropped: event(DROPPED),
+  DeadLettersFailed: {
+    ...event('odradek_share_records_total{event="dead_letter_failed"}'),
+    quiet: [
+      {
+        'odradek_share_records_total{event="dead_letter_failed"}': 0,
+        'odradek_share_records_total{event="dead_lettered"}': "0+1x3",
+      },
+    ],
+  },
   BackupOverdue: overdue("local", "remote"),
   RemoteBackupOverdue: overdue("remote", "local"),
 };
@@ -199,6 +210,12 @@ describe.runIf(promtool !== undefined)("promtool", () => {
   );
 
   test("two controllers fire like none", () => passesTests("NoSingleController", [controllers(1, 1), { 2: true }]));
+
+  test("dropped jobs fire for an hour, and not again when the coordinator moves", () =>
+    passesTests("JobsDropped", [
+      { [DROPPED]: "5x70 stale", [DROPPED.replace("}", ',instance="b"}')]: "_x75 5x69 6" },
+      { 0: true, 59: true, 61: false, 76: false, 133: false, 145: true },
+    ]));
 
   test("a loss before the first scrape fires too, and ends after a day", () =>
     passesTests("RecordsLost", [{ odradek_repair_losses_total: 1 }, { 0: true, 1439: true, 1441: false }]));
