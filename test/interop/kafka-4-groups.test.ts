@@ -1,4 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { adminOf } from "../../src/admin/admin.ts";
+import { retryDeadLetters } from "../../src/admin/dead-letters/retry.ts";
+import { checkDeadLetterTopic } from "../../src/admin/dead-letters/topic.ts";
+import { alterGroupConfigs, groupConfigs } from "../../src/admin/group-configs.ts";
+import { recordsAt } from "../../src/admin/records-at.ts";
 import { carryGroupsOver } from "../../src/deploy/kraft/groups/carry-over.ts";
 import { saveGroupConfigs } from "../../src/deploy/kraft/groups/save-configs.ts";
 import {
@@ -42,6 +47,7 @@ const POSITIONS = [
 ];
 const CONFIGS = {
   workers: { "share.auto.offset.reset": "earliest", "share.delivery.count.limit": "3" },
+  mailers: { "errors.deadletterqueue.topic.name": "dlq.jobs", "errors.deadletterqueue.copy.record.enable": "true" },
   readers: { "consumer.session.timeout.ms": "50000" },
 };
 
@@ -146,6 +152,15 @@ describe.runIf(classPath !== "")("carrying groups over to Kafka 4", () => {
     await cut.close();
   }
 
+  test("a change of a group's configs shows what its dead-letter topic lacks", async () => {
+    const admin = adminOf(client, 5000);
+    const set = new Map([["errors.deadletterqueue.topic.name", "jobs"]]);
+    expect(await checkDeadLetterTopic(admin, await alterGroupConfigs(admin, "new", { set, unset: [] }))).toEqual({
+      topic: "jobs",
+      obstacles: [{ kind: "featureOff" }, { kind: "prefix", prefix: "dlq." }, { kind: "notEnabled" }],
+    });
+  });
+
   test("keeps positions and configs, though it is interrupted after each kind of change", async () => {
     await saveConfigs({ abandoned: CONFIGS.readers });
     await saveConfigs(CONFIGS);
@@ -201,5 +216,31 @@ describe.runIf(classPath !== "")("carrying groups over to Kafka 4", () => {
     await finish();
     expect(await take("early", 1)).toBe("0:2");
     expect(await configsOf("refused")).toEqual({ "share.delivery.count.limit": "10" });
+  });
+
+  test("Kafka writes dead letters with the carried configs, and their jobs can be queued again", async () => {
+    const admin = adminOf(client, 5000);
+    const configs = new Map([["errors.deadletterqueue.group.enable", "true"]]);
+    await admin.cluster.createTopic({ name: "dlq.jobs", partitions: 1, replicationFactor: 1, configs });
+    await expect
+      .poll(async () => checkDeadLetterTopic(admin, await groupConfigs(admin, "mailers")), { timeout: 30_000 })
+      .toMatchObject({ obstacles: [] });
+    const job = {
+      key: Buffer.from("k"),
+      value: Buffer.from([0, 255]),
+      headers: [{ key: "h", value: Buffer.from([128]) }],
+    };
+    await append(client, { topic: "jobs", partition: 0 }, [{ ...job, timestamp: Date.now() }]);
+    const worker = new ShareConsumer(client, { groupId: "mailers", topics: ["jobs"] });
+    for (const record of await worker.poll(30_000)) worker.acknowledge(record, "reject");
+    await worker.close();
+    await eventually(
+      "the dead letter is written",
+      async () => (await recordsAt(client, { topic: "dlq.jobs", partition: 0, offset: 0 })).next > 0,
+    );
+    await retryDeadLetters(admin, { group: "mailers", execute: true, timeoutMs: 30_000, onJob: () => undefined });
+    expect(await takeJobs(client, { groupId: "mailers", topic: "jobs", count: 1 })).toMatchObject([
+      { ...job, offset: 4 },
+    ]);
   });
 });

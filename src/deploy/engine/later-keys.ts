@@ -1,5 +1,6 @@
 import { isLaterApiVersion } from "../../kafka/config/api-version.ts";
 import { isTopicKey, topicKeys } from "../../kafka/config/topic-config.ts";
+import { DeadLetterConfig } from "../../kafka/protocol/dead-letters.ts";
 import { refusalOf, type ConfigTable } from "../../lib/config/key.ts";
 import type { Property } from "../../lib/java/properties.ts";
 import type { Engine } from "../cluster-file/spec.ts";
@@ -51,6 +52,11 @@ export function laterTopicConfig(
   if (key === "message.format.version" && isLaterApiVersion(value) && isOlder(version, value))
     return error(`Apache Kafka ${version} would not start with this: odradek topics alter ${topic} --unset ${key}`);
   const ignored = newerThanApache(topicKeys, property, version);
+  if (ignored !== undefined && key === DeadLetterConfig.groupEnable)
+    return warning(
+      `${ignored.message}. Keep it if the cluster is to move on to Kafka 4.4, which writes no dead letters without it. ` +
+        "Until then, Apache refuses to change or throttle the topic",
+    );
   return (
     ignored &&
     warning(

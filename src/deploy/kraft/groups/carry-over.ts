@@ -1,9 +1,13 @@
 import { ClusterAdmin } from "../../../kafka/client/cluster-admin.ts";
 import { GroupAdmin } from "../../../kafka/client/group-admin.ts";
 import { brokerError, type KafkaClient } from "../../../kafka/client/kafka-client.ts";
-import { ShareGroupAdmin, type ShareStartOffset } from "../../../kafka/client/share-group-admin.ts";
+import {
+  DEAD_LETTERS_LEVEL,
+  SHARE_FEATURE,
+  ShareGroupAdmin,
+  type ShareStartOffset,
+} from "../../../kafka/client/share-group-admin.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
-import { apiVersions } from "../../../kafka/protocol/messages/api-versions.ts";
 import { updateFeatures } from "../../../kafka/protocol/messages/kraft-admin.ts";
 import { UNRESOLVED_START_OFFSET } from "../../../kafka/protocol/share-state.ts";
 import { must } from "../../../lib/assert.ts";
@@ -25,9 +29,6 @@ import {
  * group with offsets, which blocks the name. So its positions are saved, it is deleted, and it is created again.
  */
 
-const SHARE_FEATURE = "share.version";
-/** Level 2 adds dead-letter topics. */
-const SHARE_GROUPS_LEVEL = 1;
 const REQUEST_MS_MAX = 4000;
 
 /** The share groups that are still in Odradek's stored form. */
@@ -61,15 +62,16 @@ export async function carryGroupsOver(client: KafkaClient): Promise<void> {
 }
 
 function isShareGroup({ configs, positions }: SavedGroup): boolean {
-  return positions !== undefined || Object.keys(configs).some((name) => name.startsWith("share."));
+  return (
+    positions !== undefined || Object.keys(configs).some((name) => /^(?:share|errors\.deadletterqueue)\./.test(name))
+  );
 }
 
+/** At a lower level, Kafka accepts the dead-letter settings and ignores them. */
 async function enableShareGroups(client: KafkaClient): Promise<void> {
-  const software = { clientSoftwareName: "odradek", clientSoftwareVersion: "unknown" };
-  const { response: present } = await client.send("any", apiVersions, () => software);
-  const level = present.finalizedFeatures.find(({ name }) => name === SHARE_FEATURE)?.maxVersionLevel ?? 0;
-  if (level >= SHARE_GROUPS_LEVEL) return;
-  const featureUpdates = [{ feature: SHARE_FEATURE, maxVersionLevel: SHARE_GROUPS_LEVEL }];
+  const level = (await new ShareGroupAdmin(client).featureLevel()) ?? 0;
+  if (level >= DEAD_LETTERS_LEVEL) return;
+  const featureUpdates = [{ feature: SHARE_FEATURE, maxVersionLevel: DEAD_LETTERS_LEVEL }];
   const { response } = await client.send("any", updateFeatures, () => ({ timeoutMs: REQUEST_MS_MAX, featureUpdates }));
   const refusal = [response, ...response.results].find((result) => result.errorCode !== ErrorCode.NONE);
   if (refusal !== undefined)
