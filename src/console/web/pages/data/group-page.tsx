@@ -154,11 +154,12 @@ function Offsets({
   const format = useFormat();
   const isShare = detail.type === "share";
   const assigned = membersByPartition(detail.members);
+  const showsDropped = detail.partitions.some(hasDropped);
   const countColumn = (count: "redeliveries" | "dropped") =>
     ({
       id: count,
       header: share[count],
-      width: 140,
+      width: count === "dropped" ? 115 : 140,
       align: "right",
       sort: (row: GroupPartition) => row[count] ?? -1,
       cell: (row: GroupPartition) => <Pending value={row[count]} format={format.number} />,
@@ -202,13 +203,13 @@ function Offsets({
           {
             id: "lag",
             header: t.common.lag,
-            width: "13rem",
+            width: showsDropped ? "10rem" : "13rem",
             align: "right",
             sort: ({ lag }) => lag ?? -1,
             cell: ({ lag }) => <Lag lag={lag} max={max} />,
           },
           ...(isShare ? [countColumn("redeliveries")] : []),
-          ...(detail.partitions.some(hasDropped) ? [countColumn("dropped")] : []),
+          ...(showsDropped ? [countColumn("dropped")] : []),
           onReset === undefined
             ? {
                 id: "member",

@@ -48,11 +48,12 @@ export function GroupsPage(): ReactNode {
       .join(", ") ?? "";
   const active = isPaged ? counts.active : all.filter(({ members }) => (members ?? 0) > 0).length;
   const hasShareGroups = all.some(({ type }) => type === "share");
+  const showsDropped = [...lags.values()].some(hasDropped);
   const countColumn = (count: "redeliveries" | "dropped") =>
     ({
       id: count,
       header: share[count],
-      width: 140,
+      width: count === "dropped" ? 115 : 140,
       align: "right",
       sort: ({ id }: GroupSummary) => lags.get(id)?.[count] ?? -1,
       cell: ({ id, type }: GroupSummary) =>
@@ -124,11 +125,11 @@ export function GroupsPage(): ReactNode {
                   cell: ({ members }) => members ?? "–",
                 },
                 ...(hasShareGroups ? [countColumn("redeliveries")] : []),
-                ...([...lags.values()].some(hasDropped) ? [countColumn("dropped")] : []),
+                ...(showsDropped ? [countColumn("dropped")] : []),
                 {
                   id: "lag",
                   header: t.common.lag,
-                  width: "13rem",
+                  width: showsDropped ? "10rem" : "13rem",
                   align: "right",
                   sort: ({ id }) => lags.get(id)?.lag ?? -1,
                   cell: ({ id }) => <Lag lag={lags.get(id)?.lag} max={lagMax} />,
