@@ -20,7 +20,7 @@ async function setUp() {
   await create("replicated", [1, 2]);
   for (const topic of ["t", "replicated"]) await write(topic);
 
-  async function restart(change = () => undefined) {
+  async function restart(change = () => Promise.resolve()) {
     await brokers.stop(2);
     brokers.kill(2);
     await change(brokers.node(2).start().disk);
