@@ -191,14 +191,14 @@ export const SHARE_GROUP_MUTATIONS = [
     file: "kafka/broker/dead-letters/dead-letter-writer.ts",
     find: "afterProduce(error, leader)",
     replace: "afterProduce(error ?? 0, leader)",
-    by: "queues",
+    by: { file, title: "a dead letter is written again" },
   },
   {
     name: "a share leader does not wait for the replication of a dead letter",
     file: "kafka/broker/dead-letters/requests.ts",
     find: "acks: -1",
     replace: "acks: 1",
-    by: "queues",
+    by: { file, title: "a dead letter is written again" },
   },
   {
     name: "a share coordinator forgets which records await a dead letter",

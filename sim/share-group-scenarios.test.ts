@@ -40,22 +40,25 @@ class Queue {
     this.client = kafkaClient(scenario.cluster, scenario.cluster.clients[0]!, "operator");
   }
 
-  static play(script: (queue: Queue, scenario: Scenario) => Promise<void>, options = {}): Promise<void> {
-    return Scenario.play({ ...OPTIONS, ...options }, async (scenario) => {
+  static play(
+    script: (queue: Queue, scenario: Scenario) => Promise<void>,
+    { shipped = false, replicas = [LEADER, NEXT_LEADER] } = {},
+  ): Promise<void> {
+    return Scenario.play({ ...OPTIONS, shipped }, async (scenario) => {
       const queue = new Queue(scenario);
-      await queue.#create();
+      await queue.#create(replicas);
       await script(queue, scenario);
     });
   }
 
-  async #create(): Promise<void> {
+  async #create(replicas: number[]): Promise<void> {
     const { scenario } = this;
     await scenario.topic(GROUP_METADATA_TOPIC, {
       assignments: [[COORDINATOR, NEXT_COORDINATOR]],
       settings: { "cleanup.policy": "compact" },
     });
     await scenario.topic("t", {
-      assignments: [[LEADER, NEXT_LEADER]],
+      assignments: [replicas],
       settings: { "unclean.leader.election.enable": "true" },
     });
     await this.write(LEADER, "a b c");
@@ -78,18 +81,16 @@ class Queue {
     expect(await this.scenario.world.settle(altering)).toMatchObject([{ code: NONE }]);
   }
 
-  /** Each of the brokers gets the only replica of a partition. */
-  async addDeadLetterTopic(...brokers: number[]): Promise<void> {
+  async addDeadLetterTopic(...assignments: number[][]): Promise<void> {
     const { groupEnable, topicName, copyRecord } = DeadLetterConfig;
     const changes = [
       { kind: "set", name: topicName, value: "dlq.t" },
       { kind: "set", name: copyRecord, value: "true" },
     ] as const;
     await this.scenario.world.settle(new ClusterAdmin(this.client).alterConfigs({ type: "group", name: "g" }, changes));
-    const assignments = brokers.map((id) => [id]);
     await this.scenario.topic("dlq.t", {
-      partitions: brokers.length,
-      replicas: 1,
+      partitions: assignments.length,
+      replicas: assignments[0]!.length,
       assignments,
       settings: { [groupEnable]: "true" },
     });
@@ -309,32 +310,34 @@ test("a leader does not bring back a deleted group, and a new group of that name
   }));
 
 test("a leader that starts once without its disk does not move the group back", () =>
-  Queue.play(async (queue, scenario) => {
-    await scenario.stop(NEXT_LEADER);
-    const worker = queue.worker(LEADER);
-    expect(await worker.take(3)).toBe("a1 b1 c1");
-    expect(await worker.send("accept", "a b c")).toBe(NONE);
-    const directory = scenario.directoryOf(LEADER, "t");
-    const restartAfter = async (...renames: [string, string][]) => {
-      await scenario.stop(LEADER);
-      const { disk } = scenario.cluster.node(LEADER);
-      for (const [from, to] of renames) disk.files.rename(from, to);
-      scenario.start(LEADER);
-      await queue.untilLeads(LEADER);
-    };
-    await restartAfter([directory, "/unmounted"]);
-    expect(scenario.replica(LEADER, "t")?.log.endOffset).toBe(0);
-    expect(await queue.worker(LEADER).take()).toBe("");
-    await restartAfter([directory, "/hidden"], ["/unmounted", directory]);
-    await queue.write(LEADER, "d");
-    expect(await queue.worker(LEADER).take()).toBe("d1");
-  }));
+  Queue.play(
+    async (queue, scenario) => {
+      const worker = queue.worker(LEADER);
+      expect(await worker.take(3)).toBe("a1 b1 c1");
+      expect(await worker.send("accept", "a b c")).toBe(NONE);
+      const directory = scenario.directoryOf(LEADER, "t");
+      const restartAfter = async (...renames: [string, string][]) => {
+        await scenario.stop(LEADER);
+        const { disk } = scenario.cluster.node(LEADER);
+        for (const [from, to] of renames) disk.files.rename(from, to);
+        scenario.start(LEADER);
+        await queue.untilLeads(LEADER);
+      };
+      await restartAfter([directory, "/unmounted"]);
+      expect(scenario.replica(LEADER, "t")?.log.endOffset).toBe(0);
+      expect(await queue.worker(LEADER).take()).toBe("");
+      await restartAfter([directory, "/hidden"], ["/unmounted", directory]);
+      await queue.write(LEADER, "d");
+      expect(await queue.worker(LEADER).take()).toBe("d1");
+    },
+    { replicas: [LEADER] },
+  ));
 
 test("a queue and its dead letters go around a cut link, and no leader moves", () =>
   Queue.play(
     async (queue, scenario) => {
       const { world, cluster } = scenario;
-      await queue.addDeadLetterTopic(COORDINATOR, CONTROLLER);
+      await queue.addDeadLetterTopic([COORDINATOR], [CONTROLLER]);
       const worker = queue.worker(LEADER);
       expect(await worker.take(1)).toBe("a1");
       world.net.partition([cluster.node(LEADER)], [cluster.node(COORDINATOR)]);
@@ -351,7 +354,7 @@ test("a queue and its dead letters go around a cut link, and no leader moves", (
 
 test("a dead letter that waits survives the loss of both the leader and the coordinator", () =>
   Queue.play(async (queue, scenario) => {
-    await queue.addDeadLetterTopic(CONTROLLER);
+    await queue.addDeadLetterTopic([CONTROLLER]);
     const worker = queue.worker(LEADER);
     expect(await worker.take(3)).toBe("a1 b1 c1");
     expect(await worker.send("reject", "a")).toBe(NONE);
@@ -370,7 +373,7 @@ test("a dead letter that waits survives the loss of both the leader and the coor
 
 test("a dead-letter topic that stays offline holds the start offset for only a minute", () =>
   Queue.play(async (queue, scenario) => {
-    await queue.addDeadLetterTopic(CONTROLLER);
+    await queue.addDeadLetterTopic([CONTROLLER]);
     await scenario.stop(CONTROLLER);
     const worker = queue.worker(LEADER);
     expect(await worker.take(3)).toBe("a1 b1 c1");
@@ -381,4 +384,17 @@ test("a dead-letter topic that stays offline holds the start offset for only a m
     await scenario.run(10_000);
     expect(await queue.position()).toMatchObject({ startOffset: 3, dropped: 3, deadLetters: 0 });
     expect(scenario.logLines("A share group has dropped records without their dead letters")).toHaveLength(1);
+  }));
+
+test("a dead letter is written again if its leader dies before replicating it", () =>
+  Queue.play(async (queue, { world, cluster }) => {
+    await queue.addDeadLetterTopic([NEXT_LEADER, NEXT_COORDINATOR]);
+    const worker = queue.worker(LEADER);
+    expect(await worker.take(1)).toBe("a1");
+    world.net.partition([cluster.node(NEXT_LEADER)], [cluster.node(NEXT_COORDINATOR)]);
+    expect(await worker.send("reject", "a")).toBe(NONE);
+    await world.run({ forMs: 500 });
+    await queue.failOver(NEXT_LEADER, NEXT_COORDINATOR, "dlq.t");
+    await world.run({ forMs: 6000 });
+    expect(await queue.letters()).toEqual([`a: ${DeadLetterMessage.rejected}`]);
   }));

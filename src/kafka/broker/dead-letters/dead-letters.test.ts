@@ -90,7 +90,11 @@ test.for([
 
 test("a record that is deleted while its letter waits still gets one", async () => {
   // The letter waits because one broker cannot create the topic.
-  const brokers = await SimulatedBrokers.start(1, [`${DeadLetterConfig.autoCreate}=true`, "default.replication.factor=2", "offsets.topic.replication.factor=1"]);
+  const brokers = await SimulatedBrokers.start(1, [
+    `${DeadLetterConfig.autoCreate}=true`,
+    "default.replication.factor=2",
+    "offsets.topic.replication.factor=1",
+  ]);
   const { queue, worker, topic, letters } = await newQueue(undefined, { brokers });
   await queue.configure(DeadLetterConfig.copyRecord, "true");
   await queue.produce(3);
