@@ -573,7 +573,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a recovery leaves the survivor's retention in effect",
-    file: "kafka/protocol/suspended-retention.ts",
+    file: "marks/suspended-retention.ts",
     find: "canDelete ? String(SUSPENDED + value) : text",
     replace: "text",
     by: { file: "recover-scenarios", title: "an outdated retention" },

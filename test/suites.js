@@ -17,7 +17,7 @@ const EXHAUSTIVE_IN_GATE = [
 /** Slow tests of limits, of rare procedures and of combinations of options. */
 const EXHAUSTIVE_IN_FULL = [
   "src/backup/limits.test.ts",
-  "src/backup/restore/repeat.test.ts",
+  "src/restore/repeat.test.ts",
   "src/deploy/security/stages.test.ts",
   "src/kafka/broker/request-bounds.test.ts",
   "src/schemas/worker.test.ts",

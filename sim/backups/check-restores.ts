@@ -2,7 +2,7 @@ import { adminOf, type Admin } from "../../src/admin/admin.ts";
 import { checkBackup, problemLine } from "../../src/backup/check.ts";
 import { readSettings } from "../../src/backup/cluster-reads.ts";
 import { MANIFEST } from "../../src/backup/format/manifest.ts";
-import { restore } from "../../src/backup/restore/restore.ts";
+import { restore } from "../../src/restore/client/restore.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { fetchPartition } from "../../src/kafka/client/fetch-partition.ts";
 import { isEndsGroup } from "../../src/kafka/protocol/restore-groups.ts";

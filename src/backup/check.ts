@@ -15,7 +15,7 @@ import {
 import { readVersion, versionTimes } from "./format/metadata.ts";
 import { readRecordFile } from "./format/record-files.ts";
 import { fragmentLine, heldGroupsLine, possibleLosses } from "./losses.ts";
-import { currentFragments } from "./restore-marks.ts";
+import { currentFragments } from "./unfinished-restores.ts";
 import { Meter, type TransferOptions } from "./transfer.ts";
 
 /** Reads a backup from end to end, without a cluster. */

@@ -1,7 +1,7 @@
 import type { Disk } from "../host/disk.ts";
 import { requireTopics } from "./check.ts";
 import { requireManifest, type Manifest, type PartitionCopy, type TopicCopy } from "./format/manifest.ts";
-import { isFragment } from "./restore-marks.ts";
+import { isFragment } from "./unfinished-restores.ts";
 import type { TransferOptions } from "./transfer.ts";
 
 /** Describes the copies of a backup's topics. A topic gets another copy whenever it is recreated or truncated. */

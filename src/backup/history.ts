@@ -1,5 +1,5 @@
 import type { Disk } from "../host/disk.ts";
-import { hasLostConfigs } from "../kafka/protocol/suspended-retention.ts";
+import { hasLostConfigs } from "../marks/suspended-retention.ts";
 import { counted, someOf } from "../lib/text/wording.ts";
 import { aclKey, isPlaceholder, quotaEntityText } from "./access-keys.ts";
 import { noteDamage, type FileProblem } from "./check.ts";

@@ -1,4 +1,4 @@
-import { hasRestoreMark } from "../admin/retention/restore-ids.ts";
+import { hasRestoreMark } from "../marks/marks.ts";
 import type { ConfigChange } from "../kafka/client/cluster-admin.ts";
 import {
   hasLostConfigs,
@@ -6,7 +6,7 @@ import {
   LOST_CONFIGS,
   resumeRetention,
   suspendRetention,
-} from "../kafka/protocol/suspended-retention.ts";
+} from "../marks/suspended-retention.ts";
 import type { TopicSettings } from "./cluster-reads.ts";
 import type { TopicCopy } from "./format/manifest.ts";
 

@@ -6,7 +6,7 @@ import { fullDirectoriesOf } from "../../kafka/client/log-dirs.ts";
 import { isSecurityError, type ClientSecurity } from "../../kafka/client/security.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
-import { isRetentionSuspended } from "../../kafka/protocol/suspended-retention.ts";
+import { isRetentionSuspended } from "../../marks/suspended-retention.ts";
 import { formatAddress, sameAddress, type Address } from "../../lib/network/address.ts";
 import { BUILD_CONFIG, validBuild } from "../../lib/build.ts";
 import { errorCode, ignoreOperational } from "../../lib/error.ts";

@@ -1,8 +1,8 @@
-import { isRetentionSuspended } from "../../kafka/protocol/suspended-retention.ts";
+import { isRetentionSuspended } from "../../marks/suspended-retention.ts";
 import { assert } from "../../lib/assert.ts";
 import type { TopicSettings } from "../cluster-reads.ts";
 import type { Manifest, PartitionCopy, RecordFile, TopicCopy } from "../format/manifest.ts";
-import { copiesBeingRestored, newestFragments } from "../restore-marks.ts";
+import { copiesBeingRestored, newestFragments } from "../unfinished-restores.ts";
 import { hasOwnConfigs } from "../topic-configs.ts";
 
 /**

@@ -3,7 +3,7 @@ import { copyDisk, restoreDisk } from "../../../sim/operators/disk-copy.ts";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
-import { LOST_CONFIGS } from "../../kafka/protocol/suspended-retention.ts";
+import { LOST_CONFIGS } from "../../marks/suspended-retention.ts";
 
 const DAY_MS = 86_400_000;
 const BACK_UP = "backup /b --keep 2d --json";

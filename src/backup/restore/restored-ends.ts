@@ -6,8 +6,8 @@ import type { Manifest } from "../format/manifest.ts";
 import { endsGroupOf } from "../../kafka/protocol/restore-groups.ts";
 import { orFailure } from "../save/attempts.ts";
 import type { Transfer } from "../transfer.ts";
-import type { TargetPartition } from "./fill-partition.ts";
-import { commitInParts, committedOffsets } from "./group-requests.ts";
+import type { TargetPartition } from "../../restore/client/fill-partition.ts";
+import { commitInParts, committedOffsets } from "../../restore/client/group-requests.ts";
 
 /**
  * A partition's last batch says where a restore goes on, but retention may delete it. So its end and its producer ID

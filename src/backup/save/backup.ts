@@ -17,7 +17,7 @@ import { whatIsGone } from "../history.ts";
 import { fragmentLine, heldGroupsLine, tombstonesLine } from "../losses.ts";
 import { ageFiles, copiesToAge } from "../prune/expiry.ts";
 import { prune, type Pruned } from "../prune/prune.ts";
-import { currentFragments } from "../restore-marks.ts";
+import { currentFragments } from "../unfinished-restores.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
 import { readAccess, updateAccess, type Access } from "./access.ts";
 import { readConfigs, type TopicConfigs } from "./configs.ts";

@@ -1,8 +1,8 @@
-import { hasRestoreMark, isRestoreId } from "../../admin/retention/restore-ids.ts";
+import { hasRestoreMark, isRestoreId } from "../../marks/marks.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { readLastWriter } from "../cluster-reads.ts";
 import type { Manifest } from "../format/manifest.ts";
-import { markOf, producerIdOf } from "../restore-marks.ts";
+import { markOf, producerIdOf } from "../unfinished-restores.ts";
 import type { Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
 import type { TopicConfigs } from "./configs.ts";

@@ -1,4 +1,4 @@
-import { hasRestoreMark } from "../../admin/retention/restore-ids.ts";
+import { hasRestoreMark } from "../../marks/marks.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";

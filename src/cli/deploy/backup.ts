@@ -1,6 +1,6 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { backup as backUpCluster, type BackupArguments } from "../backup/backup.ts";
-import { restore as restoreCluster, type RestoreArguments } from "../backup/restore.ts";
+import { restore as restoreCluster, type RestoreArguments } from "../restore/restore.ts";
 import { stopMonitoring } from "../backup/monitoring.ts";
 import type { TransferArguments } from "../backup/transfer.ts";
 import type { AdminIo } from "../connection/admin-session.ts";

@@ -13,4 +13,4 @@ export { restart } from "../deploy/restart.ts";
 export { confirmSiteRetention } from "../deploy/retention.ts";
 export { init } from "../odradek/servers/init.ts";
 export { recoverHere } from "../recover/on-server.ts";
-export { restoreHere } from "../recover/restore-nodes.ts";
+export { restoreHere } from "../restore/restore-nodes.ts";

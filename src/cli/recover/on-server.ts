@@ -15,7 +15,7 @@ import type { NodeFiles } from "../../node/installed/files.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { planWithBackup, present, type RecoverOptions } from "./dialogue.ts";
 import { carryOutAsOwner, loadServer, UMASK } from "./local-servers.ts";
-import { serveRestoreStep } from "./restore-nodes.ts";
+import { serveRestoreStep } from "../restore/restore-nodes.ts";
 
 export interface OnServerOptions extends RecoverOptions {
   readonly report?: boolean;

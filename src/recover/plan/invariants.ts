@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { LOST_CONFIGS, suspendRetention } from "../../kafka/protocol/suspended-retention.ts";
+import { LOST_CONFIGS, suspendRetention } from "../../marks/suspended-retention.ts";
 import { decodeConfig } from "../../kafka/znodes/config.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { assert, must } from "../../lib/assert.ts";

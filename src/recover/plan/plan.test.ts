@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { newTree } from "../../../test/support/zookeeper/zookeeper-tree.ts";
-import { LOST_CONFIGS, resumeRetention, suspendRetention } from "../../kafka/protocol/suspended-retention.ts";
+import { LOST_CONFIGS, resumeRetention, suspendRetention } from "../../marks/suspended-retention.ts";
 import type { Backup, Situation } from "../orders.ts";
 import { digestOf, parseReports, type BrokerSettings, type Metadata, type Report, type StoredLog } from "../report.ts";
 import { clustersIn } from "../tree/read.ts";

@@ -5,7 +5,7 @@ import {
   LOST_CONFIGS,
   resumeRetention,
   suspendRetention,
-} from "../../kafka/protocol/suspended-retention.ts";
+} from "../../marks/suspended-retention.ts";
 import { counted } from "../../lib/text/wording.ts";
 import type { ConfigChange, PlanText } from "../orders.ts";
 import type { BrokerSettings } from "../report.ts";

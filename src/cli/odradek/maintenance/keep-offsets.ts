@@ -2,7 +2,7 @@ import { Option, type Command } from "commander";
 import { UsageError } from "../../../lib/error.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { NO_PROFILE } from "../../profiles/store.ts";
-import type { KeepOffsetsArguments } from "../../recover/keep-offsets.ts";
+import type { KeepOffsetsArguments } from "../../restore/keep-offsets.ts";
 import { WAIT_MS, withDeployer } from "../servers/deploy-commands.ts";
 import { filesOf, subjectOf } from "../subject.ts";
 

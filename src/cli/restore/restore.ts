@@ -1,0 +1,73 @@
+import type { ClusterTarget } from "../../admin/health/target.ts";
+import type { RestoreOptions } from "../../restore/select/select.ts";
+import { restore as restoreBackup } from "../../restore/client/restore.ts";
+import type { TransferOptions } from "../../backup/transfer.ts";
+import { UsageError } from "../../lib/error.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import { conclude, contentsText, metadataText, transfer, type TransferArguments } from "../backup/transfer.ts";
+
+/** `odradek restore`, once its cluster is known. */
+
+export interface RestoreArguments extends TransferArguments {
+  readonly metadataOnly?: boolean;
+  readonly partition?: readonly number[];
+  readonly append?: boolean;
+  readonly copy?: number;
+  readonly as?: string;
+  readonly dryRun?: boolean;
+  readonly advanceGroups?: boolean;
+  readonly skipDeleted?: boolean;
+  readonly until?: number;
+  readonly keepRecords?: boolean;
+  readonly allowIncomplete?: boolean;
+  readonly newestOffsets?: boolean;
+}
+
+export async function restore(
+  path: string,
+  target: ClusterTarget,
+  options: RestoreArguments,
+  io: AdminIo,
+): Promise<number> {
+  const { dryRun, metadataOnly } = options;
+  if (dryRun === true) io.err("This is a dry run. It reports what a restore would do, and changes nothing.");
+  const result = await transfer(path, target, options, io, (admin, common) =>
+    restoreBackup(admin, restoreOptionsOf(options, common)),
+  );
+  const what =
+    metadataOnly === true ? `the configs of ${metadataText(result.restored)}` : contentsText(result.restored);
+  const [summary, incomplete] =
+    dryRun === true
+      ? [`Would restore ${what}.`, "The restore would be incomplete."]
+      : [`Restored ${what}.`, "The restore is incomplete. If the above can be fixed, do that and run it again."];
+  const report = { ...result, dryRun };
+  return conclude(report, options, io, result.problems.length > 0 ? [summary, incomplete] : [summary]);
+}
+
+/** Throws a UsageError if an option lacks the --topic that it needs. */
+export function checkRestoreArguments({ topic: topics = [], partition, append, copy, as }: RestoreArguments): void {
+  const hasRefillOption = partition !== undefined || append === true;
+  if (hasRefillOption && topics.length === 0) throw new UsageError("--partition and --append need --topic");
+  const needsOneTopic = copy !== undefined || as !== undefined;
+  if (needsOneTopic && topics.length !== 1) throw new UsageError("--copy and --as need exactly one --topic");
+  if (as !== undefined && topics.includes(as))
+    throw new UsageError(`--as ${as} is the topic's own name. Choose another, or leave out --as`);
+}
+
+export function restoreOptionsOf(options: RestoreArguments, common: TransferOptions): RestoreOptions {
+  return {
+    ...common,
+    copy: options.copy,
+    untilMs: options.until,
+    newName: options.as,
+    partitions: options.partition,
+    append: options.append,
+    dryRun: options.dryRun,
+    metadataOnly: options.metadataOnly,
+    keepRecords: options.keepRecords,
+    skipDeleted: options.skipDeleted,
+    allowIncomplete: options.allowIncomplete,
+    newestOffsets: options.newestOffsets,
+    advanceGroups: options.advanceGroups,
+  };
+}

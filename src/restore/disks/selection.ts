@@ -1,0 +1,118 @@
+import { createHash } from "node:crypto";
+import { requireTopics } from "../../backup/check.ts";
+import {
+  partitionDirectory,
+  recordFilePath,
+  requireManifest,
+  type GroupOffset,
+  type PartitionCopy,
+  type RecordFile,
+  type TopicCopy,
+} from "../../backup/format/manifest.ts";
+import { readLastBatch } from "../../backup/format/record-files.ts";
+import type { StoredAccess } from "../plan/access.ts";
+import { planRestore, storedOffset, type RestoreOptions, type TopicPlan } from "../select/select.ts";
+import type { BackupReader } from "../../backup/transfer.ts";
+import type { Host } from "../../host/host.ts";
+import { BATCH_PREFIX_BYTES, batchBaseOffset, batchLeaderEpoch } from "../../kafka/records/batch.ts";
+import { must } from "../../lib/assert.ts";
+
+/** What the options select of a backup, by the source's offsets. */
+
+export interface SelectedPartition {
+  readonly directory: string;
+  readonly files: readonly RecordFile[];
+  readonly startOffset: number;
+  readonly endOffset: number;
+  readonly records: number;
+  readonly bytes: number;
+  readonly oldestMs: number;
+  /** The leader epoch of the source's last stored batch. */
+  readonly sourceEpoch: number;
+}
+
+export interface SelectedTopic {
+  /** Its name in the cluster. */
+  readonly name: string;
+  readonly copy: TopicCopy;
+  readonly partitions: readonly SelectedPartition[];
+  /** Each offset is within its restored partition. */
+  readonly groups: readonly GroupOffset[];
+}
+
+export interface Selection {
+  /** The same in every run that would write the same topics, groups, users, ACLs and quotas. */
+  readonly id: string;
+  readonly topics: readonly SelectedTopic[];
+  readonly access: StoredAccess;
+  readonly options: RestoreOptions;
+}
+
+/** Verifies the selected files. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE. */
+export async function selectFromBackup(reader: BackupReader, options: RestoreOptions): Promise<Selection> {
+  const manifest = await requireManifest(reader.host.disk, options.directory);
+  requireTopics(manifest, options);
+  const { topics: plans, access } = await planRestore(reader, manifest, options);
+  const topics: SelectedTopic[] = [];
+  const hash = createHash("sha256");
+  const { keepRecords = false, newestOffsets = false, topics: named } = options;
+  hash.update(JSON.stringify([manifest.id, keepRecords, newestOffsets, named === undefined]));
+  const { users, acls, quotas, groupConfigs = [] } = access.manifest;
+  hash.update(JSON.stringify([users, acls, quotas, groupConfigs]));
+  for (const plan of plans) {
+    const topic = await selectTopic(reader.host, plan, options);
+    const ranges = topic.partitions.map(({ startOffset, endOffset }) => [startOffset, endOffset]);
+    hash.update(JSON.stringify([topic.name, topic.copy.number, topic.copy.configs, ranges, topic.groups]));
+    topics.push(topic);
+  }
+  return { id: hash.digest("hex").slice(0, 16), topics, access, options };
+}
+
+async function selectTopic(host: Host, plan: TopicPlan, options: RestoreOptions): Promise<SelectedTopic> {
+  const { copy, name } = plan;
+  const partitions: SelectedPartition[] = [];
+  for (const [index, planned] of plan.partitions.entries()) {
+    const stored = must(copy.partitions[index], "the partition's copy");
+    const directory = partitionDirectory(options.directory, copy, index);
+    const { records, bytes, oldestMs, cutOffset: endOffset = stored.next } = planned;
+    const storedStart = logStartOf(copy, stored, await readFirstOffset(host, directory, stored));
+    const startOffset = Math.min(Math.max(storedStart, planned.startOffset), endOffset);
+    const sourceEpoch = await readLastEpoch(host, directory, stored);
+    partitions.push({ directory, files: stored.files, startOffset, endOffset, records, bytes, oldestMs, sourceEpoch });
+  }
+  const groups = copy.groups.flatMap((stored) => {
+    const group = storedOffset(stored, options);
+    const range = partitions[group.partition];
+    if (range === undefined) return [];
+    return { ...group, offset: Math.min(Math.max(group.offset, range.startOffset), range.endOffset) };
+  });
+  return { name, copy, partitions, groups };
+}
+
+/** The source's log may have begun with a gap. A consumer whose offset is in that gap must not be out of range. */
+function logStartOf({ configs, inherited }: TopicCopy, { sourceStart }: PartitionCopy, firstOffset: number): number {
+  if (sourceStart !== undefined) return Math.min(sourceStart, firstOffset);
+  const policy = configs["cleanup.policy"] ?? inherited["cleanup.policy"] ?? "";
+  return policy.includes("compact") ? 0 : firstOffset;
+}
+
+/** The partition's end if it has no records. */
+async function readFirstOffset({ disk }: Host, directory: string, { files, next }: PartitionCopy): Promise<number> {
+  if (files[0] === undefined) return next;
+  const file = await disk.open(recordFilePath(directory, files[0]), "read");
+  try {
+    const prefix = Buffer.alloc(BATCH_PREFIX_BYTES);
+    await file.read(prefix, 0);
+    return batchBaseOffset(prefix, 0);
+  } finally {
+    await file.close();
+  }
+}
+
+async function readLastEpoch(host: Host, directory: string, stored: PartitionCopy): Promise<number> {
+  const batch = await readLastBatch(host, directory, stored);
+  if (batch === undefined) return 0;
+  const epoch = batchLeaderEpoch(batch, 0);
+  host.buffers.release(batch);
+  return epoch;
+}

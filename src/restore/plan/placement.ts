@@ -1,0 +1,71 @@
+import { assert } from "../../lib/assert.ts";
+import { counted } from "../../lib/text/wording.ts";
+import type { Bounds } from "../../backup/cluster-reads.ts";
+import type { PartitionPlan } from "../select/selected-records.ts";
+
+/** Decides at which offsets a copy's records belong, given what earlier restores have written to the partition. */
+
+/** How a restore has numbered its records. The producer ID of each batch says so. */
+export interface Numbering {
+  /** How many earlier records of the copy the partition never got. A record's offset is its position minus this. */
+  readonly skipped: number;
+  /** Whether a run had --skip-deleted. */
+  readonly skipsDeleted: boolean;
+}
+
+export interface Placement extends Numbering {
+  /** The partition's offsets before this run. */
+  readonly found: Pick<Bounds, "start" | "end">;
+  /** The partition's end after this run. */
+  readonly end: number;
+  /** How many records the partition lacks that pruning has removed since the last run. */
+  readonly missed: number;
+}
+
+export function encodeNumbering(copyProducerId: number, { skipped, skipsDeleted }: Numbering): number {
+  return copyProducerId + 2 * skipped + Number(skipsDeleted);
+}
+
+/** Undefined if `writer` is no restore of this copy, whose partition ends at `endPosition`. */
+export function decodeNumbering(copyProducerId: number, writer: number, endPosition: number): Numbering | undefined {
+  const difference = writer - copyProducerId;
+  const skipped = Math.floor(difference / 2);
+  return skipped >= 0 && skipped <= endPosition ? { skipped, skipsDeleted: difference % 2 === 1 } : undefined;
+}
+
+/** For a partition that has never had a record. */
+export function placeFirst({ first, records, skipsDeleted }: PartitionPlan): Placement {
+  return { skipped: first, skipsDeleted, found: { start: 0, end: 0 }, end: records, missed: 0 };
+}
+
+/** Why this run's options cannot apply to what earlier runs wrote. The text follows the partition's name. */
+export function conflictWith(plan: PartitionPlan, earlier: Numbering, { start, end }: Bounds): string | undefined {
+  const selected = Math.max(0, plan.end - earlier.skipped);
+  if (end > selected) return `holds ${end} restored records, and only ${selected} are selected`;
+  if (plan.skipsDeleted === earlier.skipsDeleted) return undefined;
+  if (plan.skipsDeleted) {
+    const deleted = Math.min(end, plan.first - earlier.skipped) - start;
+    if (deleted <= 0) return undefined;
+    return `already has ${counted(deleted, "record")} that the source had deleted. To go on, leave out --skip-deleted`;
+  }
+  if (earlier.skipped <= plan.first) return undefined;
+  return "was restored without the records that the source had deleted. To go on, add --skip-deleted";
+}
+
+export function placeBehind(plan: PartitionPlan, earlier: Numbering, found: Bounds): Placement {
+  const reached = found.end + earlier.skipped;
+  assert(reached <= plan.end, "a partition holds only selected records");
+  const next = Math.max(reached, plan.first);
+  // Pruning removes only records that the source had deleted.
+  const missed = plan.skipsDeleted ? 0 : next - reached;
+  if (next === plan.end) return { ...earlier, found, end: found.end, missed };
+  // Neither part of the numbering ever goes back, because the broker remembers the sequence of an earlier producer ID.
+  const skipped = next - found.end;
+  const skipsDeleted = earlier.skipsDeleted || plan.skipsDeleted;
+  return { skipped, skipsDeleted, found, end: plan.end - skipped, missed };
+}
+
+/** Where a group goes on. If records behind `position` were skipped, the offset is too low, so the group misses none. */
+export function offsetOf({ skipped, found, end }: Placement, position: number): number {
+  return Math.min(end, Math.max(found.start, position - skipped));
+}

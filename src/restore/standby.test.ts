@@ -1,0 +1,169 @@
+import { expect, test } from "vitest";
+import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
+import { deletePartitionRecords } from "../admin/partitions.ts";
+import { joinGroup } from "../kafka/protocol/messages/join-group.ts";
+import { prepareMetrics, renderMetrics } from "../lib/metrics.ts";
+import { encodeJson, requireManifest } from "../backup/format/manifest.ts";
+
+const failure = (code: number | string, text: string) => ({ code, stderr: expect.stringContaining(text) });
+
+/** Topic t is on broker 2, and the source's groups are on broker 1. */
+async function withStandby() {
+  const clusters = await backupClusters({ source: 2, settings: ["unclean.leader.election.enable=true"] });
+  const { source, world } = clusters;
+  await world.settle(source.admin.cluster.createTopic({ name: "__consumer_offsets", assignment: [[1]] }));
+  await source.succeed("topics create t --replica-assignment 2");
+  const deleteBefore = ({ admin }: typeof source, offset: number) =>
+    world.settle(deletePartitionRecords(admin.client, [{ topic: "t", partition: 0, offset }], 5000));
+  const add = async (values: string) => {
+    await source.write("t", values);
+    await source.succeed("backup /b --keep 1s");
+  };
+  /** The source deletes all its records, and the backup prunes them. */
+  const replaceWith = async (values: string) => {
+    await deleteBefore(source, -1);
+    await add(values);
+    await world.run({ forMs: 1500 });
+    await source.succeed("backup /b --keep 1s");
+  };
+  await add("a b");
+  return { ...clusters, deleteBefore, add, replaceWith };
+}
+
+test("goes on in an emptied partition, but only if this copy's restore wrote its last record", async () => {
+  const { source, target, deleteBefore, add } = await withStandby();
+  await target.succeed("restore /b");
+  await deleteBefore(target, 2);
+  await add("c");
+  await target.succeed("restore /b");
+  expect(await target.values("t")).toBe("c");
+  expect((await target.succeed("backup /standby")).stdout).toContain("0 groups");
+  expect(await target.odradek("restore /b --keep-records")).toMatchObject(failure(1, "has already deleted restored"));
+
+  await target.write("t", "foreign");
+  await deleteBefore(target, 4);
+  await add("d e");
+  await source.succeed("backup /other");
+  for (const directory of ["/b", "/other"])
+    expect(await target.odradek(`restore ${directory}`)).toMatchObject(
+      failure("ERR_RESTORE", "has held records before"),
+    );
+});
+
+test("the restore's own group is not in the lag metrics", async () => {
+  const { target, brokers, world } = await withStandby();
+  await target.succeed("restore /b");
+  await target.commit("g", "t", 1);
+  expect(await world.settle(target.admin.groups.list())).toHaveLength(2);
+  const { families } = brokers.broker(3);
+  await world.settle(prepareMetrics(families));
+  const labels = [...renderMetrics(families)].join("").match(/consumergroup="[^"]*"/g);
+  expect([...new Set(labels)]).toEqual(['consumergroup="g"']);
+});
+
+test("--advance-groups moves only groups without members, and only forwards", async () => {
+  const { source, target, brokers, add } = await withStandby();
+  const groups = ["idle", "ahead", "running"];
+  for (const group of groups) await source.commit(group, "t", 1);
+  await add("c d");
+  await target.succeed("restore /b");
+  await target.commit("ahead", "t", 4);
+  const protocols = [{ name: "range", metadata: Buffer.alloc(0) }];
+  await brokers.send(3, joinGroup, 0, {
+    groupId: "running",
+    memberId: "",
+    sessionTimeoutMs: 60_000,
+    protocolType: "test",
+    protocols,
+  });
+  for (const group of groups) await source.commit(group, "t", 3);
+  await add("e");
+  expect((await target.succeed("restore /b --advance-groups")).stderr).toContain("Group running has members");
+  for (const [group, offset] of Object.entries({ idle: 3, ahead: 4, running: 1 }))
+    expect(await target.offsets(group)).toBe(`t-0@${offset}`);
+
+  await source.succeed("topics create u --partitions 1");
+  await source.commit("running", "u", 0);
+  await add("f");
+  for (const command of ["restore /b --dry-run", "restore /b"])
+    expect(await target.odradek(command)).toMatchObject(failure(1, "Stop its consumers"));
+});
+
+test("follows a pruned backup, and reports the records that were pruned before it got them", async () => {
+  const { source, target, deleteBefore, add, replaceWith } = await withStandby();
+  await replaceWith("c d");
+  await target.succeed("restore /b");
+  await source.commit("g", "t", 3);
+  await replaceWith("e f");
+  await target.succeed("restore /b");
+  expect([await target.values("t"), await target.offsets("g")]).toEqual(["c d e f", "t-0@1"]);
+
+  await deleteBefore(target, 4);
+  await add("g");
+  await target.succeed("restore /b");
+  await add("missed");
+  await replaceWith("h i");
+  expect(await target.odradek("restore /b")).toMatchObject(failure(1, "t-0 goes on without 1 record"));
+  await source.commit("g", "t", 9);
+  await add("j");
+  await target.succeed("restore /b --advance-groups");
+  expect([await target.values("t"), await target.offsets("g")]).toEqual(["g h i j", "t-0@6"]);
+});
+
+test("names deleted records, and --skip-deleted also leaves out those deleted between its runs", async () => {
+  const { source, target, deleteBefore, add } = await withStandby();
+  await deleteBefore(source, 1);
+  await add("c");
+  expect((await target.succeed("restore /b --dry-run")).stderr).toContain(
+    "1 record that had been deleted from the source (t-0 before offset 1)",
+  );
+  await target.succeed("restore /b --skip-deleted");
+  await add("d e");
+  await deleteBefore(source, 4);
+  await source.commit("g", "t", 5);
+  await add("f");
+  for (let run = 0; run < 2; run++) await target.succeed("restore /b --skip-deleted");
+  expect([await target.values("t"), await target.offsets("g")]).toEqual(["b c e f", "t-0@3"]);
+});
+
+test("--skip-deleted says that it cannot apply to a backup of 0.6.0", async () => {
+  const { target, world, operator, put } = await withStandby();
+  const notices = async () => (await target.succeed("restore /b --skip-deleted --dry-run")).stderr;
+  expect(await notices()).not.toContain("despite --skip-deleted");
+  const manifest = await world.settle(requireManifest(operator.host.disk, "/b"));
+  manifest.topics[0].partitions[0].sourceStart = undefined;
+  put("/b/backup.json", encodeJson(manifest));
+  expect(await notices()).toContain("despite --skip-deleted");
+});
+
+test("refills from a pruned backup, also after a run with other options that only moved the groups", async () => {
+  const { source, brokers, world, operator, deleteBefore, add, replaceWith } = await withStandby();
+  const slow = "d".repeat(900);
+  await replaceWith(`c ${slow} e`);
+  await deleteBefore(source, 3);
+  await source.commit("g", "t", 4);
+  await add("f");
+  await brokers.stop(2);
+  brokers.replace(2);
+  await brokers.start(2);
+  await world.run({ forMs: 2000 });
+  void source.begin("restore /b --topic t --skip-deleted --throttle 1K");
+  await world.run({ forMs: 1500 });
+  operator.kill();
+  expect([await source.values("t"), await source.offsets("g")]).toEqual(["", "t-0@1"]);
+  for (let run = 0; run < 2; run++) await source.succeed("restore /b --topic t");
+  expect([await source.values("t"), await source.offsets("g")]).toEqual([`c ${slow} e f`, "t-0@2"]);
+});
+
+test("neither offers nor restores a copy that was pruned", async () => {
+  const { source, target, world, add, replaceWith } = await withStandby();
+  await world.settle(source.admin.cluster.deleteTopics(["t"]));
+  await world.run({ forMs: 500 });
+  await source.succeed("topics create t --partitions 1");
+  await add("x");
+  await replaceWith("y");
+  expect((await source.succeed("backup /b --list")).stdout).toMatch(/t +1 .* pruned\s+t +2 .* current/);
+  expect(await target.odradek("restore /b --topic t --copy 1")).toMatchObject(failure("ERR_BACKUP", "was pruned"));
+  expect((await target.succeed("restore /b")).stderr).not.toContain("--copy");
+  expect(await target.values("t")).toBe("y");
+});
