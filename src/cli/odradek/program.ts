@@ -21,6 +21,7 @@ import { addExamples } from "./examples.ts";
 import { addFault } from "./local/fault.ts";
 import { fresh } from "./local/fresh.ts";
 import { addGroups } from "./data/groups.ts";
+import { addHelpGroups } from "./help-groups.ts";
 import { logs, type LogsOptions } from "./local/logs.ts";
 import { addProduce } from "./data/produce.ts";
 import { addProfile } from "./profile.ts";
@@ -219,6 +220,7 @@ program.commandsGroup("Get help:");
 addCompletion(program);
 program.helpCommand("help [command]", "show a command's options and examples");
 addExamples(program);
+addHelpGroups(program);
 addClusterNotices(program, io.err);
 // Set last, so that subcommands do not inherit them. Names alone leave room for the descriptions.
 program.configureHelp({ subcommandTerm: (command) => command.name() });

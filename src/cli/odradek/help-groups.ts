@@ -1,0 +1,50 @@
+import { Help, type Command } from "commander";
+
+/** Sorts the options in each command's help by task. Those that no group names stay under "Options:". */
+
+type Groups = Readonly<Record<string, string>>;
+
+const BY_COMMAND: Readonly<Record<string, Groups>> = {
+  backup: {
+    "Take a backup:": "--topic --throttle --keep",
+    "Keep a copy elsewhere:": "--remote --download --rclone-config",
+    "Inspect a backup:": "--check --list --versions",
+    "Monitor scheduled backups:": "--max-age --stop-monitoring",
+  },
+  restore: {
+    "Choose what to restore:": "--topic --as --copy --until --skip-deleted --keep-records --metadata-only",
+    "Keep the original offsets:": "--keep-offsets --yes --server-config --zookeeper-config",
+    "Refill lost partitions:": "--partition --append",
+    "Use a backup that did not finish:": "--allow-incomplete --newest-offsets",
+    "Feed a standby:": "--advance-groups",
+  },
+};
+const CLIENT_FLAGS =
+  "--profile --bootstrap --bootstrap-server --zookeeper --dir --command-config --server-config --zookeeper-config";
+const SSH_FLAGS = "--file --ssh-option --sudo-password-file";
+
+export function addHelpGroups(parent: Command, byCommand = BY_COMMAND): void {
+  for (const command of parent.commands) {
+    const has = (flag: string): boolean => command.options.some(({ long }) => long === flag);
+    // In other commands, --dir and --file name no cluster to connect to.
+    const connection = has("--ssh-option") ? `${CLIENT_FLAGS} ${SSH_FLAGS}` : CLIENT_FLAGS;
+    if (has("--ssh-option") || has("--command-config"))
+      groupOptions(command, { ...byCommand[command.name()], "Options:": "", "Connect to a cluster:": connection });
+    addHelpGroups(command, {});
+  }
+}
+
+function groupOptions(command: Command, groups: Groups): void {
+  const headings = Object.keys(groups);
+  for (const option of command.options) {
+    const heading = headings.find((one) => groups[one]?.split(" ").includes(option.long ?? option.flags));
+    if (heading !== undefined) option.helpGroup(heading);
+  }
+  // Commander would begin with the group of the first option, which is the connection's.
+  command.configureHelp({
+    groupItems(all, visible, headingOf) {
+      const found = new Help().groupItems(all, visible, headingOf);
+      return new Map([...found].toSorted(([a], [b]) => headings.indexOf(a) - headings.indexOf(b)));
+    },
+  });
+}
