@@ -5,7 +5,7 @@ import { MANIFEST } from "../../src/backup/format/manifest.ts";
 import { restore } from "../../src/restore/client/restore.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { fetchPartition } from "../../src/kafka/client/fetch-partition.ts";
-import { isEndsGroup } from "../../src/kafka/protocol/restore-groups.ts";
+import { isEndsGroup } from "../../src/marks/marks.ts";
 import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetched-batches.ts";
 import type { PartitionOffset } from "../../src/kafka/client/group-offsets.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";

@@ -1,6 +1,6 @@
 import { adminOf, type Admin } from "../../src/admin/admin.ts";
 import { readBounds } from "../../src/backup/cluster-reads.ts";
-import type { RestoreOptions } from "../../src/restore/select/select.ts";
+import type { RestoreOptions } from "../../src/restore/select/selection.ts";
 import { backUp } from "../../src/backup/save/backup.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { World } from "../../src/host/sim/world.ts";

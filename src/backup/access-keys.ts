@@ -1,5 +1,6 @@
 import { entryKey, patternKey, type Acl } from "../kafka/protocol/acls.ts";
 import { ENTITY_PARTS, type QuotaEntity } from "../kafka/protocol/quotas.ts";
+import { PLACEHOLDER_PRINCIPAL } from "../marks/marks.ts";
 
 /** What identifies an ACL or a quota when two lists of them are compared. */
 
@@ -12,9 +13,11 @@ export function quotaEntityText(entity: QuotaEntity): string {
   return parts.map((part) => `${part} ${entity[part] === null ? "default" : JSON.stringify(entity[part])}`).join(", ");
 }
 
-/** `odradek recover` closes resources with ACLs for this principal, until the operator has added the real ones. */
-export const PLACEHOLDER_PRINCIPAL = "User:odradek-recover";
-
 export function isPlaceholder({ principal }: Acl): boolean {
   return principal === PLACEHOLDER_PRINCIPAL;
+}
+
+export function without(acls: readonly Acl[], others: readonly Acl[]): Acl[] {
+  const excluded = new Set(others.map(aclKey));
+  return acls.filter((acl) => !excluded.has(aclKey(acl)));
 }

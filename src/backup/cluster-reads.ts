@@ -1,5 +1,7 @@
 import type { Admin } from "../admin/admin.ts";
 import { fetchPartition } from "../kafka/client/fetch-partition.ts";
+import { brokerError } from "../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import {
   addToSequence,
@@ -116,4 +118,21 @@ export function* inCluster<T>(clusterId: string | null, step: Step<T>): Step<T> 
     `ZooKeeper holds ${found === undefined ? "no cluster" : `cluster ${found}`}, but the brokers are of cluster ` +
       `${clusterId}. Check --zookeeper and its chroot`,
   );
+}
+
+export interface Located<Target> {
+  readonly target: Target;
+  readonly bounds: Bounds;
+}
+
+/** Waits for each partition's leader, and reads its offsets. */
+export async function locate<Target extends TopicPartition>(
+  { admin }: { readonly admin: Admin },
+  targets: readonly Target[],
+): Promise<Located<Target>[]> {
+  return (await readBounds(admin, targets, { readCommitted: false })).map((bounds, index) => {
+    const target = must(targets[index], "the partition");
+    if (bounds.code === ErrorCode.NONE) return { target, bounds };
+    throw brokerError(`failed to find the end of ${target.topic}-${target.partition}`, bounds.code);
+  });
 }

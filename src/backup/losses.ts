@@ -29,7 +29,7 @@ export function tombstonesLine(topic: string): string {
 export function fragmentLine({ name, number }: TopicCopy): string {
   return (
     `Copy ${number} of topic ${name} was taken during an unfinished restore, so it may lack records and the topic's own ` +
-    "configs. Finish that restore or give it up, and then back up again. See docs/operate/backup.md#topic-configs"
+    "configs. Finish that restore or give it up, and then back up again. See docs/reference/backup.md#topic-configs"
   );
 }
 

@@ -7,7 +7,7 @@ import { LOST_CONFIGS, suspendRetention } from "../marks/suspended-retention.ts"
 import { sanitizeName } from "../kafka/znodes/names.ts";
 import { encodeJson, requireManifest } from "./format/manifest.ts";
 import { readMetadata } from "./format/metadata.ts";
-import { mergeConfigs } from "./topic-configs.ts";
+import { mergeConfigs } from "../restore/plan/configs.ts";
 import { loginNames } from "./user-names.ts";
 
 const ZOOKEEPER = "--zookeeper zookeeper:2181";

@@ -1,8 +1,8 @@
 import type { Admin } from "../admin/admin.ts";
 import type { Host } from "../host/host.ts";
 import { sleep } from "../host/wait.ts";
-import { GROUP_METADATA_TOPIC } from "../kafka/protocol/internal-topics.ts";
 import type { Step } from "../kafka/znodes/requests.ts";
+import { pushAll } from "../lib/collections/lists.ts";
 
 export interface Progress {
   readonly phase: "checking" | "copying";
@@ -27,13 +27,17 @@ export interface TransferOptions {
   readonly bytesPerSecond?: number | undefined;
   /** How long a partition may make no progress. */
   readonly timeoutMs: number;
-  /** A restore checks and reports as usual, but changes nothing. */
-  readonly dryRun?: boolean | undefined;
   readonly zookeeper?: ZooKeeperAccess | undefined;
   readonly onProgress?: (progress: Progress) => void;
   /** A restore has dealt with `done` of its groups. */
   readonly onGroups?: (done: number, groups: number) => void;
   readonly onNotice?: (line: string) => void;
+}
+
+/** What the user is told. A problem makes the command fail, and a notice does not. */
+export interface Findings {
+  readonly notices: string[];
+  readonly problems: string[];
 }
 
 /** What reading a backup needs. It involves no cluster. */
@@ -85,8 +89,6 @@ export class Transfer implements BackupReader {
   readonly problems: string[] = [];
   /** The notices of possible loss that a backup stores as text. */
   readonly warnings: string[] = [];
-  #hasOffsetsTopic: Promise<boolean> | undefined;
-  #groupTypes: Promise<Map<string, string>> | undefined;
   #throttledUntilMs = -Infinity;
   #failure: { readonly error: unknown } | undefined;
 
@@ -99,33 +101,19 @@ export class Transfer implements BackupReader {
     return this.admin.client.host;
   }
 
-  get isDryRun(): boolean {
-    return this.options.dryRun === true;
-  }
-
   get requestBytes(): number {
     const { bytesPerSecond = Infinity } = this.options;
     return Math.min(REQUEST_BYTES_MAX, Math.ceil(bytesPerSecond / THROTTLED_REQUESTS_PER_SECOND));
   }
 
-  /** The type of each group that the cluster had at the first call. */
-  groupTypes(): Promise<ReadonlyMap<string, string>> {
-    this.#groupTypes ??= this.admin.groups
-      .list()
-      .then((all) => new Map(all.map(({ groupId, type }) => [groupId, type])));
-    return this.#groupTypes;
-  }
-
-  /** Looking for a coordinator creates the offsets topic, which a dry run must not do. */
-  async mayAskCoordinators(): Promise<boolean> {
-    if (!this.isDryRun) return true;
-    this.#hasOffsetsTopic ??= hasOffsetsTopic(this.admin);
-    return this.#hasOffsetsTopic;
-  }
-
   notice(line: string): void {
     this.notices.push(line);
     this.options.onNotice?.(line);
+  }
+
+  report({ notices, problems }: Findings): void {
+    for (const line of notices) this.notice(line);
+    pushAll(this.problems, problems);
   }
 
   warn(line: string): void {
@@ -161,10 +149,4 @@ export class Transfer implements BackupReader {
     await Promise.all(Array.from({ length: LANES }, (_, index) => lane(`lane ${index}`)));
     if (this.#failure !== undefined) throw this.#failure.error;
   }
-}
-
-async function hasOffsetsTopic({ cluster, groups }: Admin): Promise<boolean> {
-  const isListed = (await cluster.topics({ internal: true })).some(({ name }) => name === GROUP_METADATA_TOPIC);
-  // ACLs may hide the topic from a user who sees its groups.
-  return isListed || (await groups.list()).length > 0;
 }

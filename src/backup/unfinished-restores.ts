@@ -1,33 +1,13 @@
-import { hasRestoreMark, restoreIdOf } from "../marks/marks.ts";
+import { copyRestoreId, hasRestoreMark, topicRefillId, unfinishedBy } from "../marks/marks.ts";
 import type { TopicSettings } from "./cluster-reads.ts";
 import type { Manifest, TopicCopy } from "./format/manifest.ts";
 
-/** What a restore leaves in a cluster, by which later restores and backups recognize its work. */
-
-/** The same in every restore of this copy. */
-export function producerIdOf({ id }: Manifest, { number }: TopicCopy): number {
-  return restoreIdOf(`${id} ${number}`);
-}
-
-export function refillMarkOf({ id }: Manifest, topic: string): number {
-  return restoreIdOf(`${id} refill ${topic}`);
-}
-
-/**
- * Whether a restore of this copy has begun and not finished. The mark is a `retention.bytes` of petabytes, which comes
- * and goes in one step with the other temporary configs. It also says whether the restore created the topic.
- */
-export function markOf(
-  { producerId }: { readonly producerId: number },
-  { overrides }: Pick<TopicSettings, "overrides">,
-): "created" | "existing" | undefined {
-  return (["created", "existing"] as const)[Number(overrides["retention.bytes"]) - producerId];
-}
+/** How a backup recognizes the topics and copies that a restore has not finished. */
 
 /** Whether every run that copied the topic found a restore still filling it. */
 export function isFragment(manifest: Manifest, { name, configs }: TopicCopy): boolean {
   if (!hasRestoreMark(configs)) return false;
-  return markOf({ producerId: refillMarkOf(manifest, name) }, { overrides: configs }) === undefined;
+  return unfinishedBy(topicRefillId(manifest, name), configs) === undefined;
 }
 
 /** The copies from which an unfinished restore or refill is filling one of these topics. */
@@ -37,10 +17,10 @@ export function copiesBeingRestored(
 ): TopicCopy[] {
   const marked = [...topics].filter(({ overrides }) => hasRestoreMark(overrides));
   if (marked.length === 0) return [];
-  const hasMarked = (producerId: number): boolean =>
-    marked.some((topic) => markOf({ producerId }, topic) !== undefined);
+  const hasMarked = (restoreId: number): boolean =>
+    marked.some((topic) => unfinishedBy(restoreId, topic.overrides) !== undefined);
   return manifest.topics.filter((copy) =>
-    [producerIdOf(manifest, copy), refillMarkOf(manifest, copy.name)].some(hasMarked),
+    [copyRestoreId(manifest, copy), topicRefillId(manifest, copy.name)].some(hasMarked),
   );
 }
 

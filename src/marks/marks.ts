@@ -1,20 +1,152 @@
 import { createHash } from "node:crypto";
 
-/** The producer IDs of restores. They are even, and far above the IDs that brokers give out. */
+/**
+ * What restores and recoveries leave in a cluster, for later runs to find. Apache's brokers must carry it too, so each mark
+ * is a value in one of Kafka's own fields. The encodings must never change. docs/reference/backup.md lists them.
+ */
 
-const PRODUCER_ID_MIN = 2 ** 52;
+type Configs = Readonly<Record<string, string>>;
+
+export type Mark =
+  /** In retention.bytes: the topic has the temporary configs of this restore, which either created it or found it. */
+  | { readonly kind: "unfinished"; readonly restoreId: number; readonly topic: "created" | "existing" }
+  /** In a limit of retention or compaction: it waits for the operator's confirmation. */
+  | { readonly kind: "suspended"; readonly former: number | "unset" | "unset-maximum" }
+  /** In retention.bytes: a recovery could not find the topic's configs. */
+  | { readonly kind: "lost-configs" }
+  /** In a batch's producer ID. */
+  | ({ readonly kind: "numbering"; readonly restoreId: number } & Numbering)
+  /** In an offset's metadata, in the configs group: the configs that the temporary ones have replaced. */
+  | { readonly kind: "saved-configs"; readonly configs: Configs }
+  /** In an offset's metadata, in the ends group: who wrote the batch before that offset, which retention may delete. */
+  | { readonly kind: "restored-end"; readonly producerId: number }
+  /** In an offset's metadata, in any other group: its value before a refill, so that no run translates it twice. */
+  | { readonly kind: "translated"; readonly restoreId: number; readonly original: number };
+
+/** How a restore has numbered its records. */
+export interface Numbering {
+  /** How many earlier records of the copy the partition never got. A record's offset is its position minus this. */
+  readonly skipped: number;
+  /** Whether a run had --skip-deleted. */
+  readonly skipsDeleted: boolean;
+}
+
+/** `odradek recover` closes resources with ACLs for this principal, until the operator has added the real ones. */
+export const PLACEHOLDER_PRINCIPAL = "User:odradek-recover";
+
+const RESTORE_ID_MIN = 2 ** 52;
 const HASH_BYTES = 6;
+/** Is added to a suspended value. It is 263,000 years or 8.3 PB, so brokers take the sum for a limit that is never reached. */
+export const SUSPENDED = 8_300_000_000_000_000;
+/** Larger values (3,000 years, 100 TB in a partition) delete nothing, and need no suspension. */
+export const FORMER_MAX = 99_999_999_999_999;
+const LOST = SUSPENDED - 2;
+const UNSET = SUSPENDED - 1;
+/** A maximum lag must not be below any suspended minimum lag. */
+const UNSET_MAXIMUM = SUSPENDED + FORMER_MAX + 1;
 
+export function encodeMark(mark: Mark): string {
+  switch (mark.kind) {
+    case "unfinished":
+      return String(mark.restoreId + Number(mark.topic === "existing"));
+    case "suspended":
+      if (typeof mark.former === "number") return String(SUSPENDED + mark.former);
+      return String(mark.former === "unset" ? UNSET : UNSET_MAXIMUM);
+    case "lost-configs":
+      return String(LOST);
+    case "numbering":
+      return String(mark.restoreId + 2 * mark.skipped + Number(mark.skipsDeleted));
+    case "saved-configs":
+      return JSON.stringify(mark.configs);
+    case "restored-end":
+      return String(mark.producerId);
+    case "translated":
+      return `odradek-refill-${mark.restoreId}-${mark.original}`;
+  }
+}
+
+export function markInConfig(text: string | undefined): Mark | undefined {
+  const value = Number(text);
+  if (isRestoreId(value))
+    return { kind: "unfinished", restoreId: value - (value % 2), topic: value % 2 === 0 ? "created" : "existing" };
+  if (value === LOST) return { kind: "lost-configs" };
+  if (value === UNSET) return { kind: "suspended", former: "unset" };
+  if (value === UNSET_MAXIMUM) return { kind: "suspended", former: "unset-maximum" };
+  return value >= SUSPENDED && value < UNSET_MAXIMUM ? { kind: "suspended", former: value - SUSPENDED } : undefined;
+}
+
+/** Undefined unless the producer is this restore, of a partition whose copy ends at `endPosition`. */
+export function markInProducerId(
+  producerId: number,
+  restoreId: number,
+  endPosition: number,
+): Extract<Mark, Numbering> | undefined {
+  const difference = producerId - restoreId;
+  const skipped = Math.floor(difference / 2);
+  if (skipped < 0 || skipped > endPosition) return undefined;
+  return { kind: "numbering", restoreId, skipped, skipsDeleted: difference % 2 === 1 };
+}
+
+export function markInOffset(group: string, metadata = ""): Mark | undefined {
+  const translated = /^odradek-refill-(\d+)-(\d+)$/.exec(metadata);
+  if (translated !== null)
+    return { kind: "translated", restoreId: Number(translated[1]), original: Number(translated[2]) };
+  if (isEndsGroup(group)) return { kind: "restored-end", producerId: Number(metadata) };
+  const hasConfigs = isRestoreGroup(group) && metadata.startsWith("{");
+  return hasConfigs ? { kind: "saved-configs", configs: JSON.parse(metadata) as Configs } : undefined;
+}
+
+/** Whether these are the temporary configs of any unfinished restore. */
+export function hasRestoreMark(configs: Configs): boolean {
+  return markInConfig(configs["retention.bytes"])?.kind === "unfinished";
+}
+
+/** Undefined unless these are the temporary configs of this restore. */
+export function unfinishedBy(restoreId: number, configs: Configs): "created" | "existing" | undefined {
+  const mark = markInConfig(configs["retention.bytes"]);
+  return mark?.kind === "unfinished" && mark.restoreId === restoreId ? mark.topic : undefined;
+}
+
+/** A restore's ID is the same in every run. It is even, and far above the producer IDs that brokers give out. */
 export function restoreIdOf(name: string): number {
-  return PRODUCER_ID_MIN + 2 * createHash("sha256").update(name).digest().readUIntBE(0, HASH_BYTES);
+  return RESTORE_ID_MIN + 2 * createHash("sha256").update(name).digest().readUIntBE(0, HASH_BYTES);
 }
 
-/** Whether it is the producer ID of a restore of any backup, or that plus one. */
 export function isRestoreId(value: number): boolean {
-  return value >= PRODUCER_ID_MIN && value < PRODUCER_ID_MIN + 2 * 256 ** HASH_BYTES;
+  return value >= RESTORE_ID_MIN && value < RESTORE_ID_MIN + 2 * 256 ** HASH_BYTES;
 }
 
-/** Whether these are the temporary configs of an unfinished restore. */
-export function hasRestoreMark(configs: Readonly<Record<string, string>>): boolean {
-  return isRestoreId(Number(configs["retention.bytes"]));
+interface Backup {
+  readonly id: string;
+}
+
+export function copyRestoreId(backup: Backup, copy: { readonly number: number }): number {
+  return restoreIdOf(`${backup.id} ${copy.number}`);
+}
+
+export function topicRefillId(backup: Backup, topic: string): number {
+  return restoreIdOf(`${backup.id} refill ${topic}`);
+}
+
+/** A copy that has grown since an earlier refill needs new sequence numbers, and so a new producer. */
+export function partitionRefillId(backup: Backup, copy: { readonly number: number }, records: number): number {
+  return restoreIdOf(`${backup.id} ${copy.number} refill ${records}`);
+}
+
+/** Holds the configs of topics that were there before the restore. */
+export function configsGroupOf(backup: Backup): string {
+  return `odradek-restore-${backup.id}`;
+}
+
+/** Holds the ends of the restored partitions. */
+export function endsGroupOf(backup: Backup): string {
+  return `odradek-restore-${backup.id}-ends`;
+}
+
+export function isRestoreGroup(group: string): boolean {
+  return /^odradek-restore-[\da-f]{32}(-ends)?$/.test(group);
+}
+
+export function isEndsGroup(group: string): boolean {
+  return isRestoreGroup(group) && group.endsWith("-ends");
 }

@@ -1,24 +1,12 @@
+import { encodeMark, FORMER_MAX, markInConfig, SUSPENDED } from "./marks.ts";
+
 /**
  * After a recovery, a topic's retention may be out of date, so it is suspended until the operator confirms it.
- *
- * A suspended value is the former value plus `SUSPENDED`, which is 263,000 years or 8.3 PB. Every broker, also Apache's,
- * takes it for an ordinary limit that is never reached. A key that the operator sets is thereby no longer suspended.
- * These numbers are stored in topic configs, so they must never change.
+ * A key that the operator sets loses its mark, and is thereby no longer suspended.
  */
 
 /** The configs that are set on the topic itself, without the brokers' defaults. */
 type OwnConfigs = Readonly<Record<string, string>>;
-
-const SUSPENDED = 8_300_000_000_000_000;
-/** Larger values (3,000 years, 100 TB in a partition) delete nothing, and need no suspension. */
-const FORMER_MAX = 99_999_999_999_999;
-
-/** In retention.bytes: the recovery could not find the topic's configs. */
-const LOST = SUSPENDED - 2;
-/** The key was not set on the topic. */
-const UNSET = SUSPENDED - 1;
-/** The same for the maximum lag, which must not be below any suspended minimum lag. */
-const UNSET_MAX_LAG = SUSPENDED + FORMER_MAX + 1;
 
 const MIN_LAG = "min.compaction.lag.ms";
 const MAX_LAG = "max.compaction.lag.ms";
@@ -29,11 +17,11 @@ export const SUSPENDABLE_KEYS: readonly string[] = [...LIMIT_KEYS, MAX_LAG];
 export const LOST_CONFIGS: OwnConfigs = {
   "cleanup.policy": "delete",
   "retention.ms": "-1",
-  "retention.bytes": String(LOST),
+  "retention.bytes": encodeMark({ kind: "lost-configs" }),
 };
 
 export function hasLostConfigs(configs: OwnConfigs): boolean {
-  return Number(configs["retention.bytes"]) === LOST;
+  return markInConfig(configs["retention.bytes"])?.kind === "lost-configs";
 }
 
 export function isRetentionSuspended(configs: OwnConfigs): boolean {
@@ -57,28 +45,29 @@ export function suspendRetention(configs: OwnConfigs): Record<string, string> {
 export function resumeRetention(configs: OwnConfigs): Record<string, string> {
   const resumed = { ...configs };
   for (const key of suspendedKeys(configs)) {
-    const value = Number(configs[key]);
-    if (value === UNSET || value === UNSET_MAX_LAG) delete resumed[key];
-    else resumed[key] = value === LOST ? "-1" : String(value - SUSPENDED);
+    const mark = markInConfig(configs[key]);
+    const former = mark?.kind === "suspended" ? mark.former : -1;
+    if (typeof former === "number") resumed[key] = String(former);
+    else delete resumed[key];
   }
   return resumed;
 }
 
 function isSuspendedValue(text: string | undefined): boolean {
-  const value = Number(text);
-  return value >= LOST && value <= UNSET_MAX_LAG;
+  const kind = markInConfig(text)?.kind;
+  return kind === "suspended" || kind === "lost-configs";
 }
 
 function suspendLimit(text: string | undefined): string {
-  if (text === undefined) return String(UNSET);
+  if (text === undefined) return encodeMark({ kind: "suspended", former: "unset" });
   const value = Number(text);
   const canDelete = value >= 0 && value <= FORMER_MAX;
-  return canDelete ? String(SUSPENDED + value) : text;
+  return canDelete ? encodeMark({ kind: "suspended", former: value }) : text;
 }
 
 function suspendMaxLag(text: string | undefined): string {
-  if (text === undefined) return String(UNSET_MAX_LAG);
+  if (text === undefined) return encodeMark({ kind: "suspended", former: "unset-maximum" });
   const value = Number(text);
   // A lag between the two constants must be raised too. It comes back as FORMER_MAX, which has the same effect.
-  return value < SUSPENDED ? String(SUSPENDED + Math.min(value, FORMER_MAX)) : text;
+  return value < SUSPENDED ? encodeMark({ kind: "suspended", former: Math.min(value, FORMER_MAX) }) : text;
 }

@@ -33,16 +33,6 @@ export function ascending(ids: Iterable<number>): number[] {
   return [...new Set(ids)].toSorted((a, b) => a - b);
 }
 
-export function grouped<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item)) ?? [];
-    group.push(item);
-    groups.set(keyOf(item), group);
-  }
-  return groups;
-}
-
 export function nameOf({ topic, partition }: TopicPartition): string {
   return partitionName(topic, partition);
 }

@@ -15,7 +15,7 @@ import { compress } from "../kafka/records/compression.ts";
 import { legacyMessage } from "../kafka/records/legacy.ts";
 import { validateRecords } from "../kafka/records/validate.ts";
 import { longMax } from "../lib/config/key.ts";
-import { PartitionPlan } from "./select/selected-records.ts";
+import { SelectedRecords } from "./select/selected-records.ts";
 import { Rebatcher } from "./client/rebatcher.ts";
 import { committedBatches } from "../backup/save/committed-batches.ts";
 
@@ -82,7 +82,7 @@ test("any log is restored from any position up to any time, and a group goes on 
     expect(kept).toMatchObject({ records: original.length, bytes: stored.length, problem: undefined });
     expect(read(stored).map(({ offset }) => offset)).toEqual(original.map(({ offset }) => offset));
 
-    const plan = new PartitionPlan([{ group: "g", partition: 0, offset: group, metadata: "" }], untilMs, {
+    const plan = new SelectedRecords([{ group: "g", partition: 0, offset: group, metadata: "" }], untilMs, {
       sourceStart,
     });
     for (let at = 0, size = 0; at < stored.length; at += size)

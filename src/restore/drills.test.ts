@@ -137,3 +137,26 @@ test("a record that arrives before the restore's first does not take its place",
   expect(await world.settle(running)).toMatchObject(failure("ERR_RESTORE", "another producer wrote to t-0"));
   expect(await target.values("t")).toBe("early");
 });
+
+test("a restore first tells its kind and plan, and keeps what others set after it has made that plan", async () => {
+  const { source, target, world } = await backupClusters();
+  await source.succeed("topics create t --partitions 1");
+  await source.write("t", `a b ${"c".repeat(10_000)}`);
+  await source.commit("g", "t", 2);
+  await source.succeed("quotas set --user shop producer_byte_rate=1000");
+  await source.succeed("backup /b");
+  const running = target.begin("restore /b --throttle 1K --json");
+  await world.run({ forMs: 2000 });
+  expect(await target.topics()).toEqual(["t"]);
+  await target.succeed("quotas set --user shop producer_byte_rate=7777");
+  await target.commit("g", "t", 0);
+
+  const { stdout, stderr } = await world.settle(running, 300_000);
+  expect(stderr).toMatch(/^This is an ordinary restore.*Plan:\n {2}- Create 1 topic: t\..*Add 1 quota.* copied/s);
+  expect(JSON.parse(stdout)).toMatchObject({
+    restored: { records: 3, groups: 0, quotas: 0 },
+    notices: [expect.stringContaining("Group g already has other offsets")],
+  });
+  expect((await target.succeed("quotas list")).stdout).toContain("7777");
+  expect(await target.offsets("g")).toBe("t-0@0");
+});

@@ -1,8 +1,7 @@
-import { hasRestoreMark, isRestoreId } from "../../marks/marks.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { copyRestoreId, hasRestoreMark, isRestoreId, unfinishedBy } from "../../marks/marks.ts";
 import { readLastWriter } from "../cluster-reads.ts";
 import type { Manifest } from "../format/manifest.ts";
-import { markOf, producerIdOf } from "../unfinished-restores.ts";
 import type { Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
 import type { TopicConfigs } from "./configs.ts";
@@ -21,10 +20,10 @@ export async function findBeingRestored(
   if (marked.length === 0) return found;
   const restores = manifest.topics
     .filter(({ prunedMs }) => prunedMs === undefined)
-    .map((copy) => ({ producerId: producerIdOf(manifest, copy) }));
+    .map((copy) => copyRestoreId(manifest, copy));
   await transfer.inLanes(marked, async (topic, channel) => {
     const overrides = overridesOf(topic);
-    const isOfThisBackup = restores.some((restore) => markOf(restore, { overrides }) !== undefined);
+    const isOfThisBackup = restores.some((restore) => unfinishedBy(restore, overrides) !== undefined);
     if (isOfThisBackup && !(await hasOtherProducer(transfer, topic, channel))) found.add(topic);
   });
   return found;

@@ -1,11 +1,11 @@
 import type { Admin } from "../../admin/admin.ts";
 import { fetchOffsets, type PartitionOffset } from "../../kafka/client/group-offsets.ts";
 import { GROUP_METADATA_TOPIC, partitionForKey } from "../../kafka/protocol/internal-topics.ts";
-import { errorCode } from "../../lib/error.ts";
 import { forEach } from "../../lib/async/for-each.ts";
+import { errorCode } from "../../lib/error.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
+import { isEndsGroup } from "../../marks/marks.ts";
 import type { GroupOffset, Manifest } from "../format/manifest.ts";
-import { isEndsGroup } from "../../kafka/protocol/restore-groups.ts";
 import { REQUESTS_AT_ONCE, SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
 import { listAllGroups, type Listing } from "./list-groups.ts";

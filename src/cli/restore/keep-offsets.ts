@@ -1,13 +1,14 @@
-import type { OfflinePlan } from "../../restore/disks/layout/layout.ts";
+import { lineIf } from "../../lib/text/wording.ts";
 import { carryOutPlan, makePlan, requireStopped, surveyNodes } from "../../restore/disks/execute.ts";
-import { selectFromBackup, type Selection } from "../../restore/disks/selection.ts";
+import type { OfflinePlan } from "../../restore/disks/layout/layout.ts";
+import { selectFromBackup, type DiskSelection } from "../../restore/disks/selection.ts";
 import type { RestoreNode } from "../../restore/disks/steps.ts";
-import { lineIf } from "../../recover/plan/text.ts";
-import { restoreOptionsOf, type RestoreArguments } from "./restore.ts";
+import { WAY_TEXTS } from "../../restore/plan/describe.ts";
 import { conclude, contentsText, withProgress } from "../backup/transfer.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { requireConsent } from "../io/consent.ts";
 import { sectionLines } from "../recover/dialogue.ts";
+import { restoreOptionsOf, type RestoreArguments } from "./restore.ts";
 
 /** `odradek restore --keep-offsets`, once its nodes are known. */
 
@@ -41,6 +42,7 @@ export async function restoreKeepingOffsets(
   const { nodes, services } = site;
   const say = options.json === true ? io.err : io.out;
   const dryRun = options.dryRun === true;
+  io.err(WAY_TEXTS["keep-offsets"]);
   const notices: string[] = [];
   const selection = await withProgress(path, options, io, (common) => {
     const notice = (line: string): void => {
@@ -88,7 +90,7 @@ export async function restoreKeepingOffsets(
 /** Clients may have written since the plan was shown. If that is in the way, the cluster goes on as it was. */
 async function planWhileStopped(
   { nodes, services }: RestoreSite,
-  selection: Selection,
+  selection: DiskSelection,
   shown: OfflinePlan,
   { host }: AdminIo,
 ): Promise<OfflinePlan> {

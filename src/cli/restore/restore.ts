@@ -1,10 +1,10 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
-import type { RestoreOptions } from "../../restore/select/select.ts";
-import { restore as restoreBackup } from "../../restore/client/restore.ts";
 import type { TransferOptions } from "../../backup/transfer.ts";
 import { UsageError } from "../../lib/error.ts";
-import type { AdminIo } from "../connection/admin-session.ts";
+import { restore as restoreBackup } from "../../restore/client/restore.ts";
+import type { RestoreOptions } from "../../restore/select/selection.ts";
 import { conclude, contentsText, metadataText, transfer, type TransferArguments } from "../backup/transfer.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
 
 /** `odradek restore`, once its cluster is known. */
 
@@ -32,7 +32,7 @@ export async function restore(
   const { dryRun, metadataOnly } = options;
   if (dryRun === true) io.err("This is a dry run. It reports what a restore would do, and changes nothing.");
   const result = await transfer(path, target, options, io, (admin, common) =>
-    restoreBackup(admin, restoreOptionsOf(options, common)),
+    restoreBackup(admin, { ...restoreOptionsOf(options, common), onPlan: io.err }),
   );
   const what =
     metadataOnly === true ? `the configs of ${metadataText(result.restored)}` : contentsText(result.restored);

@@ -26,3 +26,7 @@ export function someOf(names: readonly (string | number)[]): string {
   const more = names.length - NAMES_SHOWN_MAX;
   return names.slice(0, NAMES_SHOWN_MAX).join(", ") + (more > 0 ? ` and ${more} more` : "");
 }
+
+export function lineIf(applies: boolean, line: string): string[] {
+  return applies ? [line] : [];
+}

@@ -18,8 +18,9 @@ import {
 import { decodePartitionState } from "../../kafka/znodes/topic.ts";
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
 import { must } from "../../lib/assert.ts";
+import { grouped } from "../../lib/collections/lists.ts";
 import type { BrokerSetup } from "../broker-settings.ts";
-import { encodeElection, grouped, nameOf, withReplicas } from "../elections.ts";
+import { encodeElection, nameOf, withReplicas } from "../elections.ts";
 import type { Election, SettingChanges } from "../orders.ts";
 import { refusal } from "../report.ts";
 import { withKeptKeys } from "../tree/write.ts";

@@ -1,10 +1,14 @@
-import { aclKey, isPlaceholder, PLACEHOLDER_PRINCIPAL } from "../../backup/access-keys.ts";
+import { aclKey, isPlaceholder, without } from "../../backup/access-keys.ts";
 import { CLUSTER_NAME, WILDCARD, type Acl } from "../../kafka/protocol/acls.ts";
+import { lineIf } from "../../lib/text/wording.ts";
+import { PLACEHOLDER_PRINCIPAL } from "../../marks/marks.ts";
+import { mergeLists } from "../../restore/rules/merge.ts";
+import { offeredAcls, POLICIES } from "../../restore/rules/policies.ts";
 import type { PlanText } from "../orders.ts";
 import { refusal, type BrokerReport, type Metadata } from "../report.ts";
 import { isHeldByMajority } from "./diagnosis.ts";
-import { isBackupNewer, isCompared, mergeNewerBackup, type Comparison, type Values } from "./newest.ts";
-import { lineIf, listing } from "./text.ts";
+import { isBackupNewer, isCompared, type Comparison } from "./newest.ts";
+import { listing } from "./text.ts";
 
 /** Gives every resource its newest ACLs, and restricts those whose ACLs may be missing. */
 
@@ -54,13 +58,13 @@ export function planAcls(comparison: Comparison, unknownTopics: readonly string[
 /** Without the placeholders of an earlier run, which are planned again. */
 function newestAcls(comparison: Comparison): Acl[] {
   const { metadata, baseline, backup } = comparison;
-  const byKey = (acls: readonly Acl[]): Values<Acl> => Object.fromEntries(acls.map((acl) => [aclKey(acl), acl]));
   const realAcls = (of: Metadata | undefined): Acl[] => of?.access?.acls.filter((acl) => !isPlaceholder(acl)) ?? [];
-  if (!isBackupNewer(comparison, backup?.manifest.readMs.acls)) return realAcls(metadata);
-  const copied = byKey(backup?.manifest.acls ?? []);
-  return Object.values(
-    mergeNewerBackup({ baseline: byKey(realAcls(baseline)), stored: byKey(realAcls(metadata)), copied }),
-  );
+  const versions = {
+    present: realAcls(metadata),
+    copied: offeredAcls("recover", backup?.manifest.acls ?? []),
+    baseline: isBackupNewer(comparison, backup?.manifest.readMs.acls) ? realAcls(baseline) : undefined,
+  };
+  return mergeLists(POLICIES.recover.access, versions, aclKey).all;
 }
 
 function placeholdersFor(comparison: Comparison, unknownTopics: readonly string[], newest: readonly Acl[]): Acl[] {
@@ -95,11 +99,6 @@ function requireSuperUsers(survivors: readonly BrokerReport[]): void {
 
 function needsAcls({ settings }: BrokerReport): boolean {
   return settings.authorizer?.isSuperUser === false;
-}
-
-export function without(acls: readonly Acl[], others: readonly Acl[]): Acl[] {
-  const excluded = new Set(others.map(aclKey));
-  return acls.filter((acl) => !excluded.has(aclKey(acl)));
 }
 
 function aclText({ permission, principal, host, operation, resourceType, name, patternType }: Acl): string {

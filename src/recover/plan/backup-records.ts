@@ -1,8 +1,9 @@
+import { lineIf } from "../../lib/text/wording.ts";
 import { nameOf } from "../elections.ts";
 import type { PlanText } from "../orders.ts";
 import type { Cut } from "./cuts.ts";
 import type { Inventory } from "./inventory.ts";
-import { lineIf, listing, restoreCommand } from "./text.ts";
+import { listing, restoreCommand } from "./text.ts";
 import { isInternal } from "./topics.ts";
 
 /**

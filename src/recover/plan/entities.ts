@@ -3,9 +3,11 @@ import type { ConfigEntity } from "../../kafka/znodes/config.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { configEntityOf, withQuotaChanges } from "../../kafka/znodes/quotas.ts";
 import { userEntity } from "../../kafka/znodes/users.ts";
+import { merge, withKeys, type Values } from "../../restore/rules/merge.ts";
+import { POLICIES } from "../../restore/rules/policies.ts";
 import type { ConfigChange, PlanText } from "../orders.ts";
 import { digestOf, type Metadata, type StoredAccess } from "../report.ts";
-import { isBackupNewer, isCompared, mergeNewerBackup, type Comparison, type Values } from "./newest.ts";
+import { isBackupNewer, isCompared, type Comparison } from "./newest.ts";
 import { listing } from "./text.ts";
 
 /** Gives every user, client and address its newest passwords and quotas, which share one znode. */
@@ -41,7 +43,7 @@ export function planEntities(comparison: Comparison): EntitiesPlan {
     const dropped = Object.keys(stored).filter((key) => newest[key] === undefined);
     const available = { ...copiedQuotas, ...copiedCredentials, ...ownCredentials };
     if (taken.length + dropped.length > 0)
-      changes.push({ entity, values: only(available, (key) => taken.includes(key)), keptKeys });
+      changes.push({ entity, values: withKeys(available, (key) => taken.includes(key)), keptKeys });
 
     const note = (list: string[], keys: readonly string[]): void => {
       const shown = keys.filter((key) => ownCredentials[key] === undefined);
@@ -82,14 +84,15 @@ function newestConfig(comparison: Comparison, one: Entity): Values {
     isBackupNewer(comparison, readMs?.quotas) ? copiedQuotas : undefined,
   );
   // A broker that runs has proved its stored login.
-  const own = comparison.cluster === "running" ? only(stored, (key) => key in ownCredentials) : digests(ownCredentials);
+  const own =
+    comparison.cluster === "running" ? withKeys(stored, (key) => key in ownCredentials) : digests(ownCredentials);
   return { ...quotas, ...newestCredentials(comparison, one), ...own };
 }
 
 function newestCredentials(comparison: Comparison, one: Entity): Values {
   const { stored, copiedCredentials } = one;
   const readMs = comparison.backup?.manifest.readMs;
-  const own = only(stored, isScram);
+  const own = withKeys(stored, isScram);
   if (copiedCredentials === undefined) return own;
   const copied = digests(copiedCredentials);
   // Every run of a backup lists the users, but only one with access to ZooKeeper reads their passwords.
@@ -104,8 +107,9 @@ function newestPart(
   isInPart: (key: string) => boolean,
   copied: Values | undefined,
 ): Values {
-  if (copied === undefined) return only(stored, isInPart);
-  return mergeNewerBackup({ baseline: only(baseline, isInPart), stored: only(stored, isInPart), copied });
+  if (copied === undefined) return withKeys(stored, isInPart);
+  const versions = { present: withKeys(stored, isInPart), copied, baseline: withKeys(baseline, isInPart) };
+  return merge(POLICIES.recover.access, versions).values;
 }
 
 function gatherEntities({ metadata, baseline, backup, survivors }: Comparison): Entity[] {
@@ -141,10 +145,6 @@ function withoutGroups(metadata: Metadata | undefined): StoredAccess["entities"]
 /** Tools write the same quota as "50" and as "50.0". */
 function isSame(a: string | undefined, b: string | undefined): boolean {
   return a === b || Number(a) === Number(b);
-}
-
-function only(values: Values, isWanted: (key: string) => boolean): Values {
-  return Object.fromEntries(Object.entries(values).filter(([key]) => isWanted(key)));
 }
 
 function digests(credentials: Values): Values {

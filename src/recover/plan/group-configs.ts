@@ -1,8 +1,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { sanitizeName } from "../../kafka/znodes/names.ts";
+import { merge, type Values } from "../../restore/rules/merge.ts";
+import { POLICIES } from "../../restore/rules/policies.ts";
 import type { ConfigChange, PlanText } from "../orders.ts";
 import type { Metadata } from "../report.ts";
-import { isBackupNewer, isCompared, mergeNewerBackup, type Comparison, type Values } from "./newest.ts";
+import { isBackupNewer, isCompared, type Comparison } from "./newest.ts";
 import { listing } from "./text.ts";
 
 /** Gives every group its newest configs. The groups' offsets are in the offsets topic, and need no plan. */
@@ -23,11 +25,10 @@ export function planGroupConfigs(comparison: Comparison): GroupConfigsPlan {
   for (const name of new Set([...allCopied.keys(), ...allStored.keys()])) {
     const stored = allStored.get(name) ?? {};
     const copied = allCopied.get(name) ?? {};
-    const newest = takesBackup ? mergeNewerBackup({ baseline: baselines.get(name) ?? {}, stored, copied }) : stored;
-    if (!isDeepStrictEqual(newest, stored))
-      changes.push({ entity: { type: "groups", name }, values: newest, keptKeys: [] });
-    const isOverruled = Object.keys(copied).some((key) => copied[key] !== newest[key]);
-    if (isOverruled && isCompared(comparison)) notFromBackup.push(name);
+    const baseline = takesBackup ? (baselines.get(name) ?? {}) : undefined;
+    const { values, overruled } = merge(POLICIES.recover.access, { present: stored, copied, baseline });
+    if (!isDeepStrictEqual(values, stored)) changes.push({ entity: { type: "groups", name }, values, keptKeys: [] });
+    if (overruled.length > 0 && isCompared(comparison)) notFromBackup.push(name);
   }
   const changed = changes.map(({ entity }) => entity.name);
   return {

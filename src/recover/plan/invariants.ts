@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
-import { LOST_CONFIGS, suspendRetention } from "../../marks/suspended-retention.ts";
 import { decodeConfig } from "../../kafka/znodes/config.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { assert, must } from "../../lib/assert.ts";
+import { grouped } from "../../lib/collections/lists.ts";
+import { LOST_CONFIGS, suspendRetention } from "../../marks/suspended-retention.ts";
 import { epochOf, zxid } from "../../zookeeper/protocol/ids.ts";
-import { grouped, nameOf } from "../elections.ts";
+import { nameOf } from "../elections.ts";
 import type { Election, NewMetadata, NewZnode } from "../orders.ts";
 import type { Inventory } from "./inventory.ts";
 import { isInternal, type FoundTopic } from "./topics.ts";

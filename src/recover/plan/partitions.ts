@@ -1,14 +1,14 @@
 import { LEADER_EPOCH_MARGIN } from "../../kafka/broker/lifecycle/generations.ts";
 import { must } from "../../lib/assert.ts";
 import { maxOf } from "../../lib/collections/lists.ts";
-import { counted } from "../../lib/text/wording.ts";
-import { ascending, withSpareBrokers, mostComplete, nameOf, rotated } from "../elections.ts";
+import { counted, lineIf } from "../../lib/text/wording.ts";
+import { ascending, mostComplete, nameOf, rotated, withSpareBrokers } from "../elections.ts";
 import type { Election, PlanText } from "../orders.ts";
 import type { StoredLog } from "../report.ts";
 import { describeCuts } from "./cuts.ts";
 import { hasLostDisks, type Inventory } from "./inventory.ts";
-import { joinTexts, lineIf, listing } from "./text.ts";
-import { isInternal, type FoundTopic, type FoundPartition, type FoundReplica } from "./topics.ts";
+import { joinTexts, listing } from "./text.ts";
+import { isInternal, type FoundPartition, type FoundReplica, type FoundTopic } from "./topics.ts";
 
 /** Chooses every partition's leader and replicas in a stopped cluster. The other replicas will truncate to match the leader. */
 

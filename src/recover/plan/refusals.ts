@@ -1,6 +1,6 @@
-import { minOf } from "../../lib/collections/lists.ts";
+import { grouped, minOf } from "../../lib/collections/lists.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
-import { ascending, grouped } from "../elections.ts";
+import { ascending } from "../elections.ts";
 import type { Backup, Situation } from "../orders.ts";
 import { refusal, type BrokerReport, type BrokerSettings, type Report } from "../report.ts";
 import type { Source } from "./source.ts";

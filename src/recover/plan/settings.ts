@@ -1,16 +1,17 @@
+import { without } from "../../backup/access-keys.ts";
 import { byPattern, patternKey } from "../../kafka/protocol/acls.ts";
 import { aclPath, encodeAcls } from "../../kafka/znodes/acl.ts";
 import { encodeConfig } from "../../kafka/znodes/config.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
-import { minOf } from "../../lib/collections/lists.ts";
-import { grouped } from "../elections.ts";
+import { grouped, minOf } from "../../lib/collections/lists.ts";
+import { lineIf } from "../../lib/text/wording.ts";
 import type { NewZnode, PlanText, SettingChanges } from "../orders.ts";
-import { planAcls, without } from "./acls.ts";
+import { planAcls } from "./acls.ts";
 import { planEntities } from "./entities.ts";
 import { planGroupConfigs } from "./group-configs.ts";
 import { asRecovered, recentRecovery, type Inventory } from "./inventory.ts";
 import { isCompared, type Comparison } from "./newest.ts";
-import { earlierVersionsAdvice, joinTexts, lineIf, timeText } from "./text.ts";
+import { earlierVersionsAdvice, joinTexts, timeText } from "./text.ts";
 import { planTopicConfigs } from "./topic-configs.ts";
 import type { FoundTopic } from "./topics.ts";
 
@@ -51,7 +52,10 @@ export function planSettings(
 }
 
 /** The changes as whole znodes, which servers of every release can write. */
-export function settingZnodes(inventory: Inventory, { configs, addedAcls, removedAcls }: SettingChanges): NewZnode[] {
+export function settingZnodes(
+  inventory: Pick<Inventory, "metadata">,
+  { configs, addedAcls, removedAcls }: SettingChanges,
+): NewZnode[] {
   const keepsExisting = !isCompared(inventory);
   const stored = inventory.metadata?.access?.acls ?? [];
   const remaining = grouped([...without(stored, removedAcls), ...addedAcls], patternKey);

@@ -7,10 +7,6 @@ export function listing(text: string, noun: string, names: readonly (string | nu
   return names.length === 0 ? [] : [`${text} (${counted(names.length, noun)}): ${names.join(", ")}.`];
 }
 
-export function lineIf(applies: boolean, line: string): string[] {
-  return applies ? [line] : [];
-}
-
 export function joinTexts(parts: readonly Partial<PlanText>[]): PlanText {
   return {
     steps: parts.flatMap(({ steps = [] }) => steps),

@@ -1,16 +1,14 @@
 import { isDeepStrictEqual } from "node:util";
 import type { TopicCopy } from "../../backup/format/manifest.ts";
-import {
-  hasLostConfigs,
-  LOST_CONFIGS,
-  resumeRetention,
-  suspendRetention,
-} from "../../marks/suspended-retention.ts";
-import { counted } from "../../lib/text/wording.ts";
+import { wasDescribed } from "../../backup/topic-configs.ts";
+import { counted, lineIf } from "../../lib/text/wording.ts";
+import { hasLostConfigs, LOST_CONFIGS, resumeRetention, suspendRetention } from "../../marks/suspended-retention.ts";
+import { merge, type Values } from "../../restore/rules/merge.ts";
+import { POLICIES } from "../../restore/rules/policies.ts";
 import type { ConfigChange, PlanText } from "../orders.ts";
 import type { BrokerSettings } from "../report.ts";
-import { isBackupNewer, mergeNewerBackup, type Comparison, type Values } from "./newest.ts";
-import { lineIf, listing } from "./text.ts";
+import { isBackupNewer, type Comparison } from "./newest.ts";
+import { listing } from "./text.ts";
 import { isInternal, type FoundTopic } from "./topics.ts";
 
 /** Gives every topic its newest configs, with retention and compaction suspended: even the newest may be out of date. */
@@ -110,14 +108,13 @@ function newestConfigs(stored: Values, baseline: Values, copied: Values | undefi
   if (copied === undefined) return resumeRetention(stored);
   // Whatever else a topic with lost configs has, the operator has set.
   const before = hasLostConfigs(baseline) ? KEEP_ALL : resumeRetention(baseline);
-  return mergeNewerBackup({ baseline: before, stored: resumeRetention(stored), copied });
+  return merge(POLICIES.recover.topicConfigs, { present: resumeRetention(stored), copied, baseline: before }).values;
 }
 
 /** A default that the topic had then and would not have now is set on the topic itself. */
 function copiedConfigs({ settings, metadata }: Comparison, copy: TopicCopy | undefined): Values | undefined {
   const { configs = {}, inherited = {} } = copy ?? {};
-  const wasDescribed = Object.keys({ ...configs, ...inherited }).length > 0;
-  if (!wasDescribed || hasLostConfigs(configs)) return undefined;
+  if (!wasDescribed({ configs, inherited }) || hasLostConfigs(configs)) return undefined;
   const defaults = { ...settings.retention, ...metadata?.retention };
   const pinned = Object.entries(KEEP_ALL)
     .filter(([key]) => configs[key] === undefined)

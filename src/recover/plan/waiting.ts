@@ -1,6 +1,6 @@
 import { assert, must } from "../../lib/assert.ts";
-import { counted, someOf } from "../../lib/text/wording.ts";
-import { ascending, withSpareBrokers, mostComplete, nameOf, rotated } from "../elections.ts";
+import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
+import { ascending, mostComplete, nameOf, rotated, withSpareBrokers } from "../elections.ts";
 import type { Election, Order, Plan } from "../orders.ts";
 import { refusal, type LiveReport, type Report, type StuckPartition } from "../report.ts";
 import { compareWithBackup } from "./backup-records.ts";
@@ -8,7 +8,7 @@ import { describeCuts, type Cut } from "./cuts.ts";
 import { assertSafeElection } from "./invariants.ts";
 import { recentRecovery, type Inventory } from "./inventory.ts";
 import { refuseRegistered } from "./refusals.ts";
-import { joinTexts, lineIf, listing } from "./text.ts";
+import { joinTexts, listing } from "./text.ts";
 
 /** Plans for a running cluster, whose partitions may wait for replicas that will not return. */
 

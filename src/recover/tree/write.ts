@@ -3,13 +3,14 @@ import { decodeConfig, encodeConfig, type EntityConfig } from "../../kafka/znode
 import { paths } from "../../kafka/znodes/paths.ts";
 import { secureAcl } from "../../kafka/znodes/security.ts";
 import { assert, must } from "../../lib/assert.ts";
+import { grouped } from "../../lib/collections/lists.ts";
 import { OPEN_ACL } from "../../zookeeper/client/operations.ts";
 import { makeZxid, zxid } from "../../zookeeper/protocol/ids.ts";
 import type { AclEntry } from "../../zookeeper/protocol/records.ts";
 import { NO_OWNER } from "../../zookeeper/tree/owner.ts";
 import { parentPath } from "../../zookeeper/tree/paths.ts";
 import type { DataTree } from "../../zookeeper/tree/tree.ts";
-import { encodeElection, grouped, withReplicas } from "../elections.ts";
+import { encodeElection, withReplicas } from "../elections.ts";
 import type { NewMetadata, NewZnode } from "../orders.ts";
 
 /** Writes Kafka's znodes in a tree that no member is serving. */

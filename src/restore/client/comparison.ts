@@ -1,4 +1,8 @@
-import { isRestoreId } from "../../marks/marks.ts";
+import { partitionName } from "../../admin/partitions.ts";
+import { readBounds, type Bounds } from "../../backup/cluster-reads.ts";
+import { readRecordFile } from "../../backup/format/record-files.ts";
+import { isSameRecord } from "../../backup/save/copy-partition.ts";
+import type { Transfer } from "../../backup/transfer.ts";
 import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch-partition.ts";
 import { AbortFilter, readFetched, type ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
@@ -13,11 +17,9 @@ import {
 } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { readBounds, type Bounds } from "../../backup/cluster-reads.ts";
-import { readRecordFile } from "../../backup/format/record-files.ts";
-import type { TargetPartition } from "./fill-partition.ts";
-import { isSameRecord } from "../../backup/save/copy-partition.ts";
-import type { Transfer } from "../../backup/transfer.ts";
+import { isRestoreId } from "../../marks/marks.ts";
+import type { Overlap } from "../plan/survey.ts";
+import type { TargetPartition } from "../select/target-partition.ts";
 
 const FETCH_BYTES = 1024 * 1024;
 const SEQUENCES = 2 ** 31;
@@ -30,24 +32,16 @@ const OPEN_TRANSACTION =
  * they have in the copy. Behind them, in any order, are newer records and the batches of a refill. The sequence number of
  * such a batch is the position of its first record in the copy.
  */
-export class Comparison {
-  /** How many of the copy's records need not be written: the position at which a refill goes on. */
+export class Comparison implements Overlap {
   position = 0;
-  /** The offset behind the last record that survived. */
   survivedEnd = 0;
-  /** The offset up to which the partition has been read. */
   end = 0;
-  /** The committed records behind `survivedEnd` that are not from this refill. */
   newerRecords = 0;
-  /** Whether any of those came from another restore or refill. */
   hasOtherRestore = false;
   hasSurvivors = false;
   hasBegun = false;
-  /** The position of the first refilled record that the partition still has. */
   firstRefilled = Infinity;
-  /** How many of the stored records the refill has left out before that one. */
   skippedRecords = 0;
-  /** The copy's records before `survivedEnd` that the partition has aborted, because it lost their commit. */
   abortedRecords = 0;
 
   /** Also counts those behind `survivedEnd`, which a refill writes again. */
@@ -75,16 +69,11 @@ export class Comparison {
     }
   }
 
-  /** Lets a refill that has not begun leave out the records before `position`. */
-  skipTo(position: number): void {
-    if (!this.hasBegun) this.position = Math.max(this.position, position);
-  }
-
   /** Reads what has been written since the last call. */
   async catchUp(channel: string): Promise<void> {
     const [bounds] = await readBounds(this.#transfer.admin, [this.#target], { readCommitted: false });
     const { code, end } = must(bounds, "the partition's offsets");
-    if (code !== ErrorCode.NONE) throw brokerError(`failed to find the end of ${nameOf(this.#target)}`, code);
+    if (code !== ErrorCode.NONE) throw brokerError(`failed to find the end of ${partitionName(this.#target)}`, code);
     for await (const { batch, isAborted } of this.#batches(end, channel))
       if (!isAborted) await this.#visit(batch, undefined);
   }
@@ -138,7 +127,10 @@ export class Comparison {
       const { bytes, aborted } = await client.retry({ again: isHeldBack }, () => fetchPartition(client, query));
       if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) {
         const reason = bytes === undefined ? "it was deleted meanwhile. Run the restore again" : OPEN_TRANSACTION;
-        throw new OperationalError("ERR_RESTORE", `failed to read offset ${this.end} of ${nameOf(query)}: ${reason}`);
+        throw new OperationalError(
+          "ERR_RESTORE",
+          `failed to read offset ${this.end} of ${partitionName(query)}: ${reason}`,
+        );
       }
       await this.#transfer.pace(bytes.length);
       const aborts = new AbortFilter(aborted);
@@ -204,10 +196,6 @@ export async function* storedBatches(
 ): AsyncGenerator<Buffer> {
   for (const file of files)
     for await (const chunk of readRecordFile(admin.client.host, directory, file)) yield* batchesIn(chunk);
-}
-
-export function nameOf({ topic, partition }: Pick<TargetPartition, "topic" | "partition">): string {
-  return `${topic}-${partition}`;
 }
 
 function* batchesIn(bytes: Buffer): Generator<Buffer> {

@@ -1,15 +1,16 @@
+import type { Contents } from "../../backup/check.ts";
+import { locate, readBounds, readLastWriter, type Bounds } from "../../backup/cluster-reads.ts";
+import { readRecordFile } from "../../backup/format/record-files.ts";
+import { Meter, type Transfer } from "../../backup/transfer.ts";
 import { brokerError, isLeaderMoving, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { buildProduce, produceVersions, readProduce } from "../../kafka/client/produce-request.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { produce } from "../../kafka/protocol/messages/produce.ts";
-import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { batchRecordCount } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
-import { readBounds, readLastWriter, type Bounds } from "../../backup/cluster-reads.ts";
-import type { RecordFile } from "../../backup/format/manifest.ts";
-import { readRecordFile } from "../../backup/format/record-files.ts";
-import type { Meter, Transfer } from "../../backup/transfer.ts";
+import type { StepOf } from "../plan/steps.ts";
+import type { TargetPartition } from "../select/target-partition.ts";
 import { Rebatcher } from "./rebatcher.ts";
 
 /**
@@ -17,19 +18,6 @@ import { Rebatcher } from "./rebatcher.ts";
  * producer ID, and gives each record its target offset as sequence number. So the broker appends a batch only at the
  * right place, even if it comes from a run that was killed, and the partition's end says where to go on.
  */
-
-export interface TargetPartition extends TopicPartition {
-  readonly producerId: number;
-  readonly directory: string;
-  readonly files: readonly RecordFile[];
-  /** The sequence number of the first record in `files`. It is negative if the first ones are left out. */
-  readonly firstSequence: number;
-  /** The sequence number behind the last record to write. */
-  readonly records: number;
-  readonly mergedBytesMax: number;
-  /** A record's offset minus its sequence number. It is 0 except in a refill. */
-  readonly shift: number | "any";
-}
 
 /** Brokers recognize a duplicate among a producer's last five batches. */
 const IN_FLIGHT_MAX = 5;
@@ -44,7 +32,7 @@ const MISPLACED = new Set<number>([
 ]);
 
 /** For a partition that has grown. If its last batch is this restore's and in its place, so are all before it. */
-export async function requireSoleWriter(
+async function requireSoleWriter(
   { admin }: Transfer,
   target: TargetPartition,
   bounds: Bounds,
@@ -59,7 +47,28 @@ export async function requireSoleWriter(
   );
 }
 
-export async function fillPartition(
+export async function fillPartitions(
+  transfer: Transfer,
+  steps: readonly StepOf<"fill">[],
+): Promise<Pick<Contents, "records" | "bytes">> {
+  const targets = steps.map(({ target, from }) => ({ ...target, from }));
+  const located = await locate(transfer, targets);
+  // A producer that was waiting for the topic writes as soon as it exists.
+  const grown = located.filter(({ target, bounds }) => bounds.end > target.from);
+  await transfer.inLanes(grown, ({ target, bounds }, channel) => requireSoleWriter(transfer, target, bounds, channel));
+  const work = located
+    .map(({ target, bounds }) => ({ target, from: Math.max(bounds.end, target.from) }))
+    .filter(({ target, from }) => from < target.records);
+  const records = work.reduce((sum, { target, from }) => sum + target.records - from, 0);
+  const meter = new Meter("copying", work.length, records, transfer.options.onProgress);
+  await transfer.inLanes(work, async ({ target, from }, channel) => {
+    await fillPartition(transfer, target, { from, channel, meter });
+    meter.advance(0, 0, 1);
+  });
+  return { records, bytes: meter.bytes };
+}
+
+async function fillPartition(
   transfer: Transfer,
   target: TargetPartition,
   { from, channel, meter }: { readonly from: number; readonly channel: string; readonly meter: Meter },

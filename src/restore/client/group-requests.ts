@@ -1,11 +1,11 @@
 import type { Admin } from "../../admin/admin.ts";
 import { groupPositions } from "../../admin/group-positions.ts";
-import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
-import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
-import { describeShareGroupOffsets } from "../../kafka/protocol/messages/share-group-offsets.ts";
-import { errorCode, ignoreCodes } from "../../lib/error.ts";
 import type { StoredGroup } from "../../backup/format/manifest.ts";
 import type { Transfer } from "../../backup/transfer.ts";
+import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
+import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+import { errorCode, ignoreCodes } from "../../lib/error.ts";
+import { GROUP_REFUSALS, groupProblem } from "../plan/groups.ts";
 
 /** The requests that a restore sends to group coordinators. A share group's start offsets count as its committed ones. */
 
@@ -21,17 +21,14 @@ export async function listGroups({ groups }: Admin): Promise<StoredGroup[]> {
   return listed.map(({ groupId: group, type }) => (type === "share" ? { group, share: true } : { group }));
 }
 
-export async function hasMembers(transfer: Transfer, { group, share }: StoredGroup): Promise<boolean> {
-  if (!(await transfer.mayAskCoordinators())) return false;
-  const { groups, shareGroups } = transfer.admin;
+export async function hasMembers({ groups, shareGroups }: Admin, { group, share }: StoredGroup): Promise<boolean> {
   const described = await (share ? shareGroups : groups).describe([group]);
   return described.some(({ members }) => members.length > 0);
 }
 
 /** Rejects with ERR_UNSUPPORTED_VERSION for a share group, if the cluster does not serve those. */
-export async function committedOffsets(transfer: Transfer, { group, share }: StoredGroup): Promise<OffsetToCommit[]> {
-  if (!(await transfer.mayAskCoordinators())) return [];
-  const positions = groupPositions(transfer.admin, group, share ? "share" : "consumer");
+export async function committedOffsets(admin: Admin, { group, share }: StoredGroup): Promise<OffsetToCommit[]> {
+  const positions = groupPositions(admin, group, share ? "share" : "consumer");
   const committed = (await positions.read().catch(ignoreCodes("GROUP_ID_NOT_FOUND"))) ?? [];
   return committed.filter(({ offset }) => offset >= 0);
 }
@@ -42,37 +39,17 @@ export async function commitOffsets(
   stored: StoredGroup,
   offsets: readonly OffsetToCommit[],
 ): Promise<boolean> {
-  const code = transfer.isDryRun
-    ? await predictCommit(transfer, stored)
-    : await commitInParts(transfer.admin, stored, offsets);
+  const code = await commitInParts(transfer.admin, stored, offsets);
   if (code === undefined) return true;
-  transfer.problems.push(`Group ${stored.group} was not restored: ${reasonOf(code)}.`);
+  transfer.problems.push(groupProblem(stored, reasonOf(code)));
   return false;
 }
 
 function reasonOf(code: number): string {
-  if (HAS_MEMBERS.has(code)) return "it has members. Stop its consumers";
-  if (code === ErrorCode.GROUP_ID_NOT_FOUND)
-    return "a group of another type has its name. Delete that with odradek groups delete, and restore again";
-  if (code === ErrorCode.UNSUPPORTED_VERSION) return "this cluster does not serve share groups";
+  if (HAS_MEMBERS.has(code)) return GROUP_REFUSALS.hasMembers;
+  if (code === ErrorCode.GROUP_ID_NOT_FOUND) return GROUP_REFUSALS.otherType;
+  if (code === ErrorCode.UNSUPPORTED_VERSION) return GROUP_REFUSALS.unsupported;
   return `the broker returned ${errorName(code)}`;
-}
-
-async function predictCommit(transfer: Transfer, stored: StoredGroup): Promise<number | undefined> {
-  const { group, share = false } = stored;
-  if (share && !(await hasShareApis(transfer.admin))) return ErrorCode.UNSUPPORTED_VERSION;
-  const type = (await transfer.groupTypes()).get(group);
-  const isNameTaken = type !== undefined && share !== (type === "share");
-  if (isNameTaken) return ErrorCode.GROUP_ID_NOT_FOUND;
-  return (await hasMembers(transfer, stored)) ? ErrorCode.UNKNOWN_MEMBER_ID : undefined;
-}
-
-/** Asks no coordinator, because looking for one creates the offsets topic. */
-async function hasShareApis({ client }: Admin): Promise<boolean> {
-  const request = client.retry({ again: () => false }, () =>
-    client.send("any", describeShareGroupOffsets, () => ({ groups: [] })),
-  );
-  return (await request.catch(ignoreCodes("ERR_UNSUPPORTED_VERSION"))) !== undefined;
 }
 
 /** Returns the first error code. A group's members committed their offsets apart, so together they may be too large. */

@@ -18,7 +18,6 @@ import { requireReadable } from "../select/selected-records.ts";
 
 /** A request carries one batch, so below these sizes it is cheaper to merge batches than to send each. */
 const WHOLE_BYTES_MIN = { uncompressed: 64 * 1024, compressed: 4 * 1024 } as const;
-export const MERGED_BYTES_MAX = 512 * 1024;
 
 export interface RebatchOptions {
   readonly producerId: number;

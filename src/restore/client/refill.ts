@@ -1,26 +1,38 @@
+import { partitionName } from "../../admin/partitions.ts";
+import { locate } from "../../backup/cluster-reads.ts";
+import { Meter, REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
 import { assert } from "../../lib/assert.ts";
+import { forEach } from "../../lib/async/for-each.ts";
 import { counted } from "../../lib/text/wording.ts";
+import { blockedLine } from "../plan/refill.ts";
+import { stepsOf, type RestorePlan, type StepOf } from "../plan/steps.ts";
+import { Comparison } from "./comparison.ts";
 import { RETRY_MS, sendRecords } from "./fill-partition.ts";
-import { locate } from "../plan/topics.ts";
-import { Meter, type Transfer } from "../../backup/transfer.ts";
-import { nameOf } from "./comparison.ts";
-import type { Refill, RefillPlan } from "../plan/refill.ts";
+import { commitOffsets } from "./group-requests.ts";
+
+interface Refill extends StepOf<"refill"> {
+  /** Goes on from the surveyed overlap, to see what other producers write meanwhile. */
+  readonly comparison: Comparison;
+}
 
 /** Appends to the partitions of live topics what they have lost. Returns what this run has added. */
 export async function refill(
   transfer: Transfer,
-  { refills, offsets }: RefillPlan,
+  plan: RestorePlan,
 ): Promise<Record<"records" | "bytes" | "groups", number>> {
-  const { groups, failed } = await offsets.commit();
+  let groups = 0;
+  const blocked = new Set<string>();
+  await forEach(stepsOf(plan, "move-group"), REQUESTS_AT_ONCE, async ({ group, offsets }) => {
+    if (await commitOffsets(transfer, group, offsets)) groups++;
+    else for (const one of offsets) blocked.add(partitionName(one));
+  });
   const ready: Refill[] = [];
-  for (const one of refills) {
-    const name = nameOf(one.target);
-    if (failed.has(name))
-      transfer.problems.push(`${name} was not refilled, because its groups must get their offsets first.`);
-    else ready.push(one);
+  for (const step of stepsOf(plan, "refill")) {
+    const name = partitionName(step.target);
+    if (blocked.has(name)) transfer.problems.push(blockedLine(name));
+    else ready.push({ ...step, comparison: Object.assign(new Comparison(transfer, step.target), step.overlap) });
   }
   if (ready.length === 0) return { records: 0, bytes: 0, groups };
-  if (transfer.isDryRun) return { ...preview(transfer, ready), groups };
 
   await locate(
     transfer,
@@ -34,7 +46,7 @@ export async function refill(
     const reached = await refillPartition(transfer, one, channel, meter);
     records += reached - from;
     meter.advance(0, 0, 1);
-    const line = `${nameOf(one.target)} was refilled with ${counted(reached - from, "record")}`;
+    const line = `${partitionName(one.target)} was refilled with ${counted(reached - from, "record")}`;
     if (isDisturbed(one))
       transfer.problems.push(
         `${line}, but another producer wrote to it meanwhile. Old and newer records are mixed from offset ` +
@@ -43,17 +55,6 @@ export async function refill(
     else transfer.notice(`${line}.`);
   });
   return { records, bytes: meter.bytes, groups };
-}
-
-function preview(transfer: Transfer, refills: readonly Refill[]): Record<"records" | "bytes", number> {
-  const total = { records: 0, bytes: 0 };
-  for (const { target, comparison, selected } of refills) {
-    const records = target.records - comparison.position;
-    transfer.notice(`${nameOf(target)} would be refilled with ${counted(records, "record")}.`);
-    total.records += records;
-    total.bytes += selected.estimateBytes(records);
-  }
-  return total;
 }
 
 function isDisturbed({ comparison, mayReorder }: Refill): boolean {

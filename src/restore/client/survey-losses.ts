@@ -1,51 +1,30 @@
-import { hasRestoreMark, restoreIdOf } from "../../marks/marks.ts";
+import { partitionName } from "../../admin/partitions.ts";
+import { locate, readBounds, readSettings, type Bounds, type Located } from "../../backup/cluster-reads.ts";
+import { endPositionOf } from "../../backup/copies.ts";
+import { partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
+import { compareLastRecord, type Continuity } from "../../backup/save/copy-partition.ts";
+import type { Transfer } from "../../backup/transfer.ts";
 import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { batchProducerId, wholeBatchSize } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
-import { readBounds, readSettings, type Bounds, type TopicSettings } from "../../backup/cluster-reads.ts";
-import { endPositionOf } from "../../backup/copies.ts";
-import { partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
-import { markOf, producerIdOf, refillMarkOf } from "../../backup/unfinished-restores.ts";
-import type { TargetPartition } from "./fill-partition.ts";
+import {
+  copyRestoreId,
+  hasRestoreMark,
+  markInProducerId,
+  partitionRefillId,
+  topicRefillId,
+  unfinishedBy,
+} from "../../marks/marks.ts";
+import type { LivePartition, LiveTopic, Loss } from "../plan/survey.ts";
+import type { RestoreOptions } from "../select/selection.ts";
+import { targetOf, type TargetPartition } from "../select/target-partition.ts";
+import { Comparison, positionAt } from "./comparison.ts";
 import { committedOffsets, listGroups } from "./group-requests.ts";
-import { decodeNumbering } from "../plan/placement.ts";
-import type { RestoreOptions } from "../select/select.ts";
-import { locate, targetOf, type Located } from "../plan/topics.ts";
-import { compareLastRecord, type Continuity } from "../../backup/save/copy-partition.ts";
-import type { Transfer } from "../../backup/transfer.ts";
-import { Comparison, nameOf } from "./comparison.ts";
 
 /** Finds the topics that still live in the backup's own cluster, and what each of their partitions has lost. */
-
-export interface LiveTopic {
-  readonly description: TopicDescription;
-  readonly settings: TopicSettings;
-  /** Newest first. A backup run that finds a partition truncated begins another copy of the same topic. */
-  readonly copies: readonly TopicCopy[];
-  /** Marks the topic's configs as temporary. */
-  readonly markId: number;
-  readonly partitions: readonly LivePartition[];
-}
-
-export interface LivePartition extends TopicPartition {
-  readonly bounds: Bounds;
-  /** The copies whose offsets are valid in the partition, newest first. */
-  readonly intact: readonly TopicCopy[];
-  readonly loss: Loss | undefined;
-  /** A copy whose end the partition once lost, if compaction has removed what would show a refill. */
-  readonly doubtful: TopicCopy | undefined;
-}
-
-/** The newest copy whose end the partition has lost. It may have been refilled since. */
-export interface Loss {
-  readonly copy: TopicCopy;
-  readonly target: TargetPartition;
-  readonly comparison: Comparison;
-}
 
 const EMPTY: Bounds = { code: ErrorCode.NONE, start: 0, end: 0 };
 /** How many of a partition's first offsets are read to recognize it. */
@@ -68,14 +47,13 @@ export async function surveyLiveTopics(
     const { name } = description;
     const settings = must(allSettings.get(name), "the topic's configs");
     if (settings.code !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${name}`, settings.code);
-    const markId = refillMarkOf(manifest, name);
-    const isMarked = markOf({ producerId: markId }, settings) !== undefined;
+    const isMarked = unfinishedBy(topicRefillId(manifest, name), settings.overrides) !== undefined;
     if (hasRestoreMark(settings.overrides) && !isMarked) continue;
-    const survey = new TopicSurvey(transfer, manifest, description);
+    const survey = new TopicSurvey(transfer, manifest, description, options);
     const copies = await survey.findCopies(isMarked);
     if (!copies.some(hasRecords)) continue;
-    const partitions = await survey.examine(copies, options.partitions);
-    topics.push({ description, settings, copies, markId, partitions });
+    const partitions = await survey.examine(copies);
+    topics.push({ name, copies, partitions });
   }
   return topics;
 }
@@ -87,9 +65,11 @@ function hasRecords({ partitions }: TopicCopy): boolean {
 class TopicSurvey {
   readonly #transfer: Transfer;
   readonly #manifest: Manifest;
+  readonly #options: RestoreOptions;
   readonly #topic: TopicDescription;
 
-  constructor(transfer: Transfer, manifest: Manifest, topic: TopicDescription) {
+  constructor(transfer: Transfer, manifest: Manifest, topic: TopicDescription, options: RestoreOptions) {
+    this.#options = options;
     this.#transfer = transfer;
     this.#manifest = manifest;
     this.#topic = topic;
@@ -135,11 +115,11 @@ class TopicSurvey {
   async #wasEmptied(copy: TopicCopy): Promise<boolean> {
     const { admin } = this.#transfer;
     const empty = (await this.#locateCopied(copy)).filter(({ bounds }) => bounds.end === 0);
-    const names = new Set(empty.map(({ target }) => nameOf(target)));
+    const names = new Set(empty.map(({ target }) => partitionName(target)));
     if (names.size === 0) return false;
     for (const group of await listGroups(admin)) {
-      const offsets = await committedOffsets(this.#transfer, group);
-      if (offsets.some((one) => one.offset > 0 && names.has(nameOf(one)))) return true;
+      const offsets = await committedOffsets(admin, group);
+      if (offsets.some((one) => one.offset > 0 && names.has(partitionName(one)))) return true;
     }
     return false;
   }
@@ -154,23 +134,23 @@ class TopicSurvey {
   #targetOf(copy: TopicCopy, partition: number): TargetPartition {
     const stored = must(copy.partitions[partition], "the partition's copy");
     const records = endPositionOf(stored);
-    // A copy that has grown since an earlier refill needs new sequence numbers, and so a new producer.
-    const producerId = restoreIdOf(`${this.#manifest.id} ${copy.number} refill ${records}`);
-    return targetOf(this.#transfer, copy, { partition, producerId, records });
+    const producerId = partitionRefillId(this.#manifest, copy, records);
+    return targetOf(this.#options.directory, copy, { partition, producerId, records });
   }
 
   /** Includes the partitions that only the copies have, because a recovery cannot know of a lost last partition. */
-  async examine(copies: readonly TopicCopy[], selected: readonly number[] | undefined): Promise<LivePartition[]> {
+  async examine(copies: readonly TopicCopy[]): Promise<LivePartition[]> {
     const existing = this.#topic.partitions.length;
     const count = copies.reduce((most, { partitions }) => Math.max(most, partitions.length), existing);
     const all = Array.from({ length: count }, (_, partition) => ({ topic: this.#topic.name, partition }));
-    const wanted = all.filter(({ partition }) => selected?.includes(partition) ?? true);
+    const wanted = all.filter(({ partition }) => this.#options.partitions?.includes(partition) ?? true);
     const present = wanted.filter(({ partition }) => partition < existing);
     const allBounds = await readBounds(this.#transfer.admin, present, { readCommitted: false });
     const found: LivePartition[] = [];
     await this.#transfer.inLanes([...wanted.entries()], async ([index, at], channel) => {
       const bounds = allBounds[index] ?? EMPTY;
-      if (bounds.code !== ErrorCode.NONE) throw brokerError(`failed to find the end of ${nameOf(at)}`, bounds.code);
+      if (bounds.code !== ErrorCode.NONE)
+        throw brokerError(`failed to find the end of ${partitionName(at)}`, bounds.code);
       const intact: TopicCopy[] = [];
       let loss: Loss | undefined;
       let doubtful: TopicCopy | undefined;
@@ -196,9 +176,14 @@ class TopicSurvey {
     const isShorter = bounds.end <= stored.last.offset;
     const wasTruncated = isShorter || (await this.#compareLast(copy, partition, channel)) === "different";
     if (!wasTruncated && (await this.#writerOfLast(copy, partition, channel)) !== target.producerId) return undefined;
-    const comparison = new Comparison(this.#transfer, target);
-    await comparison.begin(bounds, channel);
-    return { copy, target, comparison };
+    const overlap = new Comparison(this.#transfer, target);
+    await overlap.begin(bounds, channel);
+    const { sourceStart = 0 } = stored;
+    const first =
+      this.#options.skipDeleted === true ? await positionAt(this.#transfer, target, sourceStart) : target.firstSequence;
+    const exists = partition < this.#topic.partitions.length;
+    const hasUnreadable = exists && (await this.#fetchAt(partition, overlap.end + 1, channel)) !== undefined;
+    return { copy, target, overlap, first, hasUnreadable };
   }
 
   async #isDoubtful(copy: TopicCopy, partition: number, { start }: Bounds, channel: string): Promise<boolean> {
@@ -219,7 +204,7 @@ class TopicSurvey {
   #isRestoreOf(copy: TopicCopy, partition: number, writer: number | undefined): boolean {
     const stored = copy.partitions[partition];
     if (stored === undefined || writer === undefined) return false;
-    return decodeNumbering(producerIdOf(this.#manifest, copy), writer, endPositionOf(stored)) !== undefined;
+    return markInProducerId(writer, copyRestoreId(this.#manifest, copy), endPositionOf(stored)) !== undefined;
   }
 
   async #compareLast(topic: TopicCopy, partition: number, channel: string): Promise<Continuity> {
@@ -237,19 +222,16 @@ class TopicSurvey {
   }
 
   async #writerAt(partition: number, offset: number, channel: string): Promise<number | undefined> {
-    const { client } = this.#transfer.admin;
-    const topic = this.#topic.name;
-    const { bytes } = await fetchPartition(client, {
-      topic,
-      partition,
-      offset,
-      bytesMax: 1,
-      readCommitted: false,
-      channel,
-    });
+    const bytes = await this.#fetchAt(partition, offset, channel);
     if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) return undefined;
     const producerId = batchProducerId(bytes, 0);
-    client.host.buffers.release(bytes);
+    this.#transfer.host.buffers.release(bytes);
     return producerId;
+  }
+
+  /** Undefined if the offset is out of range. */
+  async #fetchAt(partition: number, offset: number, channel: string): Promise<Buffer | undefined> {
+    const query = { topic: this.#topic.name, partition, offset, bytesMax: 1, readCommitted: false, channel };
+    return (await fetchPartition(this.#transfer.admin.client, query)).bytes;
   }
 }

@@ -16,13 +16,13 @@ import {
 import { buildEndTxnMarker } from "../../kafka/records/control.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import type { Long } from "../../lib/bytes/long.ts";
-import type { SelectedPartition } from "./selection.ts";
+import type { SourceLog } from "./selection.ts";
 import type { StepBody } from "./steps.ts";
 
 const CLOSING_PRODUCER_ID = restoreIdOf("closing marker");
 
 /** The batches of a restored partition. The last one ends at the partition's end. Throws a DamagedFile. */
-export async function* batchesOf(host: Host, partition: SelectedPartition): StepBody {
+export async function* batchesOf(host: Host, partition: SourceLog): StepBody {
   const { directory, files, startOffset, endOffset } = partition;
   let reached = startOffset;
   let timestamp: Long = NO_TIMESTAMP;
@@ -55,7 +55,7 @@ function closingMarker(offset: number, timestamp: Long): Buffer {
   return marker;
 }
 
-function withinRange(chunk: Buffer, range: SelectedPartition): Buffer {
+function withinRange(chunk: Buffer, range: SourceLog): Buffer {
   const covers = (first: number, last: number): boolean => first >= range.startOffset && last < range.endOffset;
   if (covers(batchBaseOffset(chunk, 0), batchLastOffset(chunk, lastBatchIn(chunk)))) return chunk;
   const kept: Buffer[] = [];
@@ -70,7 +70,7 @@ function withinRange(chunk: Buffer, range: SelectedPartition): Buffer {
 }
 
 /** Empty if no record of the batch is in the range. */
-function trimmed(batch: Buffer, { startOffset, endOffset }: SelectedPartition): Buffer {
+function trimmed(batch: Buffer, { startOffset, endOffset }: SourceLog): Buffer {
   const baseOffset = Math.max(batchBaseOffset(batch, 0), startOffset);
   const builder = new BatchBuilder(batchCodec(batch, 0));
   const reader = new RecordReader();

@@ -1,11 +1,14 @@
-import { maxOf } from "../../lib/collections/lists.ts";
+import type { Configs } from "../../backup/topic-configs.ts";
+import type { ConfigEntity } from "../../kafka/znodes/config.ts";
+import { paths } from "../../kafka/znodes/paths.ts";
 import { must } from "../../lib/assert.ts";
+import { grouped, maxOf } from "../../lib/collections/lists.ts";
 import { someOf } from "../../lib/text/wording.ts";
-import { epochOf, zxid } from "../../zookeeper/protocol/ids.ts";
-import { ascending, grouped, nameOf } from "../../recover/elections.ts";
+import { ascending, nameOf } from "../../recover/elections.ts";
 import { EPOCH_MARGIN } from "../../recover/plan/metadata.ts";
 import { canStart, rankSources, type Source } from "../../recover/plan/source.ts";
 import type { BrokerReport, Metadata, StoredLog } from "../../recover/report.ts";
+import { epochOf, zxid } from "../../zookeeper/protocol/ids.ts";
 import { restoreError, type NodeSurvey } from "./steps.ts";
 
 /** The cluster to restore into, as its nodes' disks show it. */
@@ -112,4 +115,19 @@ function newestSource(
   const source = usable.find(canStart) ?? usable.find((one) => isCommit(one) && one.history.damage === undefined);
   if (source !== undefined) return source;
   throw restoreError("ZooKeeper's data is missing, or does not match the brokers' disks. Run odradek recover first");
+}
+
+export function hasHeldRecords({ offset, highWatermark }: StoredLog): boolean {
+  return offset > 0 || highWatermark > 0;
+}
+
+export function replicasMaxOf({ brokers, model }: TargetCluster): number {
+  const racks = new Set(brokers.map(({ rack }) => rack));
+  return model.onePerRack && !racks.has(null) ? racks.size : brokers.length;
+}
+
+/** Looks up the stored config of a user, client, address or group. */
+export function entityConfigsIn({ access }: Metadata): (entity: ConfigEntity) => Configs {
+  const stored = new Map(access?.entities.map(({ type, name, config }) => [paths.config(type, name), config]));
+  return ({ type, name }) => stored.get(paths.config(type, name)) ?? {};
 }

@@ -5,7 +5,7 @@ import { batchesOf } from "./batches.ts";
 import { bytesOf, planOffline, type OfflinePlan } from "./layout/layout.ts";
 import type { PlannedReplica } from "./layout/space.ts";
 import { describeTarget, type SurveyedNode } from "./cluster.ts";
-import type { Selection } from "./selection.ts";
+import type { DiskSelection } from "./selection.ts";
 import { END_OF_FILE, restoreError, type RestoreNode, type StepBody } from "./steps.ts";
 
 /**
@@ -17,14 +17,18 @@ import { END_OF_FILE, restoreError, type RestoreNode, type StepBody } from "./st
  */
 
 /** Changes nothing, so the servers may be running. */
-export function surveyNodes(nodes: readonly RestoreNode[], { id }: Selection): Promise<SurveyedNode[]> {
+export function surveyNodes(nodes: readonly RestoreNode[], { id }: DiskSelection): Promise<SurveyedNode[]> {
   return onAll(nodes, async ({ machine, take }) => {
     const { survey } = await take({ kind: "survey", selection: id });
     return { ...must(survey, "the node's survey"), machine };
   });
 }
 
-export function makePlan({ random, clock }: Host, surveys: readonly SurveyedNode[], selection: Selection): OfflinePlan {
+export function makePlan(
+  { random, clock }: Host,
+  surveys: readonly SurveyedNode[],
+  selection: DiskSelection,
+): OfflinePlan {
   return planOffline(describeTarget(surveys), selection, random.bytes(8).toString("hex"), Math.floor(clock.wallMs()));
 }
 

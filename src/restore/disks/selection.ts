@@ -10,75 +10,74 @@ import {
   type TopicCopy,
 } from "../../backup/format/manifest.ts";
 import { readLastBatch } from "../../backup/format/record-files.ts";
-import type { StoredAccess } from "../plan/access.ts";
-import { planRestore, storedOffset, type RestoreOptions, type TopicPlan } from "../select/select.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
 import type { Host } from "../../host/host.ts";
 import { BATCH_PREFIX_BYTES, batchBaseOffset, batchLeaderEpoch } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
+import { selectTopics } from "../select/select.ts";
+import { storedOffset, type RestoreOptions, type SelectedTopic, type Selection } from "../select/selection.ts";
 
 /** What the options select of a backup, by the source's offsets. */
 
-export interface SelectedPartition {
+export interface SourceLog {
   readonly directory: string;
   readonly files: readonly RecordFile[];
   readonly startOffset: number;
   readonly endOffset: number;
   readonly records: number;
   readonly bytes: number;
-  readonly oldestMs: number;
   /** The leader epoch of the source's last stored batch. */
   readonly sourceEpoch: number;
 }
 
-export interface SelectedTopic {
+export interface SourceTopic {
   /** Its name in the cluster. */
   readonly name: string;
   readonly copy: TopicCopy;
-  readonly partitions: readonly SelectedPartition[];
+  readonly partitions: readonly SourceLog[];
   /** Each offset is within its restored partition. */
   readonly groups: readonly GroupOffset[];
 }
 
-export interface Selection {
+export interface DiskSelection {
   /** The same in every run that would write the same topics, groups, users, ACLs and quotas. */
   readonly id: string;
-  readonly topics: readonly SelectedTopic[];
-  readonly access: StoredAccess;
-  readonly options: RestoreOptions;
+  readonly topics: readonly SourceTopic[];
+  /** The planner's input. */
+  readonly selected: Selection;
 }
 
 /** Verifies the selected files. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE. */
-export async function selectFromBackup(reader: BackupReader, options: RestoreOptions): Promise<Selection> {
+export async function selectFromBackup(reader: BackupReader, options: RestoreOptions): Promise<DiskSelection> {
   const manifest = await requireManifest(reader.host.disk, options.directory);
   requireTopics(manifest, options);
-  const { topics: plans, access } = await planRestore(reader, manifest, options);
-  const topics: SelectedTopic[] = [];
+  const selected = await selectTopics(reader, "keep-offsets", manifest, options);
+  const topics: SourceTopic[] = [];
   const hash = createHash("sha256");
   const { keepRecords = false, newestOffsets = false, topics: named } = options;
   hash.update(JSON.stringify([manifest.id, keepRecords, newestOffsets, named === undefined]));
-  const { users, acls, quotas, groupConfigs = [] } = access.manifest;
+  const { users, acls, quotas, groupConfigs } = selected.access;
   hash.update(JSON.stringify([users, acls, quotas, groupConfigs]));
-  for (const plan of plans) {
-    const topic = await selectTopic(reader.host, plan, options);
+  for (const one of selected.topics) {
+    const topic = await selectTopic(reader.host, one, options);
     const ranges = topic.partitions.map(({ startOffset, endOffset }) => [startOffset, endOffset]);
     hash.update(JSON.stringify([topic.name, topic.copy.number, topic.copy.configs, ranges, topic.groups]));
     topics.push(topic);
   }
-  return { id: hash.digest("hex").slice(0, 16), topics, access, options };
+  return { id: hash.digest("hex").slice(0, 16), topics, selected };
 }
 
-async function selectTopic(host: Host, plan: TopicPlan, options: RestoreOptions): Promise<SelectedTopic> {
-  const { copy, name } = plan;
-  const partitions: SelectedPartition[] = [];
-  for (const [index, planned] of plan.partitions.entries()) {
+async function selectTopic(host: Host, topic: SelectedTopic, options: RestoreOptions): Promise<SourceTopic> {
+  const { copy, name } = topic;
+  const partitions: SourceLog[] = [];
+  for (const [index, planned] of topic.partitions.entries()) {
     const stored = must(copy.partitions[index], "the partition's copy");
     const directory = partitionDirectory(options.directory, copy, index);
-    const { records, bytes, oldestMs, cutOffset: endOffset = stored.next } = planned;
+    const { records, bytes, cutOffset: endOffset = stored.next } = planned;
     const storedStart = logStartOf(copy, stored, await readFirstOffset(host, directory, stored));
     const startOffset = Math.min(Math.max(storedStart, planned.startOffset), endOffset);
     const sourceEpoch = await readLastEpoch(host, directory, stored);
-    partitions.push({ directory, files: stored.files, startOffset, endOffset, records, bytes, oldestMs, sourceEpoch });
+    partitions.push({ directory, files: stored.files, startOffset, endOffset, records, bytes, sourceEpoch });
   }
   const groups = copy.groups.flatMap((stored) => {
     const group = storedOffset(stored, options);

@@ -3,7 +3,7 @@ import { OperationalError } from "../../lib/error.ts";
 import type { NewMetadata } from "../../recover/orders.ts";
 import type { Report } from "../../recover/report.ts";
 
-/** What `restore --keep-offsets` asks of a node, as plain data. docs/internals/backup.md explains the order of the steps. */
+/** What `restore --keep-offsets` asks of a node, as plain data. docs/internals/restore.md explains the order of the steps. */
 
 export interface LogToWrite extends TopicPartition {
   readonly startOffset: number;

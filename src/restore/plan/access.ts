@@ -1,153 +1,131 @@
-import { aclsThroughBrokers, listAcls } from "../../admin/acls.ts";
-import { alterQuotas, listQuotas } from "../../admin/quotas.ts";
+import { aclKey, isPlaceholder, quotaEntityText } from "../../backup/access-keys.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
-import { isQuotaKey } from "../../kafka/protocol/quotas.ts";
-import { isScram } from "../../kafka/security/sasl/mechanism.ts";
-import { changeConfig } from "../../kafka/znodes/operations.ts";
-import type { Step } from "../../kafka/znodes/requests.ts";
-import { userEntity } from "../../kafka/znodes/users.ts";
-import { errorCode, isOperational, toError } from "../../lib/error.ts";
-import { counted } from "../../lib/text/wording.ts";
-import { aclKey, isPlaceholder, PLACEHOLDER_PRINCIPAL, quotaEntityText } from "../../backup/access-keys.ts";
-import { inCluster } from "../../backup/cluster-reads.ts";
-import type { Manifest, UserCredentials } from "../../backup/format/manifest.ts";
-import type { Transfer } from "../../backup/transfer.ts";
-import { readUserNames } from "../../backup/user-names.ts";
-import { restoreGroupConfigs } from "../../backup/restore/group-configs.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
+import { PLACEHOLDER_PRINCIPAL } from "../../marks/marks.ts";
+import { merge, mergeLists, type Values } from "../rules/merge.ts";
+import { POLICIES } from "../rules/policies.ts";
+import { wantedAccess, type SelectedAccess } from "../select/selection.ts";
+import { stepsOf, type Planning } from "./steps.ts";
+import type { FoundAccess, Reading } from "./survey.ts";
 
-export interface StoredAccess {
-  readonly manifest: Pick<Manifest, "users" | "acls" | "quotas" | "groupConfigs">;
-  readonly credentials: readonly UserCredentials[];
-}
+/** Decides which group configs, users, quotas and ACLs the cluster gets. */
 
-interface AccessTarget {
-  readonly clusterId: string | null;
-  readonly topics: readonly string[] | undefined;
-  /** Gets a line for whatever the backup or this cluster does not allow to be restored. */
-  readonly onLeftOut: (line: string) => void;
-}
-
-/**
- * Adds the group configs, users, quotas and ACLs that the cluster lacks. With `--topic`, it adds no users or quotas, and only
- * the ACLs that name those topics.
- */
-export async function restoreAccess(
-  transfer: Transfer,
-  plan: StoredAccess,
-  target: AccessTarget,
-): Promise<Record<"users" | "quotas" | "acls", number>> {
-  const { topics } = target;
-  const attempt = (what: string, work: Promise<number>): Promise<number> =>
-    work.catch((error: unknown) => {
-      if (!isOperational(error)) throw error;
-      transfer.problems.push(`The ${what} were not all restored: ${toError(error).message}.`);
-      return 0;
-    });
-  const acls = plan.manifest.acls.filter(
-    ({ resourceType, patternType, name }) =>
-      topics === undefined || (resourceType === "Topic" && patternType === "Literal" && topics.includes(name)),
-  );
-  await attempt("group configs", restoreGroupConfigs(transfer, plan.manifest.groupConfigs ?? [], target.onLeftOut));
-  return {
-    users: topics === undefined ? await attempt("users", restoreUsers(transfer, plan, target)) : 0,
-    quotas: topics === undefined ? await attempt("quotas", restoreQuotas(transfer, plan, target)) : 0,
-    // Last, because they may take rights from this client.
-    acls: await attempt("ACLs", restoreAcls(transfer, acls, target)),
-  };
-}
-
-async function restoreUsers(
-  transfer: Transfer,
-  plan: StoredAccess,
-  { clusterId, onLeftOut }: AccessTarget,
-): Promise<number> {
-  const { admin, options } = transfer;
-  const { users } = plan.manifest;
-  if (users.length === 0) return 0;
-  const existing = new Set(await readUserNames(admin.client));
-  const stored = new Map(plan.credentials.map((user) => [user.name, user]));
-  const tell = (names: readonly { readonly name: string }[], text: string, say = onLeftOut): void => {
-    if (names.length > 0) say(`${text}: ${names.map(({ name }) => name).join(", ")}.`);
-  };
-  const missing = users.filter(({ name }) => !existing.has(name));
-  const restorable = missing.flatMap(({ name, copied }) => (copied ? (stored.get(name) ?? []) : []));
-  tell(
-    users.filter(({ name }) => existing.has(name)),
-    "These users exist already, and keep their passwords",
-    (line) => transfer.notice(line),
-  );
-  tell(
-    missing.filter(({ name, copied }) => !copied || !stored.has(name)),
-    "The backup has no passwords for these users, so create them with odradek users create",
-  );
-  if (restorable.length === 0) return 0;
-  if (options.zookeeper !== undefined) {
-    await options.zookeeper.run(inCluster(clusterId, addUsers(transfer.isDryRun ? [] : restorable)));
-    return restorable.length;
+export function planAccess(planning: Planning): void {
+  const { plan, survey } = planning;
+  if (survey.access === undefined) {
+    leaveOut(
+      planning,
+      "The cluster's group configs, users, ACLs and quotas are too many to compare, or unreadable, so none is added. " +
+        "Restore them afterwards with --metadata-only.",
+    );
+    return;
   }
-  tell(restorable, "Passwords can only be restored through ZooKeeper. Add --zookeeper, or create these users again");
-  return 0;
+  const wasRead = <T>(what: string, reading: Reading<T>): reading is T => {
+    if (reading instanceof Error) plan.problems.push(accessProblem(what, reading));
+    return !(reading instanceof Error);
+  };
+  const wanted = wantedAccess(planning);
+  const { groupConfigs, users, quotas, acls, acceptsPasswords } = survey.access;
+  if (wasRead("group configs", groupConfigs)) planGroupConfigs(planning, wanted, groupConfigs);
+  if (wasRead("users", users)) planUsers(planning, wanted, users, acceptsPasswords);
+  if (wasRead("quotas", quotas)) planQuotas(planning, wanted, quotas);
+  if (wasRead("ACLs", acls)) planAcls(planning, wanted, acls);
 }
 
-function* addUsers(users: readonly UserCredentials[]): Step<void> {
-  for (const { name, credentials } of users)
-    yield* changeConfig(userEntity(name), (current) =>
-      [...current().keys()].some(isScram) ? undefined : new Map([...current(), ...Object.entries(credentials)]),
+export function accessProblem(what: string, { message }: Error): string {
+  return `The ${what} were not all restored: ${message}.`;
+}
+
+function leaveOut({ plan, way }: Planning, line: string): void {
+  plan[POLICIES[way].omissions].push(line);
+}
+
+/** Undefined if the cluster gets none of the values. `describe` names one to the user. */
+function valuesToAdd<T extends string | number>(
+  { plan, way }: Planning,
+  present: Values<T>,
+  copied: Values<T>,
+  describe: (key: string) => string,
+): Values<T> | undefined {
+  const { taken, overruled } = merge(POLICIES[way].access, { present, copied });
+  for (const key of overruled) plan.notices.push(`${describe(key)} stays ${present[key]}, not ${copied[key]}.`);
+  return Object.keys(taken).length > 0 ? taken : undefined;
+}
+
+function planGroupConfigs(
+  planning: Planning,
+  { groupConfigs }: SelectedAccess,
+  found: Exclude<FoundAccess["groupConfigs"], Error>,
+): void {
+  if (found === "unsupported") {
+    const names = someOf(groupConfigs.map(({ group }) => group));
+    return leaveOut(planning, `This cluster has no group configs, so those of ${names} are left out.`);
+  }
+  for (const { group, configs: copied } of groupConfigs) {
+    const present = found.get(group) ?? {};
+    if (present instanceof Error) {
+      planning.plan.problems.push(`The configs of group ${group} were not restored: ${present.message}.`);
+      continue;
+    }
+    const configs = valuesToAdd(planning, present, copied, (key) => `The config ${key} of group ${group}`);
+    if (configs !== undefined) planning.plan.steps.push({ kind: "add-group-configs", group, configs });
+  }
+}
+
+/** A user's passwords count as one value, so that a second mechanism does not bring back an old password. */
+function planUsers(
+  planning: Planning,
+  wanted: SelectedAccess,
+  present: readonly string[],
+  acceptsPasswords: boolean,
+): void {
+  const { plan, way } = planning;
+  const names = wanted.users.map(({ name }) => name);
+  const missing = new Set(mergeLists(POLICIES[way].access, { present, copied: names }, String).taken);
+  const credentials = new Map(wanted.credentials.map((user) => [user.name, user]));
+  const [kept, unknown, refused]: [string[], string[], string[]] = [[], [], []];
+  for (const { name, copied } of wanted.users) {
+    const user = copied ? credentials.get(name) : undefined;
+    if (!missing.has(name)) kept.push(name);
+    else if (user === undefined) unknown.push(name);
+    else if (acceptsPasswords) plan.steps.push({ kind: "add-user", user });
+    else refused.push(name);
+  }
+  plan.forecast.counts.users = stepsOf(plan, "add-user").length;
+  if (kept.length > 0) plan.notices.push(`These users exist already, and keep their passwords: ${kept.join(", ")}.`);
+  for (const [users, text] of [
+    [unknown, "The backup has no passwords for these users, so create them with odradek users create"],
+    [refused, "Passwords can only be restored through ZooKeeper. Add --zookeeper, or create these users again"],
+  ] as const)
+    if (users.length > 0) leaveOut(planning, `${text}: ${users.join(", ")}.`);
+}
+
+function planQuotas(planning: Planning, { quotas }: SelectedAccess, found: SelectedAccess["quotas"]): void {
+  const { plan } = planning;
+  const present = new Map(found.map(({ entity, values }) => [quotaEntityText(entity), values]));
+  for (const { entity, values: copied } of quotas) {
+    const name = quotaEntityText(entity);
+    const values = valuesToAdd(planning, present.get(name) ?? {}, copied, (key) => `The quota ${key} of ${name}`);
+    if (values !== undefined) plan.steps.push({ kind: "add-quota", entity, values });
+  }
+  plan.forecast.counts.quotas = stepsOf(plan, "add-quota").length;
+}
+
+function planAcls(planning: Planning, { acls }: SelectedAccess, present: readonly Acl[] | "unsupported"): void {
+  const { plan, way } = planning;
+  if (acls.length === 0) return;
+  if (present === "unsupported")
+    return leaveOut(
+      planning,
+      `This cluster has no authorizer, so it is open to everyone: ${counted(acls.length, "ACL")} left out.`,
+    );
+  const { all, taken } = mergeLists(POLICIES[way].access, { present, copied: acls }, aclKey);
+  for (const acl of taken) plan.steps.push({ kind: "add-acl", acl });
+  plan.forecast.counts.acls = taken.length;
+  // Only the operator knows whether resources that are newer than the backup still need them.
+  if (all.some(isPlaceholder))
+    plan.advice.push(
+      `The ACLs of ${PLACEHOLDER_PRINCIPAL} still close the resources that have no others. Check your ACLs with ` +
+        `odradek acls list, and then run odradek acls remove --principal ${PLACEHOLDER_PRINCIPAL} --yes`,
     );
 }
-
-async function restoreQuotas(
-  transfer: Transfer,
-  { manifest }: StoredAccess,
-  { onLeftOut }: AccessTarget,
-): Promise<number> {
-  if (manifest.quotas.length === 0) return 0;
-  const { client } = transfer.admin;
-  const existing = new Map((await listQuotas(client)).map(({ entity, values }) => [quotaEntityText(entity), values]));
-  let restored = 0;
-  for (const { entity, values } of manifest.quotas) {
-    const current = existing.get(quotaEntityText(entity)) ?? {};
-    const changes = new Map<string, number>();
-    for (const [key, value] of Object.entries(values)) {
-      const found = isQuotaKey(key) ? current[key] : undefined;
-      if (found === undefined) changes.set(key, value);
-      else if (found !== value)
-        transfer.notice(`The quota ${key} of ${quotaEntityText(entity)} stays ${found}, not ${value}.`);
-    }
-    if (changes.size === 0) continue;
-    try {
-      await alterQuotas(client, entity, changes, { validateOnly: transfer.isDryRun });
-      restored++;
-    } catch (error) {
-      if (errorCode(error) !== "INVALID_REQUEST") throw error;
-      onLeftOut(`This cluster does not support the quota of ${quotaEntityText(entity)}: ${toError(error).message}.`);
-    }
-  }
-  return restored;
-}
-
-async function restoreAcls(transfer: Transfer, acls: readonly Acl[], { onLeftOut }: AccessTarget): Promise<number> {
-  if (acls.length === 0) return 0;
-  const admin = aclsThroughBrokers(transfer.admin.client);
-  try {
-    const listed = await listAcls(admin, [{}]);
-    const existing = new Set(listed.map(aclKey));
-    const missing = acls.filter((acl) => !existing.has(aclKey(acl)));
-    if (!transfer.isDryRun)
-      for (let at = 0; at < missing.length; at += ACLS_PER_REQUEST)
-        await admin.add(missing.slice(at, at + ACLS_PER_REQUEST));
-    // Only the operator knows whether resources that are newer than the backup still need them.
-    if ([...listed, ...missing].some(isPlaceholder))
-      transfer.notice(
-        `The ACLs of ${PLACEHOLDER_PRINCIPAL} still close the resources that have no others. Check your ACLs with ` +
-          `odradek acls list, and then run odradek acls remove --principal ${PLACEHOLDER_PRINCIPAL} --yes`,
-      );
-    return missing.length;
-  } catch (error) {
-    if (errorCode(error) !== "SECURITY_DISABLED") throw error;
-    onLeftOut(`This cluster has no authorizer, so it is open to everyone: ${counted(acls.length, "ACL")} left out.`);
-    return 0;
-  }
-}
-
-const ACLS_PER_REQUEST = 1000;

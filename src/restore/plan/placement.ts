@@ -1,17 +1,10 @@
+import type { Bounds } from "../../backup/cluster-reads.ts";
 import { assert } from "../../lib/assert.ts";
 import { counted } from "../../lib/text/wording.ts";
-import type { Bounds } from "../../backup/cluster-reads.ts";
-import type { PartitionPlan } from "../select/selected-records.ts";
+import type { Numbering } from "../../marks/marks.ts";
+import type { SelectedRecords } from "../select/selected-records.ts";
 
 /** Decides at which offsets a copy's records belong, given what earlier restores have written to the partition. */
-
-/** How a restore has numbered its records. The producer ID of each batch says so. */
-export interface Numbering {
-  /** How many earlier records of the copy the partition never got. A record's offset is its position minus this. */
-  readonly skipped: number;
-  /** Whether a run had --skip-deleted. */
-  readonly skipsDeleted: boolean;
-}
 
 export interface Placement extends Numbering {
   /** The partition's offsets before this run. */
@@ -22,24 +15,17 @@ export interface Placement extends Numbering {
   readonly missed: number;
 }
 
-export function encodeNumbering(copyProducerId: number, { skipped, skipsDeleted }: Numbering): number {
-  return copyProducerId + 2 * skipped + Number(skipsDeleted);
-}
-
-/** Undefined if `writer` is no restore of this copy, whose partition ends at `endPosition`. */
-export function decodeNumbering(copyProducerId: number, writer: number, endPosition: number): Numbering | undefined {
-  const difference = writer - copyProducerId;
-  const skipped = Math.floor(difference / 2);
-  return skipped >= 0 && skipped <= endPosition ? { skipped, skipsDeleted: difference % 2 === 1 } : undefined;
-}
-
 /** For a partition that has never had a record. */
-export function placeFirst({ first, records, skipsDeleted }: PartitionPlan): Placement {
+export function placeFirst({ first, records, skipsDeleted }: SelectedRecords): Placement {
   return { skipped: first, skipsDeleted, found: { start: 0, end: 0 }, end: records, missed: 0 };
 }
 
 /** Why this run's options cannot apply to what earlier runs wrote. The text follows the partition's name. */
-export function conflictWith(plan: PartitionPlan, earlier: Numbering, { start, end }: Bounds): string | undefined {
+export function conflictWith(
+  plan: SelectedRecords,
+  earlier: Numbering,
+  { start, end }: Placement["found"],
+): string | undefined {
   const selected = Math.max(0, plan.end - earlier.skipped);
   if (end > selected) return `holds ${end} restored records, and only ${selected} are selected`;
   if (plan.skipsDeleted === earlier.skipsDeleted) return undefined;
@@ -52,7 +38,7 @@ export function conflictWith(plan: PartitionPlan, earlier: Numbering, { start, e
   return "was restored without the records that the source had deleted. To go on, add --skip-deleted";
 }
 
-export function placeBehind(plan: PartitionPlan, earlier: Numbering, found: Bounds): Placement {
+export function placeBehind(plan: SelectedRecords, earlier: Numbering, found: Placement["found"]): Placement {
   const reached = found.end + earlier.skipped;
   assert(reached <= plan.end, "a partition holds only selected records");
   const next = Math.max(reached, plan.first);

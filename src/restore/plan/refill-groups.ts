@@ -1,54 +1,29 @@
+import { partitionName } from "../../admin/partitions.ts";
+import type { GroupOffset } from "../../backup/format/manifest.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import { must } from "../../lib/assert.ts";
-import { forEach } from "../../lib/async/for-each.ts";
-import { ignoreCodes } from "../../lib/error.ts";
-import type { GroupOffset, StoredGroup } from "../../backup/format/manifest.ts";
-import { commitOffsets, committedOffsets, listGroups } from "../client/group-requests.ts";
-import { storedOffset, type RestoreOptions } from "../select/select.ts";
-import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
-import { nameOf } from "../client/comparison.ts";
-import type { LivePartition, LiveTopic, Loss } from "../client/survey-losses.ts";
+import { encodeMark, markInOffset } from "../../marks/marks.ts";
+import { storedOffset } from "../select/selection.ts";
+import { forecastCommit, GROUP_REFUSALS, groupProblem } from "./groups.ts";
+import type { Planning } from "./steps.ts";
+import { nextPosition, type LivePartition, type LiveTopic, type Loss, type LossScan, type Survey } from "./survey.ts";
 
 /**
  * The groups' offsets in a refill. They are committed before the first record is written, because only then does an
  * offset behind the partition's end show that it dates from before the loss.
  */
 export class RefillOffsets {
-  readonly #transfer: Transfer;
-  readonly #options: RestoreOptions;
-  /** The cluster's groups, and those that only the backup has. */
-  readonly #groups = new Map<string, StoredGroup>();
+  readonly #planning: Planning;
   /** By partition and group. */
-  readonly #committed = new Map<string, Map<string, GroupOffset>>();
+  readonly #committed: Map<string, Map<string, GroupOffset>>;
   /** By group. */
   readonly #staged = new Map<string, OffsetToCommit[]>();
 
-  constructor(transfer: Transfer, options: RestoreOptions) {
-    this.#transfer = transfer;
-    this.#options = options;
-  }
-
-  async read(topics: readonly LiveTopic[]): Promise<void> {
-    const { admin } = this.#transfer;
-    for (const live of topics.flatMap(({ partitions }) => partitions)) this.#committed.set(nameOf(live), new Map());
-    for (const listed of await listGroups(admin)) this.#groups.set(listed.group, listed);
-    for (const { groups } of topics.flatMap(({ copies }) => copies))
-      for (const { group, share } of groups) if (!this.#groups.has(group)) this.#groups.set(group, { group, share });
-    await forEach([...this.#groups.values()], REQUESTS_AT_ONCE, (stored) => this.#readGroup(stored));
-  }
-
-  async #readGroup(stored: StoredGroup): Promise<void> {
-    const { group } = stored;
-    const offsets = await committedOffsets(this.#transfer, stored).catch(ignoreCodes("ERR_UNSUPPORTED_VERSION"));
-    if (offsets === undefined) {
-      this.#groups.delete(group);
-      this.#transfer.problems.push(`Group ${group} was not restored: this cluster does not serve share groups.`);
-      return;
-    }
-    for (const { topic, partition, offset, metadata } of offsets)
-      this.#committed
-        .get(nameOf({ topic, partition }))
-        ?.set(group, { ...stored, partition, offset: Number(offset), metadata: metadata ?? "" });
+  constructor(planning: Planning) {
+    this.#planning = planning;
+    this.#committed = committedByPartition(planning.survey.groups);
+    for (const found of planning.survey.groups.values())
+      if (found.offsets instanceof Error) planning.plan.problems.push(groupProblem(found, GROUP_REFUSALS.unsupported));
   }
 
   /** In a partition that has lost nothing, a group that has lost its offset gets the backup's, untranslated. */
@@ -66,26 +41,26 @@ export class RefillOffsets {
 
   /** --newest-offsets applies only to groups that have lost their offsets, and an earlier run may have restored those. */
   reportHeldBack(live: LivePartition): void {
-    if (this.#options.newestOffsets !== true) return;
+    if (this.#planning.options.newestOffsets !== true) return;
     const { loss, intact } = live;
     const stored = (loss?.copy ?? intact[0])?.groups ?? [];
     const heldBack = stored.filter(({ partition, newer }) => partition === live.partition && newer !== undefined);
     for (const { group, offset } of heldBack) {
-      const committed = this.#committed.get(nameOf(live))?.get(group);
+      const committed = this.#committed.get(partitionName(live))?.get(group);
       if (committed === undefined) continue;
       const original = loss === undefined ? undefined : untranslated(loss, committed);
       if ((original ?? committed.offset) === offset)
-        this.#transfer.problems.push(
-          `--newest-offsets had no effect. Group ${group} already has its earlier offset for ${nameOf(live)}. ` +
+        this.#planning.plan.problems.push(
+          `--newest-offsets had no effect. Group ${group} already has its earlier offset for ${partitionName(live)}. ` +
             "Move it with odradek groups reset.",
         );
     }
   }
 
   /** The offsets that the refill must set. Names the groups that keep theirs. */
-  findOutdated(live: LivePartition, loss: Loss): GroupOffset[] {
-    const { hasBegun, end } = loss.comparison;
-    const committed = [...(this.#committed.get(nameOf(live))?.values() ?? [])];
+  #findOutdated(live: LivePartition, loss: Loss): GroupOffset[] {
+    const { hasBegun, end } = loss.overlap;
+    const committed = [...(this.#committed.get(partitionName(live))?.values() ?? [])];
     const outdated = hasBegun ? [] : this.#missing(live, loss.copy.groups);
     for (const one of committed) {
       const original = untranslated(loss, one);
@@ -94,11 +69,11 @@ export class RefillOffsets {
       if (original !== undefined && !hasBegun) outdated.push({ ...one, offset: original });
       else if (hasBegun && isTranslated) {
         // The earlier run did not reckon with newer records.
-        if (this.#options.append === true) outdated.push(one);
+        if (this.#planning.options.append === true) outdated.push(one);
       } else if (one.offset > end) outdated.push(one.share ? this.#withinBackup(loss, one) : one);
       else
-        this.#transfer.notice(
-          `Group ${one.group} stays at offset ${one.offset} of ${nameOf(live)}, and will read the refilled records.`,
+        this.#planning.plan.notices.push(
+          `Group ${one.group} stays at offset ${one.offset} of ${partitionName(live)}, and will read the refilled records.`,
         );
     }
     return outdated;
@@ -108,63 +83,58 @@ export class RefillOffsets {
    * A start offset has no metadata that could show whether an interrupted run has translated it. So the share group goes
    * no further than the backup's offset, which is certainly untranslated.
    */
-  #withinBackup({ copy, comparison }: Loss, present: GroupOffset): GroupOffset {
+  #withinBackup({ copy, overlap }: Loss, present: GroupOffset): GroupOffset {
     const stored = copy.groups.find(
       ({ group, partition }) => group === present.group && partition === present.partition,
     );
-    const finished = stored?.share ? storedOffset(stored, this.#options).offset : 0;
-    return { ...present, offset: Math.max(comparison.survivedEnd, Math.min(present.offset, finished)) };
+    const finished = stored?.share ? storedOffset(stored, this.#planning.options).offset : 0;
+    return { ...present, offset: Math.max(overlap.survivedEnd, Math.min(present.offset, finished)) };
   }
 
-  /** `positions` says for each of the `outdated` offsets how many of the copy's records lie before it. */
-  stageTranslated(
-    live: LivePartition,
-    loss: Loss,
-    outdated: readonly GroupOffset[],
-    positions: readonly GroupOffset[],
-  ): void {
-    const positionOf = new Map(positions.map(({ group, offset }) => [group, offset]));
-    for (const one of outdated) {
-      const offset = this.#translate(loss, one.offset, must(positionOf.get(one.group), "the group's position"));
-      this.#stage(live, offset === one.offset ? one : { ...one, offset, metadata: translationMark(loss) + one.offset });
+  stageTranslated(live: LivePartition, loss: Loss, scan: LossScan): void {
+    for (const one of this.#findOutdated(live, loss)) {
+      const offset = this.#translate(loss, scan, one.offset);
+      const metadata = encodeMark({ kind: "translated", restoreId: loss.target.producerId, original: one.offset });
+      this.#stage(live, offset === one.offset ? one : { ...one, offset, metadata });
     }
   }
 
-  /** Returns the number of groups that got offsets, and the names of the partitions in which one did not. */
-  async commit(): Promise<{ groups: number; failed: Set<string> }> {
-    const result = { groups: 0, failed: new Set<string>() };
-    await forEach([...this.#staged], REQUESTS_AT_ONCE, async ([group, offsets]) => {
-      const stored = must(this.#groups.get(group), "the staged group");
-      if (await commitOffsets(this.#transfer, stored, offsets)) result.groups++;
-      else for (const one of offsets) result.failed.add(nameOf(one));
-    });
-    return result;
+  /** Returns the names of the partitions in which a group is expected to refuse its offset. */
+  planMoves(): Set<string> {
+    const blocked = new Set<string>();
+    for (const [name, offsets] of this.#staged) {
+      const group = { group: name, share: this.#planning.survey.groups.get(name)?.share };
+      this.#planning.plan.steps.push({ kind: "move-group", group, offsets });
+      if (!forecastCommit(this.#planning, group)) for (const one of offsets) blocked.add(partitionName(one));
+    }
+    return blocked;
   }
 
-  #translate({ comparison }: Loss, offset: number, position: number): number {
-    if (offset <= comparison.survivedEnd) return offset;
+  #translate(loss: Loss, { positions }: LossScan, offset: number): number {
+    const { overlap } = loss;
+    if (offset <= overlap.survivedEnd) return offset;
     // Newer records, which the group has not read, may lie anywhere among the refilled ones.
-    if (this.#options.append === true) return comparison.survivedEnd;
-    return comparison.end + Math.max(0, position - comparison.position);
+    if (this.#planning.options.append === true) return overlap.survivedEnd;
+    return overlap.end + Math.max(0, must(positions.get(offset), "the group's position") - nextPosition(loss));
   }
 
   /** Of each group that has no offset in the partition, the first of the `stored` ones. */
   #missing(live: LivePartition, stored: readonly GroupOffset[]): GroupOffset[] {
-    const known = new Set(this.#committed.get(nameOf(live))?.keys());
+    const known = new Set(this.#committed.get(partitionName(live))?.keys());
     const missing: GroupOffset[] = [];
     for (const one of stored) {
       if (one.partition !== live.partition || known.has(one.group)) continue;
-      const present = this.#groups.get(one.group);
+      const present = this.#planning.survey.groups.get(one.group);
       const isSameGroup = present !== undefined && present.share === one.share;
-      if (!isSameGroup) continue;
+      if (!isSameGroup || present.offsets instanceof Error) continue;
       known.add(one.group);
-      missing.push(storedOffset(one, this.#options));
+      missing.push(storedOffset(one, this.#planning.options));
     }
     return missing;
   }
 
   #stage(live: LivePartition, { group, share, partition, offset, metadata }: GroupOffset): void {
-    const isUnchanged = this.#committed.get(nameOf(live))?.get(group)?.offset === offset;
+    const isUnchanged = this.#committed.get(partitionName(live))?.get(group)?.offset === offset;
     // A share group must still forget its acknowledgements, because other records may get those offsets.
     if (isUnchanged && !share) return;
     const offsets = this.#staged.get(group) ?? [];
@@ -173,15 +143,21 @@ export class RefillOffsets {
   }
 }
 
-/** The metadata of a translated offset is this and the original offset, so that no run translates the result again. */
-function translationMark({ target }: Loss): string {
-  return `odradek-refill-${target.producerId}-`;
+/** By partition and group. */
+export function committedByPartition(groups: Survey["groups"]): Map<string, Map<string, GroupOffset>> {
+  const committed = new Map<string, Map<string, GroupOffset>>();
+  for (const { group, share, offsets } of groups.values()) {
+    for (const { topic, partition, offset, metadata = "" } of offsets instanceof Error ? [] : offsets) {
+      const name = partitionName({ topic, partition });
+      const byGroup = committed.get(name) ?? new Map<string, GroupOffset>();
+      committed.set(name, byGroup.set(group, { group, share, partition, offset: Number(offset), metadata }));
+    }
+  }
+  return committed;
 }
 
 /** Undefined unless this refill has translated the offset. */
-function untranslated(loss: Loss, { metadata }: GroupOffset): number | undefined {
-  const mark = translationMark(loss);
-  if (!metadata.startsWith(mark)) return undefined;
-  const offset = Number(metadata.slice(mark.length));
-  return Number.isSafeInteger(offset) ? offset : undefined;
+export function untranslated({ target }: Loss, { group, metadata }: GroupOffset): number | undefined {
+  const mark = markInOffset(group, metadata);
+  return mark?.kind === "translated" && mark.restoreId === target.producerId ? mark.original : undefined;
 }

@@ -1,181 +1,179 @@
-import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
-import { batchRecordCount } from "../../kafka/records/batch.ts";
-import { RecordReader } from "../../kafka/records/record-reader.ts";
-import { must } from "../../lib/assert.ts";
-import { counted } from "../../lib/text/wording.ts";
+import { partitionName } from "../../admin/partitions.ts";
 import { copyOptions } from "../../backup/copies.ts";
 import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
-import { DECOMPRESSED_BYTES_MAX } from "../../backup/format/record-files.ts";
 import { possibleLosses } from "../../backup/losses.ts";
+import type { Configs } from "../../backup/topic-configs.ts";
+import type { Findings } from "../../backup/transfer.ts";
+import { must } from "../../lib/assert.ts";
+import { maxOf, pushAll } from "../../lib/collections/lists.ts";
+import { counted } from "../../lib/text/wording.ts";
+import { topicRefillId } from "../../marks/marks.ts";
 import { noticeDeleted } from "../select/deleted-records.ts";
-import { PartitionPlan } from "../select/selected-records.ts";
-import type { RestoreOptions } from "../select/select.ts";
-import type { TargetTopic } from "./topics.ts";
-import type { Transfer } from "../../backup/transfer.ts";
-import { nameOf, positionAt, storedBatches } from "../client/comparison.ts";
+import { SelectedRecords } from "../select/selected-records.ts";
+import type { RestoreOptions, SelectedTopic } from "../select/selection.ts";
+import { hasCompaction } from "./configs.ts";
 import { RefillOffsets } from "./refill-groups.ts";
-import type { LivePartition, LiveTopic, Loss } from "../client/survey-losses.ts";
+import type { Planning, RestorePlan } from "./steps.ts";
+import { nextPosition, type FoundTopic, type LivePartition, type LiveTopic, type Loss } from "./survey.ts";
+import { planAroundWrites } from "./temporary-configs.ts";
 
 /** Decides for each partition of a live topic whether it is refilled, and tells the operator why if it is not. */
 
-export interface Refill extends Loss {
-  /** Whether the old records may be written behind and between newer ones. */
-  readonly mayReorder: boolean;
-  readonly selected: PartitionPlan;
-}
-
-export interface RefillPlan {
-  readonly topics: TargetTopic[];
-  readonly refills: Refill[];
-  readonly offsets: RefillOffsets;
-}
-
-/** Changes nothing, and verifies the files that will be used. Throws a DamagedFile. */
-export async function planRefill(
-  transfer: Transfer,
-  manifest: Manifest,
-  topics: readonly LiveTopic[],
-  options: RestoreOptions,
-): Promise<RefillPlan> {
-  const plan: RefillPlan = { topics: [], refills: [], offsets: new RefillOffsets(transfer, options) };
-  if (topics.length === 0) return plan;
-  await plan.offsets.read(topics);
-  for (const topic of topics) {
-    const sizes = new Map<number, PartitionPlan>();
+/** Returns the configs that each topic has in the end. */
+export function planRefills(planning: Planning): Map<string, Configs> {
+  const { plan, survey, manifest, options } = planning;
+  const configs = new Map<string, Configs>();
+  if (survey.live.length === 0) return configs;
+  const offsets = new RefillOffsets(planning);
+  const refilled: Required<Loss>[] = [];
+  for (const topic of survey.live) {
+    const { name, copies } = topic;
+    const found = must(survey.topics.get(name), "the live topic");
+    const count = maxOf(copies.map((copy) => copy.partitions.length));
+    const partitions = Array.from({ length: count }, () => new SelectedRecords([]));
+    const refilledBefore = refilled.length;
     for (const live of topic.partitions) {
       const { loss, doubtful } = live;
-      plan.offsets.reportHeldBack(live);
+      offsets.reportHeldBack(live);
       if (loss === undefined) {
-        if (doubtful === undefined) transfer.notice(intactLine(live));
-        else transfer.problems.push(doubtfulLine(live, doubtful));
-        plan.offsets.stageIntact(topic, live);
-      } else if (await prepareRefill(transfer, topic, live, loss, options)) {
-        const selected = await verifyAndTranslate(transfer, plan.offsets, live, loss, options);
-        sizes.set(live.partition, selected);
-        plan.refills.push({ ...loss, selected, mayReorder: options.append === true && !isCompacted(topic) });
+        if (doubtful === undefined) plan.notices.push(intactLine(live));
+        else plan.problems.push(doubtfulLine(live, doubtful));
+        offsets.stageIntact(topic, live);
+      } else if (judgeLoss(plan, { topic, found, live, loss }, options)) {
+        const { target } = loss;
+        const overlap = { ...loss.overlap, position: nextPosition(loss) };
+        const scan = must(loss.scan, "the scan of the lost records");
+        offsets.stageTranslated(live, loss, scan);
+        partitions[live.partition] = scan.selected;
+        refilled.push({ ...loss, scan });
+        plan.steps.push({
+          kind: "refill",
+          target,
+          overlap,
+          mayReorder: options.append === true && !isCompacted(topic, found),
+        });
       }
     }
-    reportUnusedRecords(transfer, manifest, topic);
-    const target = targetTopicOf(topic, sizes);
-    noticeDeleted(transfer, target.plan.name, target.plan.partitions);
-    plan.topics.push(target);
+    reportUnusedRecords(plan, manifest, topic);
+    noticeDeleted({ notice: (line) => plan.notices.push(line) }, name, partitions);
+    const copy = must(copies[0], "the newest copy");
+    const selected: SelectedTopic = { way: "refill", name, copy, restoreId: topicRefillId(manifest, name), partitions };
+    configs.set(name, planAroundWrites(planning, selected, refilled.length > refilledBefore));
   }
-  for (const line of possibleLosses(manifest, [...new Set(plan.refills.map(({ copy }) => copy))]))
-    transfer.notice(line);
-  return plan;
+  const blocked = offsets.planMoves();
+  for (const loss of refilled) describeRefill(plan, loss, blocked);
+  pushAll(plan.notices, possibleLosses(manifest, [...new Set(refilled.map(({ copy }) => copy))]));
+  return configs;
 }
 
-/** Moves the comparison to the first record to write. Returns false, and tells the operator why, if none is written. */
-async function prepareRefill(
-  transfer: Transfer,
-  topic: LiveTopic,
-  live: LivePartition,
-  loss: Loss,
-  options: RestoreOptions,
-): Promise<boolean> {
-  const { target, comparison } = loss;
-  reportAborted(transfer, loss);
-  const skipsDeleted = options.skipDeleted === true;
-  const sourceStart = loss.copy.partitions[live.partition]?.sourceStart ?? 0;
-  const first = skipsDeleted ? await positionAt(transfer, target, sourceStart) : target.firstSequence;
-  const conflict = conflictWithEarlierRun(loss, first, skipsDeleted);
-  if (conflict !== undefined) {
-    transfer.problems.push(`${nameOf(live)} is left as it is, because ${conflict}.`);
-    return false;
-  }
-  if (wasRefilled(live, loss)) {
-    transfer.notice(`${nameOf(live)} has been refilled already.`);
-    return false;
-  }
-  comparison.skipTo(first);
-  const obstacle =
-    (await obstacleOf(transfer, topic, live, loss, options)) ?? (await keyObstacleOf(transfer, topic, loss));
-  if (obstacle === undefined) return true;
-  const lacking = counted(target.records - comparison.position, "record");
-  transfer.problems.push(`${nameOf(live)} lacks ${lacking} of the backup, and was not refilled: ${obstacle}.`);
+function describeRefill({ notices, forecast }: RestorePlan, loss: Required<Loss>, blocked: ReadonlySet<string>): void {
+  const { copy, target, scan } = loss;
+  const name = partitionName(target);
+  const { complete, next } = must(copy.partitions[target.partition], "the partition's copy");
+  // That is usual, since runs fail while a partition is offline, and no later run can complete the copy.
+  if (!complete)
+    notices.push(`The last backup of ${name} did not finish, so it lacks any records from offset ${next} on.`);
+  if (blocked.has(name)) return void forecast.problems.push(blockedLine(name));
+  const records = target.records - nextPosition(loss);
+  forecast.notices.push(`${name} would be refilled with ${counted(records, "record")}.`);
+  forecast.counts.records += records;
+  forecast.counts.bytes += scan.selected.estimateBytes(records);
+}
+
+export function blockedLine(partition: string): string {
+  return `${partition} was not refilled, because its groups must get their offsets first.`;
+}
+
+interface LostPartition {
+  readonly topic: LiveTopic;
+  readonly found: FoundTopic;
+  readonly live: LivePartition;
+  readonly loss: Loss;
+}
+
+/** Returns whether the partition is refilled, and otherwise tells the operator why not. */
+export function judgeLoss(findings: Findings, lost: LostPartition, options: RestoreOptions): boolean {
+  const { live, loss } = lost;
+  const name = partitionName(live);
+  reportAborted(findings, loss);
+  const conflict = conflictWithEarlierRun(loss, options.skipDeleted === true);
+  const obstacle = obstacleOf(lost, options) ?? keyObstacleOf(loss);
+  const lacking = counted(loss.target.records - nextPosition(loss), "record");
+  if (conflict !== undefined) findings.problems.push(`${name} is left as it is, because ${conflict}.`);
+  else if (wasRefilled(live, loss)) findings.notices.push(`${name} has been refilled already.`);
+  else if (obstacle === undefined) return true;
+  else findings.problems.push(`${name} lacks ${lacking} of the backup, and was not refilled: ${obstacle}.`);
   return false;
 }
 
 /** A refill that has begun must go on without a gap, because its groups already have their offsets. */
-function conflictWithEarlierRun(
-  { target, copy, comparison }: Loss,
-  first: number,
-  skipsDeleted: boolean,
-): string | undefined {
-  if (!comparison.hasBegun) return undefined;
-  if (comparison.position < target.firstSequence)
+function conflictWithEarlierRun({ target, copy, overlap, first }: Loss, skipsDeleted: boolean): string | undefined {
+  if (!overlap.hasBegun) return undefined;
+  if (overlap.position < target.firstSequence)
     return `the backup has pruned the next records of its refill. To read the rest, restore with ${copyOptions(copy)} --as NAME`;
-  if (skipsDeleted && comparison.firstRefilled < first)
+  if (skipsDeleted && overlap.firstRefilled < first)
     return "its refill has already written records that the source had deleted. Leave out --skip-deleted";
-  if (!skipsDeleted && comparison.skippedRecords > 0)
+  if (!skipsDeleted && overlap.skippedRecords > 0)
     return "its refill has left out the records that the source had deleted. Add --skip-deleted";
   return undefined;
 }
 
 function intactLine(live: LivePartition): string {
   const { start } = live.bounds;
-  const line = `${nameOf(live)} has lost nothing that the backup holds, and is left as it is.`;
+  const line = `${partitionName(live)} has lost nothing that the backup holds, and is left as it is.`;
   return start === 0 ? line : `${line} Retention or a client has deleted its records before offset ${start}.`;
 }
 
 function doubtfulLine(live: LivePartition, copy: TopicCopy): string {
   return (
-    `${nameOf(live)} is left as it is, but a backup run found that it had lost records. It has been compacted since. ` +
+    `${partitionName(live)} is left as it is, but a backup run found that it had lost records. It has been compacted since. ` +
     `Unless you have refilled it already, restore with ${copyOptions(copy)} --as NAME, and copy the missing keys.`
   );
 }
 
-function reportAborted({ problems }: Transfer, { target, copy, comparison }: Loss): void {
-  if (comparison.abortedRecords === 0) return;
+function reportAborted({ problems }: Findings, { target, copy, overlap }: Loss): void {
+  if (overlap.abortedRecords === 0) return;
   problems.push(
-    `${nameOf(target)} has aborted ${counted(comparison.abortedRecords, "record")} that the backup holds as committed. ` +
+    `${partitionName(target)} has aborted ${counted(overlap.abortedRecords, "record")} that the backup holds as committed. ` +
       "A refill leaves these out, because later records have survived. To read them, restore with " +
       `${copyOptions(copy)} --as NAME.`,
   );
 }
 
-function wasRefilled({ intact }: LivePartition, { target, comparison }: Loss): boolean {
-  if (comparison.position >= target.records) return true;
-  const isFromLaterCopy = intact.length > 0 && comparison.hasOtherRestore;
-  return isFromLaterCopy && !comparison.hasBegun;
+function wasRefilled({ intact }: LivePartition, { target, overlap }: Loss): boolean {
+  if (overlap.position >= target.records) return true;
+  const isFromLaterCopy = intact.length > 0 && overlap.hasOtherRestore;
+  return isFromLaterCopy && !overlap.hasBegun;
 }
 
 /** The copies count too, because a recovery may have lost the topic's policy. */
-function isCompacted({ settings, copies }: LiveTopic): boolean {
-  const all = [settings.effective, ...copies.flatMap(({ configs, inherited }) => [configs, inherited])];
-  return all.some((configs) => configs["cleanup.policy"]?.includes("compact") === true);
+function isCompacted({ copies }: LiveTopic, { effective }: FoundTopic): boolean {
+  return [effective, ...copies.flatMap(({ configs, inherited }) => [configs, inherited])].some(hasCompaction);
 }
 
-async function obstacleOf(
-  transfer: Transfer,
-  topic: LiveTopic,
-  live: LivePartition,
-  { comparison }: Loss,
-  { append }: RestoreOptions,
-): Promise<string | undefined> {
-  if (comparison.newerRecords > 0) {
-    const newer = `it has ${counted(comparison.newerRecords, "newer record")}`;
-    if (isCompacted(topic))
+function obstacleOf({ topic, found, live, loss }: LostPartition, { append }: RestoreOptions): string | undefined {
+  const { overlap } = loss;
+  if (overlap.newerRecords > 0) {
+    const newer = `it has ${counted(overlap.newerRecords, "newer record")}`;
+    if (isCompacted(topic, found))
       return (
         `${newer}, which compaction would replace with older values. ` +
         "Restore the topic under another name with --as, and copy the missing keys"
       );
     return append === true ? undefined : `${newer}. Add --append to write the old records behind the newer ones`;
   }
-  if (comparison.hasBegun) return undefined;
-  const exists = live.partition < topic.description.partitions.length;
-  if (exists && (await hasRecordsBehind(transfer, live, comparison.end)))
+  if (overlap.hasBegun) return undefined;
+  if (loss.hasUnreadable)
     return "its leader has records that cannot be read yet. Stop its producers, and wait for its replicas";
-  const mayHaveExpired = live.bounds.start > 0 && !comparison.hasSurvivors;
+  const mayHaveExpired = live.bounds.start > 0 && !overlap.hasSurvivors;
   if (mayHaveExpired && append !== true)
     return "its records have been deleted, perhaps after an earlier refill. Add --append to refill it anyway";
   return undefined;
 }
 
 /** The applications of a live topic rely on its policy, so only the operator changes that. */
-async function keyObstacleOf(transfer: Transfer, { settings }: LiveTopic, loss: Loss): Promise<string | undefined> {
-  const needsKeys = settings.effective["cleanup.policy"]?.includes("compact") === true;
-  if (!needsKeys || !(await hasLostKeylessRecord(transfer, loss))) return undefined;
+function keyObstacleOf(loss: Loss): string | undefined {
+  if (loss.scan?.lacksKeys !== true) return undefined;
   return (
     "some have no key, which a compacted topic refuses. Note the topic's configs, and run " +
     `"odradek topics alter ${loss.target.topic} --set retention.ms=-1 --set retention.bytes=-1 --set cleanup.policy=delete". ` +
@@ -183,63 +181,8 @@ async function keyObstacleOf(transfer: Transfer, { settings }: LiveTopic, loss: 
   );
 }
 
-async function hasLostKeylessRecord(transfer: Transfer, { target, comparison }: Loss): Promise<boolean> {
-  const reader = new RecordReader();
-  let batchPosition = target.firstSequence;
-  for await (const batch of storedBatches(transfer, target)) {
-    reader.open(batch, 0, batch.length, DECOMPRESSED_BYTES_MAX);
-    for (let position = batchPosition; reader.next(); position++)
-      if (position >= comparison.position && reader.keyLength < 0) return true;
-    batchPosition += batchRecordCount(batch, 0);
-  }
-  return false;
-}
-
-/** After a restart, the high watermark can be below records that the log still has. */
-async function hasRecordsBehind(
-  { admin }: Transfer,
-  { topic, partition }: LivePartition,
-  end: number,
-): Promise<boolean> {
-  const query = { topic, partition, offset: end + 1, bytesMax: 1, readCommitted: false, channel: "survey" };
-  return (await fetchPartition(admin.client, query)).bytes !== undefined;
-}
-
-async function verifyAndTranslate(
-  transfer: Transfer,
-  offsets: RefillOffsets,
-  live: LivePartition,
-  loss: Loss,
-  { skipDeleted }: RestoreOptions,
-): Promise<PartitionPlan> {
-  const outdated = offsets.findOutdated(live, loss);
-  const { complete, next, prunedRecords, sourceStart } = must(
-    loss.copy.partitions[live.partition],
-    "the partition's copy",
-  );
-  const mayLackDeleted = sourceStart === undefined || loss.comparison.survivedEnd < sourceStart;
-  const plan = new PartitionPlan(outdated, Infinity, {
-    prunedRecords,
-    skipDeleted,
-    sourceStart: mayLackDeleted ? sourceStart : 0,
-  });
-  for await (const batch of storedBatches(transfer, loss.target)) plan.visit(batch, 0, batch.length);
-  offsets.stageTranslated(live, loss, outdated, plan.groups);
-  // That is usual, since runs fail while a partition is offline, and no later run can complete the copy.
-  if (!complete)
-    transfer.notice(
-      `The last backup of ${nameOf(live)} did not finish, so it lacks any records from offset ${next} on.`,
-    );
-  return plan;
-}
-
 /** If nothing was lost, the operator has probably come for records that a refill does not bring back. */
-function reportUnusedRecords(
-  transfer: Transfer,
-  manifest: Manifest,
-  { description, copies, partitions }: LiveTopic,
-): void {
-  const { name } = description;
+function reportUnusedRecords(findings: Findings, manifest: Manifest, { name, copies, partitions }: LiveTopic): void {
   const hasLoss = partitions.some(({ loss }) => loss !== undefined);
   const hasDeleted = partitions.some(({ bounds }) => bounds.start > 0);
   const namesakes = manifest.topics.filter((copy) => copy.name === name && copy.prunedMs === undefined);
@@ -247,30 +190,12 @@ function reportUnusedRecords(
   const hasOlderCopy = partitions.some(({ loss }) => loss !== undefined && loss.copy !== copies.at(-1));
   const advice = "To read them, restore the topic under another name with --as";
   if (!hasLoss && hasDeleted)
-    transfer.problems.push(
+    findings.problems.push(
       `No records of topic ${name} were restored: a refill does not bring back deleted records. ${advice}.`,
     );
   if (wasRecreated || hasOlderCopy) {
     const line = `The records of an earlier copy of topic ${name} are left out. ${advice}, and choose the copy with --copy.`;
-    if (hasLoss) transfer.notice(line);
-    else transfer.problems.push(line);
+    if (hasLoss) findings.notices.push(line);
+    else findings.problems.push(line);
   }
-}
-
-function targetTopicOf(topic: LiveTopic, sizes: ReadonlyMap<number, PartitionPlan>): TargetTopic {
-  const { description, settings, copies, markId } = topic;
-  const count = copies.reduce((most, { partitions }) => Math.max(most, partitions.length), 0);
-  const partitions = Array.from({ length: count }, (_, index) => sizes.get(index) ?? new PartitionPlan([]));
-  const replicationFactor = description.partitions[0]?.replicas.length ?? 1;
-  return {
-    plan: {
-      name: description.name,
-      copy: must(copies[0], "the newest copy"),
-      producerId: markId,
-      partitions,
-      isRefill: true,
-    },
-    existing: { partitions: description.partitions.length, replicationFactor, settings },
-    needsRecords: sizes.size > 0,
-  };
 }

@@ -1,239 +1,127 @@
-import { hasRestoreMark } from "../../marks/marks.ts";
-import { brokerError } from "../../kafka/client/kafka-client.ts";
-import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import { partitionName } from "../../admin/partitions.ts";
-import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { must } from "../../lib/assert.ts";
-import { OperationalError } from "../../lib/error.ts";
-import { joined } from "../../lib/text/printable.ts";
-import { counted } from "../../lib/text/wording.ts";
-import { readBounds, readLastWriter, readSettings, type Bounds, type TopicSettings } from "../../backup/cluster-reads.ts";
 import { endPositionOf } from "../../backup/copies.ts";
-import { partitionDirectory, type TopicCopy } from "../../backup/format/manifest.ts";
-import { markOf } from "../../backup/unfinished-restores.ts";
-import type { Transfer } from "../../backup/transfer.ts";
-import type { TargetPartition } from "../client/fill-partition.ts";
-import {
-  conflictWith,
-  decodeNumbering,
-  encodeNumbering,
-  placeBehind,
-  placeFirst,
-  type Numbering,
-  type Placement,
-} from "./placement.ts";
-import type { TopicPlan } from "../select/select.ts";
-import { MERGED_BYTES_MAX } from "../client/rebatcher.ts";
-import type { RestoredEnds } from "../../backup/restore/restored-ends.ts";
+import type { Configs } from "../../backup/topic-configs.ts";
+import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
+import { assert, must } from "../../lib/assert.ts";
+import { counted } from "../../lib/text/wording.ts";
+import { encodeMark, hasRestoreMark, markInProducerId, unfinishedBy, type Numbering } from "../../marks/marks.ts";
+import type { SelectedTopic } from "../select/selection.ts";
+import { targetOf, type TargetPartition } from "../select/target-partition.ts";
+import { keepsAllRecords } from "./configs.ts";
+import { planGroups } from "./groups.ts";
+import { conflictWith, placeBehind, placeFirst, type Placement } from "./placement.ts";
+import type { Planning } from "./steps.ts";
+import type { Survey, UsedPartition } from "./survey.ts";
+import { planAroundWrites } from "./temporary-configs.ts";
 
-/** Finds what the target cluster has of the topics to restore, and refuses if any of it is not from this backup. */
+/** Decides whether a topic can be restored whole, and which of its records a client still has to write. */
 
-export interface TargetTopic {
-  readonly plan: TopicPlan;
-  readonly existing:
-    | { readonly partitions: number; readonly replicationFactor: number; readonly settings: TopicSettings }
-    | undefined;
-  readonly needsRecords: boolean;
-}
-
-/** A topic that is restored whole. */
-export interface PlacedTopic extends TargetTopic {
-  readonly placements: readonly Placement[];
-}
-
-export interface Located<Target> {
-  readonly target: Target;
-  readonly bounds: Bounds;
-}
-
-interface TargetCluster {
-  /** Whether the backup is of this cluster. */
-  readonly isSource: boolean;
-  readonly ends: RestoredEnds;
-}
-
-interface ExistingPartition extends TopicPartition {
-  readonly plan: TopicPlan;
-  readonly isMarked: boolean;
-}
-
-/** Changes nothing. Throws ERR_RESTORE, naming every topic that is in the way. */
-export async function surveyTarget(
-  transfer: Transfer,
-  plans: readonly TopicPlan[],
-  cluster: TargetCluster,
-): Promise<PlacedTopic[]> {
-  const conflicts = new Map<string, string>();
-  const topics = await describeTopics(transfer, plans);
-  const placed = new Map<string, Placement>();
-  const present: ExistingPartition[] = [];
-  for (const { plan, existing } of topics) {
-    if (existing === undefined) continue;
-    const { name } = plan;
-    const isMarked = markOf(plan, existing.settings) !== undefined;
-    // Its own configs are known only to that restore.
-    if (hasRestoreMark(existing.settings.overrides) && !isMarked)
-      conflicts.set(name, `${name} has the temporary configs of an unfinished restore of another backup or copy`);
-    else if (existing.partitions > plan.partitions.length)
-      conflicts.set(name, `${name} has ${existing.partitions} partitions, and ${plan.partitions.length} in the backup`);
-    else
-      for (let partition = 0; partition < existing.partitions; partition++)
-        present.push({ topic: name, partition, plan, isMarked });
+/** Why the topic is in the way, if it is. */
+export function conflictOf(survey: Survey, topic: SelectedTopic): string | undefined {
+  const { name, partitions, restoreId } = topic;
+  const found = survey.topics.get(name);
+  if (found === undefined || survey.obstacles.has(name)) return survey.obstacles.get(name);
+  // Logs on disks are written whole, so they can't go on from a client's work.
+  const canContinue = topic.way === "restore";
+  // Its own configs are known only to that restore.
+  if (hasRestoreMark(found.overrides)) {
+    const line = `${name} has the temporary configs of an unfinished restore`;
+    if (!canContinue) return line;
+    if (unfinishedBy(restoreId, found.overrides) === undefined) return `${line} of another backup or copy`;
   }
-  const used = (await locate(transfer, present)).filter(({ bounds }) => bounds.end > 0);
-  await transfer.inLanes(used, async (located, channel) => {
-    const name = partitionName(located.target);
-    const result = await place(transfer, cluster, located, channel);
-    if (typeof result === "string") conflicts.set(located.target.topic, `${name} ${result}`);
-    else placed.set(name, result);
-  });
-  if (conflicts.size > 0) throw refusal([...conflicts.values()], cluster);
-  for (const [name, { missed }] of placed)
-    if (missed > 0)
-      transfer.problems.push(
-        `${name} goes on without ${counted(missed, "record")} that the backup has pruned since the last restore. ` +
-          "No later run can add them. Restore more often, or raise the backup's --keep.",
-      );
-  return topics.map(({ plan, existing }) => {
-    const placements = plan.partitions.map(
-      (one, partition) => placed.get(partitionName({ topic: plan.name, partition })) ?? placeFirst(one),
-    );
-    return { plan, existing, placements, needsRecords: placements.some(({ found, end }) => found.end < end) };
-  });
+  if (found.partitions > partitions.length)
+    return `${name} has ${found.partitions} partitions, and ${partitions.length} in the backup`;
+  for (const used of found.used) {
+    const result = canContinue ? place(survey, topic, used) : "has or had records";
+    if (typeof result === "string") return `${name}-${used.partition} ${result}`;
+  }
+  return undefined;
 }
 
-async function describeTopics(
-  { admin }: Transfer,
-  plans: readonly TopicPlan[],
-): Promise<Pick<TargetTopic, "plan" | "existing">[]> {
-  const listed = new Map((await admin.cluster.topics({ internal: true })).map((topic) => [topic.name, topic]));
-  const names = plans.map(({ name }) => name).filter((name) => listed.has(name));
-  const allSettings = await readSettings(admin, names);
-  return plans.map((plan) => {
-    const [found, settings] = [listed.get(plan.name), allSettings.get(plan.name)];
-    if (found === undefined || settings === undefined) return { plan, existing: undefined };
-    if (settings.code !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${plan.name}`, settings.code);
-    const replicationFactor = found.partitions[0]?.replicas.length ?? 1;
-    return { plan, existing: { partitions: found.partitions.length, replicationFactor, settings } };
-  });
-}
-
-/** For a partition that has had records. Returns the conflict if the restore cannot go on there. */
-async function place(
-  transfer: Transfer,
-  cluster: TargetCluster,
-  located: Located<ExistingPartition>,
-  channel: string,
-): Promise<Placement | string> {
-  const { target, bounds } = located;
-  const plan = must(target.plan.partitions[target.partition], "the partition's plan");
-  const isEmptied = bounds.start === bounds.end;
-  const earlier = await findNumbering(transfer, cluster, located, channel);
-  if (earlier === undefined)
-    return isEmptied
-      ? "has held records before"
-      : "holds records that are not from this backup, or are from another copy or a restore with --keep-offsets";
-  const conflict = conflictWith(plan, earlier, bounds);
-  if (conflict !== undefined) return conflict;
-  if (isEmptied)
-    transfer.notice(
-      `${partitionName(target)} was restored before, and its records have been deleted since. It gets only newer ones.`,
-    );
-  return placeBehind(plan, earlier, bounds);
+/** Returns the conflict if the restore cannot go on in the partition. */
+function place(survey: Survey, topic: SelectedTopic, used: UsedPartition): Placement | string {
+  const selected = must(topic.partitions[used.partition], "the partition's records");
+  const earlier = numberingOf(survey, topic, used);
+  if (earlier !== undefined) return conflictWith(selected, earlier, used) ?? placeBehind(selected, earlier, used);
+  return used.start === used.end
+    ? "has held records before"
+    : "holds records that are not from this backup, or are from another copy or a restore with --keep-offsets";
 }
 
 /** Undefined unless restores of this copy wrote the partition's records. */
-async function findNumbering(
-  { admin }: Transfer,
-  { isSource, ends }: TargetCluster,
-  { target, bounds }: Located<ExistingPartition>,
-  channel: string,
-): Promise<Numbering | undefined> {
-  const { plan, partition, isMarked } = target;
-  let writer = await readLastWriter(admin, target, bounds, channel);
-  if (writer === "unknown" && !isSource) writer = await ends.writerBefore(target, bounds.end);
+function numberingOf({ isSource, topics }: Survey, topic: SelectedTopic, used: UsedPartition): Numbering | undefined {
+  const { partition, writer } = used;
   if (writer === "other") return undefined;
-  const stored = must(plan.copy.partitions[partition], "the partition's copy");
-  if (writer !== "unknown") return decodeNumbering(plan.producerId, writer, endPositionOf(stored));
+  const stored = must(topic.copy.partitions[partition], "the partition's copy");
+  if (writer !== "unknown") return markInProducerId(writer, topic.restoreId, endPositionOf(stored));
   // Restores up to 0.6.0 stored no ends, and skipped no records.
-  const { prunedRecords, deletedRecords, end } = must(plan.partitions[partition], "the partition's plan");
-  const isComplete = !isSource && bounds.end === end;
-  const isUnambiguous = isMarked && prunedRecords + deletedRecords === 0;
+  const { prunedRecords, deletedRecords, end } = must(topic.partitions[partition], "the partition's records");
+  const isComplete = !isSource && used.end === end;
+  const isUnambiguous = hasRestoreMark(topics.get(topic.name)?.overrides ?? {}) && prunedRecords + deletedRecords === 0;
   return isComplete || isUnambiguous ? { skipped: 0, skipsDeleted: false } : undefined;
 }
 
-function refusal(conflicts: readonly string[], { isSource }: TargetCluster): OperationalError {
-  const alternatives = isSource
-    ? "To refill a topic's lost partitions, name it with --topic and leave out --until and --copy. For configs, users and " +
-      "ACLs, use --metadata-only."
-    : "To restore only other topics, name them with --topic.";
-  const summary =
-    `nothing was restored, because a restore never overwrites. ${alternatives} Restore each of these topics under an ` +
-    "unused name with --topic and --as, or delete it first if you need none of its records:";
-  return new OperationalError("ERR_RESTORE", joined([summary, ...conflicts.toSorted()], "\n  "));
+/** Returns the configs that each topic has in the end. */
+export function planFills(planning: Planning): Map<string, Configs> {
+  const placed = new Map(planning.topics.map((topic) => [topic, placeTopic(planning, topic)]));
+  const configs = new Map<string, Configs>();
+  const ends: OffsetToCommit[] = [];
+  for (const [topic, placements] of placed) {
+    const needsRecords = placements.some(({ found, end }) => found.end < end);
+    configs.set(topic.name, planAroundWrites(planning, topic, needsRecords));
+    for (const [partition, placement] of placements.entries()) {
+      const { producerId } = planFill(planning, topic, partition, placement);
+      const metadata = encodeMark({ kind: "restored-end", producerId });
+      if (placement.end > 0) ends.push({ topic: topic.name, partition, offset: placement.end, metadata });
+    }
+  }
+  planGroups(planning, placed);
+  // Only another cluster can be a standby.
+  if (!planning.survey.isSource && ends.length > 0) planning.plan.steps.push({ kind: "save-ends", offsets: ends });
+  return configs;
 }
 
-export function targetsOf(
-  transfer: Transfer,
-  { plan, placements }: PlacedTopic,
-): (TargetPartition & Pick<Placement, "found">)[] {
-  return placements.map((placement, partition) => {
-    const producerId = encodeNumbering(plan.producerId, placement);
-    const target = targetOf(transfer, plan.copy, { partition, producerId, records: placement.end });
-    return {
-      ...target,
-      topic: plan.name,
-      firstSequence: target.firstSequence - placement.skipped,
-      found: placement.found,
-    };
-  });
+function placeTopic({ survey, plan, options }: Planning, topic: SelectedTopic): Placement[] {
+  const placements = topic.partitions.map(placeFirst);
+  const found = survey.topics.get(topic.name);
+  if (found === undefined) return placements;
+  let hasExpired = false;
+  for (const used of found.used) {
+    const { partition, start, end } = used;
+    const placement = place(survey, topic, used);
+    assert(typeof placement !== "string", "a topic with a conflict is refused");
+    placements[partition] = placement;
+    hasExpired ||= start > 0 && start + placement.skipped > must(topic.partitions[partition], "its records").first;
+    const name = `${topic.name}-${partition}`;
+    if (start === end)
+      plan.notices.push(
+        `${name} was restored before, and its records have been deleted since. It gets only newer ones.`,
+      );
+    if (placement.missed > 0)
+      plan.problems.push(
+        `${name} goes on without ${counted(placement.missed, "record")} that the backup has pruned since the last restore. ` +
+          "No later run can add them. Restore more often, or raise the backup's --keep.",
+      );
+  }
+  if (hasExpired && options.keepRecords === true && !keepsAllRecords(found.overrides))
+    plan.problems.push(
+      `Topic ${topic.name} has already deleted restored records, and --keep-records keeps only the others. ` +
+        "To get them all, restore it under another name with --as.",
+    );
+  return placements;
 }
 
-/** Each record's sequence number is its position in the copy. */
-export function targetOf(
-  { options }: Transfer,
-  copy: TopicCopy,
-  part: Pick<TargetPartition, "partition" | "producerId" | "records">,
+function planFill(
+  { plan, options }: Planning,
+  topic: SelectedTopic,
+  partition: number,
+  placement: Placement,
 ): TargetPartition {
-  const batchBytesMax = Number(copy.configs["max.message.bytes"] ?? copy.inherited["max.message.bytes"] ?? Infinity);
-  const { files, prunedRecords = 0 } = must(copy.partitions[part.partition], "the partition's copy");
-  return {
-    ...part,
-    topic: copy.name,
-    directory: partitionDirectory(options.directory, copy, part.partition),
-    files,
-    firstSequence: prunedRecords,
-    mergedBytesMax: Math.min(MERGED_BYTES_MAX, batchBytesMax / 2),
-    shift: 0,
-  };
-}
-
-/**
- * The most replicas that a new topic can have. Brokers that share a machine have it as their rack, and refuse two replicas
- * there. An ordinary rack may hold several replicas, so only the cluster can tell which kind it has.
- */
-export async function findReplicasMax(
-  { admin }: Transfer,
-  brokers: readonly { readonly rack: string | null }[],
-  topics: readonly TargetTopic[],
-): Promise<number> {
-  const racks = new Set(brokers.map(({ rack }) => rack));
-  if (racks.has(null) || racks.size === brokers.length) return brokers.length;
-  const needy = topics.find(({ plan, existing }) => existing === undefined && plan.copy.replicationFactor > racks.size);
-  if (needy === undefined) return brokers.length;
-  const trial = { name: needy.plan.name, partitions: 1, replicationFactor: racks.size + 1 };
-  const { code } = await admin.cluster.createTopic(trial, { validateOnly: true });
-  return code === ErrorCode.INVALID_REPLICATION_FACTOR ? racks.size : brokers.length;
-}
-
-/** Waits for each partition's leader, and reads its offsets. */
-export async function locate<Target extends TopicPartition>(
-  { admin }: Transfer,
-  targets: readonly Target[],
-): Promise<Located<Target>[]> {
-  return (await readBounds(admin, targets, { readCommitted: false })).map((bounds, index) => {
-    const target = must(targets[index], "the partition");
-    if (bounds.code === ErrorCode.NONE) return { target, bounds };
-    throw brokerError(`failed to find the end of ${target.topic}-${target.partition}`, bounds.code);
-  });
+  const { found, end, skipped, skipsDeleted } = placement;
+  const producerId = Number(encodeMark({ kind: "numbering", restoreId: topic.restoreId, skipped, skipsDeleted }));
+  const stored = targetOf(options.directory, topic.copy, { partition, producerId, records: end });
+  const target = { ...stored, topic: topic.name, firstSequence: stored.firstSequence - skipped };
+  if (found.end < end) plan.steps.push({ kind: "fill", target, from: found.end });
+  plan.forecast.counts.records += end - found.end;
+  plan.forecast.counts.bytes += must(topic.partitions[partition], "its records").estimateBytes(end - found.end);
+  return target;
 }

@@ -1,9 +1,13 @@
 import { counted, someOf } from "../../lib/text/wording.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
-import type { PartitionPlan } from "./selected-records.ts";
+import type { SelectedRecords } from "./selected-records.ts";
 
 /** Names the records that the backup has kept after the source deleted them. */
-export function noticeDeleted(reader: BackupReader, topic: string, partitions: readonly PartitionPlan[]): void {
+export function noticeDeleted(
+  reader: Pick<BackupReader, "notice">,
+  topic: string,
+  partitions: readonly SelectedRecords[],
+): void {
   const toSkipIn = partitions.filter((plan) => plan.skipsDeleted && plan.records > 0);
   if (toSkipIn.some(({ knowsSourceStart }) => !knowsSourceStart))
     reader.notice(
@@ -24,7 +28,7 @@ export function noticeDeleted(reader: BackupReader, topic: string, partitions: r
 }
 
 /** For a restore with --until. The backup does not know which of the pruned records the source still had at that time. */
-export function noticePruned(reader: BackupReader, topic: string, partitions: readonly PartitionPlan[]): void {
+export function noticePruned(reader: BackupReader, topic: string, partitions: readonly SelectedRecords[]): void {
   const records = partitions.reduce((sum, { prunedRecords }) => sum + prunedRecords, 0);
   if (records === 0) return;
   reader.notice(

@@ -2,7 +2,13 @@ import { isRestoreId } from "../../marks/marks.ts";
 import type { Host } from "../../host/host.ts";
 import { batchProducerId } from "../../kafka/records/batch.ts";
 import { fragmentProblem, type FileProblem } from "../../backup/check.ts";
-import { ignoreDamage, MANIFEST, partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
+import {
+  ignoreDamage,
+  MANIFEST,
+  partitionDirectory,
+  type Manifest,
+  type TopicCopy,
+} from "../../backup/format/manifest.ts";
 import { readLastBatch } from "../../backup/format/record-files.ts";
 import { isFragment, newestFragments } from "../../backup/unfinished-restores.ts";
 import type { CopySelection } from "./choose-copies.ts";

@@ -1,8 +1,3 @@
-import { must } from "../../lib/assert.ts";
-import { pushAll } from "../../lib/collections/lists.ts";
-import { OperationalError } from "../../lib/error.ts";
-import { joined } from "../../lib/text/printable.ts";
-import { someOf } from "../../lib/text/wording.ts";
 import { noteDamage, problemLine, scanCopies, type FileProblem } from "../../backup/check.ts";
 import {
   readCredentials,
@@ -13,61 +8,39 @@ import {
 } from "../../backup/format/manifest.ts";
 import { metadataAt, versionTimes, type BackupMetadata } from "../../backup/format/metadata.ts";
 import { possibleLosses } from "../../backup/losses.ts";
-import { isFragment, producerIdOf } from "../../backup/unfinished-restores.ts";
 import { wasDescribed } from "../../backup/topic-configs.ts";
-import type { BackupReader, TransferOptions } from "../../backup/transfer.ts";
-import type { StoredAccess } from "../plan/access.ts";
-import { chooseCopies, type CopySelection } from "./choose-copies.ts";
+import type { BackupReader } from "../../backup/transfer.ts";
+import { isFragment } from "../../backup/unfinished-restores.ts";
+import { must } from "../../lib/assert.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { joined } from "../../lib/text/printable.ts";
+import { someOf } from "../../lib/text/wording.ts";
+import { copyRestoreId } from "../../marks/marks.ts";
+import { chooseCopies } from "./choose-copies.ts";
 import { noticeDeleted, noticePruned } from "./deleted-records.ts";
 import { findFragmentProblems } from "./fragments.ts";
-import { PartitionPlan } from "./selected-records.ts";
+import { SelectedRecords } from "./selected-records.ts";
+import {
+  NO_ACCESS,
+  storedOffset,
+  type RestoreOptions,
+  type RestoreWay,
+  type SelectedTopic,
+  type Selection,
+} from "./selection.ts";
 import { configsOfShareGroups, withRestorableGroups } from "./share-groups.ts";
 
-export interface RestoreOptions extends TransferOptions, CopySelection {
-  /** Restores the only topic in `topics` under this name, without its groups and ACLs. */
-  readonly newName?: string | undefined;
-  /** Leaves out the records that retention or a client had deleted from the source. */
-  readonly skipDeleted?: boolean | undefined;
-  /** Moves groups without members forwards to the backup's offsets. */
-  readonly advanceGroups?: boolean | undefined;
-  readonly allowIncomplete?: boolean | undefined;
-  /** Takes the offsets that an incomplete run read, instead of those that its records are known to cover. */
-  readonly newestOffsets?: boolean | undefined;
-  /** Leaves the restored topics without retention limits. */
-  readonly keepRecords?: boolean | undefined;
-  readonly metadataOnly?: boolean | undefined;
-  /** The partitions that a refill looks at. Default: all. */
-  readonly partitions?: readonly number[] | undefined;
-  /** Lets a refill write old records behind newer ones. */
-  readonly append?: boolean | undefined;
-}
-
-export interface TopicPlan {
-  /** The topic's name in the cluster. */
-  readonly name: string;
-  readonly copy: TopicCopy;
-  /** The same in every restore of this copy. */
-  readonly producerId: number;
-  readonly partitions: readonly PartitionPlan[];
-  /** The topic is in use, and only gets back what it has lost. */
-  readonly isRefill: boolean;
-}
-
-export interface RestorePlan {
-  readonly topics: readonly TopicPlan[];
-  readonly access: StoredAccess;
-}
-
-const NO_ACCESS: StoredAccess = { manifest: { users: [], acls: [], quotas: [] }, credentials: [] };
-
 /** Reads and verifies everything that will be restored. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE. */
-export async function planRestore(
+export async function selectTopics(
   reader: BackupReader,
+  way: RestoreWay,
   manifest: Manifest,
   options: RestoreOptions,
-): Promise<RestorePlan> {
+): Promise<Selection> {
   const { host } = reader;
-  if (options.topics?.length === 0) return { topics: [], access: NO_ACCESS };
+  const nothing = { way, manifest, options, topics: [], access: NO_ACCESS };
+  if (options.topics?.length === 0) return nothing;
   const earlier = await earlierMetadata(reader, manifest, options);
   const described = earlier?.manifest.topics.filter((topic) => wasDescribed(topic) && !isFragment(manifest, topic));
   const earlierTopics = new Map(described?.map((topic) => [topic.number, topic]));
@@ -76,13 +49,13 @@ export async function planRestore(
     const { configs, inherited } = earlierTopics.get(copy.number) ?? copy;
     return { ...copy, configs, inherited, groups: options.newName === undefined ? copy.groups : [] };
   });
-  const plans = new Map(copies.map((copy) => [copy, planOf(manifest, copy, options)]));
+  const selected = new Map(copies.map((copy) => [copy, selectTopic(way, manifest, copy, options)]));
   const problems = await scanCopies(
     host,
     options,
     manifest,
     copies,
-    (copy, index) => must(plans.get(copy)?.partitions[index], "the partition's plan").visit,
+    (copy, index) => must(selected.get(copy)?.partitions[index], "the partition's records").visit,
   );
   const credentials =
     options.topics === undefined && earlier === undefined
@@ -91,7 +64,7 @@ export async function planRestore(
   pushAll(problems, await findFragmentProblems(host, manifest, chosen, options));
   judge(reader, problems, options);
   for (const line of possibleLosses(manifest, copies)) reader.notice(line);
-  const topics = [...plans.values()];
+  const topics = [...selected.values()];
   for (const { copy, partitions } of topics) noticeDeleted(reader, copy.name, partitions);
   if (options.untilMs !== undefined)
     for (const { copy, partitions } of topics) noticePruned(reader, copy.name, partitions);
@@ -105,21 +78,23 @@ export async function planRestore(
     );
   if (options.newName !== undefined) {
     reader.notice(`Topic ${options.newName} gets neither the original's ACLs nor its groups' offsets.`);
-    return { topics, access: NO_ACCESS };
+    return { ...nothing, topics };
   }
-  const version = earlier ?? { manifest, credentials: credentials ?? [] };
+  const version = earlier?.manifest ?? manifest;
+  const { users, acls, quotas } = version;
   const groupConfigs = selectGroupConfigs(manifest, version, copies, options);
-  return { topics, access: { ...version, manifest: { ...version.manifest, groupConfigs } } };
+  const access = { users, acls, quotas, groupConfigs, credentials: earlier?.credentials ?? credentials ?? [] };
+  return { ...nothing, topics, access };
 }
 
 /** Offsets have no versions, so a share group may be newer than the selected `version`. It then gets its newest configs. */
-function selectGroupConfigs(
-  manifest: Manifest,
-  version: StoredAccess,
+export function selectGroupConfigs(
+  manifest: Pick<Manifest, "groupConfigs">,
+  version: Pick<Manifest, "groupConfigs">,
   copies: readonly TopicCopy[],
   { topics }: RestoreOptions,
 ): GroupConfig[] {
-  const { groupConfigs = [] } = version.manifest;
+  const { groupConfigs = [] } = version;
   const selected = topics === undefined ? groupConfigs : configsOfShareGroups(copies, groupConfigs);
   const names = new Set(selected.map(({ group }) => group));
   const newer = configsOfShareGroups(copies, manifest.groupConfigs).filter(({ group }) => !names.has(group));
@@ -143,21 +118,17 @@ async function earlierMetadata(
   return metadataAt(disk, directory, manifest, sinceMs);
 }
 
-export function storedOffset(group: GroupOffset, { newestOffsets }: RestoreOptions): GroupOffset {
-  return newestOffsets === true && group.newer !== undefined ? { ...group, offset: group.newer, metadata: "" } : group;
-}
-
-function planOf(manifest: Manifest, copy: TopicCopy, options: RestoreOptions): TopicPlan {
+function selectTopic(way: RestoreWay, manifest: Manifest, copy: TopicCopy, options: RestoreOptions): SelectedTopic {
   const groups = copy.partitions.map((): GroupOffset[] => []);
   for (const group of copy.groups) groups[group.partition]?.push(storedOffset(group, options));
   const { newName, untilMs, skipDeleted } = options;
   return {
     name: newName ?? copy.name,
     copy,
-    producerId: producerIdOf(manifest, copy),
-    isRefill: false,
+    restoreId: copyRestoreId(manifest, copy),
+    way,
     partitions: groups.map(
-      (ofOne, index) => new PartitionPlan(ofOne, untilMs, { ...copy.partitions[index], skipDeleted }),
+      (ofOne, index) => new SelectedRecords(ofOne, untilMs, { ...copy.partitions[index], skipDeleted }),
     ),
   };
 }

@@ -12,7 +12,7 @@ interface PartitionStart extends Pick<PartitionCopy, "prunedRecords" | "sourceSt
  * Works out from a partition's batches what a restore writes: the records at the positions from `first` to `end`.
  * Positions count pruned records too. Only a batch that holds a group's offset or an end of that range is decoded.
  */
-export class PartitionPlan {
+export class SelectedRecords {
   readonly prunedRecords: number;
   readonly skipsDeleted: boolean;
   /** The source had deleted the records before this offset. */

@@ -1,18 +1,19 @@
-import { shareGroupsIn } from "../../select/share-groups.ts";
 import type { ShareStartOffset } from "../../../kafka/client/share-group-admin.ts";
 import { encodeRecord } from "../../../kafka/coordinators/group/group-records.ts";
-import type { StoredRecord } from "../../../kafka/coordinators/group/types.ts";
 import { shareGroupRecords } from "../../../kafka/coordinators/group/share/records.ts";
+import type { StoredRecord } from "../../../kafka/coordinators/group/types.ts";
 import { GROUP_METADATA_TOPIC, partitionForKey } from "../../../kafka/protocol/internal-topics.ts";
 import { BatchBuilder } from "../../../kafka/records/batch-builder.ts";
 import { Codec, NO_LEADER_EPOCH } from "../../../kafka/records/batch.ts";
 import { must } from "../../../lib/assert.ts";
-import { grouped, mostComplete, nameOf } from "../../../recover/elections.ts";
+import { grouped } from "../../../lib/collections/lists.ts";
+import { mostComplete, nameOf } from "../../../recover/elections.ts";
 import { listing } from "../../../recover/plan/text.ts";
-import type { SelectedTopic } from "../selection.ts";
+import { shareGroupsIn } from "../../select/share-groups.ts";
+import { hasHeldRecords, type TargetCluster } from "../cluster.ts";
+import type { SourceTopic } from "../selection.ts";
 import { restoreError } from "../steps.ts";
-import type { TargetCluster } from "../cluster.ts";
-import { assignReplicas, hasHeldRecords, type PlannedLog, type PlannedTopic } from "./topics.ts";
+import { assignReplicas, type PlannedLog, type PlannedTopic } from "./topics.ts";
 
 /** Appends the groups' offsets to the offsets topic, as their coordinators would. */
 
@@ -21,7 +22,7 @@ const BATCH_BYTES = 16 * 1024;
 /** Empty if no group has an offset. `leaderEpoch` must be higher than any in the topic's logs. */
 export function planOffsetsTopic(
   target: TargetCluster,
-  topics: readonly SelectedTopic[],
+  topics: readonly SourceTopic[],
   leaderEpoch: number,
   wallMs: number,
 ): PlannedTopic[] {
@@ -54,7 +55,7 @@ export function planOffsetsTopic(
 }
 
 /** By partition of the offsets topic. They are committed now, so that they do not expire at once. */
-function commitsOf(topics: readonly SelectedTopic[], count: number, wallMs: number): Map<number, BatchBuilder[]> {
+function commitsOf(topics: readonly SourceTopic[], count: number, wallMs: number): Map<number, BatchBuilder[]> {
   const commits = new Map<number, BatchBuilder[]>();
   for (const stored of recordsOf(topics, wallMs)) {
     const record = must(encodeRecord(stored), "a stored offset's record");
@@ -71,7 +72,7 @@ function commitsOf(topics: readonly SelectedTopic[], count: number, wallMs: numb
   return commits;
 }
 
-function* recordsOf(topics: readonly SelectedTopic[], wallMs: number): Generator<StoredRecord> {
+function* recordsOf(topics: readonly SourceTopic[], wallMs: number): Generator<StoredRecord> {
   const starts: (ShareStartOffset & { readonly groupId: string })[] = [];
   for (const { name: topic, groups } of topics) {
     for (const { group: groupId, share, partition, offset, metadata } of groups) {
@@ -87,7 +88,7 @@ function* recordsOf(topics: readonly SelectedTopic[], wallMs: number): Generator
 }
 
 /** The nodes do not report their groups. But only a partition that has records can hold one with a share group's name. */
-function namesakeWarnings(topics: readonly SelectedTopic[], logs: readonly PlannedLog[], count: number): string[] {
+function namesakeWarnings(topics: readonly SourceTopic[], logs: readonly PlannedLog[], count: number): string[] {
   const used = new Set(logs.filter(({ log }) => log.isAppended).map(({ log }) => log.partition));
   const exposed = [...shareGroupsIn(topics)].filter((group) => used.has(partitionForKey(group, count)));
   return listing(

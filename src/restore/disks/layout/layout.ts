@@ -4,22 +4,25 @@ import { encodeConfig } from "../../../kafka/znodes/config.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { encodeRestore } from "../../../kafka/znodes/restore.ts";
 import { encodePartitionState, encodeTopic } from "../../../kafka/znodes/topic.ts";
-import { must } from "../../../lib/assert.ts";
+import { assert, must } from "../../../lib/assert.ts";
 import { maxOf } from "../../../lib/collections/lists.ts";
-import { counted, sizeText, someOf } from "../../../lib/text/wording.ts";
-import { makeZxid } from "../../../zookeeper/protocol/ids.ts";
+import { counted, lineIf, sizeText, someOf } from "../../../lib/text/wording.ts";
 import { nameOf } from "../../../recover/elections.ts";
 import type { NewMetadata, NewZnode } from "../../../recover/orders.ts";
 import { znodeOwners } from "../../../recover/plan/refusals.ts";
-import { lineIf } from "../../../recover/plan/text.ts";
-import type { SelectedTopic, Selection } from "../selection.ts";
-import { planAccess, planGroupConfigs } from "./access.ts";
+import { makeZxid } from "../../../zookeeper/protocol/ids.ts";
+import { requireNoRefusal } from "../../plan/describe.ts";
+import { planRestore } from "../../plan/plan.ts";
+import { NOTHING_ADDED } from "../../plan/steps.ts";
+import type { TargetCluster } from "../cluster.ts";
+import type { DiskSelection, SourceTopic } from "../selection.ts";
+import { surveyOf } from "../survey.ts";
+import { accessZnodes } from "./access.ts";
 import { planOffsetsTopic } from "./groups.ts";
 import { placeLogs, type BrokerPlan } from "./space.ts";
-import type { TargetCluster } from "../cluster.ts";
-import { planTopics, type PlannedTopic } from "./topics.ts";
+import { layOutTopics, type PlannedTopic } from "./topics.ts";
 
-/** Decides, without I/O, what `restore --keep-offsets` writes. */
+/** Turns a plan into the logs and znodes that each node writes, without I/O. */
 
 export interface OfflinePlan {
   /** `finish`: an earlier run has copied everything, and written the metadata. `nothing`: it has also installed the logs. */
@@ -36,22 +39,26 @@ export interface OfflinePlan {
   readonly warnings: readonly string[];
 }
 
+const AFTER_A_RESTORE =
+  "To add users, ACLs or quotas to an earlier restore, use --metadata-only. To move a group, use odradek groups reset.";
+
 /** `run` is a random ID. Throws ERR_RESTORE. */
-export function planOffline(target: TargetCluster, selection: Selection, run: string, wallMs: number): OfflinePlan {
+export function planOffline(target: TargetCluster, selection: DiskSelection, run: string, wallMs: number): OfflinePlan {
   if (target.isCommitted || isRestored(target, selection)) return planRemainder(target, selection);
+  const plan = planRestore(selection.selected, surveyOf(target, selection.selected, wallMs));
+  requireNoRefusal(plan, false, lineIf(target.metadata.restore !== undefined, AFTER_A_RESTORE));
+  assert(plan.problems.length === 0, "a restore onto disks is either refused or complete");
   const leaderEpoch = unusedLeaderEpoch(target, selection);
   const topics = [
-    ...planTopics(target, selection, wallMs),
+    ...layOutTopics(target, selection, plan),
     ...planOffsetsTopic(target, selection.topics, leaderEpoch, wallMs),
   ];
   const brokers = placeLogs(
     target.brokers,
     topics.flatMap(({ logs }) => logs),
   );
-  const { znodes, warnings, ...access } = planAccess(target, selection);
-  const groupConfigs = planGroupConfigs(target, selection);
   const record = encodeRestore({ selection: selection.id, run, epoch: target.nextEpoch });
-  const contents = { ...contentsOf(selection), ...access };
+  const contents = { ...plan.forecast.counts, ...contentsOf(selection) };
   return {
     kind: "restore",
     target,
@@ -62,8 +69,7 @@ export function planOffline(target: TargetCluster, selection: Selection, run: st
       ...unchangedMetadata(target),
       znodes: [
         ...topics.flatMap((topic) => topicZnodes(topic, leaderEpoch, target.metadata.controllerEpoch)),
-        ...znodes,
-        ...groupConfigs.znodes,
+        ...accessZnodes(target, plan),
         { path: paths.restore, data: record.toString() },
       ],
       assignments: topics.flatMap(({ name: topic, replicas: all }) =>
@@ -72,12 +78,12 @@ export function planOffline(target: TargetCluster, selection: Selection, run: st
     },
     contents,
     steps: describeSteps(target, selection, brokers, contents),
-    warnings: [...topics.flatMap((topic) => topic.warnings), ...warnings, ...groupConfigs.warnings],
+    warnings: [...plan.notices, ...topics.flatMap((topic) => topic.warnings), ...plan.advice],
   };
 }
 
 /** Whether the last restore was of this selection, and none of its topics has been deleted or has lost its end since. */
-function isRestored({ metadata, logs }: TargetCluster, { id, topics }: Selection): boolean {
+function isRestored({ metadata, logs }: TargetCluster, { id, topics }: DiskSelection): boolean {
   if (metadata.restore?.selection !== id) return false;
   const restoredAt = makeZxid(metadata.restore.epoch, 0);
   const lasting = metadata.topics
@@ -89,12 +95,12 @@ function isRestored({ metadata, logs }: TargetCluster, { id, topics }: Selection
     const ends = replicas.map(({ offset }) => offset);
     return maxOf(ends, 0);
   };
-  const isWhole = ({ name, partitions }: SelectedTopic): boolean =>
+  const isWhole = ({ name, partitions }: SourceTopic): boolean =>
     partitions.every(({ endOffset }, partition) => endOf(name, partition) >= endOffset);
   return topics.every((topic) => names.has(topic.name) && isWhole(topic));
 }
 
-function planRemainder(target: TargetCluster, selection: Selection): OfflinePlan {
+function planRemainder(target: TargetCluster, selection: DiskSelection): OfflinePlan {
   const earlier = must(target.metadata.restore, "the earlier restore");
   return {
     kind: target.isFenced ? "finish" : "nothing",
@@ -103,7 +109,7 @@ function planRemainder(target: TargetCluster, selection: Selection): OfflinePlan
     run: earlier.run,
     brokers: [],
     metadata: unchangedMetadata(target),
-    contents: { ...contentsOf(selection), records: 0, bytes: 0, groups: 0, users: 0, acls: 0, quotas: 0 },
+    contents: { ...contentsOf(selection), ...NOTHING_ADDED },
     steps: lineIf(target.isFenced, "Finish the restore that was interrupted. It has copied all its records."),
     warnings: [],
   };
@@ -122,7 +128,7 @@ function unchangedMetadata({ source, metadata, nextEpoch, brokers }: TargetClust
 }
 
 /** It also exceeds the source's epochs, because a client ignores a leader whose epoch is below one that it has stored. */
-function unusedLeaderEpoch({ metadata, brokers }: TargetCluster, { topics }: Selection): number {
+function unusedLeaderEpoch({ metadata, brokers }: TargetCluster, { topics }: DiskSelection): number {
   const epochs = [
     ...metadata.partitions.map(({ leaderEpoch }) => leaderEpoch),
     ...brokers.flatMap(({ logs }) => logs.map(({ epoch }) => epoch)),
@@ -143,7 +149,7 @@ function topicZnodes({ name, configs, logs }: PlannedTopic, leaderEpoch: number,
   ];
 }
 
-function contentsOf({ topics }: Selection): Omit<Contents, "users" | "acls" | "quotas"> {
+function contentsOf({ topics }: DiskSelection): Omit<Contents, "users" | "acls" | "quotas"> {
   const partitions = topics.flatMap((topic) => topic.partitions);
   return {
     topics: topics.length,
@@ -160,7 +166,7 @@ export function bytesOf(items: readonly { readonly bytes: number }[]): number {
 
 function describeSteps(
   target: TargetCluster,
-  { topics }: Selection,
+  { topics }: DiskSelection,
   brokers: readonly BrokerPlan[],
   { groups, users, acls, quotas }: Contents,
 ): string[] {

@@ -1,0 +1,112 @@
+import { aclsThroughBrokers } from "../../admin/acls.ts";
+import type { Contents } from "../../backup/check.ts";
+import { orFailure } from "../../backup/save/attempts.ts";
+import { REQUESTS_AT_ONCE, type Findings, type Transfer } from "../../backup/transfer.ts";
+import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+import { forEach } from "../../lib/async/for-each.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
+import { configsGroupOf, encodeMark, endsGroupOf } from "../../marks/marks.ts";
+import { groupProblem, offsetsToCommit } from "../plan/groups.ts";
+import { stepsOf, type StepOf } from "../plan/steps.ts";
+import { attempt, requireDone, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./admin-requests.ts";
+import { fillPartitions } from "./fill-partition.ts";
+import { awaitMarks, finishTopics } from "./finish-topics.ts";
+import { commitInParts, commitOffsets, committedOffsets, hasMembers } from "./group-requests.ts";
+import { refill } from "./refill.ts";
+
+/** Carries a plan out as a client. It has no rules of its own, and checks that other clients have not overtaken the plan. */
+
+/** Brokers apply a changed config a moment after they report it. */
+const APPLY_MS = 1000;
+const ACLS_PER_REQUEST = 1000;
+
+/** Returns what it has added. */
+export async function executePlan(sending: Sending): Promise<Contents> {
+  const { transfer, plan } = sending;
+  const written = await writeTopics(sending).catch((error: unknown) => {
+    // The temporary configs stay, because the next run goes on from them.
+    const unfinished = stepsOf(plan, "finish-topic").map(({ topic }) => topic.name);
+    noticeUnfinished(transfer, unfinished);
+    throw error;
+  });
+  const settings = await sendSettings(sending);
+  const users = await attempt(transfer, "users", stepsOf(plan, "add-user"), (steps) => sendUsers(sending, steps));
+  // Last, because they may take rights from this client.
+  const acls = await attempt(transfer, "ACLs", stepsOf(plan, "add-acl"), async (steps) => {
+    for (let at = 0; at < steps.length; at += ACLS_PER_REQUEST)
+      await aclsThroughBrokers(transfer.admin.client).add(steps.slice(at, at + ACLS_PER_REQUEST).map(({ acl }) => acl));
+  });
+  return { ...plan.forecast.counts, ...written, ...settings, users, acls };
+}
+
+async function writeTopics(sending: Sending): Promise<Pick<Contents, "records" | "bytes" | "groups">> {
+  const { transfer, plan } = sending;
+  await saveConfigs(sending);
+  await sendTopicSteps(sending);
+  const prepared = stepsOf(plan, "prepare-topic");
+  const changed = new Set([...stepsOf(plan, "create-topic"), ...prepared].map(({ topic }) => topic));
+  const marked = stepsOf(plan, "finish-topic").filter(({ topic }) => changed.has(topic.name));
+  await awaitMarks(transfer, marked, "set");
+  if (prepared.length > 0 && marked.length > 0) await transfer.admin.client.pause(APPLY_MS);
+  const refilled = await refill(transfer, plan);
+  const filled = await fillPartitions(transfer, stepsOf(plan, "fill"));
+  const groups = refilled.groups + (await offerOffsets(sending));
+  await saveEnds(sending);
+  await finishTopics(sending);
+  return { records: filled.records + refilled.records, bytes: filled.bytes + refilled.bytes, groups };
+}
+
+function saveConfigs({ transfer, plan, manifest }: Sending): Promise<void> {
+  const group = configsGroupOf(manifest);
+  return forEach(stepsOf(plan, "save-configs"), REQUESTS_AT_ONCE, async ({ topic, configs }) => {
+    const offset = { topic, partition: 0, offset: 0, metadata: encodeMark({ kind: "saved-configs", configs }) };
+    const [code = ErrorCode.NONE] = await transfer.admin.groups.resetOffsets(group, [offset]);
+    requireDone(`save the configs of ${topic} in group ${group}`, { code, message: null });
+  });
+}
+
+/** Consumers may have started while the records were written, so each group is read now. Returns how many got an offset. */
+async function offerOffsets({ transfer, plan, options }: Sending): Promise<number> {
+  const { admin } = transfer;
+  const offer = async ({ group, offsets: offered }: StepOf<"offer-offsets">): Promise<boolean> => {
+    const offsets = await committedOffsets(admin, group);
+    const mayAdvance = options.advanceGroups === true && offsets.length > 0;
+    const found = { ...group, offsets, hasMembers: mayAdvance && (await hasMembers(admin, group)) };
+    const findings: Findings = { notices: [], problems: [] };
+    const wanted = offsetsToCommit(findings, found, offered, options);
+    transfer.report(findings);
+    return wanted.length > 0 && commitOffsets(transfer, group, wanted);
+  };
+  const steps = stepsOf(plan, "offer-offsets");
+  let [restored, done] = [0, 0];
+  await forEach(steps, REQUESTS_AT_ONCE, async (step) => {
+    const result = await orFailure(offer(step));
+    if (result instanceof Error) transfer.problems.push(groupProblem(step.group, result.message));
+    else if (result) restored++;
+    options.onGroups?.(++done, steps.length);
+  });
+  return restored;
+}
+
+/** A failure is only a notice, because the restore itself is complete. */
+async function saveEnds({ transfer, plan, manifest }: Sending): Promise<void> {
+  const group = endsGroupOf(manifest);
+  for (const { offsets } of stepsOf(plan, "save-ends")) {
+    const failure = await orFailure(commitInParts(transfer.admin, { group }, offsets));
+    if (failure === undefined) continue;
+    const reason = failure instanceof Error ? failure.message : errorName(failure);
+    transfer.notice(
+      `Failed to store the partitions' ends in group ${group}: ${reason}. ` +
+        "A later restore will refuse to add to a partition that retention has emptied.",
+    );
+  }
+}
+
+function noticeUnfinished(transfer: Transfer, topics: readonly string[]): void {
+  if (topics.length === 0) return;
+  transfer.notice(
+    `The restore may have left ${counted(topics.length, "topic")} (${someOf(topics.toSorted())}) with temporary configs, ` +
+      "under which retention deletes nothing. To finish it and give each topic its own configs, " +
+      "fix the error and run the same command again.",
+  );
+}

@@ -1,0 +1,72 @@
+import type { Configs } from "../../backup/topic-configs.ts";
+import { assert } from "../../lib/assert.ts";
+import { sumOf } from "../../lib/collections/lists.ts";
+import { counted, someOf } from "../../lib/text/wording.ts";
+import { isRetentionSuspended } from "../../marks/suspended-retention.ts";
+import type { Selection } from "../select/selection.ts";
+import { planAccess } from "./access.ts";
+import { hasCompaction, planLiveConfigs, planWrittenTopic } from "./configs.ts";
+import { planRefills } from "./refill.ts";
+import { NOTHING_ADDED, type Planning, type PlanStep, type RestorePlan } from "./steps.ts";
+import type { Survey } from "./survey.ts";
+import { conflictOf, planFills } from "./topics.ts";
+
+/** Decides, without I/O, what a restore of any kind does. The scenarios in testdata specify it. */
+export function planRestore(selection: Selection, survey: Survey): RestorePlan {
+  const { way, topics } = selection;
+  const all = [...topics, ...survey.live];
+  const counts = {
+    topics: all.length,
+    partitions: sumOf(all, ({ partitions }) => partitions.length),
+    ...NOTHING_ADDED,
+  };
+  const forecast = { notices: [], problems: [], counts };
+  const refusals = way === "metadata-only" ? [] : topics.flatMap((topic) => conflictOf(survey, topic) ?? []).toSorted();
+  const plan: RestorePlan = { steps: [], refusals, notices: [], problems: [], advice: [], forecast };
+  if (refusals.length > 0) return plan;
+
+  const planning = { ...selection, survey, plan };
+  const configs = [...planTopics(planning)];
+  const suspended = configs.filter(([, own]) => isRetentionSuspended(own)).map(([name]) => name);
+  if (suspended.length > 0)
+    plan.advice.push(
+      `Retention and compaction are suspended for ${counted(suspended.length, "topic")} (${someOf(suspended.toSorted())}). ` +
+        "To see what they would delete and turn them on, run odradek retention confirm",
+    );
+  planAccess(planning);
+  for (const step of plan.steps) assertOverwritesNothing(survey, step);
+  return plan;
+}
+
+/** Returns the configs that each topic has in the end. */
+function planTopics(planning: Planning): Map<string, Configs> {
+  switch (planning.way) {
+    case "metadata-only":
+      return planLiveConfigs(planning);
+    case "keep-offsets":
+      return new Map(planning.topics.map((topic) => [topic.name, planWrittenTopic(planning, topic)]));
+    // One run may refill some of its topics, and restore the others whole.
+    case "restore":
+    case "refill":
+      return new Map([...planFills(planning), ...planRefills(planning)]);
+  }
+}
+
+export function assertOverwritesNothing({ topics }: Survey, step: PlanStep): void {
+  if (step.kind === "create-topic") assert(!topics.has(step.topic), "only a missing topic is created");
+  if (step.kind === "write-topic")
+    assert((topics.get(step.topic)?.used.length ?? 0) === 0, "only logs that never had records are replaced");
+  if (step.kind === "fill") {
+    const used = topics.get(step.target.topic)?.used.find(({ partition }) => partition === step.target.partition);
+    assert(step.from === (used?.end ?? 0), "a partition is filled from its end");
+    assert(used?.writer !== "other", "a partition is filled only behind restored records");
+  }
+  // Under compaction, an old value that follows a newer one replaces it.
+  if (step.kind === "refill") {
+    assert(step.mayReorder || step.overlap.newerRecords === 0, "old records follow newer ones only with --append");
+    assert(
+      !step.mayReorder || !hasCompaction(topics.get(step.target.topic)?.effective),
+      "a compacted topic keeps its order",
+    );
+  }
+}

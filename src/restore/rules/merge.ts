@@ -1,0 +1,76 @@
+import { isDeepStrictEqual } from "node:util";
+
+/** The one rule that decides between a cluster's settings and a backup's: configs, quotas, users and ACLs alike. */
+
+export type Values<T = string> = Readonly<Record<string, T>>;
+
+export type Precedence = "cluster-only" | "cluster-wins" | "backup-wins" | "newer-wins";
+
+interface Versions<T> {
+  readonly present: T;
+  readonly copied: T;
+  /** For `newer-wins`: the cluster's version at a time before the backup. Undefined if the backup is the older side. */
+  readonly baseline?: T | undefined;
+}
+
+interface Merged<T> {
+  readonly values: Values<T>;
+  /** The values that the cluster gets from the backup. */
+  readonly taken: Values<T>;
+  /** The keys for which the cluster does not get the backup's value. */
+  readonly overruled: readonly string[];
+}
+
+export function merge<T>(precedence: Precedence, { present, copied, baseline }: Versions<Values<T>>): Merged<T> {
+  const choose = (key: string): T | undefined => {
+    const [ofCluster, ofBackup] = [ownValue(present, key), ownValue(copied, key)];
+    switch (precedence) {
+      case "cluster-only":
+        return ofCluster;
+      case "cluster-wins":
+        return ofCluster ?? ofBackup;
+      case "backup-wins":
+        return ofBackup ?? ofCluster;
+      case "newer-wins":
+        // What the operator has set or removed since the baseline is newer still.
+        return baseline !== undefined && has(baseline, key, ofCluster) ? ofBackup : ofCluster;
+    }
+  };
+  const entries = Object.keys({ ...copied, ...present }).flatMap((key) => {
+    const value = choose(key);
+    return value === undefined ? [] : [[key, value] as const];
+  });
+  return {
+    values: Object.fromEntries(entries),
+    taken: Object.fromEntries(entries.filter(([key, value]) => !has(present, key, value))),
+    overruled: Object.keys(copied).filter((key) => !has(copied, key, choose(key))),
+  };
+}
+
+/** For things that are there or not, such as ACLs. */
+export function mergeLists<T>(
+  precedence: Precedence,
+  { present, copied, baseline }: Versions<readonly T[]>,
+  keyOf: (item: T) => string,
+): Record<"all" | "taken", T[]> {
+  const byKey = (items: readonly T[]): Values<T> => Object.fromEntries(items.map((item) => [keyOf(item), item]));
+  const { values, taken } = merge(precedence, {
+    present: byKey(present),
+    copied: byKey(copied),
+    baseline: baseline && byKey(baseline),
+  });
+  return { all: Object.values(values), taken: Object.values(taken) };
+}
+
+export function withKeys<T>(values: Values<T>, isWanted: (key: string) => boolean): Values<T> {
+  return Object.fromEntries(Object.entries(values).filter(([key]) => isWanted(key)));
+}
+
+function has<T>(values: Values<T>, key: string, value: T | undefined): boolean {
+  return isDeepStrictEqual(ownValue(values, key), value);
+}
+
+/** A user may be called "constructor". */
+function ownValue<T>(values: Values<T>, key: string): T | undefined {
+  return Object.hasOwn(values, key) ? values[key] : undefined;
+}
