@@ -8,7 +8,7 @@ export type GroupKind = "consumer" | "share";
 /** What a reset moves: the committed offsets of a consumer group, or the start offsets of a share group. */
 export interface GroupPositions {
   /** A share group's partition has the offset -1 until the group has fetched from it. */
-  read(): Promise<readonly OffsetToCommit[]>;
+  read(which?: "startOffset" | "storedStartOffset"): Promise<readonly OffsetToCommit[]>;
   /** Returns error codes in the order of `offsets`. */
   write(offsets: readonly OffsetToCommit[]): Promise<readonly number[]>;
 }
@@ -20,9 +20,9 @@ export function groupPositions({ groups, shareGroups }: Admin, group: string, ki
       write: (offsets) => groups.resetOffsets(group, offsets),
     };
   return {
-    async read() {
+    async read(which = "startOffset") {
       const starts = (await shareGroups.offsets(group).catch(ignoreCodes("GROUP_ID_NOT_FOUND"))) ?? [];
-      return starts.map(({ topic, partition, startOffset }) => ({ topic, partition, offset: startOffset }));
+      return starts.map((one) => ({ topic: one.topic, partition: one.partition, offset: one[which] }));
     },
     async write(offsets) {
       const starts = offsets.map(({ topic, partition, offset }) => ({ topic, partition, startOffset: Number(offset) }));

@@ -8,6 +8,7 @@ import {
   alterShareGroupOffsets,
   deleteShareGroupOffsets,
   describeShareGroupOffsets,
+  SAME_AS_START_OFFSET,
 } from "../protocol/messages/share-group-offsets.ts";
 import { shareGroupDescribe } from "../protocol/messages/share-groups.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
@@ -29,6 +30,8 @@ export interface ShareStartOffset extends TopicPartition {
 
 /** Each number is -1 if it is unknown. The start offset is unknown until the group first fetches from the partition. */
 export interface SharePartitionOffset extends ShareStartOffset {
+  /** It differs from `startOffset` if the topic or its log has changed since the group last fetched. */
+  readonly storedStartOffset: number;
   readonly leaderEpoch: number;
   /** The records from the start offset on that are not finished. Kafka 4.1 does not report it. */
   readonly lag: number;
@@ -112,6 +115,8 @@ export class ShareGroupAdmin {
         topic: topicName,
         partition: result.partitionIndex,
         startOffset: result.startOffset,
+        storedStartOffset:
+          result.storedStartOffset === SAME_AS_START_OFFSET ? result.startOffset : result.storedStartOffset,
         leaderEpoch: result.leaderEpoch,
         lag: result.lag,
         redeliveries: result.redeliveries,

@@ -29,7 +29,7 @@ export async function hasMembers({ groups, shareGroups }: Admin, { group, share 
 /** Rejects with ERR_UNSUPPORTED_VERSION for a share group, if the cluster does not serve those. */
 export async function committedOffsets(admin: Admin, { group, share }: StoredGroup): Promise<OffsetToCommit[]> {
   const positions = groupPositions(admin, group, share ? "share" : "consumer");
-  const committed = (await positions.read().catch(ignoreCodes("GROUP_ID_NOT_FOUND"))) ?? [];
+  const committed = (await positions.read("storedStartOffset").catch(ignoreCodes("GROUP_ID_NOT_FOUND"))) ?? [];
   return committed.filter(({ offset }) => offset >= 0);
 }
 
