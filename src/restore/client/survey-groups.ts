@@ -11,6 +11,7 @@ import { markInOffset, type Mark } from "../../marks/marks.ts";
 import { GROUP_REFUSALS } from "../plan/groups.ts";
 import type { FoundGroup, LiveTopic, Survey } from "../plan/survey.ts";
 import type { RestoreOptions, SelectedTopic } from "../select/selection.ts";
+import { shareGroupsIn } from "../select/share-groups.ts";
 import { committedOffsets, hasMembers, listGroups } from "./group-requests.ts";
 
 /** What a survey asks the groups' coordinators. */
@@ -46,8 +47,13 @@ export async function coordinatorsOf(admin: Admin, { dryRun = false }: RestoreOp
         for (const { group, share } of groups) if (!wanted.has(group)) wanted.set(group, { group, share });
       // A refill also moves the groups that the backup lacks, and must not go on without any of them.
       const isRefill = live.length > 0;
-      for (const listed of await listGroups(admin))
+      // Kafka 2.7.1 lists the share groups that it has inherited as consumer groups. Deleting them would not help.
+      const shared = shareGroupsIn(dryRun ? whole.map(({ copy }) => copy) : []);
+      const isUnserved = shared.size > 0 && !(await hasShareApis(admin));
+      for (const listed of await listGroups(admin)) {
+        if (isUnserved && shared.has(listed.group)) continue;
         if (isRefill || wanted.has(listed.group)) wanted.set(listed.group, listed);
+      }
       const topics = new Set([...whole, ...live].map(({ name }) => name));
       await forEach([...wanted.values()], REQUESTS_AT_ONCE, async (stored) => {
         const all = await orFailure(offsetsOf(stored));
