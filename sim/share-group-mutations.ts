@@ -168,7 +168,7 @@ export const SHARE_GROUP_MUTATIONS = [
   {
     name: "a share leader gives up on a dead letter at the first failure",
     file: `${LEADER}/dead-letter-outbox.ts`,
-    find: "++failures === ATTEMPTS_MAX",
+    find: "--attemptsLeft === 0",
     replace: "true",
     by: "queues",
   },

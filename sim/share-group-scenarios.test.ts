@@ -379,11 +379,29 @@ test("a dead-letter topic that stays offline holds the start offset for only a m
     expect(await worker.take(3)).toBe("a1 b1 c1");
     expect(await worker.send("reject", "a b c")).toBe(NONE);
     await scenario.run(59_000);
-    expect(await queue.position()).toMatchObject({ startOffset: 0, lag: 3, dropped: 0 });
+    expect(await queue.position()).toMatchObject({ startOffset: 0, lag: 3, dropped: 3 });
     expect(scenario.logLines("Failed to write dead letters; retrying")).not.toEqual([]);
     await scenario.run(10_000);
     expect(await queue.position()).toMatchObject({ startOffset: 3, dropped: 3, deadLetters: 0 });
     expect(scenario.logLines("A share group has dropped records without their dead letters")).toHaveLength(1);
+    await queue.write(LEADER, "d");
+    expect(await worker.take(1)).toBe("d1");
+    expect(await worker.send("reject", "d")).toBe(NONE);
+    await scenario.run(1000);
+    expect(await queue.position()).toMatchObject({ startOffset: 4, dropped: 4 });
+  }));
+
+test("a dead letter goes to another partition if its own has too few in-sync replicas", () =>
+  Queue.play(async (queue, scenario) => {
+    await queue.addDeadLetterTopic([LEADER, NEXT_COORDINATOR], [LEADER, NEXT_LEADER]);
+    const changes = [{ kind: "set", name: "min.insync.replicas", value: "2" }] as const;
+    await scenario.world.settle(new ClusterAdmin(queue.client).alterConfigs({ type: "topic", name: "dlq.t" }, changes));
+    await scenario.stop(NEXT_COORDINATOR);
+    const worker = queue.worker(LEADER);
+    expect(await worker.take(1)).toBe("a1");
+    expect(await worker.send("reject", "a")).toBe(NONE);
+    await scenario.run(2000);
+    expect(await queue.letters(1)).toEqual([`a: ${DeadLetterMessage.rejected}`]);
   }));
 
 test("a dead letter is written again if its leader dies before replicating it", () =>

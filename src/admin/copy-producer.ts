@@ -1,11 +1,12 @@
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
 import { Producer } from "../kafka/client/producer.ts";
+import { Codec } from "../kafka/records/batch.ts";
 
 /** For a command that writes existing records again. It leaves their size limit to the topic. */
-export function copyProducer(client: KafkaClient, timeoutMs: number): Producer {
+export function copyProducer(client: KafkaClient, timeoutMs: number, codec: Codec = Codec.none): Producer {
   return new Producer(client, {
     acks: -1,
-    codec: 0,
+    codec,
     lingerMs: 5,
     batchBytes: 16 * 1024,
     bufferBytes: 8 * 1024 * 1024,

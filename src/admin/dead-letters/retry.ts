@@ -1,21 +1,25 @@
-import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import { createHash } from "node:crypto";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import type { Producer } from "../../kafka/client/producer.ts";
 import { DeadLetterConfig } from "../../kafka/protocol/dead-letters.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
+import { Codec } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import type { Admin } from "../admin.ts";
+import { configsOf } from "../configs.ts";
 import { copyProducer } from "../copy-producer.ts";
 import { groupConfigs } from "../group-configs.ts";
 import { comparePartitions, partitionName } from "../partitions.ts";
-import { placeText, recordsAt, type RecordPlace } from "../records-at.ts";
+import { placeText, recordsAt, type FoundRecord, type RecordPlace } from "../records-at.ts";
 import { isShareGroup } from "../share-groups.ts";
 import { partitionsIn } from "../transactions.ts";
 import { originOf, type Origin } from "./origin.ts";
-import { deadLetterTopicName } from "./topic.ts";
+import { jobOf } from "./originals.ts";
+import { readProgress, saveProgress, type Progress } from "./progress.ts";
+import { deadLetterTopicName, isCompacted } from "./topic.ts";
 
 /** Repeated letters are close together, so older ones can be forgotten. */
 const SEEN_MAX = 100_000;
@@ -23,8 +27,8 @@ const SEEN_MAX = 100_000;
 const REFUSALS: ReadonlySet<string> = new Set(["MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE", "INVALID_RECORD"]);
 
 export type RetryOutcome =
-  /** A copy has the key and the value, but not the headers. */
-  { readonly kind: "original" | "copy" } | { readonly kind: "skipped"; readonly reason: string };
+  /** The next run tries a postponed job again. */
+  { readonly kind: "original" | "copy" } | { readonly kind: "skipped" | "postponed"; readonly reason: string };
 
 export interface RetryRequest {
   readonly group: string;
@@ -35,7 +39,7 @@ export interface RetryRequest {
 }
 
 interface Letter {
-  readonly record: ConsumedRecord;
+  readonly record: FoundRecord;
   readonly origin: Origin;
 }
 
@@ -54,7 +58,8 @@ export async function retryDeadLetters(admin: Admin, request: RetryRequest): Pro
       `group ${group} has no dead-letter topic. To keep the jobs that fail from now on, run ` +
         `odradek groups config ${shellWord(group)} --set ${DeadLetterConfig.topicName}=TOPIC`,
     );
-  const producer = copyProducer(admin.client, timeoutMs);
+  // A job may fit its topic only when it is compressed.
+  const producer = copyProducer(admin.client, timeoutMs, Codec.gzip);
   try {
     await new RetryRun(admin, producer, request).run(topic);
   } finally {
@@ -66,7 +71,8 @@ class RetryRun {
   readonly #admin: Admin;
   readonly #producer: Producer;
   readonly #request: RetryRequest;
-  readonly #progressGroup: string;
+  /** By topic. */
+  readonly #isCompacted = new Map<string, boolean>();
   readonly #seen = new Set<string>();
   /** The partitions that the group reads. A forged letter must not lead to a write anywhere else. */
   #sources: ReadonlySet<string> = new Set();
@@ -75,52 +81,66 @@ class RetryRun {
     this.#admin = admin;
     this.#producer = producer;
     this.#request = request;
-    this.#progressGroup = `${request.group}.retry`;
   }
 
   async run(topic: string): Promise<void> {
-    const { groups, shareGroups } = this.#admin;
-    this.#sources = new Set((await shareGroups.offsetsOrErrors(this.#request.group)).map(partitionName));
-    const committed = new Map(
-      (await groups.offsets(this.#progressGroup)).map((at) => [partitionName(at), Number(at.offset)]),
-    );
+    const { group } = this.#request;
+    this.#sources = new Set((await this.#admin.shareGroups.offsetsOrErrors(group)).map(partitionName));
+    const stored = await readProgress(this.#admin, group);
     // All ends are fixed first, because a job that fails again adds a letter.
     const partitions = await partitionsIn(this.#admin, { topic });
     const ranges = await Promise.all(partitions.map(async (at) => ({ at, ...(await this.#rangeOf(at)) })));
     for (const { at, start, end } of ranges) {
-      const done = committed.get(partitionName(at)) ?? start;
-      await this.#retryRange(at, start <= done && done <= end ? done : start, end);
+      const found = stored.get(partitionName(at));
+      const isValid = found !== undefined && start <= found.offset && found.offset <= end;
+      const postponed = new Set(isValid ? [...found.postponed].filter((offset) => offset >= start) : []);
+      await this.#retryPartition(at, { offset: isValid ? found.offset : start, postponed }, end);
     }
   }
 
-  async #retryRange(at: TopicPartition, start: number, end: number): Promise<void> {
+  async #retryPartition(at: TopicPartition, progress: Progress, end: number): Promise<void> {
+    const { postponed } = progress;
+    const nextDue = (from: number): number =>
+      [...postponed].reduce((least, one) => (one < from ? least : Math.min(least, one)), progress.offset);
     // A user who may not record the progress fails here, before any job is written.
-    await this.#commit({ ...at, offset: start });
-    for (let offset = start; offset < end;) {
+    await this.#save(at, progress);
+    for (let offset = nextDue(0); offset < end;) {
       const { records, next } = await recordsAt(this.#admin.client, { ...at, offset });
       if (next === offset) throw notReturned({ ...at, offset });
-      await this.#retryLetters(this.#newLetters(records.filter((record) => record.offset < end)));
-      offset = Math.min(next, end);
-      await this.#commit({ ...at, offset });
+      const due = records.filter(
+        (one) => postponed.has(one.offset) || (one.offset >= progress.offset && one.offset < end),
+      );
+      for (const one of due) postponed.delete(one.offset);
+      await this.#retryLetters(this.#ownLetters(due), ({ record, origin }, outcome) => {
+        if (outcome.kind === "postponed") postponed.add(record.offset);
+        this.#request.onJob(origin, outcome);
+      });
+      progress.offset = Math.max(progress.offset, Math.min(next, end));
+      await this.#save(at, progress);
+      offset = nextDue(next);
     }
   }
 
   /** Sorted by origin, so that one fetch finds the originals of many. */
-  #newLetters(records: readonly ConsumedRecord[]): Letter[] {
-    if (this.#seen.size > SEEN_MAX) this.#seen.clear();
-    const letters: Letter[] = [];
-    for (const record of records) {
+  #ownLetters(records: readonly FoundRecord[]): Letter[] {
+    const letters = records.flatMap((record) => {
       const origin = originOf(record);
-      if (origin?.group !== this.#request.group || this.#seen.has(placeText(origin))) continue;
-      this.#seen.add(placeText(origin));
-      if (this.#sources.has(partitionName(origin))) letters.push({ record, origin });
-      else this.#request.onJob(origin, { kind: "skipped", reason: "the group does not read this partition" });
-    }
+      return origin?.group === this.#request.group ? [{ record, origin }] : [];
+    });
     return letters.toSorted((a, b) => comparePartitions(a.origin, b.origin) || a.origin.offset - b.origin.offset);
   }
 
-  async #retryLetters(letters: readonly Letter[]): Promise<void> {
-    for (let left = letters; left[0] !== undefined;) {
+  async #retryLetters(
+    letters: readonly Letter[],
+    report: (letter: Letter, outcome: RetryOutcome) => void,
+  ): Promise<void> {
+    let left: Letter[] = [];
+    for (const letter of letters) {
+      const reason = await this.#obstacleIn(letter.origin);
+      if (reason === undefined) left.push(letter);
+      else report(letter, { kind: "postponed", reason });
+    }
+    while (left[0] !== undefined) {
       const first = left[0].origin;
       const fetched = await recordsAt(this.#admin.client, first);
       const next = fetched.next > first.offset ? fetched.next : await this.#endOfAbsence(first);
@@ -129,11 +149,20 @@ class RetryRun {
       await Promise.all(
         covered.map(async (letter) => {
           const outcome = await this.#retryJob(letter, originals.get(letter.origin.offset));
-          this.#request.onJob(letter.origin, outcome);
+          if (outcome !== undefined) report(letter, outcome);
         }),
       );
       left = left.slice(covered.length);
     }
+  }
+
+  async #obstacleIn(at: TopicPartition): Promise<string | undefined> {
+    if (!this.#sources.has(partitionName(at))) return "the group does not read this partition";
+    const compacts =
+      this.#isCompacted.get(at.topic) ??
+      isCompacted(await configsOf(this.#admin.cluster, { type: "topic", name: at.topic }));
+    this.#isCompacted.set(at.topic, compacts);
+    return compacts ? "its topic is compacted, so it could replace a newer value of its key" : undefined;
   }
 
   /** A new leader may return nothing for a record that it has, so an empty fetch does not prove that it is gone. */
@@ -144,21 +173,28 @@ class RetryRun {
     throw notReturned(place);
   }
 
-  async #retryJob({ record: letter, origin }: Letter, found: ConsumedRecord | undefined): Promise<RetryOutcome> {
-    const hasCopy = letter.key !== null || letter.value !== null;
-    // After a restore, or in a recreated topic, another record may have the offset.
-    const isOriginal = found !== undefined && (!hasCopy || haveSameContent(found, letter));
-    if (!isOriginal && !hasCopy)
-      return { kind: "skipped", reason: "its record is gone, and its dead letter has no copy" };
-    const { key, value, headers } = isOriginal ? found : { ...letter, headers: [] };
+  /** Resolves with undefined for a repeated letter. */
+  async #retryJob({ record, origin }: Letter, found: FoundRecord | undefined): Promise<RetryOutcome | undefined> {
+    const job = jobOf(record, found);
+    if (job.kind === "skipped") return job;
+    const { key, value, headers } = job.content;
+    // A recreated topic has had several jobs at one offset.
+    const identity = createHash("sha256")
+      .update(`${placeText(origin)} ${key?.length} `)
+      .update(key ?? "")
+      .update(value ?? "")
+      .digest("base64");
+    if (this.#seen.has(identity)) return undefined;
+    if (this.#seen.size >= SEEN_MAX) this.#seen.clear();
+    this.#seen.add(identity);
     try {
       if (this.#request.execute)
         await this.#producer.send({ topic: origin.topic, partition: origin.partition, key, value, headers });
     } catch (error) {
       if (!REFUSALS.has(errorCode(error) ?? "")) throw error;
-      return { kind: "skipped", reason: toError(error).message };
+      return { kind: "postponed", reason: toError(error).message };
     }
-    return { kind: isOriginal ? "original" : "copy" };
+    return { kind: job.kind };
   }
 
   async #rangeOf({ topic, partition }: TopicPartition): Promise<{ start: number; end: number }> {
@@ -170,23 +206,14 @@ class RetryRun {
     return { start: await offsetAt("earliest"), end: await offsetAt("latest") };
   }
 
-  async #commit(place: RecordPlace): Promise<void> {
-    if (!this.#request.execute) return;
-    const code = must((await this.#admin.groups.resetOffsets(this.#progressGroup, [place]))[0], "the commit's result");
-    if (code !== ErrorCode.NONE)
-      throw brokerError(`failed to record the progress in group ${this.#progressGroup}`, code);
+  async #save(at: TopicPartition, progress: Progress): Promise<void> {
+    if (this.#request.execute) await saveProgress(this.#admin, this.#request.group, at, progress);
   }
-}
-
-function haveSameContent(a: ConsumedRecord, b: ConsumedRecord): boolean {
-  const isSame = (one: Buffer | null, other: Buffer | null): boolean =>
-    one === null || other === null ? one === other : one.equals(other);
-  return isSame(a.key, b.key) && isSame(a.value, b.value);
 }
 
 function notReturned(place: RecordPlace): OperationalError {
   return new OperationalError(
     "OFFSET_OUT_OF_RANGE",
-    `the leader did not return ${placeText(place)}: run the command again`,
+    `the leader did not return ${placeText(place)}: wait for any open transaction there to end, and run the command again`,
   );
 }

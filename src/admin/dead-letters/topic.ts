@@ -11,7 +11,7 @@ import { configsOf } from "../configs.ts";
 /** Brokers accept any name for a group's dead-letter topic, and check it only when a job has already failed. */
 
 export type DeadLetterObstacle =
-  | { readonly kind: "featureOff" | "illegalName" | "missing" | "notEnabled" }
+  | { readonly kind: "featureOff" | "illegalName" | "missing" | "notEnabled" | "compacted" }
   | { readonly kind: "prefix"; readonly prefix: string };
 
 export interface DeadLetterTopic {
@@ -28,6 +28,10 @@ function valueOf(configs: Configs | undefined, key: string): string | undefined 
 
 export function deadLetterTopicName(groupConfigs: Configs): string | undefined {
   return valueOf(groupConfigs, DeadLetterConfig.topicName) || undefined;
+}
+
+export function isCompacted(topicConfigs: Configs | undefined): boolean {
+  return valueOf(topicConfigs, "cleanup.policy")?.includes("compact") === true;
 }
 
 /** Undefined if the group names none. */
@@ -52,6 +56,7 @@ export async function checkDeadLetterTopic(admin: Admin, groupConfigs: Configs):
   if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && valueOf(ofBroker, DeadLetterConfig.autoCreate) !== "true")
     obstacles.push({ kind: "missing" });
   if (valueOf(ofTopic, DeadLetterConfig.groupEnable) === "false") obstacles.push({ kind: "notEnabled" });
+  if (isCompacted(ofTopic)) obstacles.push({ kind: "compacted" });
   return { topic, obstacles };
 }
 
@@ -68,6 +73,11 @@ export function obstacleText(topic: string, obstacle: DeadLetterObstacle): strin
       return `it does not exist. Run odradek topics create ${shellWord(topic)} --config ${enable}`;
     case "notEnabled":
       return `it does not allow them. Run odradek topics alter ${shellWord(topic)} --set ${enable}`;
+    case "compacted":
+      return (
+        "it is compacted, so it refuses those without a key, and keeps only the last of each key. " +
+        `Run odradek topics alter ${shellWord(topic)} --set cleanup.policy=delete`
+      );
     default:
       return assertNever(obstacle);
   }

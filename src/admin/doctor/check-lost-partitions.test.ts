@@ -89,3 +89,13 @@ test("partitions that were given to a dead broker that was still registered are 
   expect(brokers.broker(2).metadata.partition("unseen", 0).leaderEpoch).toBeGreaterThan(0);
   expect(await reports()).toEqual(QUIET);
 });
+
+test("the loss is reported although an interrupted start has already claimed the empty directory", async () => {
+  const { world, restart, reports } = await setUp();
+  await restart(async (disk) => {
+    disk.renameSync("/kafka", "/disk");
+    await world.settle(disk.makeDirectory("/kafka"));
+    disk.renameSync("/disk/meta.properties", "/kafka/meta.properties");
+  });
+  expect(await reports()).toEqual(LOST);
+});

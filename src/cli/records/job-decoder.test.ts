@@ -94,3 +94,9 @@ test.each([UNKNOWN, framed(1, Buffer.from([0xff]))].map((bad) => [bad]))(
     expect(await run({ parts: [] })).toBe("1#3 2#2 idle");
   },
 );
+
+test("a Long is not taken for a record whose schema is missing", async () => {
+  const { add, run } = await setUp();
+  await add([JOB], Buffer.from("000000000000002a", "hex"));
+  expect(await run({ parts: ["key", "value"] })).toBe("0#1 idle");
+});

@@ -9,6 +9,8 @@ import type { RecordDecoder } from "../../schemas/record-decoder.ts";
 import type { ToolIo } from "../io/tool-io.ts";
 
 const RETRY_MS = 1000;
+/** A Java Long usually begins with a zero byte, as a record with a schema does. */
+const LONG_BYTES = 8;
 
 export interface JobDecoderOptions {
   readonly registry: RegistryClient;
@@ -66,8 +68,10 @@ export class JobDecoder {
   /** Throws ERR_FORMAT if a printed part names a schema and was not decoded. */
   requireDecoded(record: ConsumedRecord): void {
     for (const part of this.#options.parts) {
-      const problem = this.#problemOf(record[part]);
-      if (problem !== undefined)
+      const bytes = record[part];
+      const mayBeNumber = bytes?.length === LONG_BYTES && !this.#options.decoder.awaitsRegistry(bytes);
+      const problem = this.#problemOf(bytes);
+      if (problem !== undefined && !mayBeNumber)
         throw new OperationalError(
           "ERR_FORMAT",
           `the job at ${placeText(record)} was not accepted, because its ${part} cannot be decoded (${problem}). ` +

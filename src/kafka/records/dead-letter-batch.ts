@@ -27,6 +27,8 @@ export interface DeadLetterInput {
   readonly logStartOffset: number;
   /** The largest batch that the dead-letter topic takes. */
   readonly bytesMax: number;
+  /** Whether the topic refuses a batch for one letter without a key. */
+  readonly needsKeys: boolean;
   readonly wallMs: number;
 }
 
@@ -51,6 +53,7 @@ export function buildDeadLetters(input: DeadLetterInput, decompressedBytesMax: n
   const builder = new BatchBuilder(Codec.none);
   const originals = new Originals(chunks, decompressedBytesMax);
   let copies = 0;
+  let batchHasKeys: boolean | undefined;
   for (const letter of letters) {
     const mayCopy = chunks.length > 0 && letter.offset >= input.logStartOffset;
     const found = mayCopy ? originals.find(letter.offset) : undefined;
@@ -59,6 +62,9 @@ export function buildDeadLetters(input: DeadLetterInput, decompressedBytesMax: n
     const content = typeof found === "object" && bytesAlone(headers, found) <= bytesMax ? found : undefined;
     const fits = builder.uncompressedBytes + bytesAlone(headers, content) <= Math.min(bytesMax, BATCH_BYTES_TARGET);
     if (!fits && builder.count > 0) break;
+    const hasKey = content !== undefined && content.key !== null;
+    batchHasKeys ??= hasKey;
+    if (input.needsKeys && hasKey !== batchHasKeys) break;
     builder.add(builder.count, wallMs, content?.key ?? null, content?.value ?? null, headers);
     if (content !== undefined) copies++;
   }

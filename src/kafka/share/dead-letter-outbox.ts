@@ -11,6 +11,8 @@ import type { OffsetRange } from "./spans.ts";
 const RETRY = { firstMs: 100, maxMs: 5000 } as const;
 /** The pauses between them add up to a minute, which outlasts a failover. */
 const ATTEMPTS_MAX = 18;
+/** For this long after giving up, letters get one attempt. Otherwise each round would hold up the good jobs for a minute. */
+const OUTAGE_MS = 300_000;
 const SAVE_TIMEOUT_MS = 5000;
 const LETTERS_PER_BATCH = 1000;
 
@@ -34,13 +36,13 @@ export interface LetterOutcome {
 
 export interface LetterWriter {
   /** Makes one attempt to write the first letters. It calls `take` only when it has memory for them. */
-  write(source: LetterSource, take: () => readonly DeadLetter[]): Promise<LetterOutcome>;
+  write(source: LetterSource, failures: number, take: () => readonly DeadLetter[]): Promise<LetterOutcome>;
   reportDelay(source: LetterSource, problem: LetterProblem): void;
   reportLoss(source: LetterSource, problem: LetterProblem, offsets: OffsetRange): void;
 }
 
 interface OutboxOptions {
-  readonly host: Pick<Host, "timers" | "fail">;
+  readonly host: Pick<Host, "clock" | "timers" | "fail">;
   readonly source: LetterSource;
   readonly saved: SavedWindow;
   readonly sequence: Sequence;
@@ -52,6 +54,9 @@ interface OutboxOptions {
 export class DeadLetterOutbox {
   readonly #options: OutboxOptions;
   readonly #sleeper: Sleeper;
+  /** Since the last letter that was written. */
+  #failures = 0;
+  #gaveUpMs = -Infinity;
   #isBusy = false;
   #isClosed = false;
 
@@ -92,16 +97,22 @@ export class DeadLetterOutbox {
 
   /** Resolves with undefined if the window has been closed or replaced. */
   async #writeFirst(window: ShareWindow, due: readonly OffsetRange[]): Promise<LetterOutcome | undefined> {
-    const { saved, sequence, source, writer } = this.#options;
+    const { host, saved, sequence, source, writer } = this.#options;
     const backoff = new Backoff(RETRY.firstMs, RETRY.maxMs);
-    for (let failures = 0; this.#isCurrent(window);) {
+    let attemptsLeft = host.clock.monotonicMs() - this.#gaveUpMs < OUTAGE_MS ? 1 : ATTEMPTS_MAX;
+    while (this.#isCurrent(window)) {
       // A replaced leader fails this write. And while it fails, an outage of the whole cluster uses up no attempts.
       if ((await saved.save(sequence.next(), SAVE_TIMEOUT_MS)) !== ErrorCode.NONE) continue;
-      const outcome = await writer.write(source, () => window.lettersOf(due, LETTERS_PER_BATCH));
+      const outcome = await writer.write(source, this.#failures, () => window.lettersOf(due, LETTERS_PER_BATCH));
       if (!this.#isCurrent(window)) break;
       const { problem } = outcome;
+      if (problem === undefined) [this.#failures, this.#gaveUpMs] = [0, -Infinity];
       if (problem === undefined || problem.kind === "refused") return outcome;
-      if (problem.kind === "offline" && ++failures === ATTEMPTS_MAX) return { endOffset: Infinity, problem };
+      if (problem.kind === "offline") this.#failures++;
+      if (problem.kind === "offline" && --attemptsLeft === 0) {
+        this.#gaveUpMs = host.clock.monotonicMs();
+        return { endOffset: Infinity, problem };
+      }
       const pauseMs = backoff.next();
       if (pauseMs === RETRY.maxMs) writer.reportDelay(source, problem);
       await this.#sleeper.sleep(pauseMs);

@@ -1,4 +1,6 @@
+import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { transactionalProducer } from "../../../../sim/kafka/transaction-clients.ts";
 import { expect, test } from "vitest";
 import { queueCommands } from "../../../../test/support/commands/queue-commands.ts";
 import { packageRoot } from "../../../../test/support/harness/package-root.ts";
@@ -46,7 +48,7 @@ async function setUp() {
   const deleteBefore = (offset) =>
     world.settle(deletePartitionRecords(brokers.client(), [{ topic: "mails", partition: 0, offset }], 5000));
   await follow("Set it up");
-  return { run, output, follow, produce, fail, take, deleteBefore };
+  return { brokers, run, output, follow, produce, fail, take, deleteBefore };
 }
 
 function letter(origin, value = null) {
@@ -113,7 +115,7 @@ test("jobs of many fetches are all queued, except one that the topic refuses", a
   const { run, output, fail, take } = await setUp();
   const jobs = Array.from({ length: 12 }, (_, job) => ({
     key: String(job),
-    value: "x".repeat(job === 3 ? 90_000 : 50_000),
+    value: job === 3 ? randomBytes(70_000).toString("base64") : "x".repeat(70_000),
   }));
   await fail(jobs);
   await output("topics alter mails --set max.message.bytes=60000");
@@ -122,6 +124,11 @@ test("jobs of many fetches are all queued, except one that the topic refuses", a
     stderr: expect.stringMatching(/offset 3 of mails-0.*MESSAGE_TOO_LARGE/),
   });
   expect((await take()).map(({ key }) => key).join(" ")).toBe("0 1 2 4 5 6 7 8 9 10 11");
+  await output("topics alter mails --unset max.message.bytes");
+  expect([await output(RETRY), await output(RETRY)]).toEqual([
+    "offset 3 of mails-0\nqueued 1 job again\n",
+    "queued 0 jobs again\n",
+  ]);
 });
 
 test("describe counts the dropped jobs, with or without dead letters", async () => {
@@ -154,4 +161,38 @@ test("config shows a group's settings, and warns of a topic that cannot be used"
     code: 1,
     stderr: expect.stringContaining("share.delivery.count.limit"),
   });
+});
+
+test("no job is queued that could replace a newer value, or whose transaction was aborted", async () => {
+  const { brokers, run, output, produce, fail } = await setUp();
+  await fail(JOBS.slice(0, 1));
+  const producer = transactionalProducer(brokers.client(), "id", 60_000);
+  await brokers.world.settle(producer.init());
+  await brokers.world.settle(producer.begin());
+  await brokers.world.settle(producer.send({ topic: "mails", key: null, value: Buffer.from("job") }));
+  await brokers.world.settle(producer.abort());
+  await produce("dlq.mails", [letter({ offset: 1 })]);
+  await output("topics alter mails --set cleanup.policy=compact");
+  expect(await run(RETRY)).toMatchObject({ code: 1, stdout: "queued 0 jobs again\n" });
+  await output("topics alter mails --unset cleanup.policy");
+  expect(await run(RETRY)).toMatchObject({
+    stdout: "offset 0 of mails-0\nqueued 1 job again\n",
+    stderr: expect.stringContaining("offset 1 of mails-0: its transaction was aborted"),
+  });
+});
+
+test("the jobs that a recreated topic has had at one offset are told apart", async () => {
+  const { run, produce, take } = await setUp();
+  await produce("mails", [{ value: "finished" }]);
+  await take();
+  await produce("dlq.mails", [letter({}, "first"), letter({}, "second"), { ...letter({}), timestamp: 1000 }]);
+  expect((await run(RETRY)).stderr).toContain("newer than the dead letter");
+  expect((await take()).map(({ value }) => value)).toEqual(["first", "second"]);
+});
+
+test("a compacted dead-letter topic gets a warning, and loses only the letters without a key", async () => {
+  const { run, output, fail } = await setUp();
+  await output("topics alter dlq.mails --set cleanup.policy=compact");
+  await fail([JOBS[0], JOBS[2], JOBS[1]]);
+  expect((await run("groups describe mailers")).stderr).toMatch(/dropped 3 jobs.* 2 dead letters.*it is compacted/s);
 });

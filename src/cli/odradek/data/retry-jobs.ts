@@ -15,8 +15,12 @@ export async function retryJobs(group: string, options: RetryJobsOptions, io: Ad
   const verb = execute ? "queued" : "would queue";
   const counts = { original: 0, copy: 0, skipped: 0 };
   const onJob = (job: RecordPlace, outcome: RetryOutcome): void => {
-    counts[outcome.kind]++;
-    if (outcome.kind === "skipped") io.err(`skipped the job at ${placeText(job)}: ${outcome.reason}`);
+    const isPostponed = outcome.kind === "postponed";
+    counts[outcome.kind === "postponed" ? "skipped" : outcome.kind]++;
+    if ("reason" in outcome)
+      io.err(
+        `skipped the job at ${placeText(job)}: ${outcome.reason}${isPostponed ? ". The next run tries it again" : ""}`,
+      );
     else if (!json)
       io.out(
         placeText(job) + (outcome.kind === "copy" ? " is gone: using the dead letter's copy, without headers" : ""),

@@ -2,6 +2,8 @@ import { expect, test } from "vitest";
 import { backupClusters } from "../../../../test/support/simulated/backup-clusters.ts";
 import { readLetters } from "../../../../sim/queues/letters.ts";
 import { queueOf } from "../../../../test/support/simulated/queue-jobs.ts";
+import { jobOf } from "../../../admin/dead-letters/originals.ts";
+import { recordsAt } from "../../../admin/records-at.ts";
 import { DeadLetterConfig } from "../../protocol/dead-letters.ts";
 
 test("a restored queue writes its dead letters to the restored topic", async () => {
@@ -23,4 +25,10 @@ test("a restored queue writes its dead letters to the restored topic", async () 
   await world.settle(worker.close());
   await world.run({ forMs: 1000 });
   expect(await world.settle(readLetters(target.admin.client, "dlq.t"))).toMatchObject([{ value: job.value }]);
+
+  const first = async (topic) =>
+    (await world.settle(recordsAt(target.admin.client, { topic, partition: 0, offset: 0 }))).records[0];
+  const [letter, original] = [await first("dlq.t"), await first("t")];
+  expect(jobOf(letter, original).kind).toBe("original");
+  expect(jobOf({ ...letter, key: null, value: null }, original).reason).toContain("a restore has renumbered");
 });

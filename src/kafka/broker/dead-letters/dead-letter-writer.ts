@@ -17,6 +17,8 @@ import { produceProtocol, type LetterBatch } from "./requests.ts";
 
 /** A broker holds no more batches of dead letters in memory. */
 const BATCHES_AT_ONCE = 8;
+/** Beyond this, the oldest is forgotten. */
+const CONDITIONS_MAX = 100;
 const READ_BYTES = 1024 * 1024;
 
 interface WriterOptions extends DestinationOptions {
@@ -30,22 +32,20 @@ export class DeadLetterWriter implements LetterWriter {
   readonly #destinations: Destinations;
   readonly #requests: PeerRequests<LetterBatch, ErrorCode>;
   readonly #slots = new Slots(BATCHES_AT_ONCE);
-  readonly #conditions: Readonly<Record<"delayed" | "lost" | "uncopied", Condition>>;
+  readonly #conditions = new Map<string, Condition>();
   #lastId = 0;
 
   constructor(options: WriterOptions) {
-    const { peers, log } = options;
-    const condition = (level: "warn" | "error"): Condition =>
-      new Condition(peers.host, log, { level, recurring: true });
+    const { peers } = options;
     this.#options = options;
     this.#destinations = new Destinations(options);
     this.#requests = new PeerRequests(peers, produceProtocol(peers.requestTimeoutMs));
-    this.#conditions = { delayed: condition("warn"), lost: condition("error"), uncopied: condition("warn") };
   }
 
-  async write(source: LetterSource, take: () => readonly DeadLetter[]): Promise<LetterOutcome> {
+  async write(source: LetterSource, failures: number, take: () => readonly DeadLetter[]): Promise<LetterOutcome> {
     const { deadLetterTopic, copiesDeadRecords } = this.#options.settingsOf(source.groupId);
-    const destination = await this.#destinations.find(deadLetterTopic, source.partition.partition);
+    // After a failure, the next partition may still take the letters.
+    const destination = await this.#destinations.find(deadLetterTopic, source.partition.partition + failures);
     if ("kind" in destination) return { endOffset: Infinity, problem: destination };
     return this.#slots.run(async () => {
       const letters = take();
@@ -62,7 +62,7 @@ export class DeadLetterWriter implements LetterWriter {
 
   reportDelay(source: LetterSource, { reason, action }: LetterProblem): void {
     const fields = this.#fieldsOf(source);
-    this.#conditions.delayed.holds(() => ({
+    this.#condition("delayed", source).holds(() => ({
       message: "Failed to write dead letters; retrying",
       reason,
       action,
@@ -73,19 +73,19 @@ export class DeadLetterWriter implements LetterWriter {
   reportLoss(source: LetterSource, { reason, action }: LetterProblem, { from, to }: OffsetRange): void {
     const message = "A share group has dropped records without their dead letters";
     const fields = { ...this.#fieldsOf(source), firstOffset: from, lastOffset: to - 1 };
-    this.#conditions.lost.holds(() => ({ message, reason, action, fields }));
+    this.#condition("lost", source).holds(() => ({ message, reason, action, fields }));
   }
 
   close(): void {
     this.#destinations.close();
     this.#requests.close();
-    for (const condition of Object.values(this.#conditions)) condition.close();
+    for (const condition of this.#conditions.values()) condition.close();
   }
 
   async #build(
     { groupId, partition }: LetterSource,
     letters: readonly DeadLetter[],
-    { bytesMax }: Destination,
+    { bytesMax, needsKeys }: Destination,
     copiesRecords: boolean,
   ): Promise<DeadLetterBatch | LetterProblem> {
     const { buffers, clock } = this.#options.peers.host;
@@ -99,6 +99,7 @@ export class DeadLetterWriter implements LetterWriter {
         chunks,
         logStartOffset: partition.log.startOffset,
         bytesMax,
+        needsKeys,
         wallMs: clock.wallMs(),
       });
     } catch (error) {
@@ -111,12 +112,27 @@ export class DeadLetterWriter implements LetterWriter {
 
   #reportUncopied(source: LetterSource): void {
     const fields = this.#fieldsOf(source);
-    this.#conditions.uncopied.holds(() => ({
+    this.#condition("uncopied", source).holds(() => ({
       message: "A dead letter has no copy of its record",
       reason: "the record is too large for the dead-letter topic, or retention or compaction has removed it",
       action: "Give the dead-letter topic a max.message.bytes above the largest uncompressed record",
       fields,
     }));
+  }
+
+  /** Each group has its own, so that one group's reports do not hide another's. */
+  #condition(kind: "delayed" | "lost" | "uncopied", { groupId }: LetterSource): Condition {
+    const { peers, log } = this.#options;
+    const key = `${kind} ${groupId}`;
+    const level = kind === "lost" ? "error" : "warn";
+    const condition = this.#conditions.get(key) ?? new Condition(peers.host, log, { level, recurring: true });
+    this.#conditions.set(key, condition);
+    if (this.#conditions.size > CONDITIONS_MAX) {
+      const [oldestKey, oldest] = must(this.#conditions.entries().next().value, "the oldest condition");
+      oldest.close();
+      this.#conditions.delete(oldestKey);
+    }
+    return condition;
   }
 
   #fieldsOf({ groupId, partition }: LetterSource): LogFields {

@@ -38,6 +38,7 @@ export interface DestinationOptions {
 export interface Destination extends TopicPartition {
   readonly leader: number;
   readonly bytesMax: number;
+  readonly needsKeys: boolean;
 }
 
 /**
@@ -55,7 +56,7 @@ export class Destinations {
     this.#creations = new PeerRequests(options.peers, creationProtocol(options.peers.requestTimeoutMs));
   }
 
-  async find(topic: string | undefined, sourcePartition: number): Promise<Destination | LetterProblem> {
+  async find(topic: string | undefined, wantedPartition: number): Promise<Destination | LetterProblem> {
     const { peers, settings } = this.#options;
     if (topic === undefined) return NO_TOPIC_NAMED;
     const nameProblem = topic.startsWith("__") ? "the topic's name begins with __" : topicNameProblem(topic);
@@ -65,7 +66,7 @@ export class Destinations {
     try {
       if (!peers.metadata.hasTopic(topic)) return await this.#whenUnknown(topic);
       const config = await this.#configOf(topic);
-      return config.errorsDeadletterqueueGroupEnable ? this.#choose(topic, config, sourcePartition) : NOT_ENABLED;
+      return config.errorsDeadletterqueueGroupEnable ? this.#choose(topic, config, wantedPartition) : NOT_ENABLED;
     } catch (error) {
       if (!isOperational(error)) throw error;
       return lookupFailed(toError(error).message);
@@ -94,16 +95,24 @@ export class Destinations {
     return topicConfigs.of(topic);
   }
 
-  /** Kafka's choice, or another partition while that one is out of reach. */
-  #choose(topic: string, config: TopicConfig, sourcePartition: number): Destination | LetterProblem {
+  /** The wanted partition, modulo their number, or another while that one is out of reach. */
+  #choose(topic: string, config: TopicConfig, wantedPartition: number): Destination | LetterProblem {
     const { metadata, brokerId } = this.#options.peers;
     const faults = this.#options.faults();
     const all = metadata.partitions(topic);
     const led = all.filter(({ leader }) => metadata.broker(leader) !== undefined);
     const reachable = led.filter(({ leader }) => !cannotReach(faults, brokerId, leader));
-    const chosen = reachable.find(({ partition }) => partition === sourcePartition % all.length) ?? reachable[0];
+    const chosen =
+      reachable.find(({ partition }) => partition === wantedPartition % all.length) ??
+      reachable[wantedPartition % reachable.length];
     if (chosen === undefined) return led.length === 0 ? NO_LEADER : LINK_CUT;
     const bytesMax = Math.min(config.maxMessageBytes, config.segmentBytes);
-    return { topic, partition: chosen.partition, leader: chosen.leader, bytesMax };
+    return {
+      topic,
+      partition: chosen.partition,
+      leader: chosen.leader,
+      bytesMax,
+      needsKeys: config.cleanupPolicy.includes("compact"),
+    };
   }
 }

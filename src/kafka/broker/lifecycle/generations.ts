@@ -43,8 +43,6 @@ export interface GenerationsOptions {
   readonly zookeeper: ZooKeeperSession;
   readonly zookeeperTasks: TaskGroup;
   readonly logs: Pick<LogManager, "directories" | "logs">;
-  /** Whether a log directory has no meta.properties. */
-  readonly hasBlankDirectory: boolean;
 }
 
 /** The generations that ZooKeeper may have. They differ while a write to it is under way. */
@@ -117,7 +115,7 @@ export class Generations {
         Array.from(expected.values(), ({ to }) => to),
         stored,
       ),
-      older.length > 0 || (await hasLostDirectory(options, stored)),
+      older.length > 0 || (await hasLostDirectory(options, stored, expected)),
     );
   }
 
@@ -224,8 +222,13 @@ async function refusalIfGivenUp(
   );
 }
 
-async function hasLostDirectory(options: GenerationsOptions, generation: number): Promise<boolean> {
-  const { brokerId, zookeeper, hasBlankDirectory } = options;
+async function hasLostDirectory(
+  options: GenerationsOptions,
+  generation: number,
+  files: ReadonlyMap<string, Expected>,
+): Promise<boolean> {
+  const { brokerId, zookeeper, logs } = options;
+  const hasBlankDirectory = logs.directories.some(({ path, failure }) => failure === undefined && !files.has(path));
   if (!hasBlankDirectory || generation === 0) return false;
   // A recovery has told the operator what is lost with the brokers that it gave up.
   const recovery = await zookeeper.run(readRecovery()).catch(ignoreCodes("ERR_ZNODE"));

@@ -150,8 +150,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     (path) => [...logs.logs].filter(({ logDirectory }) => logDirectory === path).length,
   );
   shutdown.add(() => ballast.close());
-  const hasBlankDirectory = options.config.logDirs.some((path) => !owners.has(path));
-  const generations = await Generations.open({ ...context, logs, hasBlankDirectory });
+  const generations = await Generations.open({ ...context, logs });
   shutdown.add(() => generations.close());
   logs.maintenance.start();
 

@@ -1,3 +1,4 @@
+import { sumOf } from "../../../../lib/collections/lists.ts";
 import { isOtherTopic } from "../../../log/files/topic-identity.ts";
 import { ErrorCode } from "../../../protocol/error-codes.ts";
 import { NO_TOTALS, NO_WRITER, type ShareStateWrite } from "../../../protocol/share-state.ts";
@@ -7,8 +8,8 @@ import type { CommittedOffset, StoredRecord } from "../types.ts";
 import { BARE_SUFFIX, startOffsetOf, stateValue, suffixOf } from "./records.ts";
 import type { ShareScope } from "./scope.ts";
 import type { ShareGroup } from "./share-group.ts";
-import { isValidProgress, isValidWriter } from "./packed-state.ts";
-import type { SharePosition, StartOffset } from "./types.ts";
+import { isValidProgress, isValidWriter, unpackBatches } from "./packed-state.ts";
+import type { SharePosition, StartOffset, StoredShareState } from "./types.ts";
 
 /** The states of a group's share partitions. A change takes effect in memory only when its append has succeeded. */
 
@@ -31,12 +32,28 @@ export function positionsOf(context: GroupContext, group: ShareGroup): SharePosi
     for (let partition = 0; partition < Math.max(storedCount, expectedCount); partition++) {
       const value = storedState(context, group.offsets.find(topic, partition));
       if (value !== undefined)
-        positions.push({ topic, partition, startOffset: startOffsetOf(value), isStored: true, ...suffixOf(value) });
+        positions.push({
+          topic,
+          partition,
+          startOffset: startOffsetOf(value),
+          isStored: true,
+          ...describedSuffix(value),
+        });
       else if (partition < expectedCount)
         positions.push({ topic, partition, startOffset: 0, isStored: false, ...BARE_SUFFIX });
     }
   }
   return positions;
+}
+
+/** Records that wait for their dead letters count as dropped. After a failover, they wait until a worker fetches. */
+function describedSuffix(value: CommittedOffset): StoredShareState {
+  const suffix = suffixOf(value);
+  if (suffix.packedLetters === "") return suffix;
+  const waiting = sumOf(unpackBatches(0, suffix.packedBatches, suffix.packedLetters), (batch) =>
+    batch.awaitedLetter === undefined ? 0 : batch.lastOffset - batch.firstOffset + 1,
+  );
+  return { ...suffix, dropped: suffix.dropped + waiting };
 }
 
 /** A state that no leader has seen. Its random epoch fences whoever still has an earlier one. */
