@@ -160,3 +160,18 @@ test.each(["app@corp", "a@b,a%40b,a b", "50%,a+b", "plain"])(
       expect(await loginNames(listed, async (name) => names.includes(name))).toEqual(names);
   },
 );
+
+test("a change of configs that the cluster refuses is not reported as made", async () => {
+  const settings = [
+    "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
+    "allow.everyone.if.no.acl.found=true",
+  ];
+  const { source } = await backupClusters({ settings, source: 1, target: 0 });
+  await source.succeed("topics create t --partitions 1 --config retention.ms=60000");
+  await source.succeed("backup /b");
+  await source.succeed("topics alter t --unset retention.ms");
+  await source.succeed("acls add --principal ANONYMOUS --topic t --operation Describe --operation DescribeConfigs");
+  const result = await source.odradek("restore /b --metadata-only");
+  expect(result).toMatchObject(failure("The configs of topic t were not restored"));
+  expect(result.stderr).not.toMatch(/Topic t gets|suspended/);
+});

@@ -155,7 +155,10 @@ test("a restore first tells its kind and plan, and keeps what others set after i
   expect(stderr).toMatch(/^This is an ordinary restore.*Plan:\n {2}- Create 1 topic: t\..*Add 1 quota.* copied/s);
   expect(JSON.parse(stdout)).toMatchObject({
     restored: { records: 3, groups: 0, quotas: 0 },
-    notices: [expect.stringContaining("Group g already has other offsets")],
+    notices: [
+      expect.stringContaining("Group g already has other offsets"),
+      expect.stringContaining("stays 7777, not 1000"),
+    ],
   });
   expect((await target.succeed("quotas list")).stdout).toContain("7777");
   expect(await target.offsets("g")).toBe("t-0@0");

@@ -1,6 +1,6 @@
-import { alterQuotas, listQuotas } from "../../admin/quotas.ts";
+import { alterQuotas } from "../../admin/quotas.ts";
 import { quotaEntityText } from "../../backup/access-keys.ts";
-import { inCluster, readGroupSettings } from "../../backup/cluster-reads.ts";
+import { inCluster } from "../../backup/cluster-reads.ts";
 import type { UserCredentials } from "../../backup/format/manifest.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
@@ -18,7 +18,6 @@ import { counted, someOf } from "../../lib/text/wording.ts";
 import { accessProblem } from "../plan/access.ts";
 import { changesBetween } from "../plan/configs.ts";
 import { stepsOf, type Counts, type RestorePlan, type StepOf } from "../plan/steps.ts";
-import { withKeys, type Values } from "../rules/merge.ts";
 import { POLICIES } from "../rules/policies.ts";
 import type { Selection } from "../select/selection.ts";
 
@@ -64,9 +63,10 @@ export async function sendTopicSteps({ transfer, plan, validateOnly }: Sending):
 export async function sendSettings(sending: Sending): Promise<Pick<Counts, "topics" | "quotas">> {
   const { transfer, plan, validateOnly } = sending;
   let { topics } = plan.forecast.counts;
-  await forEach(stepsOf(plan, "set-configs"), REQUESTS_AT_ONCE, async ({ topic: name, changes }) => {
+  await forEach(stepsOf(plan, "set-configs"), REQUESTS_AT_ONCE, async ({ topic: name, changes, notices }) => {
     const outcome = await transfer.admin.cluster.alterConfigs({ type: "topic", name }, changes, { validateOnly });
-    if (outcome.code === ErrorCode.NONE) return;
+    if (outcome.code === ErrorCode.NONE) return transfer.report({ notices: [...notices], problems: [] });
+    plan.suspended.delete(name);
     transfer.problems.push(`The configs of topic ${name} were not restored: ${outcomeText(outcome)}.`);
     topics--;
   });
@@ -92,17 +92,10 @@ export async function attempt<T>(
   return 0;
 }
 
-/** The records may have taken hours. A value that somebody has set since the survey stays. */
-function stillMissing<T>(values: Values<T>, present: object = {}): Values<T> {
-  return withKeys(values, (key) => !(key in present));
-}
-
 async function addGroupConfigs(
   { transfer, validateOnly }: Sending,
   steps: readonly StepOf<"add-group-configs">[],
 ): Promise<void> {
-  const groups = steps.map(({ group }) => group);
-  const present = await readGroupSettings(transfer.admin, groups);
   const changed = new Set<string>();
   await forEach(steps, REQUESTS_AT_ONCE, async ({ group, configs }) => {
     const alter = async (changes: readonly ConfigChange[]): Promise<string | undefined> => {
@@ -111,8 +104,8 @@ async function addGroupConfigs(
       });
       return outcome.code === ErrorCode.NONE ? void changed.add(group) : outcomeText(outcome);
     };
-    const missing = changesBetween({}, stillMissing(configs, present.get(group)?.overrides));
-    if (missing.length === 0 || (await alter(missing)) === undefined) return;
+    const missing = changesBetween({}, configs);
+    if ((await alter(missing)) === undefined) return;
     // A timing outside this cluster's bounds must not cost a queue its isolation level.
     for (const change of missing) {
       const reason = await alter([change]);
@@ -129,11 +122,9 @@ async function addQuotas(
   steps: readonly StepOf<"add-quota">[],
 ): Promise<number> {
   const { client } = transfer.admin;
-  const present = new Map((await listQuotas(client)).map(({ entity, values }) => [quotaEntityText(entity), values]));
   let added = 0;
   for (const { entity, values } of steps) {
-    const changes = new Map(Object.entries(stillMissing(values, present.get(quotaEntityText(entity)))));
-    if (changes.size === 0) continue;
+    const changes = new Map(Object.entries(values));
     try {
       await alterQuotas(client, entity, changes, { validateOnly });
       added++;

@@ -6,13 +6,17 @@ import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import { configsGroupOf, encodeMark, endsGroupOf } from "../../marks/marks.ts";
+import { isAccessStep, replanAccess } from "../plan/access.ts";
 import { groupProblem, offsetsToCommit } from "../plan/groups.ts";
-import { stepsOf, type StepOf } from "../plan/steps.ts";
+import { stepsOf, type RestorePlan, type StepOf } from "../plan/steps.ts";
+import type { Survey } from "../plan/survey.ts";
+import { wantedAccess } from "../select/selection.ts";
 import { attempt, requireDone, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./admin-requests.ts";
 import { fillPartitions } from "./fill-partition.ts";
 import { awaitMarks, finishTopics } from "./finish-topics.ts";
 import { commitInParts, commitOffsets, committedOffsets, hasMembers } from "./group-requests.ts";
 import { refill } from "./refill.ts";
+import { readAccess } from "./survey.ts";
 
 /** Carries a plan out as a client. It has no rules of its own, and checks that other clients have not overtaken the plan. */
 
@@ -21,14 +25,16 @@ const APPLY_MS = 1000;
 const ACLS_PER_REQUEST = 1000;
 
 /** Returns what it has added. */
-export async function executePlan(sending: Sending): Promise<Contents> {
-  const { transfer, plan } = sending;
-  const written = await writeTopics(sending).catch((error: unknown) => {
+export async function executePlan(planned: Sending, survey: Survey): Promise<Contents> {
+  const { transfer } = planned;
+  const written = await writeTopics(planned).catch((error: unknown) => {
     // The temporary configs stay, because the next run goes on from them.
-    const unfinished = stepsOf(plan, "finish-topic").map(({ topic }) => topic.name);
+    const unfinished = stepsOf(planned.plan, "finish-topic").map(({ topic }) => topic.name);
     noticeUnfinished(transfer, unfinished);
     throw error;
   });
+  const plan = written.records > 0 ? await withCurrentAccess(planned, survey) : planned.plan;
+  const sending = { ...planned, plan };
   const settings = await sendSettings(sending);
   const users = await attempt(transfer, "users", stepsOf(plan, "add-user"), (steps) => sendUsers(sending, steps));
   // Last, because they may take rights from this client.
@@ -37,6 +43,14 @@ export async function executePlan(sending: Sending): Promise<Contents> {
       await aclsThroughBrokers(transfer.admin.client).add(steps.slice(at, at + ACLS_PER_REQUEST).map(({ acl }) => acl));
   });
   return { ...plan.forecast.counts, ...written, ...settings, users, acls };
+}
+
+/** The records may have taken hours. What somebody has set since the survey stays. */
+async function withCurrentAccess(sending: Sending, survey: Survey): Promise<RestorePlan> {
+  if (!sending.plan.steps.some(isAccessStep)) return sending.plan;
+  const plan = replanAccess({ ...sending, survey }, await readAccess(sending.transfer, wantedAccess(sending)));
+  sending.transfer.report(plan);
+  return plan;
 }
 
 async function writeTopics(sending: Sending): Promise<Pick<Contents, "records" | "bytes" | "groups">> {

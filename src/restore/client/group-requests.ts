@@ -17,7 +17,10 @@ const HAS_MEMBERS: ReadonlySet<number> = new Set([
 ]);
 
 export async function listGroups({ groups }: Admin): Promise<StoredGroup[]> {
-  const listed = await groups.list();
+  return storedGroups(await groups.list());
+}
+
+export function storedGroups(listed: readonly { readonly groupId: string; readonly type: string }[]): StoredGroup[] {
   return listed.map(({ groupId: group, type }) => (type === "share" ? { group, share: true } : { group }));
 }
 

@@ -5,7 +5,7 @@ import { Transfer } from "../../backup/transfer.ts";
 import { assert } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
-import { describePlan, requireNoRefusal, WAY_TEXTS } from "../plan/describe.ts";
+import { adviceOf, describePlan, requireNoRefusal, WAY_TEXTS } from "../plan/describe.ts";
 import { planRestore } from "../plan/plan.ts";
 import { stepsOf } from "../plan/steps.ts";
 import type { LiveTopic } from "../plan/survey.ts";
@@ -42,8 +42,8 @@ export async function restore(admin: Admin, options: RestoreOptions): Promise<Re
 
   const { dryRun = false } = options;
   const sending = { ...selection, transfer, plan, clusterId: cluster.clusterId, validateOnly: dryRun };
-  const restored = dryRun ? await validatePlan(sending) : await executePlan(sending);
-  for (const line of plan.advice) transfer.notice(line);
+  const restored = dryRun ? await validatePlan(sending) : await executePlan(sending, survey);
+  for (const line of adviceOf(plan)) transfer.notice(line);
   return { restored, notices: transfer.notices, problems: transfer.problems };
 }
 

@@ -6,13 +6,13 @@ import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import { GROUP_METADATA_TOPIC } from "../../kafka/protocol/internal-topics.ts";
 import { describeShareGroupOffsets } from "../../kafka/protocol/messages/share-group-offsets.ts";
 import { forEach } from "../../lib/async/for-each.ts";
-import { errorCode, ignoreCodes, OperationalError } from "../../lib/error.ts";
+import { errorCode, ignoreCodes, ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { markInOffset, type Mark } from "../../marks/marks.ts";
 import { GROUP_REFUSALS } from "../plan/groups.ts";
 import type { FoundGroup, LiveTopic, Survey } from "../plan/survey.ts";
 import type { RestoreOptions, SelectedTopic } from "../select/selection.ts";
 import { shareGroupsIn } from "../select/share-groups.ts";
-import { committedOffsets, hasMembers, listGroups } from "./group-requests.ts";
+import { committedOffsets, hasMembers, storedGroups } from "./group-requests.ts";
 
 /** What a survey asks the groups' coordinators. */
 
@@ -50,9 +50,13 @@ export async function coordinatorsOf(admin: Admin, { dryRun = false }: RestoreOp
       // Kafka 2.7.1 lists the share groups that it has inherited as consumer groups. Deleting them would not help.
       const shared = shareGroupsIn(dryRun ? whole.map(({ copy }) => copy) : []);
       const isUnserved = shared.size > 0 && !(await hasShareApis(admin));
-      for (const listed of await listGroups(admin)) {
-        if (isUnserved && shared.has(listed.group)) continue;
-        if (isRefill || wanted.has(listed.group)) wanted.set(listed.group, listed);
+      if (!isRefill && wanted.size === 0) return found;
+      const listing = admin.groups.list();
+      const listed = await (isRefill ? listing : listing.catch(ignoreOperational));
+      const active = listed && new Set(listed.filter(({ state }) => state !== "Empty").map(({ groupId }) => groupId));
+      for (const stored of storedGroups(listed ?? [])) {
+        if (isUnserved && shared.has(stored.group)) continue;
+        if (isRefill || wanted.has(stored.group)) wanted.set(stored.group, stored);
       }
       const topics = new Set([...whole, ...live].map(({ name }) => name));
       await forEach([...wanted.values()], REQUESTS_AT_ONCE, async (stored) => {
@@ -60,7 +64,7 @@ export async function coordinatorsOf(admin: Admin, { dryRun = false }: RestoreOp
         const hasFailed = all instanceof Error;
         if (hasFailed && isRefill && errorCode(all) !== "ERR_UNSUPPORTED_VERSION") throw all;
         const offsets = hasFailed ? all : all.filter(({ topic }) => topics.has(topic));
-        const looksForMembers = dryRun && mayAsk && !hasFailed;
+        const looksForMembers = dryRun && mayAsk && !hasFailed && (active?.has(stored.group) ?? true);
         found.set(stored.group, {
           ...stored,
           offsets,
@@ -75,7 +79,7 @@ export async function coordinatorsOf(admin: Admin, { dryRun = false }: RestoreOp
 async function hasOffsetsTopic({ cluster, groups }: Admin): Promise<boolean> {
   const isListed = (await cluster.topics({ internal: true })).some(({ name }) => name === GROUP_METADATA_TOPIC);
   // ACLs may hide the topic from a user who sees its groups.
-  return isListed || (await groups.list()).length > 0;
+  return isListed || ((await groups.list().catch(ignoreOperational)) ?? []).length > 0;
 }
 
 /** Asks no coordinator, because looking for one creates the offsets topic. */

@@ -180,7 +180,7 @@ async function findRefusedConfigs(
 }
 
 /** Reads only the kinds that are wanted, because each needs its own rights. */
-async function readAccess({ admin, options }: Transfer, wanted: SelectedAccess): Promise<FoundAccess> {
+export async function readAccess({ admin, options }: Transfer, wanted: SelectedAccess): Promise<FoundAccess> {
   const { client } = admin;
   const groups = wanted.groupConfigs.map(({ group }) => group);
   const acls = wanted.acls.length === 0 ? [] : await orFailure(listAcls(aclsThroughBrokers(client), [{}]));

@@ -5,7 +5,7 @@ import { PLACEHOLDER_PRINCIPAL } from "../../marks/marks.ts";
 import { merge, mergeLists, type Values } from "../rules/merge.ts";
 import { POLICIES } from "../rules/policies.ts";
 import { wantedAccess, type SelectedAccess } from "../select/selection.ts";
-import { stepsOf, type Planning } from "./steps.ts";
+import { stepsOf, type Planning, type PlanStep, type RestorePlan } from "./steps.ts";
 import type { FoundAccess, Reading } from "./survey.ts";
 
 /** Decides which group configs, users, quotas and ACLs the cluster gets. */
@@ -30,6 +30,23 @@ export function planAccess(planning: Planning): void {
   if (wasRead("users", users)) planUsers(planning, wanted, users, acceptsPasswords);
   if (wasRead("quotas", quotas)) planQuotas(planning, wanted, quotas);
   if (wasRead("ACLs", acls)) planAcls(planning, wanted, acls);
+}
+
+const ACCESS_STEPS: ReadonlySet<PlanStep["kind"]> = new Set(["add-group-configs", "add-user", "add-quota", "add-acl"]);
+
+export function isAccessStep({ kind }: PlanStep): boolean {
+  return ACCESS_STEPS.has(kind);
+}
+
+/** The plan with its access steps made anew for what the cluster has now. It has only the findings that are new. */
+export function replanAccess(planning: Planning, access: FoundAccess): RestorePlan {
+  const earlier = planning.plan;
+  const steps = earlier.steps.filter((step) => !isAccessStep(step));
+  const plan: RestorePlan = { ...earlier, steps, notices: [], problems: [], advice: [] };
+  planAccess({ ...planning, plan, survey: { ...planning.survey, access } });
+  const known = new Set([...earlier.notices, ...earlier.problems]);
+  const isNew = (line: string): boolean => !known.has(line);
+  return { ...plan, notices: plan.notices.filter(isNew), problems: plan.problems.filter(isNew) };
 }
 
 export function accessProblem(what: string, { message }: Error): string {

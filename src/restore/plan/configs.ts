@@ -1,6 +1,5 @@
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { chosenConfigs, hasOwnConfigs, restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
-import type { Findings } from "../../backup/transfer.ts";
 import type { ConfigChange } from "../../kafka/client/cluster-admin.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { someOf } from "../../lib/text/wording.ts";
@@ -91,9 +90,10 @@ export function planLiveConfigs(planning: Planning): Map<string, Configs> {
       const stored = restorableConfigs(copy, found.replicationFactor);
       const merged = mergeConfigs(found, stored);
       const changes = changesBetween(found.overrides, merged);
+      const notices = describeChanges(name, chosenConfigs(found.overrides), chosenConfigs(stored));
       // One step, so that a new cleanup.policy never applies without the suspension.
-      if (changes.length > 0) plan.steps.push({ kind: "set-configs", topic: name, changes });
-      describeChanges(plan, name, chosenConfigs(found.overrides), chosenConfigs(stored));
+      if (changes.length > 0) plan.steps.push({ kind: "set-configs", topic: name, changes, notices });
+      else pushAll(plan.notices, notices);
       configs.set(name, merged);
     }
   }
@@ -109,7 +109,8 @@ function obstacleOf(copy: TopicCopy, { overrides }: FoundTopic): string | undefi
   return undefined;
 }
 
-function describeChanges({ notices }: Findings, topic: string, before: Configs, stored: Configs): void {
+function describeChanges(topic: string, before: Configs, stored: Configs): string[] {
+  const notices: string[] = [];
   const set = Object.entries(stored)
     .filter(([key, value]) => before[key] !== value)
     .map(([key, value]) => (key in before ? `${key}=${value} (was ${before[key]})` : `${key}=${value}`));
@@ -118,6 +119,7 @@ function describeChanges({ notices }: Findings, topic: string, before: Configs, 
     .map(([key, value]) => `${key}=${value}`);
   if (set.length > 0) notices.push(`Topic ${topic} gets ${set.join(", ")}.`);
   if (kept.length > 0) notices.push(`Topic ${topic} keeps ${kept.join(", ")}, which the backup does not have.`);
+  return notices;
 }
 
 /** All configs of a live topic once it has got the `stored` ones. They delete no more records than its present ones. */

@@ -45,6 +45,14 @@ export function describePlan(plan: RestorePlan): string[] {
   return lines.length === 0 ? ["Plan: there is nothing to add."] : ["Plan:", ...lines];
 }
 
+/** What is left to the operator afterwards. */
+export function adviceOf({ suspended, advice }: RestorePlan): string[] {
+  const line =
+    `Retention and compaction are suspended for ${counted(suspended.size, "topic")} (${someOf([...suspended].toSorted())}). ` +
+    "To see what they would delete and turn them on, run odradek retention confirm";
+  return [...lineIf(suspended.size > 0, line), ...advice];
+}
+
 /** Throws ERR_RESTORE, naming every topic that is in the way. `more` is further advice. */
 export function requireNoRefusal({ refusals }: RestorePlan, mayRefill: boolean, more: readonly string[] = []): void {
   if (refusals.length === 0) return;

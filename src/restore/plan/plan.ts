@@ -1,7 +1,6 @@
 import type { Configs } from "../../backup/topic-configs.ts";
 import { assert } from "../../lib/assert.ts";
 import { sumOf } from "../../lib/collections/lists.ts";
-import { counted, someOf } from "../../lib/text/wording.ts";
 import { isRetentionSuspended } from "../../marks/suspended-retention.ts";
 import type { Selection } from "../select/selection.ts";
 import { planAccess } from "./access.ts";
@@ -22,17 +21,19 @@ export function planRestore(selection: Selection, survey: Survey): RestorePlan {
   };
   const forecast = { notices: [], problems: [], counts };
   const refusals = way === "metadata-only" ? [] : topics.flatMap((topic) => conflictOf(survey, topic) ?? []).toSorted();
-  const plan: RestorePlan = { steps: [], refusals, notices: [], problems: [], advice: [], forecast };
+  const plan: RestorePlan = {
+    steps: [],
+    refusals,
+    notices: [],
+    problems: [],
+    suspended: new Set(),
+    advice: [],
+    forecast,
+  };
   if (refusals.length > 0) return plan;
 
   const planning = { ...selection, survey, plan };
-  const configs = [...planTopics(planning)];
-  const suspended = configs.filter(([, own]) => isRetentionSuspended(own)).map(([name]) => name);
-  if (suspended.length > 0)
-    plan.advice.push(
-      `Retention and compaction are suspended for ${counted(suspended.length, "topic")} (${someOf(suspended.toSorted())}). ` +
-        "To see what they would delete and turn them on, run odradek retention confirm",
-    );
+  for (const [name, own] of planTopics(planning)) if (isRetentionSuspended(own)) plan.suspended.add(name);
   planAccess(planning);
   for (const step of plan.steps) assertOverwritesNothing(survey, step);
   return plan;

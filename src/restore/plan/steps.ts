@@ -47,7 +47,13 @@ export type PlanStep =
       readonly replicas: number;
       readonly changes: readonly ConfigChange[];
     }
-  | { readonly kind: "set-configs"; readonly topic: string; readonly changes: readonly ConfigChange[] }
+  /** `notices` hold only if the cluster accepts the changes. */
+  | {
+      readonly kind: "set-configs";
+      readonly topic: string;
+      readonly notices: readonly string[];
+      readonly changes: readonly ConfigChange[];
+    }
   | { readonly kind: "add-group-configs"; readonly group: string; readonly configs: Configs }
   | { readonly kind: "add-quota"; readonly entity: QuotaEntity; readonly values: Values<number> }
   | { readonly kind: "add-user"; readonly user: UserCredentials }
@@ -72,7 +78,9 @@ export interface RestorePlan extends Findings {
   readonly refusals: string[];
   /** What the steps are expected to report and add. A client that takes them reports what really happens instead. */
   readonly forecast: Findings & { readonly counts: Counts };
-  /** What is left to the operator afterwards. */
+  /** The topics whose retention waits for confirmation afterwards. */
+  readonly suspended: Set<string>;
+  /** What else is left to the operator. */
   readonly advice: string[];
 }
 

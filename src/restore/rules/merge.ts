@@ -21,20 +21,34 @@ interface Merged<T> {
   readonly overruled: readonly string[];
 }
 
+function decide<T>(
+  precedence: Precedence,
+  ofCluster: T | undefined,
+  ofBackup: T | undefined,
+  isAsInBaseline: boolean,
+): T | undefined {
+  switch (precedence) {
+    case "cluster-only":
+      return ofCluster;
+    case "cluster-wins":
+      return ofCluster ?? ofBackup;
+    case "backup-wins":
+      return ofBackup ?? ofCluster;
+    case "newer-wins":
+      // What the operator has set or removed since the baseline is newer still.
+      return isAsInBaseline ? ofBackup : ofCluster;
+  }
+}
+
 export function merge<T>(precedence: Precedence, { present, copied, baseline }: Versions<Values<T>>): Merged<T> {
   const choose = (key: string): T | undefined => {
-    const [ofCluster, ofBackup] = [ownValue(present, key), ownValue(copied, key)];
-    switch (precedence) {
-      case "cluster-only":
-        return ofCluster;
-      case "cluster-wins":
-        return ofCluster ?? ofBackup;
-      case "backup-wins":
-        return ofBackup ?? ofCluster;
-      case "newer-wins":
-        // What the operator has set or removed since the baseline is newer still.
-        return baseline !== undefined && has(baseline, key, ofCluster) ? ofBackup : ofCluster;
-    }
+    const ofCluster = ownValue(present, key);
+    return decide(
+      precedence,
+      ofCluster,
+      ownValue(copied, key),
+      baseline !== undefined && has(baseline, key, ofCluster),
+    );
   };
   const entries = Object.keys({ ...copied, ...present }).flatMap((key) => {
     const value = choose(key);
@@ -53,13 +67,16 @@ export function mergeLists<T>(
   { present, copied, baseline }: Versions<readonly T[]>,
   keyOf: (item: T) => string,
 ): Record<"all" | "taken", T[]> {
-  const byKey = (items: readonly T[]): Values<T> => Object.fromEntries(items.map((item) => [keyOf(item), item]));
-  const { values, taken } = merge(precedence, {
-    present: byKey(present),
-    copied: byKey(copied),
-    baseline: baseline && byKey(baseline),
-  });
-  return { all: Object.values(values), taken: Object.values(taken) };
+  const byKey = (items: readonly T[]): Map<string, T> => new Map(items.map((item) => [keyOf(item), item]));
+  const [ofCluster, ofBackup, ofBaseline] = [byKey(present), byKey(copied), baseline && byKey(baseline)];
+  const [all, taken]: [T[], T[]] = [[], []];
+  for (const key of new Set([...ofBackup.keys(), ...ofCluster.keys()])) {
+    const item = decide(precedence, ofCluster.get(key), ofBackup.get(key), ofBaseline?.has(key) === ofCluster.has(key));
+    if (item === undefined) continue;
+    all.push(item);
+    if (!ofCluster.has(key)) taken.push(item);
+  }
+  return { all, taken };
 }
 
 export function withKeys<T>(values: Values<T>, isWanted: (key: string) => boolean): Values<T> {

@@ -2,6 +2,7 @@ import type { GroupOffset, Manifest, TopicCopy } from "../../backup/format/manif
 import type { Acl } from "../../kafka/protocol/acls.ts";
 import { buildBatch } from "../../kafka/records/build.ts";
 import { copyRestoreId, encodeMark, markInConfig } from "../../marks/marks.ts";
+import { adviceOf } from "../plan/describe.ts";
 import { planRestore } from "../plan/plan.ts";
 import type { PlanStep } from "../plan/steps.ts";
 import type { FoundGroup, FoundTopic, LiveTopic, Survey } from "../plan/survey.ts";
@@ -77,7 +78,12 @@ export class RestoreScript {
       ...plan.steps
         .toSorted((a, b) => phaseOf(a) - phaseOf(b))
         .map((step) => `${step.kind} ${detailsOf(step)}`.trimEnd()),
-      ...[...plan.notices, ...plan.forecast.notices, ...plan.advice].map((line) => `notice: ${line}`),
+      ...[
+        ...plan.notices,
+        ...plan.steps.flatMap((step) => step.notices ?? []),
+        ...plan.forecast.notices,
+        ...adviceOf(plan),
+      ].map((line) => `notice: ${line}`),
       ...[...plan.problems, ...plan.forecast.problems].map((line) => `problem: ${line}`),
     ];
   }

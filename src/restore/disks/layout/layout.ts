@@ -11,7 +11,7 @@ import { nameOf } from "../../../recover/elections.ts";
 import type { NewMetadata, NewZnode } from "../../../recover/orders.ts";
 import { znodeOwners } from "../../../recover/plan/refusals.ts";
 import { makeZxid } from "../../../zookeeper/protocol/ids.ts";
-import { requireNoRefusal } from "../../plan/describe.ts";
+import { adviceOf, requireNoRefusal } from "../../plan/describe.ts";
 import { planRestore } from "../../plan/plan.ts";
 import { NOTHING_ADDED } from "../../plan/steps.ts";
 import type { TargetCluster } from "../cluster.ts";
@@ -78,7 +78,7 @@ export function planOffline(target: TargetCluster, selection: DiskSelection, run
     },
     contents,
     steps: describeSteps(target, selection, brokers, contents),
-    warnings: [...plan.notices, ...topics.flatMap((topic) => topic.warnings), ...plan.advice],
+    warnings: [...plan.notices, ...topics.flatMap((topic) => topic.warnings), ...adviceOf(plan)],
   };
 }
 
