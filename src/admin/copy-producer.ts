@@ -3,7 +3,7 @@ import { Producer } from "../kafka/client/producer.ts";
 import { Codec } from "../kafka/records/batch.ts";
 
 /** For a command that writes existing records again. It leaves their size limit to the topic. */
-export function copyProducer(client: KafkaClient, timeoutMs: number, codec: Codec = Codec.none): Producer {
+export function copyProducer(client: KafkaClient, timeoutMs: number, codec: number = Codec.none): Producer {
   return new Producer(client, {
     acks: -1,
     codec,

@@ -114,12 +114,13 @@ test("slices are long only while that is allowed", () => {
   expect(loop.turn()).toHaveLength(SLICE_MS.short);
 });
 
-test("a client that was served in this turn may go on, but not in the next", () => {
+test.each([true, false])("a client may go on beyond the end of a slice only if that is long: %s", (isLong) => {
   const loop = new Loop();
+  loop.allowsLongSlice = isLong;
   const client = new TurnClient();
   loop.request("first", { client });
-  loop.requests(10);
-  expect(loop.turn(() => loop.request("again", { client }))).toContain("again");
+  loop.requests(100);
+  expect(loop.turn(() => loop.request("again", { client })).includes("again")).toBe(isLong);
   expect(loop.queue.admits(client)).toBe(false);
 });
 

@@ -35,7 +35,7 @@ export async function saveProgress(
   const ranges = rangesOf(postponed);
   if (ranges.length > RANGES_MAX)
     throw new OperationalError(
-      "OFFSET_METADATA_TOO_LARGE",
+      "INVALID_REQUEST",
       `too many jobs of ${partitionName(at)} were skipped. Remove the cause, or give them up with odradek groups reset ` +
         `${shellWord(name)} --topic ${at.topic}:${at.partition} --to-offset ${offset} --execute`,
     );

@@ -11,7 +11,7 @@ import { configsOf } from "../configs.ts";
 /** Brokers accept any name for a group's dead-letter topic, and check it only when a job has already failed. */
 
 export type DeadLetterObstacle =
-  | { readonly kind: "featureOff" | "illegalName" | "missing" | "notEnabled" | "compacted" }
+  | { readonly kind: "featureOff" | "oldBroker" | "illegalName" | "missing" | "notEnabled" | "compacted" }
   | { readonly kind: "prefix"; readonly prefix: string };
 
 export interface DeadLetterTopic {
@@ -39,18 +39,24 @@ export async function checkDeadLetterTopic(admin: Admin, groupConfigs: Configs):
   const { client, cluster, shareGroups } = admin;
   const topic = deadLetterTopicName(groupConfigs);
   if (topic === undefined) return undefined;
-  const { topics, controllerId } = await client.metadata([topic]);
-  const [level = DEAD_LETTERS_LEVEL, ofTopic, ofBroker] = await Promise.all([
+  const { topics, brokers } = await client.metadata([topic]);
+  const [level = DEAD_LETTERS_LEVEL, ofTopic, ofBrokers] = await Promise.all([
     shareGroups.featureLevel().catch(ignoreOperational),
     configsOf(cluster, { type: "topic", name: topic }).catch(ignoreOperational),
-    controllerId < 0
-      ? undefined
-      : configsOf(cluster, { type: "broker", name: String(controllerId) }).catch(ignoreOperational),
+    Promise.all(
+      brokers.map(({ nodeId }) =>
+        configsOf(cluster, { type: "broker", name: String(nodeId) }).catch(ignoreOperational),
+      ),
+    ),
   ]);
+  const described = ofBrokers.filter((configs) => configs !== undefined);
+  const capable = described.filter((configs) => valueOf(configs, DeadLetterConfig.autoCreate) !== undefined);
+  const [ofBroker] = capable;
   const prefix = valueOf(ofBroker, DeadLetterConfig.topicPrefix) ?? "";
   const code = topics[0]?.errorCode;
   const obstacles: DeadLetterObstacle[] = [];
   if (level < DEAD_LETTERS_LEVEL) obstacles.push({ kind: "featureOff" });
+  if (capable.length < described.length) obstacles.push({ kind: "oldBroker" });
   if (code === ErrorCode.INVALID_TOPIC_EXCEPTION) obstacles.push({ kind: "illegalName" });
   if (!topic.startsWith(prefix)) obstacles.push({ kind: "prefix", prefix });
   if (code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION && valueOf(ofBroker, DeadLetterConfig.autoCreate) !== "true")
@@ -65,6 +71,8 @@ export function obstacleText(topic: string, obstacle: DeadLetterObstacle): strin
   switch (obstacle.kind) {
     case "featureOff":
       return `the cluster has the feature turned off. Run kafka-features.sh upgrade --feature ${SHARE_FEATURE}=${DEAD_LETTERS_LEVEL}`;
+    case "oldBroker":
+      return "some brokers run a release without them. Finish the upgrade";
     case "illegalName":
       return "no topic can have this name. Use only letters, digits, dots, underscores and hyphens";
     case "prefix":

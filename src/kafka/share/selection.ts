@@ -57,7 +57,7 @@ export function selectRecords(spans: Spans, pieces: readonly LogPiece[], demand:
         continue;
       }
       // Records that keep failing do not share a delivery with others, which they could use up too.
-      if (demand.sharesResponse && keepsFailing(state, rules)) return selected;
+      if (demand.sharesResponse && isLoneLastAttempt(state, rules)) return selected;
       const portion = portionOf(state, rules);
       firstPortion ??= portion;
       if (portion !== firstPortion) return selected;
@@ -71,8 +71,8 @@ export function selectRecords(spans: Spans, pieces: readonly LogPiece[], demand:
   return selected;
 }
 
-export function keepsFailing(state: RecordState, rules: WindowRules): boolean {
-  return portionOf(state, rules) < Infinity;
+export function isLoneLastAttempt(state: RecordState, rules: WindowRules): boolean {
+  return state.deliveries + 1 >= rules.deliveryLimit && portionOf(state, rules) === 1;
 }
 
 /** From half of the delivery limit on, each delivery has half as many records as the one before, and the last has one. */

@@ -6,7 +6,14 @@ import { AWAITED_LETTERS, DeliveryState, type ShareProgress, type StateBatch } f
 import type { DeadLetter } from "../records/dead-letter-batch.ts";
 import { refused, type Refusal } from "../records/validate.ts";
 import { acknowledgementsOf, type AcknowledgementBatch } from "./acknowledgements.ts";
-import { keepsFailing, selectRecords, windowLimit, type Demand, type LogPiece, type WindowRules } from "./selection.ts";
+import {
+  isLoneLastAttempt,
+  selectRecords,
+  windowLimit,
+  type Demand,
+  type LogPiece,
+  type WindowRules,
+} from "./selection.ts";
 import {
   FINISHED,
   isAvailable,
@@ -92,9 +99,9 @@ export class ShareWindow {
     return next < windowLimit(this.#spans, rules) ? next : Infinity;
   }
 
-  /** Whether the next delivery would have records that keep failing. */
+  /** Whether the next delivery would be a record's last attempt. */
   needsOwnResponse(rules: WindowRules): boolean {
-    return keepsFailing(this.#spans.firstAvailableState, rules);
+    return isLoneLastAttempt(this.#spans.firstAvailableState, rules);
   }
 
   countAvailable({ from, to }: OffsetRange, rules: WindowRules): number {

@@ -24,7 +24,10 @@ const JOBS = [
 ];
 
 async function setUp() {
-  const brokers = await SimulatedBrokers.start(1);
+  const brokers = await SimulatedBrokers.start(1, [
+    "offsets.topic.num.partitions=1",
+    ...["num.partitions", "replication.factor", "min.isr"].map((key) => `transaction.state.log.${key}=1`),
+  ]);
   const { world } = brokers;
   const { run, output } = queueCommands(brokers);
   /** Runs the admin commands of a section, and returns their outputs. */

@@ -152,7 +152,7 @@ export class SessionFetch {
       wanted -= available;
       return available > 0;
     });
-    // Records that keep failing get a response to themselves, after the partitions whose turn comes first.
+    // A last attempt gets a response to itself, after the partitions whose turn comes first.
     const failing = chosen.findIndex(({ share }) => share.saved.window?.needsOwnResponse(this.#limits.settings));
     return failing < 0 ? chosen : chosen.slice(0, Math.max(1, failing));
   }
