@@ -2,6 +2,7 @@ import { aclsThroughBrokers } from "../../admin/acls.ts";
 import type { Contents } from "../../backup/check.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import { REQUESTS_AT_ONCE, type Findings, type Transfer } from "../../backup/transfer.ts";
+import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
@@ -35,8 +36,8 @@ export async function executePlan(planned: Sending, survey: Survey): Promise<Con
   });
   const plan = written.records > 0 ? await withCurrentAccess(planned, survey) : planned.plan;
   const sending = { ...planned, plan };
-  const settings = await sendSettings(sending);
   const users = await attempt(transfer, "users", stepsOf(plan, "add-user"), (steps) => sendUsers(sending, steps));
+  const settings = await sendSettings(sending);
   // Last, because they may take rights from this client.
   const acls = await attempt(transfer, "ACLs", stepsOf(plan, "add-acl"), async (steps) => {
     for (let at = 0; at < steps.length; at += ACLS_PER_REQUEST)
@@ -84,10 +85,16 @@ async function offerOffsets({ transfer, plan, options }: Sending): Promise<numbe
   const { admin } = transfer;
   const offer = async ({ group, offsets: offered }: StepOf<"offer-offsets">): Promise<boolean> => {
     const offsets = await committedOffsets(admin, group);
-    const mayAdvance = options.advanceGroups === true && offsets.length > 0;
-    const found = { ...group, offsets, hasMembers: mayAdvance && (await hasMembers(admin, group)) };
-    const findings: Findings = { notices: [], problems: [] };
-    const wanted = offsetsToCommit(findings, found, offered, options);
+    const decide = (isActive: boolean): { findings: Findings; wanted: OffsetToCommit[] } => {
+      const findings: Findings = { notices: [], problems: [] };
+      return {
+        findings,
+        wanted: offsetsToCommit(findings, { ...group, offsets, hasMembers: isActive }, offered, options),
+      };
+    };
+    const ifIdle = decide(false);
+    const mayAdvance = options.advanceGroups === true && offsets.length > 0 && ifIdle.wanted.length > 0;
+    const { findings, wanted } = mayAdvance && (await hasMembers(admin, group)) ? decide(true) : ifIdle;
     transfer.report(findings);
     return wanted.length > 0 && commitOffsets(transfer, group, wanted);
   };

@@ -37,7 +37,7 @@ export async function restore(admin: Admin, options: RestoreOptions): Promise<Re
   const survey = await surveyCluster(transfer, selection, cluster, live);
   const plan = planRestore(selection, survey);
   requireNoRefusal(plan, survey.isSource);
-  for (const line of describePlan(plan)) options.onPlan?.(line);
+  for (const line of describePlan(plan, options.keepRecords === true)) options.onPlan?.(line);
   transfer.report(plan);
 
   const { dryRun = false } = options;

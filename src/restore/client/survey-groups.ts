@@ -58,17 +58,22 @@ export async function coordinatorsOf(admin: Admin, { dryRun = false }: RestoreOp
         if (isUnserved && shared.has(stored.group)) continue;
         if (isRefill || wanted.has(stored.group)) wanted.set(stored.group, stored);
       }
-      const topics = new Set([...whole, ...live].map(({ name }) => name));
+      const topics = new Map([...whole, ...live].map(({ name }) => [name, name]));
+      // The offsets of all groups are kept at once, so they share the names of their topics.
+      const selected = ({ topic: name, partition, offset, metadata = "" }: OffsetToCommit): OffsetToCommit | [] => {
+        const topic = topics.get(name);
+        return topic === undefined ? [] : { topic, partition, offset, metadata };
+      };
       await forEach([...wanted.values()], REQUESTS_AT_ONCE, async (stored) => {
         const all = await orFailure(offsetsOf(stored));
         const hasFailed = all instanceof Error;
         if (hasFailed && isRefill && errorCode(all) !== "ERR_UNSUPPORTED_VERSION") throw all;
-        const offsets = hasFailed ? all : all.filter(({ topic }) => topics.has(topic));
+        const offsets = hasFailed ? all : all.flatMap(selected);
         const looksForMembers = dryRun && mayAsk && !hasFailed && (active?.has(stored.group) ?? true);
         found.set(stored.group, {
           ...stored,
           offsets,
-          hasMembers: looksForMembers && (await hasMembers(admin, stored)),
+          hasMembers: looksForMembers && (await hasMembers(admin, stored).catch(ignoreOperational)) === true,
         });
       });
       return found;

@@ -16,7 +16,7 @@ export const WAY_TEXTS: Readonly<Record<RestoreWay, string>> = {
 };
 
 /** For a client's plan. The layout on disks has its own description, by broker. */
-export function describePlan(plan: RestorePlan): string[] {
+export function describePlan(plan: RestorePlan, keepsRecords: boolean): string[] {
   const line = <Kind extends PlanStep["kind"]>(
     kind: Kind,
     action: string,
@@ -29,7 +29,12 @@ export function describePlan(plan: RestorePlan): string[] {
   };
   const lines = [
     line("create-topic", "Create", "topic", ({ topic }) => topic),
-    line("prepare-topic", "Turn off the retention of", "existing topic", ({ topic }) => topic),
+    line(
+      "prepare-topic",
+      keepsRecords ? "Remove the retention limits of" : "Set temporary configs on",
+      "existing topic",
+      ({ topic }) => topic,
+    ),
     line("set-configs", "Change the configs of", "topic", ({ topic }) => topic),
     line("add-partitions", "Add partitions to", "topic", ({ topic }) => topic),
     line("move-group", "Set the offsets of", "group", ({ group }) => group.group),

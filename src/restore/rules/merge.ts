@@ -50,7 +50,9 @@ export function merge<T>(precedence: Precedence, { present, copied, baseline }: 
       baseline !== undefined && has(baseline, key, ofCluster),
     );
   };
-  const entries = Object.keys({ ...copied, ...present }).flatMap((key) => {
+  // Znodes keep this order.
+  const keys = Object.keys(precedence === "backup-wins" ? { ...present, ...copied } : { ...copied, ...present });
+  const entries = keys.flatMap((key) => {
     const value = choose(key);
     return value === undefined ? [] : [[key, value] as const];
   });
