@@ -5,6 +5,7 @@ import { SHARE_GROUP_MUTATIONS } from "./share-group-mutations.ts";
 import { ZOOKEEPER_OUTAGE_MUTATIONS } from "./zookeeper-outage-mutations.ts";
 import { OUTAGE_MUTATIONS } from "./outage-mutations.ts";
 import { FULL_DISK_MUTATIONS } from "./full-disk-mutations.ts";
+import { WHOLE_CUT_MUTATIONS } from "./whole-cut-mutations.ts";
 
 /** A deliberate fault: a piece of the source, and what replaces it. */
 export interface Mutation {
@@ -60,6 +61,7 @@ export interface Scenario {
     | "reconfig-scenarios"
     | "share-group-scenarios"
     | "transaction-scenarios"
+    | "whole-cut-scenarios"
     | "zookeeper-resignation"
     | "zookeeper-incidents";
   /** The start of its title, unique in the file. */
@@ -823,4 +825,5 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "operators",
   },
   ...OUTAGE_MUTATIONS,
+  ...WHOLE_CUT_MUTATIONS,
 ];

@@ -35,12 +35,12 @@ const WAIT_MS_USUAL = 1000;
 
 export async function takeCut(transfer: Transfer, manifest: Manifest): Promise<Cut> {
   const first = await attempt(transfer, manifest);
-  if (first.waitedMs <= WAIT_MS_USUAL || !isWhole(first)) return first;
+  if (first.waitedMs <= WAIT_MS_USUAL || !isComplete(first)) return first;
   const second = await attempt(transfer, manifest);
-  return isWhole(second) ? second : first;
+  return isComplete(second) ? second : first;
 }
 
-function isWhole({ groups, topics, heldBack }: Cut): boolean {
+export function isComplete({ groups, topics, heldBack }: Cut): boolean {
   const hasEnds = topics.every(({ bounds }) => bounds.every(({ code }) => code === ErrorCode.NONE));
   return hasEnds && groups.problems.length + heldBack.length === 0;
 }

@@ -8,6 +8,7 @@ import {
   batchProducerId,
   wholeBatchSize,
 } from "../../kafka/records/batch.ts";
+import { readEndTxnMarker } from "../../kafka/records/control.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
 import type { Transfer } from "../transfer.ts";
@@ -74,17 +75,65 @@ async function isAllOpen(
   isOpen: (producerId: number) => boolean,
   channel: string,
 ): Promise<boolean> {
-  const { client, cluster } = transfer.admin;
-  const query = { topic, partition, bytesMax: transfer.requestBytes, readCommitted: false, channel, retryTimeoutMs: 0 };
-  const [present] = await cluster.offsets([{ topic, partition }], "latest", { retryTimeoutMs: 0 });
+  const [present] = await transfer.admin.cluster.offsets([{ topic, partition }], "latest", { retryTimeoutMs: 0 });
   if (present?.code !== ErrorCode.NONE) return false;
-  for (let offset = end; offset < Math.max(present.offset, highWatermark);) {
+  const range = { topic, partition, end, highWatermark: Math.max(present.offset, highWatermark) };
+  return everyBatch(
+    transfer,
+    range,
+    channel,
+    (bytes, at) => batchIsTransactional(bytes, at) && !batchIsControl(bytes, at) && isOpen(batchProducerId(bytes, at)),
+  );
+}
+
+/**
+ * The partitions that may have a committed record between `end` and `highWatermark`. These offsets and the `open`
+ * producers must be from one pause, in which every committed transaction has its markers below the high watermarks.
+ */
+export async function findBehindOpen(
+  transfer: Transfer,
+  partitions: readonly Unstable[],
+  open: ReadonlySet<number>,
+): Promise<Unstable[]> {
+  const unstable = partitions.filter(({ end, highWatermark }) => end < highWatermark);
+  const harmless = new Set<Unstable>();
+  await transfer.inLanes(unstable, async (one, channel) => {
+    const unended = new Set<number>();
+    const isUncommitted = (bytes: Buffer, at: number, size: number): boolean => {
+      if (!batchIsTransactional(bytes, at)) return false;
+      const producerId = batchProducerId(bytes, at);
+      if (!batchIsControl(bytes, at)) {
+        unended.add(producerId);
+        return true;
+      }
+      const hasRecordsHere = unended.delete(producerId);
+      return !hasRecordsHere || readEndTxnMarker(bytes, at, size)?.committed === false;
+    };
+    const hasNoCommit = (await orFailure(everyBatch(transfer, one, channel, isUncommitted))) === true;
+    if (hasNoCommit && [...unended].every((producerId) => open.has(producerId))) harmless.add(one);
+  });
+  return unstable.filter((one) => !harmless.has(one));
+}
+
+/** Whether all batches from `end` to `highWatermark` can be read and pass the test. */
+async function everyBatch(
+  transfer: Transfer,
+  { topic, partition, end, highWatermark }: Omit<Unstable, "code">,
+  channel: string,
+  test: (bytes: Buffer, at: number, size: number) => boolean,
+): Promise<boolean> {
+  const { client } = transfer.admin;
+  const query = { topic, partition, bytesMax: transfer.requestBytes, readCommitted: false, channel, retryTimeoutMs: 0 };
+  for (let offset = end; offset < highWatermark;) {
     const { bytes } = await fetchPartition(client, { ...query, offset });
     if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) return false;
     await transfer.pace(bytes.length);
-    for (let at = 0, size = 0; (size = wholeBatchSize(bytes, at, bytes.length)) > 0; at += size) {
-      if (!batchIsTransactional(bytes, at) || batchIsControl(bytes, at) || !isOpen(batchProducerId(bytes, at)))
-        return false;
+    for (
+      let at = 0, size = 0;
+      offset < highWatermark && (size = wholeBatchSize(bytes, at, bytes.length)) > 0;
+      at += size
+    ) {
+      if (!test(bytes, at, size)) return false;
       offset = batchLastOffset(bytes, at) + 1;
     }
     client.host.buffers.release(bytes);

@@ -1,3 +1,4 @@
+import type { Decoded } from "../../codec/schema.ts";
 import { must } from "../../lib/assert.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
@@ -43,6 +44,7 @@ const STABLE_FROM = 7;
 const SEVERAL_GROUPS = 8;
 /** The first OffsetFetch version in which a null topic list means all topics. */
 const NULL_IS_ALL = 2;
+const GROUPS_PER_REQUEST = 500;
 
 /** Returns error codes in the order of `offsets`. Retries if the coordinator moves. */
 export async function commitOffsets(
@@ -105,6 +107,29 @@ export async function fetchOffsets(
     { ...options, versions: { ...options.versions, first } },
   );
   const result = version >= SEVERAL_GROUPS ? must(response.groups[0], "the result for the group") : response;
+  return fetchedOffsets(groupId, result);
+}
+
+/** All committed offsets of groups that this broker coordinates. Does not retry, and needs Kafka 3.0 or later. */
+export async function fetchAllOffsetsAt(
+  client: KafkaClient,
+  broker: number,
+  groupIds: readonly string[],
+): Promise<Map<string, PartitionOffset[]>> {
+  const found = new Map<string, PartitionOffset[]>();
+  for (let at = 0; at < groupIds.length; at += GROUPS_PER_REQUEST) {
+    const groups = groupIds.slice(at, at + GROUPS_PER_REQUEST).map((groupId) => ({ groupId, topics: null }));
+    const request = { groupId: "", topics: [], groups, requireStable: false };
+    const { response } = await client.send(broker, offsetFetch, () => request, { versions: { first: SEVERAL_GROUPS } });
+    for (const result of response.groups) found.set(result.groupId, fetchedOffsets(result.groupId, result));
+  }
+  return found;
+}
+
+function fetchedOffsets(
+  groupId: string,
+  result: Pick<Decoded<typeof offsetFetch.response>, "errorCode" | "topics">,
+): PartitionOffset[] {
   if (result.errorCode !== ErrorCode.NONE)
     throw brokerError(`failed to fetch the offsets of group ${groupId}`, result.errorCode);
   const found: PartitionOffset[] = [];

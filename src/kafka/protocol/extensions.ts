@@ -76,5 +76,28 @@ export const ShareTag = {
   storedStartOffset: 10_008,
 } as const;
 
+/** Tagged fields of ListTransactions, with which a backup pauses the broker's transaction coordinator. */
+export const PauseTag = {
+  beginPause: 10_000,
+  endPause: 10_001,
+  pauseOutcome: 10_002,
+  pausedPartitions: 10_003,
+  openProducers: 10_004,
+} as const;
+
+/**
+ * ListTransactions response, `pauseOutcome`, in the order of the codes:
+ * - quiet: no commit is in progress. At the end of a pause, none has been since the response to its beginning.
+ * - busy: another pause is in force, or has only just ended.
+ * - moved: the coordinator is loading, or its partitions have changed.
+ * - expired: the pause has ended by itself, or is unknown.
+ */
+export const PAUSE_OUTCOMES = ["quiet", "busy", "moved", "expired"] as const;
+export type PauseOutcome = (typeof PAUSE_OUTCOMES)[number];
+
+export const PAUSE_MS_MAX = 1000;
+/** After a pause, a coordinator refuses the next one for this many times its length. */
+export const PAUSE_REST_FACTOR = 4;
+
 /** A read-only broker config that names some of the partitions whose only replica the broker has lost. */
 export const LOST_LOGS_CONFIG = "odradek.lost.partitions";

@@ -468,6 +468,12 @@ export const NEWER_ROWS: readonly Row[] = [
   row(apis.listTransactions, 0, { stateFilters: [], producerIdFilters: [] }, "OK", {
     "Describe TransactionalId:x": "x",
   }),
+  ...[{ beginPause: 1 }, { endPause: 1 }].map((action) =>
+    row(apis.listTransactions, 0, { stateFilters: [], producerIdFilters: [], ...action }, CLUSTER, {
+      "Describe Cluster": CLUSTER,
+      "Alter Cluster": "OK",
+    }),
+  ),
   row(apis.listConfigResources, 1, { resourceTypes: [4] }, CLUSTER, {
     "Describe Cluster": CLUSTER,
     "DescribeConfigs Cluster": "1",

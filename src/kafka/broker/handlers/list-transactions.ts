@@ -1,11 +1,15 @@
+import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock } from "../../../host/clock.ts";
 import { compileRe2 } from "../../../lib/text/re2.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import { TRANSACTION_STATES } from "../../coordinators/transaction/types.ts";
-import { isAuthorized, onTransactionalId } from "../../network/authorizer.ts";
+import { isAuthorized, onCluster, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import { PAUSE_OUTCOMES } from "../../protocol/extensions.ts";
 import { listTransactions } from "../../protocol/messages/list-transactions.ts";
+
+type Request = Decoded<typeof listTransactions.request>;
 
 /** Kafka has two more states, in which no id is ever listed. */
 const KNOWN_STATES = new Set<string>([...TRANSACTION_STATES, "Dead", "PrepareEpochFence"]);
@@ -14,9 +18,11 @@ const LOADING = { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, unknownStat
 /**
  * ListTransactions, versions 0 to 2 (KIP-664, KIP-994, KIP-1152): this coordinator's transactional ids that pass all filters and
  * that the client may describe. Source: TransactionStateManager.listTransactionStates at 3.8.0.
+ * With a tagged field of ours, it begins or ends a pause instead.
  */
 export function listTransactionsRoute(transactions: TransactionCoordinator, clock: Clock): Route {
-  return route(listTransactions, "none", async (request, context) => {
+  return route(listTransactions, requiredActions, async (request, context) => {
+    if (isAboutPause(request)) return changePause(transactions, request);
     const { stateFilters, producerIdFilters, durationFilter, transactionalIdPattern: text } = request;
     const pattern = text === null || text === "" ? undefined : compileRe2(text);
     if (typeof pattern === "string")
@@ -42,4 +48,30 @@ export function listTransactionsRoute(transactions: TransactionCoordinator, cloc
     const unknownStateFilters = stateFilters.filter((state) => !states.has(state));
     return { errorCode: ErrorCode.NONE, unknownStateFilters, transactionStates };
   });
+}
+
+function isAboutPause({ beginPause, endPause }: Request): boolean {
+  return beginPause !== 0 || endPause !== 0;
+}
+
+function requiredActions(request: Request): Action[] {
+  return isAboutPause(request) ? [onCluster("Alter")] : [];
+}
+
+async function changePause(
+  transactions: TransactionCoordinator,
+  { beginPause, endPause }: Request,
+): Promise<Input<typeof listTransactions.response>> {
+  const begins = endPause === 0;
+  const outcome = begins ? await transactions.beginPause(beginPause) : transactions.endPause(endPause);
+  const response = {
+    errorCode: ErrorCode.NONE,
+    unknownStateFilters: [],
+    transactionStates: [],
+    pauseOutcome: PAUSE_OUTCOMES.indexOf(outcome),
+  };
+  if (!begins || outcome !== "quiet") return response;
+  const { view } = transactions;
+  const openProducers = Array.from(view.transactions("open"), ([, { producerId }]) => producerId);
+  return { ...response, pausedPartitions: view.ownedPartitions, openProducers };
 }

@@ -3,9 +3,10 @@ import type { Logger } from "../../../host/log.ts";
 import type { StateClient, StateEntry } from "../../../host/state-holders.ts";
 import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
 import { textBytes } from "../../../lib/bytes/heap-bytes.ts";
-import { assertNever } from "../../../lib/assert.ts";
+import { assertNever, must } from "../../../lib/assert.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
+import type { PauseOutcome } from "../../protocol/extensions.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { buildBatch } from "../../records/build.ts";
@@ -61,6 +62,12 @@ export type TransactionView = Pick<
   "verify" | "describe" | "transactions" | "isLoading" | "ownedPartitions" | "idCount" | "retrying" | "counts"
 >;
 
+/** A request that waits for the effect of this kind. */
+interface Waiting {
+  readonly respond?: (result: TransactionResult) => void;
+  readonly paused?: (outcome: PauseOutcome) => void;
+}
+
 /** The driver of `TransactionCore`: applies its effects, supplies the current time and fires its deadlines. */
 export class TransactionCoordinator {
   readonly #options: TransactionCoordinatorOptions;
@@ -68,7 +75,7 @@ export class TransactionCoordinator {
   /** Not awaited by `close`: appends and markers end when replication closes, and their outcomes are then ignored. */
   readonly #tasks: TaskGroup;
   readonly #topic: InternalTopic<TransactionLoad>;
-  readonly #driver: CoreDriver<TransactionEffect, (result: TransactionResult) => void>;
+  readonly #driver: CoreDriver<TransactionEffect, Waiting>;
   readonly #idLimit: StateLimit;
   readonly #openLimit: StateLimit;
   /** Until the partition count is known, a placeholder that owns no partition and so returns NOT_COORDINATOR. */
@@ -155,6 +162,17 @@ export class TransactionCoordinator {
     return errorOf(await this.#submit({ ...request, kind: "end" }));
   }
 
+  /** See `Pause`. Resolves once it is quiet or has failed. */
+  beginPause(id: number): Promise<PauseOutcome> {
+    return new Promise((paused) =>
+      this.#driver.submit({ paused }, (ticket, now) => this.#core.beginPause(id, ticket, now)),
+    );
+  }
+
+  endPause(id: number): PauseOutcome {
+    return this.#driver.run((now) => this.#core.endPause(id, now));
+  }
+
   #idEntry(id: string): StateEntry {
     const exists = (): boolean => typeof this.#core.describe(id) !== "number";
     return { key: id, bytes: Bytes.transactionalId + textBytes(id), exists };
@@ -169,8 +187,8 @@ export class TransactionCoordinator {
   }
 
   #submit(request: TransactionRequest): Promise<TransactionResult> {
-    return new Promise((settle) =>
-      this.#driver.submit(settle, (ticket, now) => this.#core.submit(request, ticket, now)),
+    return new Promise((respond) =>
+      this.#driver.submit({ respond }, (ticket, now) => this.#core.submit(request, ticket, now)),
     );
   }
 
@@ -179,7 +197,10 @@ export class TransactionCoordinator {
   #apply(effect: TransactionEffect): void {
     switch (effect.kind) {
       case "respond":
-        this.#driver.take(effect.ticket)(effect.result);
+        must(this.#driver.take(effect.ticket).respond, "a producer's request")(effect.result);
+        break;
+      case "paused":
+        must(this.#driver.take(effect.ticket).paused, "a request for a pause")(effect.outcome);
         break;
       case "append":
         this.#append(effect);
@@ -230,8 +251,8 @@ export class TransactionCoordinator {
           "Failed to look up the partition count of __transaction_state; serving no transactions until a retry succeeds",
           { error },
         ),
-      elected: (partition, leaderEpoch) => this.#core.loading(partition, leaderEpoch),
-      epochChanged: (partition, leaderEpoch) => this.#core.newEpoch(partition, leaderEpoch),
+      elected: (partition, leaderEpoch) => this.#driver.run(() => this.#core.loading(partition, leaderEpoch)),
+      epochChanged: (partition, leaderEpoch) => this.#driver.run(() => this.#core.newEpoch(partition, leaderEpoch)),
       resigned: (partition) => this.#driver.run(() => this.#core.unloaded(partition)),
       createLoader: () => new TransactionLoad(),
       loaded: (partition, _leaderEpoch, load, failure) => this.#loaded(partition, load, failure),

@@ -60,6 +60,11 @@ class Script {
     return this.submit({ kind: "end", transactionalId: "x", ...PRODUCER, committed });
   }
 
+  pause(): string[] {
+    this.core.beginPause(1, 0, this.now);
+    return this.effects();
+  }
+
   verify(): string[] {
     return this.core
       .verify({ transactionalId: "x", ...PRODUCER, partitions: [T0, { topic: "u", partition: 0 }] })
@@ -91,6 +96,7 @@ class Script {
   effects(): string[] {
     return this.core.effects.splice(0).flatMap((effect) => {
       if (effect.kind === "log") return [];
+      if (effect.kind === "paused") return effect.outcome;
       if (effect.kind === "respond") {
         const { ticket, result } = effect;
         if (typeof result === "object") return `#${ticket} ok ${result.producerId}/${result.producerEpoch}`;
@@ -121,6 +127,40 @@ test("responds and sends markers only after replication, and begins the next tra
   expect(script.markers()).toEqual(["append CompleteCommit 7/3", "append Ongoing 7/3"]);
   expect(script.appended()).toEqual(["#4 ok 7/3"]);
   expect(script.core.describe("x")).toMatchObject({ partitions: new Map([["t", new Set([1])]]) });
+});
+
+describe("a pause", () => {
+  test("does not use up the time for which a request may be held", () => {
+    const script = Script.settled("PrepareCommit");
+    expect([script.add(), script.pass(900), script.pause()].flat()).toEqual([]);
+    script.markers();
+    expect([script.pass(999), script.pass(1)]).toEqual([["quiet"], ["append Ongoing 7/3"]]);
+  });
+
+  test("lets neither a delayed commit time out nor a delayed id expire", () => {
+    const committing = Script.settled("Ongoing");
+    expect([committing.pass(4900), committing.pause(), committing.end(true), committing.pass(999)].flat()).toEqual([
+      "quiet",
+    ]);
+    expect(committing.pass(1)).toEqual(["append PrepareCommit 7/3"]);
+    const idle = new Script("Empty");
+    expect([idle.pass(49_900), idle.pause(), idle.add(), idle.pass(999)].flat()).toEqual(["quiet"]);
+  });
+
+  test("ends early for a producer with a short timeout", () => {
+    const script = new Script("Empty", { ...PRODUCER, producerEpoch: 2 });
+    script.submit({ kind: "init", transactionalId: "x", timeoutMs: 1000, current: undefined });
+    script.appended();
+    expect([script.pause(), script.add(), script.pass(250)]).toEqual([["quiet"], [], ["append Ongoing 7/3"]]);
+  });
+
+  test("keeps an id's requests in order, and responds to them when the partition moves", () => {
+    const script = new Script("Empty");
+    expect([script.pause(), script.add(), script.end(false)].flat()).toEqual(["quiet"]);
+    script.core.unloaded(0);
+    expect(script.core.endPause(1, script.now)).toBe("moved");
+    expect(script.effects()).toEqual(["#1 NOT_COORDINATOR", "#2 NOT_COORDINATOR"]);
+  });
 });
 
 test("a held request gets CONCURRENT_TRANSACTIONS in the end", () => {

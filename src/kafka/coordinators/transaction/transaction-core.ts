@@ -4,12 +4,14 @@ import { assert, assertNever, must } from "../../../lib/assert.ts";
 import { textBytes } from "../../../lib/bytes/heap-bytes.ts";
 import type { Steps } from "../../../lib/async/steps.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
+import type { PauseOutcome } from "../../protocol/extensions.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 import { Deadlines, type DeadlineHandle } from "../deadlines.ts";
 import { partitionForKey } from "../../protocol/internal-topics.ts";
 import { fits } from "../record-codec.ts";
 import { Bytes } from "../sizes.ts";
 import { Sweeps } from "../sweeps.ts";
+import { Pause } from "./pause.ts";
 import {
   addPartitions,
   checkProducer,
@@ -65,7 +67,7 @@ interface Entry {
   bumpedBy: ClaimedProducer | undefined;
   write: Write | undefined;
   markers: Markers | undefined;
-  /** Requests that wait for `write` or `markers`, oldest first. */
+  /** Requests that wait for `write`, `markers` or the end of a pause, oldest first. */
   held: readonly Held[];
 }
 
@@ -143,6 +145,8 @@ export class TransactionCore {
   readonly #byToken = new Map<number, Entry>();
   readonly #sweeps = new Sweeps();
   #lastToken = 0;
+  #pause: Pause<Entry> | undefined;
+  #restUntilMs = -Infinity;
 
   constructor(options: { rules: TransactionRules; partitionCount: number }) {
     this.#rules = options.rules;
@@ -153,6 +157,7 @@ export class TransactionCore {
 
   loading(partition: number, epoch: number): void {
     assert(!this.#homes.has(partition), `transaction state partition ${partition} is owned already`);
+    this.#ownershipChanged();
     this.#homes.set(partition, {
       partition,
       epoch,
@@ -167,6 +172,7 @@ export class TransactionCore {
   /** This broker stays the leader in a new epoch. */
   newEpoch(partition: number, epoch: number): void {
     this.#home(partition).epoch = epoch;
+    this.#ownershipChanged();
   }
 
   loaded(partition: number, transactions: ReadonlyMap<string, StoredTransaction>): void {
@@ -192,6 +198,9 @@ export class TransactionCore {
   unloaded(partition: number): void {
     const home = this.#home(partition);
     this.#homes.delete(partition);
+    this.#ownershipChanged();
+    for (const entry of this.#pause?.delayed ?? [])
+      if (entry.home === home) this.#failWaiting(entry, ErrorCode.NOT_COORDINATOR);
     for (const [token, entry] of this.#byToken) {
       if (entry.home !== home) continue;
       this.#byToken.delete(token);
@@ -271,6 +280,12 @@ export class TransactionCore {
   #handle(entry: Entry, held: Held, now: Now): void {
     const { request, ticket } = held;
     const transition = decide(entry, request, now.wallMs);
+    if (this.#pause?.delay(entry, transition, now) === true) {
+      // The pause has a deadline of its own, and must not use up the request's.
+      this.#deadlines.cancel(held.deadline);
+      this.#enqueue(entry, { ...held, deadline: undefined });
+      return;
+    }
     if (transition.kind === "wait" || transition.kind === "fence") this.#hold(entry, held, now);
     else this.#deadlines.cancel(held.deadline);
     if (transition.kind === "wait") return;
@@ -289,9 +304,15 @@ export class TransactionCore {
 
   /** Kafka responds with CONCURRENT_TRANSACTIONS at once, which costs every busy producer a backoff per transaction. */
   #hold(entry: Entry, held: Held, now: Now): void {
-    if (entry.held.length >= HELD_REQUESTS_MAX) return this.#respond(held.ticket, ErrorCode.CONCURRENT_TRANSACTIONS);
-    held.deadline ??= this.#deadlines.set(now.ms + HOLD_MS_MAX, { kind: "held", entry, held });
-    entry.held = [...entry.held, held];
+    if (this.#enqueue(entry, held))
+      held.deadline ??= this.#deadlines.set(now.ms + HOLD_MS_MAX, { kind: "held", entry, held });
+  }
+
+  #enqueue(entry: Entry, held: Held): boolean {
+    const hasRoom = entry.held.length < HELD_REQUESTS_MAX;
+    if (hasRoom) entry.held = [...entry.held, held];
+    else this.#respond(held.ticket, ErrorCode.CONCURRENT_TRANSACTIONS);
+    return hasRoom;
   }
 
   #resumeHeld(entry: Entry, now: Now): void {
@@ -308,6 +329,54 @@ export class TransactionCore {
       this.#deadlines.cancel(deadline);
       this.#respond(ticket, error);
     }
+  }
+
+  // ---- pauses
+
+  /** Settles the ticket with a "paused" effect, once the pause is quiet or has failed. */
+  beginPause(id: number, ticket: number, now: Now): void {
+    const isBusy = this.#pause !== undefined || now.ms < this.#restUntilMs;
+    if (isBusy || this.isLoading) {
+      this.effects.push({ kind: "paused", ticket, outcome: isBusy ? "busy" : "moved" });
+      return;
+    }
+    const active = (): Entry[] =>
+      [...this.#homes.values()].flatMap(({ open }) => [...open]).concat([...this.#byToken.values()]);
+    this.#pause = new Pause({ id, ticket, active }, now);
+    this.#advancePause(now);
+  }
+
+  endPause(id: number, now: Now): PauseOutcome {
+    const pause = this.#pause;
+    if (pause?.id !== id) return "expired";
+    this.#reportPause(pause, "expired");
+    this.#pause = undefined;
+    this.#restUntilMs = pause.restUntilMs(now);
+    this.#log("info", "Resumed transactions after a pause for a backup", {
+      delayedProducers: pause.delayed.size,
+      expired: pause.hasExpired(now),
+    });
+    for (const entry of pause.delayed) this.#resumeHeld(entry, now);
+    return pause.outcome ?? "expired";
+  }
+
+  #advancePause(now: Now): void {
+    const pause = this.#pause;
+    if (pause === undefined) return;
+    if (pause.hasExpired(now)) return void this.endPause(pause.id, now);
+    pause.advance(now);
+    if (pause.outcome !== undefined) this.#reportPause(pause, pause.outcome);
+  }
+
+  #ownershipChanged(): void {
+    if (this.#pause === undefined) return;
+    this.#pause.hasMoved = true;
+    this.#reportPause(this.#pause, "moved");
+  }
+
+  #reportPause(pause: Pause<Entry>, outcome: PauseOutcome): void {
+    if (pause.ticket !== undefined) this.effects.push({ kind: "paused", ticket: pause.ticket, outcome });
+    pause.ticket = undefined;
   }
 
   // ---- the state log
@@ -428,11 +497,14 @@ export class TransactionCore {
   // ---- time
 
   get nextDeadlineMs(): number | undefined {
-    return this.#sweeps.isPending ? -Infinity : this.#deadlines.nextMs;
+    if (this.#sweeps.isPending) return -Infinity;
+    const { nextMs } = this.#deadlines;
+    return this.#pause === undefined ? nextMs : Math.min(nextMs ?? Infinity, this.#pause.nextDeadlineMs);
   }
 
   expire(now: Now): void {
     this.#sweeps.advance();
+    this.#advancePause(now);
     for (let event = this.#deadlines.take(now.ms); event !== undefined; event = this.#deadlines.take(now.ms)) {
       if (event.kind === "held") {
         const { entry, held } = event;
@@ -456,6 +528,8 @@ export class TransactionCore {
     for (const entry of this.#homes.get(partition)?.open ?? []) {
       const { value, write } = entry;
       if (write !== undefined || value?.state !== "Ongoing" || value.startWallMs + value.timeoutMs >= wallMs) continue;
+      // Its commit came in time.
+      if (this.#pause?.delayed.has(entry) === true) continue;
       this.counts.timedOut++;
       this.#log("info", "Aborting a transaction that timed out", { ...fieldsOf(entry), timeoutMs: value.timeoutMs });
       this.#write(entry, { value: fenced(value, wallMs), bumpedBy: undefined, ticket: undefined, mayBeInLog: false });
@@ -475,8 +549,9 @@ export class TransactionCore {
     const { partition } = home;
     let records: TransactionRecord[] = [];
     let [chars, seen, ids] = [Infinity, 0, 0];
-    for (const { id, value, write } of home.entries.values()) {
-      if (write === undefined && value !== undefined && !isOpen(value) && value.updateWallMs <= updateWallMsMax) {
+    for (const { id, value, write, held } of home.entries.values()) {
+      const isIdle = write === undefined && held.length === 0;
+      if (isIdle && value !== undefined && !isOpen(value) && value.updateWallMs <= updateWallMsMax) {
         home.entries.delete(id);
         home.bytes.ids -= idBytes(id);
         ids++;

@@ -1,6 +1,7 @@
 import type { LogFields } from "../../../host/log.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
+import type { PauseOutcome } from "../../protocol/extensions.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
 
 /** Inputs and outputs of the transaction coordinator's core, independent of the wire and disk formats. */
@@ -89,6 +90,7 @@ export interface MarkerResult extends TopicPartition {
 /** Actions for the driver to perform, in order. A ticket identifies a waiting request. */
 export type TransactionEffect =
   | { readonly kind: "respond"; readonly ticket: number; readonly result: TransactionResult }
+  | { readonly kind: "paused"; readonly ticket: number; readonly outcome: PauseOutcome }
   /** With a token, the driver reports once whether all in-sync replicas have the records. */
   | {
       readonly kind: "append";

@@ -1,5 +1,18 @@
-import { array, int16, int32, int64, list, long, message, short, string, timestamp } from "../../../codec/notation.ts";
+import {
+  array,
+  int16,
+  int32,
+  int64,
+  int8,
+  list,
+  long,
+  message,
+  short,
+  string,
+  timestamp,
+} from "../../../codec/notation.ts";
 import { api } from "../api.ts";
+import { PauseTag } from "../extensions.ts";
 
 export const listTransactionsRequest = message(
   "ListTransactionsRequest",
@@ -9,6 +22,8 @@ export const listTransactionsRequest = message(
     producerIdFilters: list("0+", long),
     durationFilter: timestamp("1+", { default: -1 }),
     transactionalIdPattern: string("2+", { nullable: "2+", default: null }),
+    beginPause: int32("0+", { tag: PauseTag.beginPause, default: 0 }),
+    endPause: int32("0+", { tag: PauseTag.endPause, default: 0 }),
   },
 );
 
@@ -24,6 +39,9 @@ export const listTransactionsResponse = message(
       producerId: int64("0+"),
       transactionState: string("0+"),
     }),
+    pauseOutcome: int8("0+", { tag: PauseTag.pauseOutcome, default: -1 }),
+    pausedPartitions: list("0+", int32, { tag: PauseTag.pausedPartitions }),
+    openProducers: list("0+", int64, { tag: PauseTag.openProducers }),
   },
 );
 

@@ -1,0 +1,37 @@
+import { fetchAllOffsetsAt } from "../../kafka/client/group-offsets.ts";
+import { isEndsGroup } from "../../marks/marks.ts";
+import type { GroupOffset } from "../format/manifest.ts";
+import type { Transfer } from "../transfer.ts";
+import type { GroupOffsets } from "./groups.ts";
+
+/** An old cluster has more abandoned groups than a pause has time for. The others keep the offsets read before it. */
+const EMPTY_GROUPS_PER_BROKER_MAX = 1000;
+
+/** Brings the offsets that a transaction can commit up to date, in few requests. Rejects if any of them fails. */
+export async function rereadOffsets({ admin, options }: Transfer, earlier: GroupOffsets): Promise<GroupOffsets> {
+  const readAt = async (broker: number) => {
+    const listed = await admin.groups.listOn(broker);
+    const groups = listed.filter(({ groupId, protocolType }) => protocolType !== "share" && !isEndsGroup(groupId));
+    const active = groups.filter(({ state }) => state !== "Empty");
+    const empty = groups.filter(({ state }) => state === "Empty").slice(-EMPTY_GROUPS_PER_BROKER_MAX);
+    return fetchAllOffsetsAt(
+      admin.client,
+      broker,
+      [...active, ...empty].map(({ groupId }) => groupId),
+    );
+  };
+  const fresh = new Map((await Promise.all(admin.client.brokerIds.map(readAt))).flatMap((found) => [...found]));
+
+  const byTopic = new Map<string, GroupOffset[]>();
+  const add = (topic: string, one: GroupOffset): void => {
+    const ofTopic = byTopic.get(topic) ?? [];
+    byTopic.set(topic, ofTopic);
+    ofTopic.push(one);
+  };
+  for (const [group, offsets] of fresh)
+    for (const { topic, partition, offset, metadata } of offsets)
+      if (offset >= 0 && partition >= 0 && options.topics?.includes(topic) !== false)
+        add(topic, { group, partition, offset: Math.min(Number(offset), Number.MAX_SAFE_INTEGER), metadata });
+  for (const [topic, offsets] of earlier.byTopic) for (const one of offsets) if (!fresh.has(one.group)) add(topic, one);
+  return { ...earlier, byTopic, read: new Set([...earlier.read, ...fresh.keys()]) };
+}
