@@ -1,6 +1,7 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { checkBackup, problemLine } from "../../backup/check.ts";
 import { listVersions } from "../../backup/history.ts";
+import { keepWarning } from "../../backup/prune/keep-warning.ts";
 import type { Uploaded } from "../../backup/remote/upload.ts";
 import { backUp, type BackupResult } from "../../backup/save/backup.ts";
 import { absolutePath } from "../../host/real/system.ts";
@@ -27,6 +28,8 @@ export async function backup(
   options: BackupArguments,
   io: AdminIo,
 ): Promise<number> {
+  const warning = options.keep === undefined ? undefined : keepWarning("--keep", options.keep);
+  if (warning !== undefined) io.err(warning);
   const remote = options.remote === undefined ? undefined : remoteAt(options.remote, options);
   const ageReport = await beginAgeReport(target, options, io);
   const path = await withClusterId(pattern, target, options, io);
