@@ -206,7 +206,7 @@ test("a commit whose marker or record is stuck keeps a pause from becoming quiet
     const commit = { ...producer, committed: true };
     void other.send(coordinator, apis.endTxn, () => commit, { channel: "commit" }).catch(ignoreOperational);
     await world.run({ forMs: 50 });
-    expect(await pause({ beginPause: 1 }), stuck).toBe("expired");
+    expect(await pause({ beginPause: 1 }), `a stuck ${stuck}`).toBe("expired");
   }
 });
 
