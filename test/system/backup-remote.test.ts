@@ -1,13 +1,14 @@
 import { randomBytes } from "node:crypto";
-import { readdirSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { createServer, request } from "node:http";
 import { join } from "node:path";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { freePlace, ODRADEK, up } from "../support/clusters/local-cluster.ts";
 import { RCLONE_ENVIRONMENT, startS3 } from "../support/clusters/s3-server.ts";
 import { earlierRelease } from "../support/harness/earlier-release.ts";
-import { childEnvironment, eventually, run, temporaryDirectory } from "../support/harness/processes.ts";
+import { childEnvironment, eventually, freePort, run, temporaryDirectory } from "../support/harness/processes.ts";
 
 const scratch = temporaryDirectory();
 const place = await freePlace();
@@ -150,6 +151,41 @@ test("a failure names its cause and no secret, and the local backup is still tak
   expect(refused + unparsed + inline).not.toContain("hush");
   expect(await fail("backup none --download s3:backups/none")).toContain("holds no backup");
   expect(await fail("backup none --download vault: --rclone-config absent.conf")).toMatch(/ENOENT.*absent.conf/);
+  await succeed(`backup local --remote s3:backups/x ${CLUSTER}`);
+  await succeed("backup none --download s3:backups/x");
+});
+
+test("a key that may not create buckets is enough", async () => {
+  const [endpoint] = /http:\S+/.exec(s3.rcloneConfig)!;
+  const proxy = createServer((incoming, response) => {
+    const { method, url = "", headers } = incoming;
+    const createsBucket = method === "PUT" && /^\/[^/]+\/?$/.test(url);
+    if (createsBucket) response.writeHead(403).end("<Error><Code>AccessDenied</Code></Error>");
+    else
+      incoming.pipe(
+        request(endpoint + url, { method, headers }, (reply) =>
+          reply.pipe(response.writeHead(reply.statusCode!, reply.headers)),
+        ),
+      );
+  });
+  const port = await freePort();
+  await once(proxy.listen(port, "127.0.0.1"), "listening");
+  onTestFinished(() => void proxy.close());
+  writeFileSync(join(scratch.path, "limited.conf"), s3.rcloneConfig.replace(endpoint, `http://127.0.0.1:${port}`));
+  for (const remote of ["s3:backups/limited", "vault:limited"])
+    await succeed(`backup limited --remote ${remote} --rclone-config limited.conf ${CLUSTER}`);
+});
+
+test("a copy on a mounted path is closed to other users, even if it was open", async () => {
+  const nas = join(scratch.path, "nas");
+  const backUp = async () =>
+    JSON.parse(await succeed(`backup private --remote ${nas} --json ${CLUSTER}`)).uploaded.path;
+  const open = () => filesIn(nas).filter((name) => (statSync(join(nas, name)).mode & 0o077) !== 0);
+  const folder = await backUp();
+  expect(open()).toEqual([]);
+  chmodSync(folder, 0o755);
+  await backUp();
+  expect(open()).toEqual([]);
 });
 
 // The release may have to be built first.

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { chmod } from "node:fs/promises";
 import { isAbsolute } from "node:path";
 import process from "node:process";
-import { OperationalError, UsageError } from "../../lib/error.ts";
+import { ignoreOperational, OperationalError, UsageError } from "../../lib/error.ts";
 import type { Listing, Remote } from "./remote.ts";
 
 interface RcloneOptions {
@@ -19,7 +19,7 @@ const EXIT_DIRECTORY_NOT_FOUND = 3;
 /** With rclone's own default, an unreachable S3 server takes minutes to fail. The user's environment overrides this. */
 const DEFAULT_ENVIRONMENT = { RCLONE_LOW_LEVEL_RETRIES: "5" };
 /** One stream writes a file in order, so a file with the right size is whole. */
-const COPY_FLAGS = ["--no-traverse", "--multi-thread-streams=0"];
+const ONE_STREAM = "--multi-thread-streams=0";
 const NAMES_FROM_INPUT = "--files-from-raw=-";
 
 /** Remote storage, reached by running the rclone program. */
@@ -51,13 +51,14 @@ export class Rclone implements Remote {
   }
 
   async put(directory: string): Promise<void> {
-    await this.#run("copy", [...COPY_FLAGS, directory, this.path]);
+    // Earlier releases left the folder open to everyone. It may not exist yet, and some file systems have no modes.
+    if (isAbsolute(this.path)) await chmod(this.path, 0o700).catch(ignoreOperational);
+    // With --no-traverse, rclone would not see that the bucket exists, and would need the right to create it.
+    await this.#run("copy", [ONE_STREAM, directory, this.path]);
   }
 
   async get(names: readonly string[], directory: string): Promise<void> {
-    // rclone creates files that everyone may read.
-    await chmod(directory, 0o700);
-    await this.#run("copy", [...COPY_FLAGS, NAMES_FROM_INPUT, this.path, directory], names);
+    await this.#run("copy", [ONE_STREAM, "--no-traverse", NAMES_FROM_INPUT, this.path, directory], names);
   }
 
   async remove(names: readonly string[]): Promise<void> {
@@ -72,17 +73,29 @@ export class Rclone implements Remote {
     const settings = { env: { ...DEFAULT_ENVIRONMENT, ...process.env }, maxBuffer: OUTPUT_BYTES_MAX };
     return new Promise((resolve, reject) => {
       const fail = (message: string): void => reject(new OperationalError("ERR_BACKUP_REMOTE", message));
-      const child = execFile("rclone", [command, ...flags, ...args], settings, (error, stdout, stderr) => {
-        const isEmptyListing = command === "lsf" && error?.code === EXIT_DIRECTORY_NOT_FOUND;
-        if (error === null || isEmptyListing) resolve(stdout);
-        else if (error.code === "ENOENT")
-          fail("rclone is not on the PATH. Install it, for example with apt install rclone");
-        else
-          fail(`rclone ${command} failed for ${this.path}: ${lastComplaint(stderr) || (error.signal ?? error.code)}`);
-      });
+      const child = withPrivateFiles(() =>
+        execFile("rclone", [command, ...flags, ...args], settings, (error, stdout, stderr) => {
+          const isEmptyListing = command === "lsf" && error?.code === EXIT_DIRECTORY_NOT_FOUND;
+          if (error === null || isEmptyListing) resolve(stdout);
+          else if (error.code === "ENOENT")
+            fail("rclone is not on the PATH. Install it, for example with apt install rclone");
+          else
+            fail(`rclone ${command} failed for ${this.path}: ${lastComplaint(stderr) || (error.signal ?? error.code)}`);
+        }),
+      );
       // If rclone ends before it has read its input, its exit code says why.
       child.stdin?.on("error", () => undefined).end(inputLines.join("\n"));
     });
+  }
+}
+
+/** rclone has no option for the mode of its files, but a child process inherits the umask. */
+function withPrivateFiles<T>(start: () => T): T {
+  const umask = process.umask(0o077);
+  try {
+    return start();
+  } finally {
+    process.umask(umask);
   }
 }
 

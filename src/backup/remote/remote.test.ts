@@ -22,7 +22,7 @@ async function withUpload() {
   const storage = new MemoryStorage(operator);
   const remote = storage.folder();
   const host = () => (operator.up ? operator.host : operator.start());
-  const beginDownload = (directory: string) => downloadBackup(host(), { directory, remote });
+  const beginDownload = (directory: string, from = remote) => downloadBackup(host(), { directory, remote: from });
   const upload = (directory = "/b") => world.settle(uploadBackup(host(), { directory, remote }));
   const backUp = (directory = "/b") => source.succeed(`backup ${directory} --keep 1ms --zookeeper zookeeper:2181`);
   const setPassword = (password: string) =>
@@ -48,7 +48,7 @@ async function withUpload() {
     await backUp();
   }
   await upload();
-  const download = (directory: string) => world.settle(beginDownload(directory));
+  const download = (directory: string, from = remote) => world.settle(beginDownload(directory, from));
   return { ...clusters, storage, backUp, upload, beginDownload, download, setPassword, filesIn };
 }
 
@@ -139,16 +139,40 @@ test("an old copy of the directory is uploaded only once it has all that the rem
   await expectRefusal("records of t-0");
 });
 
+test.each(["download", "start anew"])("after the refusal of an old directory, move it away and %s", async (advice) => {
+  const { source, world, operator, storage, backUp, upload, download } = await withUpload();
+  const old = copyDisk(operator);
+  await source.write("t", "c");
+  await backUp();
+  const earlier = await upload();
+  restoreDisk(operator, old);
+  await expect(upload()).rejects.toThrow("Move it away, and either fetch the remote copy with --download or let");
+  await world.settle(operator.host.disk.rename("/b", "/away"));
+  if (advice === "download") await download("/b");
+  await source.write("t", "d");
+  await backUp();
+  const { path } = await upload();
+  expect(path === earlier.path).toBe(advice === "download");
+  expect(await download("/d", storage.folder(path))).toMatchObject({
+    problems: [],
+    backup: { contents: { records: 6 } },
+  });
+});
+
 test("a download overwrites no other files, and asks which of several backups to take", async () => {
-  const { put, backUp, upload, download } = await withUpload();
+  const { storage, put, backUp, upload, download, filesIn } = await withUpload();
   put("/home/notes", "mine");
   await expect(download("/home")).rejects.toThrow("/home already holds notes");
   await backUp();
   await expect(download("/b")).rejects.toThrow("/b already holds another run of this backup");
   await backUp("/new");
   await expect(download("/new")).rejects.toThrow("/new already holds another backup");
+  await expect(download("/empty", storage.folder("remote:kafak"))).rejects.toThrow("holds no backup. Check the path");
+  expect(await download("/empty")).toMatchObject({ problems: [] });
   const [first, second] = [await upload(), await upload("/new")];
   expect(await download("/d")).toMatchObject({ choices: [{ path: first.path }, { path: second.path }] });
+  await download("/d", storage.folder(first.path));
+  expect(filesIn("/d")).toEqual(filesIn("/b"));
 });
 
 test("a download names a damaged file and fetches the rest, and an upload replaces a missing one", async () => {
@@ -175,6 +199,7 @@ test("an upload or a download that another upload overtakes stops, and can be re
   };
   storage.files = new Map(earlier);
   await expect(upload()).rejects.toThrow("Make sure that nothing else writes to it");
+  await upload();
   storage.files = new Map(earlier);
   await expect(download("/d")).rejects.toThrow("got a newer upload meanwhile");
   await download("/d");
