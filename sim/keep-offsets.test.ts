@@ -9,12 +9,16 @@ import {
   recordFilePath,
   requireManifest,
 } from "../src/backup/format/manifest.ts";
+import { withZooKeeper } from "../src/cli/kafka/with-zookeeper.ts";
 import { writeFileSync } from "../src/host/durable-file.ts";
 import { fetchPartition } from "../src/kafka/client/fetch-partition.ts";
 import { batchBaseOffset, batchIsTransactional } from "../src/kafka/records/batch.ts";
 import { buildBatch } from "../src/kafka/records/build.ts";
 import { readEndTxnMarker } from "../src/kafka/records/control.ts";
 import { crc32c } from "../src/kafka/records/crc.ts";
+import { readBackupRecord, reportBackups } from "../src/kafka/znodes/backup.ts";
+import type { Step } from "../src/kafka/znodes/requests.ts";
+import { ZooKeeperSession } from "../src/kafka/znodes/zookeeper-session.ts";
 import { interruptEverywhere } from "./keep-offsets/interruptions.ts";
 import { OffsetsSite } from "./keep-offsets/site.ts";
 import { backUpSource, commit, contentOf, create, EXPECTED, LEDGER, usedTarget, write } from "./keep-offsets/story.ts";
@@ -225,4 +229,19 @@ test.each([
   [3, "powerLoss", 97],
 ] as const)("a restore onto %i servers can be run again after a %s", async (size, how, stride) => {
   expect(await interruptEverywhere(size, backup, how, stride)).toBeGreaterThan(4);
+});
+
+test("backups from before the restore no longer count", async () => {
+  const site = await usedTarget(1, backup);
+  const connect = `${site.cluster.members[0]!.name}:2181/kafka`;
+  const run = <T>(step: Step<T>) =>
+    site.world.settle(
+      withZooKeeper(connect, 5000, site.admin.client.host, (client) => new ZooKeeperSession(client).run(step)),
+    );
+  await run(reportBackups({ nowMs: 1, maxAgeMs: 1000, hasRemote: true, completeMs: { local: 2, remote: 2 } }));
+  await site.stop();
+  await site.restore();
+  await site.start();
+  const none = { expectedSinceMs: 2, lastCompleteMs: undefined };
+  expect(await run(readBackupRecord())).toMatchObject({ local: none, remote: none });
 });

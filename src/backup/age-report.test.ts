@@ -87,6 +87,25 @@ test("a backup is expected from the first run with --max-age until --stop-monito
   expect(JSON.parse((await source.succeed(`${STOP} --json`)).stdout)).toEqual({ ok: true, wasMonitored: false });
 });
 
+test("after a restore, backups of the empty cluster do not count, even if their upload ends later", async () => {
+  const { host, source, target, run, ages } = await scene();
+  await target.succeed("topics create lost");
+  await target.succeed("backup /lost");
+  const nowMs = host.clock.wallMs();
+  const reportEmpty = () =>
+    run(reportBackups({ nowMs, maxAgeMs: 60_000, hasRemote: true, completeMs: { local: nowMs, remote: nowMs } }));
+  const restore = "restore /lost --zookeeper zookeeper:2181";
+  await reportEmpty();
+  await source.succeed(`${restore} --dry-run`);
+  expect((await ages()).remote.lastComplete).not.toBeNull();
+  await source.succeed(restore);
+  await reportEmpty();
+  expect(await ages()).toMatchObject({ local: { lastComplete: null }, remote: { lastComplete: null } });
+  await source.succeed(SCHEDULED);
+  await source.succeed(restore);
+  expect((await ages()).local.lastComplete).not.toBeNull();
+});
+
 test("an incomplete run does not advance the time", async () => {
   const { source, run } = await scene();
   await source.succeed(SCHEDULED);

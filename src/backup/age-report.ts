@@ -1,8 +1,8 @@
-import { readBackupRecord, reportBackups, type BackupReport } from "../kafka/znodes/backup.ts";
+import { readBackupRecord, reportBackups, reportRestore, type BackupReport } from "../kafka/znodes/backup.ts";
 import type { Step } from "../kafka/znodes/requests.ts";
 import { isOperational, toError } from "../lib/error.ts";
 import { inCluster } from "./cluster-reads.ts";
-import type { ZooKeeperAccess } from "./transfer.ts";
+import type { Transfer, ZooKeeperAccess } from "./transfer.ts";
 
 interface AgeReportOptions {
   readonly maxAgeMs: number;
@@ -57,6 +57,18 @@ export class AgeReport {
       if (!isOperational(error)) throw error;
       this.#failure = toError(error).message;
     }
+  }
+}
+
+/** After a restore into a new cluster, whose scheduled backups may have copied it while it was empty. */
+export async function forgetEarlierBackups(transfer: Transfer, clusterId: string | null): Promise<void> {
+  const { zookeeper } = transfer.options;
+  try {
+    await zookeeper?.run(inCluster(clusterId, reportRestore(transfer.host.clock.wallMs())));
+  } catch (error) {
+    if (!isOperational(error)) throw error;
+    if (zookeeper?.required === true)
+      transfer.notice(`odradek status may report a backup from before this restore: ${toError(error).message}.`);
   }
 }
 

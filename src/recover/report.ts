@@ -106,6 +106,8 @@ const metadata = z.object({
   access: z.optional(access),
   recovery: z.optional(recovery),
   restore: z.optional(z.object({ selection: z.string(), run: z.string(), epoch: z.int() })),
+  /** The znode with the age of scheduled backups. */
+  backupRecord: z.optional(z.string()),
 });
 
 const history = z.object({

@@ -22,6 +22,8 @@ export interface BackupRecord {
   readonly local: CopyRecord;
   /** Undefined if no remote copy is expected. */
   readonly remote: CopyRecord | undefined;
+  /** When a restore filled the cluster. A run that began earlier did not see its records. */
+  readonly restoredMs?: number | undefined;
 }
 
 export interface CopyRecord {
@@ -38,7 +40,7 @@ export interface BackupReport {
   readonly completeMs?: { readonly local?: number; readonly remote?: number };
 }
 
-/** Only a deploy and a backup run write the znode, so they rarely collide even once. */
+/** Only a deploy, a restore and a backup run write the znode, so they rarely collide even once. */
 const WRITE_ATTEMPTS_MAX = 5;
 
 /** The alert rules compare the same deadline, which the brokers export, with Prometheus's clock. */
@@ -51,10 +53,32 @@ export function deadlineOf({ lastCompleteMs, expectedSinceMs }: CopyRecord, maxA
 }
 
 /** Says that backups are expected, and how far they have got. Writes nothing if the znode already says so. */
-export function* reportBackups(report: BackupReport): Step<void> {
+export function reportBackups(report: BackupReport): Step<void> {
+  return update((stored) => withReport(stored, report));
+}
+
+/** Only the first restore counts, because a standby that is fed often would otherwise never have a backup. */
+export function reportRestore(nowMs: number): Step<void> {
+  return update((stored) =>
+    stored === undefined || stored.restoredMs !== undefined ? undefined : afterRestore(stored, nowMs),
+  );
+}
+
+/** Forgets the backups of the cluster as it was before the restore. No deadline moves. */
+export function afterRestore({ maxAgeMs, local, remote }: BackupRecord, restoredMs: number): BackupRecord {
+  const emptied = (copy: CopyRecord): CopyRecord => ({
+    expectedSinceMs: copy.lastCompleteMs ?? copy.expectedSinceMs,
+    lastCompleteMs: undefined,
+  });
+  return { maxAgeMs, local: emptied(local), remote: remote && emptied(remote), restoredMs };
+}
+
+function* update(change: (stored: BackupRecord | undefined) => BackupRecord | undefined): Step<void> {
   for (let attempt = 1; ; attempt++) {
     const { data: stored, stat } = yield* readZnode();
-    const data = encodeBackupRecord(withReport(decodeBackupRecord(stored), report));
+    const record = change(decodeBackupRecord(stored));
+    if (record === undefined) return;
+    const data = encodeBackupRecord(record);
     if (stored?.equals(data) === true) return;
     const write = stat === undefined ? create(paths.backup, data) : setData(paths.backup, data, stat.version);
     const reply = expectCode(write, yield* sendOne(write), ZkCode.BAD_VERSION, ZkCode.NODE_EXISTS, ZkCode.NO_NODE);
@@ -84,23 +108,30 @@ function* readZnode(): Step<ZkReply> {
 }
 
 function withReport(stored: BackupRecord | undefined, report: BackupReport): BackupRecord {
+  // A restore's clock that was far ahead must not hide all later backups.
+  const isAhead = (stored?.restoredMs ?? 0) > report.nowMs + report.maxAgeMs;
+  const restoredMs = isAhead ? report.nowMs : stored?.restoredMs;
+  const unlessOutdated = (ms: number | undefined): number | undefined =>
+    ms !== undefined && ms >= (restoredMs ?? 0) ? ms : undefined;
   const updated = (copy: "local" | "remote"): CopyRecord => ({
     expectedSinceMs: stored?.[copy]?.expectedSinceMs ?? report.nowMs,
-    lastCompleteMs: report.completeMs?.[copy] ?? stored?.[copy]?.lastCompleteMs,
+    lastCompleteMs: unlessOutdated(report.completeMs?.[copy]) ?? stored?.[copy]?.lastCompleteMs,
   });
   return {
     maxAgeMs: report.maxAgeMs,
     local: updated("local"),
     remote: report.hasRemote ? updated("remote") : undefined,
+    restoredMs,
   };
 }
 
-function encodeBackupRecord({ maxAgeMs, local, remote }: BackupRecord): Buffer {
+export function encodeBackupRecord({ maxAgeMs, local, remote, restoredMs }: BackupRecord): Buffer {
   return encodeJson({
     version: 1,
     max_age_ms: maxAgeMs,
     local: encodeCopy(local),
     remote: remote === undefined ? null : encodeCopy(remote),
+    ...(restoredMs !== undefined && { restored: new Date(restoredMs).toISOString() }),
   });
 }
 
@@ -119,6 +150,7 @@ export function decodeBackupRecord(data: Buffer | null): BackupRecord | undefine
       maxAgeMs: json.positiveLong("max_age_ms"),
       local: decodeCopy(json.object("local")),
       remote: json.has("remote") ? decodeCopy(json.object("remote")) : undefined,
+      restoredMs: json.has("restored") ? json.time("restored") : undefined,
     };
   } catch (error) {
     if (errorCode(error) === "ERR_ZNODE") return undefined;

@@ -111,7 +111,9 @@ function readCluster(znodes: ClusterZnodes): Metadata {
     recovery: recovery && { ...recovery, notStarted },
     restore: unlessMalformed(() => znodes.read(paths.restore, (_, data) => decodeRestore(data))),
   };
-  return { ...found, activeMs: maxOf(aclNotificationTimes(znodes), znodes.latestChangeMs) };
+  const activeMs = maxOf(aclNotificationTimes(znodes), znodes.latestChangeMs);
+  // Read last, because a backup's report does not show that the brokers were active.
+  return { ...found, activeMs, backupRecord: znodes.read(paths.backup, (_, data) => data.toString()) };
 }
 
 /** Brokers run with such a znode, so it must not stop a recovery. */

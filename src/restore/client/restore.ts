@@ -1,4 +1,5 @@
 import type { Admin } from "../../admin/admin.ts";
+import { forgetEarlierBackups } from "../../backup/age-report.ts";
 import { requireTopics, type Contents } from "../../backup/check.ts";
 import { requireManifest, type Manifest } from "../../backup/format/manifest.ts";
 import { Transfer } from "../../backup/transfer.ts";
@@ -43,6 +44,8 @@ export async function restore(admin: Admin, options: RestoreOptions): Promise<Re
   const { dryRun = false } = options;
   const sending = { ...selection, transfer, plan, clusterId: cluster.clusterId, validateOnly: dryRun };
   const restored = dryRun ? await validatePlan(sending) : await executePlan(sending, survey);
+  const fillsNewCluster = !survey.isSource && options.topics === undefined && options.metadataOnly !== true;
+  if (fillsNewCluster && !dryRun) await forgetEarlierBackups(transfer, cluster.clusterId);
   for (const line of adviceOf(plan)) transfer.notice(line);
   return { restored, notices: transfer.notices, problems: transfer.problems };
 }

@@ -1,5 +1,6 @@
 import type { Contents } from "../../../backup/check.ts";
 import { LEADER_EPOCH_MARGIN } from "../../../kafka/broker/lifecycle/generations.ts";
+import { afterRestore, decodeBackupRecord, encodeBackupRecord } from "../../../kafka/znodes/backup.ts";
 import { encodeConfig } from "../../../kafka/znodes/config.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { encodeRestore } from "../../../kafka/znodes/restore.ts";
@@ -71,6 +72,7 @@ export function planOffline(target: TargetCluster, selection: DiskSelection, run
         ...topics.flatMap((topic) => topicZnodes(topic, leaderEpoch, target.metadata.controllerEpoch)),
         ...accessZnodes(target, plan),
         { path: paths.restore, data: record.toString() },
+        ...backupAgeZnodes(target, wallMs),
       ],
       assignments: topics.flatMap(({ name: topic, replicas: all }) =>
         all.map((replicas, partition) => ({ topic, partition, replicas })),
@@ -80,6 +82,13 @@ export function planOffline(target: TargetCluster, selection: DiskSelection, run
     steps: describeSteps(target, selection, brokers, contents),
     warnings: [...plan.notices, ...topics.flatMap((topic) => topic.warnings), ...adviceOf(plan)],
   };
+}
+
+function backupAgeZnodes({ metadata }: TargetCluster, wallMs: number): NewZnode[] {
+  const stored = decodeBackupRecord(Buffer.from(metadata.backupRecord ?? ""));
+  return stored === undefined
+    ? []
+    : [{ path: paths.backup, data: encodeBackupRecord(afterRestore(stored, wallMs)).toString() }];
 }
 
 /** Whether the last restore was of this selection, and none of its topics has been deleted or has lost its end since. */
