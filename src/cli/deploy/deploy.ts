@@ -18,8 +18,9 @@ import { checkGroupTypes } from "../../deploy/preflight/groups.ts";
 import { preflight } from "../../deploy/preflight/preflight.ts";
 import type { FetchOptions } from "../../deploy/downloads/fetch.ts";
 import { sourceOf, type Source } from "../../deploy/roll/source.ts";
+import { checkSavedState, stateOf } from "../../deploy/saved-state/state.ts";
 import { withRegistries } from "../../deploy/schema-registry/plan.ts";
-import type { Survey } from "../../deploy/survey/facts.ts";
+import { skippedIds, type Survey } from "../../deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
@@ -56,7 +57,11 @@ export async function prepareDeploy(
     name: "kept",
     title: "Settings kept from the servers",
     skipped: undefined,
-    findings: [...kept.findings, ...named.findings],
+    findings: [
+      ...kept.findings,
+      ...named.findings,
+      ...checkSavedState(given.spec, survey, given.vault?.isNew === false),
+    ],
   };
   const isAdopted = named.spec.nodes.some(({ adopted }) => adopted !== undefined);
   const spec = withMemoryShares(withSafeMinIsr(named.spec, survey), survey);
@@ -91,9 +96,11 @@ export async function prepareDeploy(
     source,
     checks: [
       ...preflight(target, survey, source, findings, upgrade, groups),
-      ...(isAdopted ? [adoption] : []),
+      ...(isAdopted || adoption.findings.length > 0 ? [adoption] : []),
       ...(backups ? [backups] : []),
     ],
+    // The settings of a skipped server are only a guess.
+    state: skippedIds(survey).length > 0 ? undefined : stateOf(target.spec),
     irreversible: pointOfNoReturn(spec, survey),
     plan: () => {
       const steps = planDeploy({ ...target, release: must(source.offer, "release").release }, survey);

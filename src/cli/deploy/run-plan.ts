@@ -10,6 +10,8 @@ import { checkSharedReplicas } from "../../deploy/preflight/shared-hosts.ts";
 import { checkDowntime } from "../../deploy/preflight/skip.ts";
 import { Executor } from "../../deploy/roll/execute.ts";
 import type { Source } from "../../deploy/roll/source.ts";
+import { saveState } from "../../deploy/saved-state/file.ts";
+import type { SavedState } from "../../deploy/saved-state/schema.ts";
 import { registryUrls } from "../../deploy/schema-registry/plan.ts";
 import { vaultDirectory } from "../../deploy/security/vault.ts";
 import { commonView, hasData, knownBrokerIds, type Survey } from "../../deploy/survey/facts.ts";
@@ -46,6 +48,8 @@ export interface Prepared {
   readonly plan: () => Step[];
   readonly source: Source | undefined;
   readonly security?: SecurityPlan | undefined;
+  /** To save once the servers match the cluster file. */
+  readonly state?: SavedState | undefined;
   /** What the plan does that can never be undone. */
   readonly irreversible?: string | undefined;
 }
@@ -62,9 +66,22 @@ export function runPlan(
       io.err("Interrupted. A step that has begun on a server is completed there. Run the command again to go on.");
   };
   const work = async (surveyed: Site): Promise<number> => {
-    const { site, survey, checks: found, plan, source, security, irreversible: warned } = await prepare(surveyed);
+    const {
+      site,
+      survey,
+      checks: found,
+      plan,
+      source,
+      security,
+      state,
+      irreversible: warned,
+    } = await prepare(surveyed);
     let report = security?.report;
     const { spec, host } = site;
+    const finish = async (): Promise<void> => {
+      report = await security?.finish();
+      if (state !== undefined) for (const line of saveState(spec, state)) say(line);
+    };
     const clients = spec.security ? clientPaths(vaultDirectory(spec)) : undefined;
     const steps = hasProblem(accepting(options, found)) ? [] : plan();
     const risks = risksOf(steps, survey);
@@ -111,7 +128,7 @@ export function runPlan(
     const installed = installedLines(survey.servers);
     if (installed.length > 0) for (const line of [...installed, ""]) say(line);
     if (steps.length === 0) {
-      if (options.plan !== true) report = await security?.finish();
+      if (options.plan !== true) await finish();
       say(`Nothing to change: the servers match ${spec.file}.`);
       for (const line of report?.lines ?? []) say(line);
       return result(true);
@@ -134,7 +151,7 @@ export function runPlan(
       hasBegun = true;
       const move = (current: Site, step: ReplicaStep): Promise<void> => moveReplicas(current, step, options, io);
       await new Executor(site, { timeoutMs: options.timeout, source, moveReplicas: move, say }).run(steps);
-      report = await security?.finish();
+      await finish();
     } catch (error) {
       if (isOperational(error)) result(false, toError(error).message);
       throw error;

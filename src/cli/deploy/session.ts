@@ -4,6 +4,7 @@ import { loadClusterFile } from "../../deploy/cluster-file/load.ts";
 import type { ClusterSpec, HostSpec } from "../../deploy/cluster-file/spec.ts";
 import { Fleet } from "../../deploy/remote/fleet.ts";
 import { tunnelledTls } from "../../deploy/remote/tunnel-connection.ts";
+import { withSavedState } from "../../deploy/saved-state/file.ts";
 import { accessOf, readVault } from "../../deploy/security/vault.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { UsageError } from "../../lib/error.ts";
@@ -29,7 +30,9 @@ export async function withSite<T>(
   work: (site: Site) => Promise<T>,
   onInterrupt?: () => number | undefined,
 ): Promise<T> {
-  return withServers(await loadClusterFile(io.host.disk, options.file), options, io, work, onInterrupt);
+  const { disk } = io.host;
+  const spec = await withSavedState(disk, await loadClusterFile(disk, options.file));
+  return withServers(spec, options, io, work, onInterrupt);
 }
 
 export async function withServers<T>(

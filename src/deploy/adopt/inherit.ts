@@ -12,6 +12,8 @@ export interface Inheritance {
   readonly original: Original;
   /** The settings and variables on which no majority agrees. */
   readonly disputed: readonly string[];
+  /** The settings that name a server at another address. */
+  readonly outdated?: readonly string[];
 }
 
 export function inherit(donors: readonly Donor[]): Inheritance {

@@ -1,6 +1,7 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { isWildcardAddress } from "../../host/net.ts";
 import { brokerSynonyms } from "../../kafka/config/dynamic.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { decodeProperties, mergeProperties, type Properties } from "../../lib/java/properties.ts";
 import { isLoopback } from "../../lib/network/address.ts";
 import { mentionsSecret } from "../../lib/text/secrets.ts";
@@ -17,8 +18,9 @@ import {
 } from "../cluster-file/spec.ts";
 import { settingsPath, unitPath } from "../layout.ts";
 import { on } from "../preflight/servers.ts";
-import { hasData, isServing, type ServerFacts, type Survey, type Visit } from "../survey/facts.ts";
+import { hasData, hasPartitions, isServing, type ServerFacts, type Survey, type Visit } from "../survey/facts.ts";
 import { originalOf } from "./by-hand.ts";
+import { inheritSaved } from "./from-saved.ts";
 import { inherit, type Inheritance } from "./inherit.ts";
 import {
   hasOriginal,
@@ -47,14 +49,18 @@ export function withKeptSettings(given: ClusterSpec, survey: Survey): CheckedSpe
     let node = listed;
     for (const service of ADOPTED_SERVICES) {
       const own = visit && originalOn(given, visit, service);
-      const { original, disputed } = own
-        ? { original: own, disputed: [] }
-        : inheritanceOf(given, survey, listed, service);
+      const {
+        original,
+        disputed,
+        outdated = [],
+      }: Inheritance = own ? { original: own, disputed: [] } : inheritanceOf(given, survey, listed, service);
       if (original === NOTHING) continue;
       node = withOriginal(given, node, service, original);
       const isSetUpNow = visit?.facts !== undefined && (service === "kafka" || node.isMember);
-      const open = disputed.filter((name) => !isDecided(given, listed, service, name));
-      if (isSetUpNow && open.length > 0) for (const one of on(node, [dispute(given, open)])) findings.push(one);
+      if (!isSetUpNow) continue;
+      const isOpen = (name: string): boolean => !isDecided(given, listed, service, name);
+      if (disputed.some(isOpen)) pushAll(findings, on(node, [dispute(given, disputed.filter(isOpen))]));
+      if (outdated.some(isOpen)) pushAll(findings, on(node, [otherAddress(given, outdated.filter(isOpen))]));
     }
     return node;
   });
@@ -121,7 +127,13 @@ function inheritanceOf(spec: ClusterSpec, survey: Survey, node: HostSpec, servic
       return original === undefined ? [] : { original, hostOnly };
     });
   const replaced = donorsAmong(survey.departed.filter(({ place }) => place.id === node.id));
-  return inherit(replaced.length > 0 ? replaced : donorsAmong([...survey.servers, ...survey.departed]));
+  if (replaced.length > 0) return inherit(replaced);
+  const visits = [...survey.servers, ...survey.departed];
+  const others = donorsAmong(visits);
+  // An interrupted deploy may have set up some of the servers that replace a lost cluster.
+  const isEmpty = !visits.some(({ facts }) => facts !== undefined && hasPartitions(facts, "kafka"));
+  const mayReplaceLost = isEmpty && others.every(({ original }) => original !== NOTHING);
+  return (mayReplaceLost ? inheritSaved(spec.saved?.hosts ?? [], node, service) : undefined) ?? inherit(others);
 }
 
 function withOriginal(spec: ClusterSpec, node: HostSpec, service: AdoptedService, stored: Original): HostSpec {
@@ -179,6 +191,14 @@ function dispute({ file }: ClusterSpec, names: readonly string[]): Finding {
     "kept-settings-differ",
     `it is new, and the other servers were adopted with different values of ${someOf(names)}.`,
     `Set the value for this host, or for all hosts, in ${file}.`,
+  );
+}
+
+function otherAddress({ file }: ClusterSpec, names: readonly string[]): Finding {
+  return problem(
+    "kept-setting",
+    `it has a new address, and the kept ${someOf(names)} would name the earlier server.`,
+    `Set the value for this host in ${file}, or list its name under unset.`,
   );
 }
 

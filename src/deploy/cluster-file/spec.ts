@@ -2,6 +2,7 @@ import type { Properties } from "../../lib/java/properties.ts";
 import type { Logins } from "../../node/security/settings.ts";
 import type { Original } from "../adopt/original.ts";
 import type { MetadataVersion } from "../kraft/versions.ts";
+import type { SavedState } from "../saved-state/schema.ts";
 
 export const ENGINES = ["odradek", "apache"] as const;
 export type Engine = (typeof ENGINES)[number];
@@ -19,6 +20,11 @@ export interface ClusterSpec {
   readonly securing?: Securing | undefined;
   /** From the secrets directory. */
   readonly logins?: Logins | undefined;
+  /** From the secrets directory: what the servers had after the last deploy, or why that can't be used. */
+  readonly saved?: SavedState;
+  readonly savedProblem?: string;
+  /** From the servers, if min.insync.replicas stays below its default. The hosts' settings then have it too. */
+  readonly heldMinIsr?: number;
   /** Undefined for a cluster that uses ZooKeeper. */
   readonly kraft?: KraftSpec | undefined;
   readonly backup?: BackupSpec;

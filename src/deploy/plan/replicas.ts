@@ -91,7 +91,7 @@ export function presentMinIsr(
 
 /** The default of min.insync.replicas rises with the hosts only when every topic has a replica to spare for it. */
 export function withSafeMinIsr(spec: ClusterSpec, survey: Survey): ClusterSpec {
-  const present = presentMinIsr(spec, survey)?.lowest;
+  const present = presentMinIsr(spec, survey)?.lowest ?? spec.saved?.minInsyncReplicas;
   if (present === undefined || spec.nodes.some(({ settings }) => settings.has(MIN_ISR))) return spec;
   const wanted = maxOf(valuesOf(spec, MIN_ISR));
   if (!(wanted > present)) return spec;
@@ -110,6 +110,7 @@ export function withSafeMinIsr(spec: ClusterSpec, survey: Survey): ClusterSpec {
   return {
     ...spec,
     nodes: spec.nodes.map((node) => ({ ...node, settings: new Map([...node.settings, [MIN_ISR, property]]) })),
+    heldMinIsr: present,
     warnings: [...spec.warnings, `${spec.file}: ${MIN_ISR} stays ${present}, because ${reason}`],
   };
 }

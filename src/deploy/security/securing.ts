@@ -25,6 +25,10 @@ export function belongs(facts: ServerFacts | undefined): facts is ServerFacts {
   return facts !== undefined && (runs(facts) || servicesOn(facts).some((service) => hasData(facts, service)));
 }
 
+export function hasBrokerFile(spec: ClusterSpec, facts: ServerFacts): boolean {
+  return belongs(facts) && facts.files.has(settingsPath(spec, "kafka"));
+}
+
 /** A damaged file has no values. Preflight reports it. */
 export function valuesIn({ files }: ServerFacts, path: string): (key: string) => string | undefined {
   try {
@@ -54,15 +58,19 @@ function stageOf(spec: ClusterSpec, facts: ServerFacts, service: Service): Secur
 
 /**
  * The furthest stage that any service has reached. Undefined for a cluster that gets TLS on ports.kafka: a new one, one
- * that is stopped when security is turned on, and one that has begun in either way.
+ * that is stopped when security is turned on, and one that has begun in either way. Empty servers continue the saved state.
  */
 export function securingOf(spec: ClusterSpec, servers: readonly Visit[]): Securing | undefined {
   const known = servers.flatMap(({ place: { address }, facts }) => (belongs(facts) ? { address, facts } : []));
-  const stages = known.flatMap(({ facts }) => SERVICES.map((service) => stageOf(spec, facts, service)));
-  const stage = SECURING_STAGES.findLast((one) => stages.includes(one)) ?? "plain";
-  const securePorts = known.flatMap(({ facts }) => facts.setup.ports.secure ?? []);
-  if (stage === "plain" && !known.some(({ facts }) => runs(facts))) return undefined;
-  if (stage === "closed" && securePorts.length === 0) return undefined;
+  const isLost = !known.some(({ facts }) => hasBrokerFile(spec, facts));
+  const progress =
+    (isLost ? savedProgress(spec) : undefined) ??
+    progressOn(
+      spec,
+      known.map(({ facts }) => facts),
+    );
+  if (progress === undefined) return undefined;
+  const { stage, securePorts } = progress;
   const { kafka: plaintextPort, secure } = spec.ports;
   const isRenamed = stage === "closed" && securePorts.includes(plaintextPort);
   const listeners = known.flatMap(({ address, facts }) => {
@@ -73,8 +81,35 @@ export function securingOf(spec: ClusterSpec, servers: readonly Visit[]): Securi
     stage,
     plaintextPort,
     securePort: secure ?? (isRenamed ? plaintextPort : plaintextPort + 1),
-    plaintextListeners: new Map(listeners),
+    plaintextListeners: new Map([...savedListeners(spec), ...listeners]),
   };
+}
+
+interface Progress {
+  readonly stage: SecuringStage;
+  readonly securePorts: readonly number[];
+}
+
+function progressOn(spec: ClusterSpec, servers: readonly ServerFacts[]): Progress | undefined {
+  const stages = servers.flatMap((facts) => SERVICES.map((service) => stageOf(spec, facts, service)));
+  const stage = SECURING_STAGES.findLast((one) => stages.includes(one)) ?? "plain";
+  const securePorts = servers.flatMap(({ setup }) => setup.ports.secure ?? []);
+  if (stage === "plain" && !servers.some(runs)) return undefined;
+  if (stage === "closed" && securePorts.length === 0) return undefined;
+  return { stage, securePorts };
+}
+
+function savedProgress({ saved }: ClusterSpec): Progress | undefined {
+  if (saved?.securedLater === undefined) return undefined;
+  const { plaintextPort, securePort } = saved.securedLater;
+  return { stage: plaintextPort === undefined ? "closed" : "protected", securePorts: [securePort] };
+}
+
+function savedListeners({ saved, ports }: ClusterSpec): (readonly [string, PlaintextListener])[] {
+  if (saved?.securedLater?.plaintextPort !== ports.kafka) return [];
+  return saved.hosts.flatMap(({ address, plaintextListener: listener }) =>
+    listener ? [[address, listener] as const] : [],
+  );
 }
 
 function plaintextListener(spec: ClusterSpec, facts: ServerFacts): PlaintextListener | undefined {

@@ -114,19 +114,23 @@ export async function rotatedVault(old: Vault | undefined, nowMs: number): Promi
 export function writeVault(spec: ClusterSpec, { secrets, admin, previous }: Vault, isAccepted = true): void {
   const directory = resolve(vaultDirectory(spec));
   const brokers = spec.nodes.map(({ address }) => formatAddress({ host: address, port: clientPort(spec) }));
-  const files = [
-    { name: ".gitignore", text: "*\n", mode: 0o644 },
+  writeToVault(spec, [
     { name: SECRETS_FILE, text: `${JSON.stringify({ ...secrets, previous }, undefined, 2)}\n`, mode: 0o600 },
     ...(isAccepted
       ? clientFiles({ secrets, directory, brokers, formerAuthorities: previous?.certificates }, admin)
       : [authorityFile(secrets, previous?.certificates)]),
-  ];
+  ]);
+}
+
+/** Throws ERR_CONFIG_FILE. */
+export function writeToVault(spec: ClusterSpec, files: readonly SecureFile[]): void {
+  const directory = vaultDirectory(spec);
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });
     chmodSync(directory, 0o700);
-    for (const file of files) replace(directory, file);
+    for (const file of [{ name: ".gitignore", text: "*\n", mode: 0o644 }, ...files]) replace(directory, file);
   } catch (error) {
-    throw fileError(`${vaultDirectory(spec)} can't be written: ${plainMessage(toError(error))}`);
+    throw fileError(`${directory} can't be written: ${plainMessage(toError(error))}`);
   }
 }
 
