@@ -66,6 +66,26 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
   });
 
   test.each([
+    [null, 21_600],
+    [2_000_000, 2_000_000],
+  ])("gives a backup job with the deadline %s one of %i seconds", async (deadlineSeconds, expected) => {
+    const objects = await render({ backup: { enabled: true, deadlineSeconds, wholeTransactions: true } });
+    const { spec } = objects.find(({ kind }) => kind === "CronJob").spec.jobTemplate;
+    expect(spec.activeDeadlineSeconds).toBe(expected);
+    expect(spec.template.spec.containers[0].env).toContainEqual({ name: "WHOLE_TRANSACTIONS", value: "true" });
+  });
+
+  test("replaces the restore pod when its values change, and only then", async () => {
+    const { install, kubectl } = await startControlPlane(await site(1));
+    const names: string[] = [];
+    for (const keep of ["1d", "1d", "2d", "2d", "3d"]) {
+      expect(await install("kafka", { backup: { enabled: true, restorePod: true, keep } })).toMatchObject({ code: 0 });
+      names.push((await kubectl("get pod -l app.kubernetes.io/component=restore -o name")).stdout.trim());
+    }
+    expect(names).toEqual(["", "", "-b", "-b", ""].map((suffix) => `pod/kafka-restore${suffix}`));
+  });
+
+  test.each([
     [{ drained: [3] }, "drained lists broker 3, which would run"],
     [{ backup: { enabled: true, remote: "vault:kafka" } }, "needs backup.rcloneSecret"],
     [{ backup: { enabled: true, schedule: null } }, "--reset-then-reuse-values"],

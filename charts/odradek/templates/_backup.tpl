@@ -63,6 +63,9 @@ containers:
       {{- with $backup.keep }}
       - { name: KEEP, value: {{ quote . }} }
       {{- end }}
+      {{- if $backup.wholeTransactions }}
+      - { name: WHOLE_TRANSACTIONS, value: "true" }
+      {{- end }}
       {{- with $backup.remote }}
       - { name: REMOTE, value: {{ replace "$" "$$" . | quote }} }
       - { name: RCLONE_CONFIG, value: /etc/odradek/rclone/rclone.conf }
@@ -89,6 +92,24 @@ containers:
       - { name: rclone-config, mountPath: /etc/odradek/rclone, readOnly: true }
       {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* A pod's spec cannot change, so a changed restore pod takes the other of two names. Takes the root context and the spec's hash. */}}
+{{- define "odradek.restorePodName" -}}
+{{- $release := .root.Release }}
+{{- $first := printf "%s-restore" $release.Name }}
+{{- $name := $first }}
+{{- if lookup "v1" "Pod" $release.Namespace $first }}
+{{- $name = printf "%s-b" $first }}
+{{- end }}
+{{- range list $first (printf "%s-b" $first) }}
+{{- $pod := lookup "v1" "Pod" $release.Namespace . }}
+{{- $isDeleted := dig "metadata" "deletionTimestamp" "" $pod }}
+{{- if and (not $isDeleted) (eq $.hash (dig "metadata" "labels" "odradek/spec" "" $pod)) }}
+{{- $name = . }}
+{{- end }}
+{{- end }}
+{{- $name }}
 {{- end }}
 
 {{- define "odradek.checkBackup" -}}

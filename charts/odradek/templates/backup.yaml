@@ -31,20 +31,26 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 2
+      # A pod that cannot start never fails its job, which would block all later ones.
+      activeDeadlineSeconds: {{ $backup.deadlineSeconds | default 21600 | int64 }}
       template:
         metadata:
           labels: {{- include "odradek.backupLabels" . | nindent 12 }}
           annotations: {{- toYaml $backup.podAnnotations | nindent 12 }}
         spec: {{- include "odradek.backupPod" (dict "root" . "script" (.Files.Get "files/backup.sh")) | nindent 10 }}
 {{- if $backup.restorePod }}
+{{- $spec := include "odradek.backupPod" (dict "root" . "script" "exec sleep infinity") }}
+{{- $hash := sha256sum $spec | trunc 16 }}
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  name: {{ .Release.Name }}-restore
+  name: {{ include "odradek.restorePodName" (dict "root" . "hash" $hash) }}
   labels: {{- include "odradek.backupLabels" . | nindent 4 }}
+    app.kubernetes.io/component: restore
+    odradek/spec: {{ quote $hash }}
   annotations: {{- toYaml $backup.podAnnotations | nindent 4 }}
-spec: {{- include "odradek.backupPod" (dict "root" . "script" "exec sleep infinity") | nindent 2 }}
+spec: {{- $spec | nindent 2 }}
 {{- end }}
 {{- else if $backup.restorePod }}
 {{- fail "backup.restorePod needs backup.enabled" }}
