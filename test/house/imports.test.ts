@@ -189,6 +189,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "zookeeper/config",
     "zookeeper/client",
     "admin",
+    "backup/prune",
     "node/config",
     "node/security",
   ],

@@ -4,9 +4,8 @@ import { afterAll, describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import { RCLONE_ENVIRONMENT, startS3 } from "../support/clusters/s3-server.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
-import { eventually } from "../support/harness/processes.ts";
+import { eventually, ServerProcess } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { BOOTSTRAP } from "./clients.ts";
 import { Deployment } from "./deployment.ts";
 import { installRclone } from "./rclone.ts";
 import { ADDRESSES, ADMIN_ADDRESS, TestNetwork } from "./test-network.ts";
@@ -30,6 +29,9 @@ const PASSWORD = "the-shop's-password";
 const SHOP = "shop";
 const KCAT = `kcat -F ${SHOP}/kafka.properties`;
 const PYTHON = "/usr/bin/python3";
+/** A cluster that is secured while it runs serves TLS on the port after the one in cluster.yaml. */
+const BOOTSTRAP = ADDRESSES.map((address) => `${address}:9093`).join();
+const JOBS = ["ledger-1", "ledger-2", "ledger-3"];
 const SLOW_MS = 120_000;
 
 describe.runIf(missing === undefined)("the drill of disaster.md", () => {
@@ -38,6 +40,43 @@ describe.runIf(missing === undefined)("the drill of disaster.md", () => {
   const path = (name: string): string => join(deployment().path, name);
   let s3: Awaited<ReturnType<typeof startS3>>;
   afterAll(() => s3?.stop());
+  let jobs: ServerProcess[] = [];
+  const stopJobs = (signal: NodeJS.Signals) => Promise.all(jobs.map((job) => job.stop(signal)));
+  afterAll(() => stopJobs("SIGKILL"));
+
+  async function startJobs(): Promise<void> {
+    jobs = JOBS.map((name) => {
+      const [program, ...rest] = deployment().network.admin(
+        PYTHON,
+        `${packageRoot}/test/servers/ledger.py`,
+        `${SHOP}/kafka.properties`,
+        name,
+      );
+      return new ServerProcess(program, rest, { cwd: deployment().path });
+    });
+    await eventually(
+      "each job has committed",
+      () => jobs.every((job) => job.output.includes("committed\n") || !job.running),
+      SLOW_MS,
+    );
+    expectJobsRunning();
+  }
+
+  function expectJobsRunning(): void {
+    expect(jobs.filter((job) => !job.running).map((job) => job.output)).toEqual([]);
+  }
+
+  /** Each job has debited and credited the payments from 1 on, each once. Returns how many in all. */
+  async function expectBalanced(): Promise<number> {
+    const [debits, credits] = [await read("debits", 0), await read("credits", 0)];
+    for (const name of JOBS) {
+      const paymentsIn = (records: string[]) =>
+        records.filter((line) => line.includes(name)).map((line) => Number(line.split(" ").at(-1)));
+      expect(paymentsIn(debits)).toEqual(paymentsIn(debits).map((_, index) => index + 1));
+      expect(paymentsIn(credits)).toEqual(paymentsIn(debits));
+    }
+    return debits.length;
+  }
 
   /** Each record as "OFFSET TIMESTAMP KEY VALUE". An offset that is out of range fails. */
   async function read(topic: string, partition: number, flags = ""): Promise<string[]> {
@@ -84,24 +123,35 @@ describe.runIf(missing === undefined)("the drill of disaster.md", () => {
   let processed: string[][];
   let lostBackup: { folder: string; files: string[] };
 
-  test("a secured cluster has transactions, a compacted topic and schemas", async () => {
+  test("a running cluster is secured", async () => {
     const site = deployment();
     site.env = { ...site.env, ...RCLONE_ENVIRONMENT };
-    await site.init("--secure");
-    site.edit((file) => Object.assign(file, { registry: true, settings: { "log.cleaner.backoff.ms": 500 } }));
+    await site.init();
+    site.edit((file) => (file.settings = { "log.cleaner.backoff.ms": 500 }));
     await site.deploy();
+    site.edit((file) => (file.security = true));
+    await site.deploy();
+    site.edit((file) => (file.registry = true));
+    expect(await site.succeed("deploy", "--close-plaintext", "--yes")).toContain("Keep a new copy of");
+  });
+
+  test("it has transactions, a compacted topic and schemas", async () => {
     await shell(`${AS_ADMIN}
       odradek topics create orders --partitions 2
       odradek topics create prices --partitions 1 --config cleanup.policy=compact --config segment.ms=100 \\
         --config min.cleanable.dirty.ratio=0
       echo "${PASSWORD}" | odradek users create shop
       odradek acls add --principal shop --operation All --topic orders --topic prices --transactional-id checkout
+      for topic in payments debits credits; do odradek topics create $topic --partitions 1; done
+      odradek acls add --principal shop --operation All --topic payments --topic debits --topic credits \\
+        ${JOBS.map((name) => `--group ${name} --transactional-id ${name}`).join(" ")}
       mkdir ${SHOP}
       cp cluster-secrets/ca.pem ${SHOP}
       printf '%s\n' bootstrap.servers=${BOOTSTRAP} security.protocol=SASL_SSL ssl.ca.location=${SHOP}/ca.pem \\
         sasl.mechanism=SCRAM-SHA-512 sasl.username=shop "sasl.password=${PASSWORD}" >${SHOP}/kafka.properties
       ${PYTHON} ${packageRoot}/test/servers/transactions.py ${SHOP}/kafka.properties orders
       printf '%s\n' tea:1 rice:1 rice:2 rice:3 | ${KCAT} -P -t prices -K:
+      seq 20000 | ${KCAT} -P -t payments
       odradek groups reset billing --topic orders --to-offset 25 --execute
       echo salt:1 | ${KCAT} -P -t prices -K:`);
     await registry("/subjects/orders-value/versions", `-d '${JSON.stringify({ schema: '"string"' })}'`);
@@ -112,20 +162,23 @@ describe.runIf(missing === undefined)("the drill of disaster.md", () => {
     processed = [await read("orders", 0, "-c 15"), await read("orders", 1, "-c 20")];
   });
 
-  test("its timer backs it up to S3", async () => {
+  test("its timer backs it up to S3 under transactional load", async () => {
     const site = deployment();
     s3 = await startS3({ address: ADMIN_ADDRESS, launcher: site.network.admin() });
     await installRclone(site.server(1));
     writeFileSync(path("rclone.conf"), s3.rcloneConfig);
     site.edit((file) => (file.backup = { ...parse(BACKUP_SECTION).backup, ...QUICK_SCHEDULE }));
     expect(await shell(`${DEPLOY} 2>&1`)).not.toContain(s3.secretKey);
+    await startJobs();
     await awaitNextUpload();
+    expectJobsRunning();
     expect((await s3.rclone("lsf", "-R", "s3:backups")).stdout).not.toMatch(/orders|backup\.json/);
   });
 
   test("all servers are erased, and three commands bring it back from what the page says to keep", async () => {
     const site = deployment();
     await Promise.all(site.network.servers.map((server) => server.erase()));
+    await stopJobs("SIGKILL");
     const kept = KEPT_FILES.map((name) => [path(name), readFileSync(path(name))] as const);
     for (const name of readdirSync(site.path)) if (name !== SHOP) rmSync(path(name), { recursive: true });
     for (const [file, content] of kept) {
@@ -138,10 +191,28 @@ describe.runIf(missing === undefined)("the drill of disaster.md", () => {
     const [folder] = await remoteFolders();
     lostBackup = { folder, files: await remoteFiles(folder) };
 
-    expect(RESCUE.split("\n")).toHaveLength(3);
-    await shell(RESCUE);
+    const commands = RESCUE.split("\n");
+    expect(commands).toHaveLength(3);
+    await shell(commands.slice(0, 2).join("\n"));
+    // The timer copies the empty cluster, which must not count once the records are back.
+    await awaitNextUpload();
+    const restoreBeganMs = Date.now();
+    await shell(commands[2]!);
+    const { local, remote } = (await site.status()).backup;
+    expect([local, remote].filter(({ lastComplete }) => Date.parse(lastComplete) < restoreBeganMs)).toEqual([]);
     await shell(CHECK);
     expect(await contents()).toEqual(before);
+  });
+
+  test("no transaction is split, and the jobs resume exactly once with their old files", async () => {
+    const restored = await expectBalanced();
+    expect(restored).toBeGreaterThanOrEqual(JOBS.length);
+    await startJobs();
+    expect(await stopJobs("SIGTERM")).toEqual(JOBS.map(() => 0));
+    const expected = restored + jobs.flatMap((job) => job.output.match(/^committed$/gm) ?? []).length;
+    for (const topic of ["debits", "credits"])
+      await eventually("the last commits are visible", async () => (await read(topic, 0)).length >= expected);
+    expect(await expectBalanced()).toBe(expected);
   });
 
   test("a consumer goes on from its own offsets, and a producer with its transactional id", async () => {

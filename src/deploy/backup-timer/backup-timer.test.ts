@@ -67,6 +67,17 @@ test.each([
   [{ remote: undefined }, "needs a line such as remote"],
 ])("the section refuses %j", (keys, message) => expect(() => withBackup(keys)).toThrow(message));
 
+test("wholeTransactions passes the flag, and preflight says where it or keep may not do what is meant", () => {
+  const whole = { wholeTransactions: true };
+  expect(installed(withBackup(whole)).service).toMatch(/^ExecStart=.* --whole-transactions$/m);
+  const codes = (spec: ClusterSpec, version = RELEASE.version) =>
+    checkBackupHost(spec, hostOf(spec), { ...RELEASE, version }).map(({ code }) => code);
+  expect(codes(withBackup(whole, "tarball: o.tgz"))).toEqual([]);
+  expect(codes(withBackup(whole, "tarball: o.tgz"), "0.7.0")).toEqual(["backup-release"]);
+  expect(codes(withBackup(whole, APACHE))).toEqual(["backup-transactions"]);
+  expect(codes(withBackup({ keep: "6m" }))).toEqual(["backup-keep"]);
+});
+
 test("the service runs one command, in which the remote stays one word", () => {
   const spec = withBackup(
     { keep: "30d", remote: String.raw`offsite:%h $& "a\b"` },

@@ -1,4 +1,7 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
+import { keepWarning } from "../../backup/prune/keep-warning.ts";
+import { must } from "../../lib/assert.ts";
+import { parseDuration } from "../../lib/text/duration.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { textLines } from "../../lib/text/text-file.ts";
 import { isOlder } from "../bare-server.ts";
@@ -9,6 +12,7 @@ import type { Release } from "../survey/facts.ts";
 import type { BackupHost } from "./survey.ts";
 
 const LAST_RELEASE_WITHOUT_TIMER = "0.6.0";
+const LAST_RELEASE_WITHOUT_PAUSE = "0.7.0";
 
 /** Judges the section `backup`, without I/O. `release` is the one that the brokers are to run. */
 export function checkBackupHost(spec: ClusterSpec, host: BackupHost, release: Release | undefined): Finding[] {
@@ -16,6 +20,8 @@ export function checkBackupHost(spec: ClusterSpec, host: BackupHost, release: Re
     ...checkSchedule(spec, host),
     ...checkRcloneConfig(spec, host),
     ...checkTarball(spec, release),
+    ...checkKeep(spec, host),
+    ...checkEngine(spec, host),
     ...checkKraft(spec),
     ...on(host.node, [...checkUnit(host), ...checkRclone(host), ...checkDirectory(spec, host)]),
   ];
@@ -49,11 +55,28 @@ function checkRcloneConfig({ file }: ClusterSpec, { backup: { remote }, rcloneCo
   return [];
 }
 
-function checkTarball({ file, tarball }: ClusterSpec, release: Release | undefined): Finding[] {
-  const isNamedOdradek = tarball !== undefined && release?.engine === "odradek";
-  if (!isNamedOdradek || isOlder(LAST_RELEASE_WITHOUT_TIMER, release.version)) return [];
+function checkTarball({ file, tarball, backup }: ClusterSpec, release: Release | undefined): Finding[] {
+  if (tarball === undefined || release?.engine !== "odradek") return [];
   const message = `The tarball has Odradek ${release.version}, whose backup command lacks the options that the timer needs.`;
-  return [problem("backup-release", message, `Name a newer tarball, or remove the section backup from ${file}.`)];
+  const refuse = (what: string): Finding[] => [
+    problem("backup-release", message, `Name a newer tarball, or remove ${what} from ${file}.`),
+  ];
+  if (!isOlder(LAST_RELEASE_WITHOUT_TIMER, release.version)) return refuse("the section backup");
+  const canPause = isOlder(LAST_RELEASE_WITHOUT_PAUSE, release.version);
+  return backup?.wholeTransactions === true && !canPause ? refuse("backup.wholeTransactions") : [];
+}
+
+function checkKeep({ file }: ClusterSpec, { backup: { keep } }: BackupHost): Finding[] {
+  const message = keep === undefined ? undefined : keepWarning("backup.keep", must(parseDuration(keep), "keep"));
+  return message === undefined
+    ? []
+    : [warning("backup-keep", message, `Correct it in ${file}, unless you mean minutes.`)];
+}
+
+function checkEngine({ engine }: ClusterSpec, { backup }: BackupHost): Finding[] {
+  if (engine === "odradek" || !backup.wholeTransactions) return [];
+  const message = "backup.wholeTransactions has no effect, because Apache's brokers cannot pause transactions.";
+  return [warning("backup-transactions", message, "After a restore, check the last transactions before the backup.")];
 }
 
 function checkKraft({ kraft }: ClusterSpec): Finding[] {

@@ -67,6 +67,7 @@ function backupArguments(spec: ClusterSpec, backup: BackupSpec, node: HostSpec):
     "--max-age": spec.kraft === undefined ? maxAge : undefined,
   };
   const given = Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : [name, value]));
+  if (backup.wholeTransactions) given.push("--whole-transactions");
   return ["backup", `${directory}/${FOLDER_PREFIX}{cluster}`, ...given];
 }
 

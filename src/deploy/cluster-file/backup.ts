@@ -45,6 +45,7 @@ export function readBackup(
     schedule,
     keep,
     maxAge: must(maxAge, "maxAge"),
+    wholeTransactions: section.wholeTransactions ?? false,
     remote: remote === undefined ? undefined : { path: remote, configFile: must(rcloneConfig, "rcloneConfig") },
   };
 }

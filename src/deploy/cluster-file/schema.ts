@@ -152,6 +152,7 @@ const backup = section({
   ).optional(),
   keep: duration.optional(),
   maxAge: duration.optional(),
+  wholeTransactions: flag.optional(),
   // rclone also takes options and keys before the colon, which every user of the server could then read.
   remote: matching(
     "the name of a remote in rcloneConfig and a path, such as offsite:kafka",

@@ -56,6 +56,7 @@ export interface BackupSpec {
   /** A duration as it was written, as is `maxAge`. Undefined keeps everything. */
   readonly keep: string | undefined;
   readonly maxAge: string;
+  readonly wholeTransactions: boolean;
   /** `configFile` is an absolute path on the operator's machine. */
   readonly remote: { readonly path: string; readonly configFile: string } | undefined;
 }

@@ -52,7 +52,7 @@ ${security === true ? "" : "#"}security: true
 #registry: false
 
 # Scheduled backups, with a copy off the site. See docs/operate/disaster.md.
-#backup: { host: 1, directory: /mnt/backups/kafka, schedule: hourly }
+#backup: { host: 1, directory: /mnt/backups/kafka, schedule: hourly, wholeTransactions: true }
 
 # Lines for server.properties. docs/reference/config.md lists them all.
 settings:
