@@ -1,5 +1,4 @@
 import type { Host } from "../host/host.ts";
-import { declaredBatchSize } from "../kafka/records/batch.ts";
 import { OperationalError } from "../lib/error.ts";
 import { forEach } from "../lib/async/for-each.ts";
 import { someOf } from "../lib/text/wording.ts";
@@ -10,10 +9,13 @@ import {
   recordFilePath,
   requireManifest,
   type Manifest,
+  type PartitionCopy,
+  type RecordFile,
   type TopicCopy,
 } from "./format/manifest.ts";
 import { readVersion, versionTimes } from "./format/metadata.ts";
-import { readRecordFile } from "./format/record-files.ts";
+import { visitBatches, type BatchVisitor } from "./format/record-files.ts";
+import { allFilesOf, bytesIn, recordsIn } from "./format/snapshots.ts";
 import { fragmentLine, heldGroupsLine, possibleLosses } from "./losses.ts";
 import { currentFragments } from "./unfinished-restores.ts";
 import { Meter, type TransferOptions } from "./transfer.ts";
@@ -26,7 +28,7 @@ export interface FileProblem {
   readonly problem: string;
 }
 
-/** Records and bytes include the earlier copies of topics; the other counts do not. */
+/** Records and bytes include the earlier copies of topics; the other counts do not. Only bytes include snapshots. */
 export type Contents = Readonly<
   Record<"topics" | "partitions" | "records" | "bytes" | "groups" | "users" | "acls" | "quotas", number>
 >;
@@ -44,8 +46,6 @@ export interface CheckResult {
   /** What the backup may lack, although its runs copied all that they could find. */
   readonly notices: readonly string[];
 }
-
-export type BatchVisitor = (buffer: Buffer, at: number, size: number) => void;
 
 type CheckOptions = Pick<TransferOptions, "directory" | "topics" | "onProgress">;
 
@@ -104,23 +104,17 @@ export async function scanCopies(
     problem,
   }));
   const partitions = copies.flatMap((topic) => topic.partitions.map((copy, index) => ({ topic, copy, index })));
-  const total = partitions.flatMap(({ copy }) => copy.files).reduce((sum, { bytes }) => sum + bytes, 0);
+  // A restore can do without the snapshots.
+  const filesOf = (copy: PartitionCopy): RecordFile[] => (visitorOf === undefined ? allFilesOf(copy) : copy.files);
+  const total = bytesIn(partitions.flatMap(({ copy }) => filesOf(copy)));
   const meter = new Meter("checking", partitions.length, total, onProgress);
   await forEach(partitions, FILES_AT_ONCE, async ({ topic, copy, index }) => {
     const directory = partitionDirectory(root, topic, index);
     const visit = visitorOf?.(topic, index);
-    for (const file of copy.files) {
-      try {
-        for await (const chunk of readRecordFile(host, directory, file)) {
-          if (visit !== undefined)
-            for (let at = 0, size = 0; at < chunk.length; at += size)
-              visit(chunk, at, (size = declaredBatchSize(chunk, at, chunk.length)));
-          meter.advance(chunk.length, chunk.length);
-        }
-      } catch (error) {
-        noteDamage(problems)(error);
-      }
-    }
+    for (const file of filesOf(copy))
+      await visitBatches(host, directory, [file], visit, (bytes) => meter.advance(bytes, bytes)).catch(
+        noteDamage(problems),
+      );
     if (!copy.complete && matters(topic))
       problems.push({
         kind: "incomplete",
@@ -166,12 +160,12 @@ export function summaryOf(manifest: Manifest): BackupSummary {
 
 export function contentsOf({ topics, users, acls, quotas }: Manifest): Contents {
   const current = topics.filter(({ retiredMs }) => retiredMs === undefined);
-  const files = topics.flatMap(({ partitions }) => partitions.flatMap((copy) => copy.files));
+  const all = topics.flatMap(({ partitions }) => partitions);
   return {
     topics: current.length,
     partitions: current.reduce((sum, { partitions }) => sum + partitions.length, 0),
-    records: files.reduce((sum, { records }) => sum + records, 0),
-    bytes: files.reduce((sum, { bytes }) => sum + bytes, 0),
+    records: recordsIn(all.flatMap(({ files }) => files)),
+    bytes: bytesIn(all.flatMap(allFilesOf)),
     groups: new Set(current.flatMap(({ groups }) => groups.map(({ group }) => group))).size,
     users: users.filter(({ copied }) => copied).length,
     acls: acls.length,

@@ -1,6 +1,7 @@
 import type { Disk } from "../host/disk.ts";
 import { requireTopics } from "./check.ts";
 import { requireManifest, type Manifest, type PartitionCopy, type TopicCopy } from "./format/manifest.ts";
+import { allFilesOf, bytesIn } from "./format/snapshots.ts";
 import { isFragment } from "./unfinished-restores.ts";
 import type { TransferOptions } from "./transfer.ts";
 
@@ -29,7 +30,7 @@ export async function listCopies(
       copy: copy.number,
       partitions: copy.partitions.length,
       records: storedRecordsOf(copy),
-      bytes: copy.partitions.flatMap(({ files }) => files).reduce((sum, { bytes }) => sum + bytes, 0),
+      bytes: bytesIn(copy.partitions.flatMap(allFilesOf)),
       groups: new Set(copy.groups.map(({ group }) => group)).size,
       lastSeen: new Date(copy.seenMs).toISOString(),
       state: stateOf(manifest, copy, newest.get(copy.name) === copy),

@@ -18,6 +18,10 @@ export function restorableConfigs(copy: Pick<TopicCopy, "configs" | "replication
   return own;
 }
 
+export function hasCompaction(configs: Configs | undefined): boolean {
+  return configs?.["cleanup.policy"]?.includes("compact") === true;
+}
+
 export function wasDescribed({ configs, inherited }: Pick<TopicCopy, "configs" | "inherited">): boolean {
   return Object.keys({ ...configs, ...inherited }).length > 0;
 }

@@ -128,6 +128,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka/protocol",
     "kafka/records",
     "kafka/client",
+    "kafka/log",
     "kafka/security/sasl",
     "kafka/znodes",
     "admin",

@@ -31,6 +31,8 @@ const VERSION = 1;
 const PRUNED_VERSION = 2;
 /** Of a manifest with share groups. Releases up to 0.6.0 would restore them as consumer groups, so they must refuse it. */
 const SHARE_VERSION = 3;
+/** Of a manifest in which a snapshot has replaced files. Releases up to 0.7.0 would not find its records. */
+const COMPACTED_VERSION = 4;
 /** The longest string that V8 holds. A file is written and read as one string, so this limits both. */
 const JSON_CHARS_MAX = 2 ** 29 - 24;
 const JSON_BYTES_MAX = 3 * JSON_CHARS_MAX;
@@ -49,6 +51,20 @@ const recordFile = z.object({
   crc32c: count,
   /** For how long the source has had none of the file's records, as pruning counts time. */
   goneForMs: z.optional(count),
+  /** Keeps the files of a partition's snapshots apart. */
+  generation: z.optional(count),
+});
+
+/** The source's offset behind a record, and the number of records that were copied before that offset. */
+const boundary = z.object({ offset: count, position: count });
+
+const snapshot = z.object({
+  files: z.array(recordFile),
+  end: boundary,
+  /** The records for which compaction had removed others lie before this offset. */
+  sourceEnd: count,
+  /** As pruning counts time. */
+  ageMs: z.optional(count),
 });
 
 const partitionCopy = z.object({
@@ -71,6 +87,12 @@ const partitionCopy = z.object({
   sourceStart: z.optional(count),
   /** How many records pruning has removed. They came before those in `files`. */
   prunedRecords: z.optional(count),
+  /** Oldest first. */
+  snapshots: z.optional(z.array(snapshot)),
+  /** The end of the snapshot that `files` begin with. The records before it have moved up to later positions. */
+  compactedEnd: z.optional(boundary),
+  /** By how much the last snapshot was larger than the source's log. Another one would not save that. */
+  surplusBytes: z.optional(count),
 });
 
 export interface StoredGroup {
@@ -189,6 +211,7 @@ const versionSchema = z.extend(z.pick(manifestSchema, { problems: true, users: t
 const envelope = z.object({ format: z.literal(FORMAT), version: z.int(), sha256: z.unknown(), content: z.unknown() });
 
 export type RecordFile = z.infer<typeof recordFile>;
+export type Snapshot = z.infer<typeof snapshot>;
 export type PartitionCopy = z.infer<typeof partitionCopy>;
 export type TopicCopy = z.infer<typeof topicCopy>;
 export type GroupConfig = z.infer<typeof groupConfig>;
@@ -223,8 +246,16 @@ export function partitionDirectory(root: string, { number, name }: TopicCopy, pa
   return `${root}/topics/${number}-${name.slice(0, NAME_LENGTH_MAX).replace(/\.$/, "_")}/${partition}`;
 }
 
-export function recordFilePath(directory: string, { offset }: Pick<RecordFile, "offset">): string {
-  return `${directory}/${String(offset).padStart(20, "0")}.log`;
+export function recordFilePath(
+  directory: string,
+  { offset, generation }: Pick<RecordFile, "offset" | "generation">,
+): string {
+  const suffix = generation === undefined ? "" : `.${generation}`;
+  return `${directory}/${String(offset).padStart(20, "0")}${suffix}.log`;
+}
+
+export function isRecordFileName(name: string): boolean {
+  return /^\d{20}(\.\d+)?\.log$/.test(name);
 }
 
 /** Undefined if the directory has no manifest. Throws a DamagedFile, or ERR_BACKUP for a newer format. */
@@ -305,8 +336,9 @@ export function encodeJson(content: JsonContent): Buffer {
 
 function formatVersionOf(content: JsonContent): number {
   if (!("id" in content)) return VERSION;
-  if (content.topics.some(({ groups }) => groups.some(({ share }) => share))) return SHARE_VERSION;
   const partitions = content.topics.flatMap((topic) => topic.partitions);
+  if (partitions.some(({ compactedEnd }) => compactedEnd !== undefined)) return COMPACTED_VERSION;
+  if (content.topics.some(({ groups }) => groups.some(({ share }) => share))) return SHARE_VERSION;
   return partitions.some(({ prunedRecords }) => prunedRecords !== undefined) ? PRUNED_VERSION : VERSION;
 }
 
@@ -327,10 +359,10 @@ async function readJson<T>(disk: Disk, path: string, schema: z.ZodMiniType<T>): 
   }
   const { data: sealed } = envelope.safeParse(json);
   if (sealed === undefined) throw new DamagedFile(path, "the file was not written by odradek backup");
-  if (sealed.version < VERSION || sealed.version > SHARE_VERSION)
+  if (sealed.version < VERSION || sealed.version > COMPACTED_VERSION)
     throw new OperationalError(
       "ERR_BACKUP",
-      `${path} has format version ${sealed.version}, and this program reads up to ${SHARE_VERSION}. Use a newer Odradek`,
+      `${path} has format version ${sealed.version}, and this program reads up to ${COMPACTED_VERSION}. Use a newer Odradek`,
     );
   // The second form accepts a file that an editor has reformatted.
   if (sealed.sha256 !== contentChecksum(bytes) && sealed.sha256 !== sha256(JSON.stringify(sealed.content ?? null)))

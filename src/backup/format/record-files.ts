@@ -42,6 +42,34 @@ export async function* readRecordsAt(host: Host, path: string, entry: RecordFile
   }
 }
 
+export type BatchVisitor = (buffer: Buffer, at: number, size: number) => void;
+
+/** Verifies the files, and gives `visit` each batch in order. Throws a DamagedFile. */
+export async function visitBatches(
+  host: Host,
+  directory: string,
+  files: readonly RecordFile[],
+  visit?: BatchVisitor,
+  onBytes?: (bytes: number) => void,
+): Promise<void> {
+  for (const file of files)
+    for await (const chunk of readRecordFile(host, directory, file)) {
+      if (visit !== undefined)
+        for (let at = 0, size = 0; at < chunk.length; at += size)
+          visit(chunk, at, (size = declaredBatchSize(chunk, at, chunk.length)));
+      onBytes?.(chunk.length);
+    }
+}
+
+export function* batchesIn(bytes: Buffer): Generator<Buffer> {
+  for (let at = 0; ;) {
+    const size = wholeBatchSize(bytes, at, bytes.length);
+    if (size <= 0) return;
+    yield bytes.subarray(at, at + size);
+    at += size;
+  }
+}
+
 /** Undefined if the partition has no records. Throws a DamagedFile. */
 export async function readLastBatch(host: Host, directory: string, copy: PartitionCopy): Promise<Buffer | undefined> {
   const entry = copy.files.at(-1);

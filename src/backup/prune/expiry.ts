@@ -2,6 +2,7 @@ import { isRetentionSuspended } from "../../marks/suspended-retention.ts";
 import { assert } from "../../lib/assert.ts";
 import type { TopicSettings } from "../cluster-reads.ts";
 import type { Manifest, PartitionCopy, RecordFile, TopicCopy } from "../format/manifest.ts";
+import { recordsIn } from "../format/snapshots.ts";
 import { copiesBeingRestored, newestFragments } from "../unfinished-restores.ts";
 import { hasOwnConfigs } from "../topic-configs.ts";
 
@@ -26,49 +27,49 @@ export function copiesToAge(
   return manifest.topics.filter(({ name }) => selected?.includes(name) ?? true).filter((copy) => !needed.has(copy));
 }
 
-/** Adds the time since the run before to the files that are gone from the source. Only for a complete run. */
+/** Adds the time since the run before to the snapshots, and to the files that are gone from the source. Only for a complete run. */
 export function ageFiles(copies: readonly TopicCopy[], elapsedMs: number, keepMs = 0): void {
   // A long pause may be a clock that has jumped.
   const stepMsMax = Math.max(DAY_MS, Math.ceil(keepMs / 4));
   const stepMs = Math.min(Math.max(0, elapsedMs), stepMsMax);
   for (const topic of copies) {
     const canExpire = isPrunable(topic);
-    for (const partition of topic.partitions)
+    for (const partition of topic.partitions) {
+      for (const snapshot of partition.snapshots ?? []) snapshot.ageMs = canExpire ? (snapshot.ageMs ?? 0) + stepMs : 0;
       for (const [index, file] of partition.files.entries()) {
         const isGone = topic.retiredMs !== undefined || isBeforeSourceStart(partition, index);
         if (canExpire && isGone) file.goneForMs = file.goneForMs === undefined ? 0 : file.goneForMs + stepMs;
         else file.goneForMs = undefined;
       }
+    }
   }
 }
 
-/** Takes the files that have been gone for `keepMs` out of the manifest, and returns them. */
-export function dropExpired(manifest: Manifest, copies: readonly TopicCopy[], keepMs: number): RecordFile[] {
-  // A cluster without records may have lost them all, and then the backup is all that is left.
-  if (!manifest.topics.some(hasLiveRecords)) return [];
+/** A cluster without records may have lost them all, and then the backup is all that is left. */
+export function mayHaveLostAll({ topics }: Manifest): boolean {
+  return !topics.some(hasLiveRecords);
+}
+
+/** Takes the files that have been gone for `keepMs` out of the manifest. */
+export function dropExpired(manifest: Manifest, copies: readonly TopicCopy[], keepMs: number): void {
   const isExpired = ({ goneForMs }: RecordFile): boolean => goneForMs !== undefined && goneForMs >= keepMs;
-  return copies.flatMap((topic) => {
-    if (topic.retiredMs === undefined) return topic.partitions.flatMap((one) => dropFromStart(one, isExpired));
+  for (const topic of copies) {
     const files = topic.partitions.flatMap((partition) => partition.files);
-    const isWhollyExpired = files.length > 0 && files.every(isExpired);
-    if (!isWhollyExpired) return [];
-    topic.prunedMs = manifest.startedMs;
-    topic.groups = [];
-    topic.partitions = topic.partitions.map(withoutRecords);
-    return files;
-  });
+    if (topic.retiredMs === undefined) for (const partition of topic.partitions) dropFromStart(partition, isExpired);
+    else if (files.length > 0 && files.every(isExpired)) {
+      topic.prunedMs = manifest.startedMs;
+      topic.groups = [];
+      topic.partitions = topic.partitions.map(withoutRecords);
+    }
+  }
 }
 
-/** Any file of a compacted topic may have a key's newest value. After a recovery, the policy may be wrong or unknown. */
-function isPrunable(topic: TopicCopy): boolean {
-  // The topic may have lost its policy by mistake.
-  if (topic.wasCompacted === true) return false;
-  const policy = topic.configs["cleanup.policy"] ?? topic.inherited["cleanup.policy"];
-  const isPolicyCertain = hasOwnConfigs(topic) && !isRetentionSuspended(topic.configs);
-  return isPolicyCertain && policy === "delete";
+/** After a recovery, the topic's configs may be wrong or unknown. */
+export function isPrunable(topic: TopicCopy): boolean {
+  return hasOwnConfigs(topic) && !isRetentionSuspended(topic.configs);
 }
 
-function isBeforeSourceStart({ files, next, sourceStart = 0 }: PartitionCopy, index: number): boolean {
+export function isBeforeSourceStart({ files, next, sourceStart = 0 }: PartitionCopy, index: number): boolean {
   const end = files[index + 1]?.offset ?? next;
   return end <= sourceStart;
 }
@@ -79,20 +80,17 @@ function hasLiveRecords({ retiredMs, partitions }: TopicCopy): boolean {
 }
 
 /** The last file stays, because the next run recognizes the partition by its last record. */
-function dropFromStart(partition: PartitionCopy, isExpired: (file: RecordFile) => boolean): RecordFile[] {
+function dropFromStart(partition: PartitionCopy, isExpired: (file: RecordFile) => boolean): void {
   const { files, prunedRecords = 0 } = partition;
   const firstKept = files.findIndex((file) => file === files.at(-1) || !isExpired(file));
-  if (firstKept <= 0) return [];
+  if (firstKept <= 0) return;
   assert(isBeforeSourceStart(partition, firstKept - 1), "the source has none of the pruned records");
   const dropped = files.splice(0, firstKept);
-  partition.prunedRecords = prunedRecords + recordsIn(dropped);
-  return dropped;
+  const first = prunedRecords + recordsIn(dropped);
+  partition.prunedRecords = first;
+  partition.snapshots &&= partition.snapshots.filter(({ end }) => end.position > first);
 }
 
 function withoutRecords({ next, files, prunedRecords = 0 }: PartitionCopy): PartitionCopy {
   return { next, complete: true, files: [], prunedRecords: prunedRecords + recordsIn(files) };
-}
-
-export function recordsIn(files: readonly RecordFile[]): number {
-  return files.reduce((sum, { records }) => sum + records, 0);
 }

@@ -87,11 +87,12 @@ test("nothing is pruned without --keep, by an incomplete run, or while the clust
   expect(await prunedAfter(0)).toEqual([2]);
 });
 
+const PRUNED = { whileCurrent: 2, afterwards: 1, files: 1 };
 const UNPRUNED = { whileCurrent: 0, afterwards: 0, files: 3 };
 
 test.each([
-  ["is pruned", {}, { whileCurrent: 2, afterwards: 1, files: 1 }],
-  ["stays if it was compacted", { "cleanup.policy": "compact,delete" }, UNPRUNED],
+  ["is pruned", {}, PRUNED],
+  ["is pruned if it was compacted", { "cleanup.policy": "compact,delete" }, PRUNED],
   ["stays if a recovery has lost its configs", LOST_CONFIGS, UNPRUNED],
 ])("the earlier copy of a topic %s", async (_, configs, { whileCurrent, afterwards, files }) => {
   const { source, world, prunedAfter, recordFiles } = await withGoneFile({ configs });
@@ -105,10 +106,11 @@ test.each([
   await source.succeed("backup /b --check");
 });
 
-test("a topic that was once compacted is not pruned", async () => {
-  const { source, prunedAfter } = await withGoneFile({ configs: { "cleanup.policy": "compact,delete" } });
-  await source.succeed("topics alter t --set cleanup.policy=delete");
-  expect(await prunedAfter(1, 1, 1, 1)).toEqual([0, 0, 0, 0]);
+test("warns of a --keep that looks like months", async () => {
+  const { source } = await backupClusters({ target: 0 });
+  expect((await source.succeed("backup /b --keep 6m")).stderr).toMatch(/--keep is 6 minutes.* write 180d/);
+  for (const keep of ["180d", "1h", "2h", "1s"])
+    expect((await source.succeed(`backup /b --keep ${keep}`)).stderr).toBe("");
 });
 
 /** Topic t was deleted, and its copy has a day left. A restore of its 6 records was killed. */

@@ -1,36 +1,115 @@
 import { posix } from "node:path";
 import type { Disk } from "../../host/disk.ts";
-import { partitionDirectory, type Manifest, type PartitionCopy, type TopicCopy } from "../format/manifest.ts";
-import type { Store } from "../save/store.ts";
-import { dropExpired, recordsIn } from "./expiry.ts";
+import { ignoreCodes, ignoreOperational } from "../../lib/error.ts";
+import { contentsOf } from "../check.ts";
+import {
+  isRecordFileName,
+  partitionDirectory,
+  recordFilePath,
+  type RecordFile,
+  type TopicCopy,
+} from "../format/manifest.ts";
+import { visitBatches } from "../format/record-files.ts";
+import { allFilesOf, fromSnapshot } from "../format/snapshots.ts";
+import { filesOf } from "../remote/layout.ts";
+import type { Remote } from "../remote/remote.ts";
+import type { TopicConfigs } from "../save/configs.ts";
+import type { Store, Upkeep } from "../save/store.ts";
+import type { Transfer } from "../transfer.ts";
+import { dropExpired, mayHaveLostAll } from "./expiry.ts";
+import { reportFailure } from "./failures.ts";
+import { mergeFiles } from "./merge-files.ts";
+import { matureSnapshot, snapshotsToKeep } from "./snapshot-rules.ts";
+import { takeSnapshots } from "./take-snapshots.ts";
 
 export interface Pruned {
   readonly records: number;
   readonly bytes: number;
 }
 
-/** Only for a complete run. Files are deleted after the manifest without them is on the disk. */
-export async function prune(disk: Disk, store: Store, copies: readonly TopicCopy[], keepMs: number): Promise<Pruned> {
-  const dropped = dropExpired(store.manifest, copies, keepMs);
-  if (dropped.length > 0) await store.checkpoint();
-  await deletePrunedFiles(disk, store.root, store.manifest);
-  return { records: recordsIn(dropped), bytes: dropped.reduce((sum, { bytes }) => sum + bytes, 0) };
+interface CompleteRun extends Upkeep {
+  readonly transfer: Transfer;
+  readonly store: Store;
+  /** Those that may age in this run. */
+  readonly copies: readonly TopicCopy[];
+  readonly configs: TopicConfigs;
+  readonly copiedBytes: number;
+}
+
+/** Keeps the backup's size and its number of files in line with the source. Prunes first, because the rest needs space. */
+export async function shrink(run: CompleteRun): Promise<Pruned | undefined> {
+  const { transfer, store, copies, keepMs, remote } = run;
+  const pruned = keepMs === undefined ? undefined : await prune(run, keepMs);
+  const hasSnapshots = keepMs !== undefined && (await takeSnapshots(transfer, store, copies, run.configs));
+  const hasMerged = remote !== undefined && (await mergeFiles(transfer, copies, run.copiedBytes));
+  if (hasSnapshots || hasMerged) {
+    await store.checkpoint();
+    await deleteUnlistedFiles(transfer.host.disk, store);
+  }
+  return pruned;
+}
+
+/** Files are deleted after the manifest without them is on the disk. */
+async function prune(run: CompleteRun, keepMs: number): Promise<Pruned> {
+  const { transfer, store, copies } = run;
+  const { manifest } = store;
+  const before = contentsOf(manifest);
+  if (!mayHaveLostAll(manifest)) {
+    await replaceWithSnapshots(run, keepMs);
+    dropExpired(manifest, copies, keepMs);
+  }
+  for (const partition of copies.flatMap(({ partitions }) => partitions))
+    partition.snapshots &&= snapshotsToKeep(partition, keepMs);
+  const after = contentsOf(manifest);
+  if (after.bytes !== before.bytes) await store.checkpoint();
+  await deleteUnlistedFiles(transfer.host.disk, store);
+  return { records: Math.max(0, before.records - after.records), bytes: before.bytes - after.bytes };
+}
+
+/** A partition gives up its first files only for a snapshot that is intact, and that the remote has too. */
+async function replaceWithSnapshots({ transfer, store, copies, remote }: CompleteRun, keepMs: number): Promise<void> {
+  let unsent: Set<RecordFile | undefined> | undefined;
+  for (const topic of copies.filter(({ retiredMs }) => retiredMs === undefined))
+    for (const [index, partition] of topic.partitions.entries()) {
+      const snapshot = matureSnapshot(partition, keepMs);
+      if (snapshot === undefined) continue;
+      const awaited = (unsent ??= await findUnsent(store, remote));
+      if (snapshot.files.some((file) => awaited.has(file))) continue;
+      try {
+        await visitBatches(transfer.host, partitionDirectory(store.root, topic, index), snapshot.files);
+        topic.partitions[index] = fromSnapshot(partition, snapshot);
+      } catch (error) {
+        reportFailure(transfer, `prune ${topic.name}-${index}`)(error);
+      }
+    }
+}
+
+/** If the remote is unreachable, these are all files, and the upload will report why. */
+async function findUnsent({ root, manifest }: Store, remote: Remote | undefined): Promise<Set<RecordFile | undefined>> {
+  if (remote === undefined) return new Set();
+  const listing = await remote.subfolder(manifest.id).list().catch(ignoreOperational);
+  const unsent = filesOf(root, "", manifest).filter(
+    ({ remoteName, entry }) => listing?.get(remoteName) !== entry?.bytes,
+  );
+  return new Set(unsent.map(({ entry }) => entry));
 }
 
 /** Looks at the directories, so it also finds what an interrupted run has left. */
-async function deletePrunedFiles(disk: Disk, root: string, { topics }: Manifest): Promise<void> {
-  for (const topic of topics) {
-    if (topic.prunedMs !== undefined) await disk.removeDirectory(posix.dirname(partitionDirectory(root, topic, 0)));
+async function deleteUnlistedFiles(disk: Disk, { root, manifest }: Store): Promise<void> {
+  const folders = (await disk.readDirectory(`${root}/topics`).catch(ignoreCodes("ENOENT"))) ?? [];
+  const present = new Set(folders.map(({ name }) => name));
+  for (const topic of manifest.topics) {
+    const folder = posix.dirname(partitionDirectory(root, topic, 0));
+    if (!present.has(posix.basename(folder))) continue;
+    if (topic.prunedMs !== undefined) await disk.removeDirectory(folder);
     for (const [index, partition] of topic.partitions.entries())
-      await deleteBeforeFirstFile(disk, partitionDirectory(root, topic, index), partition);
+      if (partition.files.length > 0)
+        await keepOnly(disk, partitionDirectory(root, topic, index), allFilesOf(partition));
   }
 }
 
-async function deleteBeforeFirstFile(disk: Disk, directory: string, partition: PartitionCopy): Promise<void> {
-  const [first] = partition.files;
-  if (first === undefined || partition.prunedRecords === undefined) return;
-  for (const { name } of await disk.readDirectory(directory)) {
-    const isPruned = /^\d{20}\.log$/.test(name) && Number.parseInt(name, 10) < first.offset;
-    if (isPruned) await disk.remove(`${directory}/${name}`);
-  }
+async function keepOnly(disk: Disk, directory: string, files: readonly RecordFile[]): Promise<void> {
+  const listed = new Set(files.map((file) => recordFilePath(directory, file)));
+  for (const { name } of (await disk.readDirectory(directory).catch(ignoreCodes("ENOENT"))) ?? [])
+    if (isRecordFileName(name) && !listed.has(`${directory}/${name}`)) await disk.remove(`${directory}/${name}`);
 }

@@ -8,6 +8,7 @@ import {
   type Manifest,
   type RecordFile,
 } from "../format/manifest.ts";
+import { allFilesOf } from "../format/snapshots.ts";
 import type { Listing } from "./remote.ts";
 
 /**
@@ -64,7 +65,7 @@ export function filesOf(root: string, upload: string, { topics, versions = [], u
   const files: StoredFile[] = [];
   for (const topic of topics)
     for (const [index, partition] of topic.partitions.entries())
-      for (const entry of partition.files) {
+      for (const entry of allFilesOf(partition)) {
         const remoteName = `records-${topic.number}-${index}-${entry.offset}-${entry.bytes}-${entry.crc32c}.log`;
         files.push({ remoteName, path: recordFilePath(partitionDirectory(root, topic, index), entry), entry });
       }

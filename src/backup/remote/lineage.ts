@@ -1,7 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import { extendCrc32c } from "../../kafka/records/crc.ts";
 import { partitionDirectory, type Manifest, type PartitionCopy, type RecordFile } from "../format/manifest.ts";
-import { readRecordFile } from "../format/record-files.ts";
+import { batchesIn, readRecordFile } from "../format/record-files.ts";
 
 /**
  * Names something that the remote copy has and the local backup lacks, although it has not pruned it. Times cannot
@@ -42,24 +42,38 @@ async function continues(
   theirs: PartitionCopy,
 ): Promise<boolean> {
   if (ours === undefined || ours.next < theirs.next) return false;
-  const byOffset = new Map(ours.files.map((file) => [file.offset, file]));
-  const prunedEnd = ours.prunedRecords === undefined ? 0 : (ours.files[0]?.offset ?? ours.next);
-  for (const uploaded of theirs.files.filter(({ offset }) => offset >= prunedEnd)) {
-    const file = byOffset.get(uploaded.offset);
-    if (file === undefined || !(await startsWith(host, directory, file, uploaded))) return false;
+  const firstOffset = ours.prunedRecords === undefined ? 0 : (ours.files[0]?.offset ?? ours.next);
+  const prunedEnd = Math.max(firstOffset, ours.compactedEnd?.offset ?? 0);
+  const uploaded = theirs.files.filter(({ offset }) => offset >= prunedEnd);
+  for (const file of ours.files.toReversed()) {
+    // There are several if a run has merged them since.
+    const parts = uploaded.splice(uploaded.findLastIndex(({ offset }) => offset < file.offset) + 1);
+    if (parts.length > 0 && !(await startsWith(host, directory, file, parts))) return false;
   }
-  return true;
+  return uploaded.length === 0;
 }
 
 /** Reads the file only if it has grown. Throws a DamagedFile. */
-async function startsWith(host: Host, directory: string, file: RecordFile, prefix: RecordFile): Promise<boolean> {
-  if (file.bytes <= prefix.bytes) return file.bytes === prefix.bytes && file.crc32c === prefix.crc32c;
-  let crc = 0;
-  let remaining = prefix.bytes;
-  for await (const chunk of readRecordFile(host, directory, file)) {
-    crc = extendCrc32c(crc, chunk.subarray(0, remaining));
-    remaining -= chunk.length;
-    if (remaining <= 0) break;
-  }
-  return crc === prefix.crc32c;
+async function startsWith(
+  host: Host,
+  directory: string,
+  file: RecordFile,
+  parts: readonly RecordFile[],
+): Promise<boolean> {
+  const pending = parts.toReversed();
+  let part = pending.pop();
+  if (part?.offset !== file.offset) return false;
+  if (pending.length === 0 && file.bytes === part.bytes) return file.crc32c === part.crc32c;
+  let [crc, bytes] = [0, 0];
+  for await (const chunk of readRecordFile(host, directory, file))
+    for (const batch of batchesIn(chunk)) {
+      crc = extendCrc32c(crc, batch);
+      bytes += batch.length;
+      if (bytes < part.bytes) continue;
+      if (crc !== part.crc32c) return false;
+      part = pending.pop();
+      if (part === undefined) return true;
+      [crc, bytes] = [0, 0];
+    }
+  return false;
 }

@@ -16,7 +16,7 @@ import { newestVersion } from "../format/metadata.ts";
 import { whatIsGone } from "../history.ts";
 import { fragmentLine, heldGroupsLine, tombstonesLine } from "../losses.ts";
 import { ageFiles, copiesToAge } from "../prune/expiry.ts";
-import { prune, type Pruned } from "../prune/prune.ts";
+import { shrink, type Pruned } from "../prune/prune.ts";
 import { currentFragments } from "../unfinished-restores.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
 import { readAccess, updateAccess, type Access } from "./access.ts";
@@ -68,8 +68,8 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
     }
     await store.checkpoint();
     if (isRunComplete) await options.ageReport?.complete("local", manifest.startedMs);
-    const shouldPrune = isRunComplete && keepMs !== undefined;
-    const pruned = shouldPrune ? await prune(admin.client.host.disk, store, aging, keepMs) : undefined;
+    const run = { ...options, transfer, store, copies: aging, configs, copiedBytes: copied.bytes };
+    const pruned = isRunComplete ? await shrink(run) : undefined;
     return { copied, pruned, completeMs: manifest.completeMs, contents: contentsOf(manifest), notices, problems };
   } finally {
     await store.close();

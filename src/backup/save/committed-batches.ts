@@ -13,17 +13,20 @@ import {
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../format/record-files.ts";
 
-export interface CommittedBatches {
+export interface BatchesToStore {
   /** Whole v2 batches. Most are views of the fetched bytes. */
   readonly chunks: Buffer[];
   bytes: number;
   records: number;
-  /** The offsets of markers and aborted records. */
-  skipped: number;
   /** The last offset and the size of the last batch in `chunks`. */
   last: { readonly offset: number; readonly bytes: number } | undefined;
   /** The next fetch offset. */
   next: number;
+}
+
+interface CommittedBatches extends BatchesToStore {
+  /** The offsets of markers and aborted records. */
+  skipped: number;
   /** Why the batch at `next` cannot be read. */
   problem: string | undefined;
 }

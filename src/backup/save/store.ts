@@ -18,12 +18,14 @@ import {
   type PartitionCopy,
   type RecordFile,
 } from "../format/manifest.ts";
-import type { CommittedBatches } from "./committed-batches.ts";
+import { mayGrow } from "../format/snapshots.ts";
+import type { Remote } from "../remote/remote.ts";
+import type { BatchesToStore } from "./committed-batches.ts";
 
 export const LOCK = "backup.lock";
 /** What a directory without a manifest may hold: a file system's own entry, and what a first run writes before it. */
 const BEFORE_MANIFEST = new Set(["lost+found", LOCK, `${MANIFEST}.tmp`, USERS, `${USERS}.tmp`]);
-const FILE_BYTES = 128 * 1024 * 1024;
+export const FILE_BYTES = 128 * 1024 * 1024;
 /** A file that has grown is uploaded again, so this bounds what a run sends twice for each partition. */
 const REUPLOADED_BYTES_MAX = 1024 * 1024;
 const CHECKPOINT_INTERVAL_MS = 5000;
@@ -35,7 +37,8 @@ const SYNCS_AT_ONCE = 8;
 export interface Upkeep {
   /** For how long records stay after the source has deleted them. Default: for ever. */
   readonly keepMs?: number | undefined;
-  readonly isUploaded?: boolean;
+  /** Where the backup is uploaded after the run. */
+  readonly remote?: Remote | undefined;
 }
 
 /** Throws ERR_BACKUP if the directory is in use. */
@@ -92,9 +95,12 @@ export class Store {
     }
   }
 
-  writerFor(directory: string, copy: PartitionCopy): PartitionWriter {
+  /** `generation` is for the files of a snapshot. */
+  writerFor(directory: string, copy: PartitionCopy, generation?: number): PartitionWriter {
     const current = fileToContinue(copy, this.#upkeep);
-    return new PartitionWriter(this.#host, directory, copy, current, (path, isNew) => this.#written(path, isNew));
+    return new PartitionWriter(this.#host, { directory, copy, current, generation }, (path, isNew) =>
+      this.#written(path, isNew),
+    );
   }
 
   checkpoint(): Promise<void> {
@@ -132,16 +138,21 @@ export class Store {
 }
 
 /** The partition's last file, unless this run should begin a new one. */
-function fileToContinue(
-  { files, sourceStart = 0 }: PartitionCopy,
-  { keepMs, isUploaded = false }: Upkeep,
-): RecordFile | undefined {
+function fileToContinue(copy: PartitionCopy, { keepMs, remote }: Upkeep): RecordFile | undefined {
+  const { files, sourceStart = 0 } = copy;
   const last = files.at(-1);
-  if (last === undefined) return undefined;
+  if (last === undefined || !mayGrow(copy, last)) return undefined;
   // Only whole files are pruned, so a slow topic's file must end once the source has begun to delete its records.
   const awaitsPruning = keepMs !== undefined && last.offset < sourceStart;
-  const isCostlyToUpload = isUploaded && last.bytes >= REUPLOADED_BYTES_MAX;
+  const isCostlyToUpload = remote !== undefined && last.bytes >= REUPLOADED_BYTES_MAX;
   return awaitsPruning || isCostlyToUpload ? undefined : last;
+}
+
+interface WriterStart {
+  readonly directory: string;
+  readonly copy: PartitionCopy;
+  readonly current: RecordFile | undefined;
+  readonly generation: number | undefined;
 }
 
 /** Appends to one partition's files. One call at a time. */
@@ -149,31 +160,32 @@ export class PartitionWriter {
   readonly #host: Host;
   readonly #directory: string;
   readonly #copy: PartitionCopy;
+  readonly #generation: number | undefined;
   readonly #onWritten: (path: string, isNew: boolean) => void;
   #current: RecordFile | undefined;
   #file: File | undefined;
 
   constructor(
     host: Host,
-    directory: string,
-    copy: PartitionCopy,
-    current: RecordFile | undefined,
+    { directory, copy, current, generation }: WriterStart,
     onWritten: (path: string, isNew: boolean) => void,
   ) {
     this.#host = host;
     this.#directory = directory;
     this.#copy = copy;
+    this.#generation = generation;
     this.#current = current;
     this.#onWritten = onWritten;
   }
 
-  async append({ chunks, bytes, records, last, next }: CommittedBatches): Promise<void> {
+  async append({ chunks, bytes, records, last, next }: BatchesToStore): Promise<void> {
     const copy = this.#copy;
     if (last !== undefined) {
       const current = this.#current;
       const isNew = current === undefined || current.bytes >= FILE_BYTES;
       // The name depends only on the manifest, so a file that an interrupted run began is used again.
-      const entry = isNew ? { offset: (copy.last?.offset ?? -1) + 1, bytes: 0, records: 0, crc32c: 0 } : current;
+      const name = { offset: (copy.last?.offset ?? -1) + 1, generation: this.#generation };
+      const entry: RecordFile = isNew ? { ...name, bytes: 0, records: 0, crc32c: 0 } : current;
       const path = recordFilePath(this.#directory, entry);
       const file = this.#file?.path === path ? this.#file : await this.#open(path, entry.bytes);
       const writing = file.write(chunks, entry.bytes);
@@ -189,6 +201,12 @@ export class PartitionWriter {
       copy.last = last;
     }
     copy.next = next;
+  }
+
+  /** Gives a full disk its space back. Only for files that no manifest names. They stay, because a checkpoint may be syncing them. */
+  async discard(): Promise<void> {
+    await this.#file?.truncate(0);
+    for (const entry of this.#copy.files) await this.#open(recordFilePath(this.#directory, entry), 0);
   }
 
   async close(): Promise<void> {

@@ -33,7 +33,7 @@ export async function backup(
   const remote = options.remote === undefined ? undefined : remoteAt(options.remote, options);
   const ageReport = await beginAgeReport(target, options, io);
   const path = await withClusterId(pattern, target, options, io);
-  const upkeep = { ageReport, keepMs: options.keep, isUploaded: remote !== undefined };
+  const upkeep = { ageReport, keepMs: options.keep, remote };
   const result = await transfer(path, target, options, io, (admin, common) => backUp(admin, { ...common, ...upkeep }));
   const { uploaded, problems } = await upload(path, remote, options, io);
   if (uploaded?.completeMs !== undefined) await ageReport?.complete("remote", uploaded.completeMs);

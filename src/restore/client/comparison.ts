@@ -1,6 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { readBounds, type Bounds } from "../../backup/cluster-reads.ts";
-import { readRecordFile } from "../../backup/format/record-files.ts";
+import { batchesIn, readRecordFile } from "../../backup/format/record-files.ts";
 import { isSameRecord } from "../../backup/save/copy-partition.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch-partition.ts";
@@ -196,15 +196,6 @@ export async function* storedBatches(
 ): AsyncGenerator<Buffer> {
   for (const file of files)
     for await (const chunk of readRecordFile(admin.client.host, directory, file)) yield* batchesIn(chunk);
-}
-
-function* batchesIn(bytes: Buffer): Generator<Buffer> {
-  for (let at = 0; ;) {
-    const size = wholeBatchSize(bytes, at, bytes.length);
-    if (size <= 0) return;
-    yield bytes.subarray(at, at + size);
-    at += size;
-  }
 }
 
 function recordsOf({ topic, partition }: TargetPartition, bytes: Buffer, from: number): readonly ConsumedRecord[] {

@@ -1,9 +1,9 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../../backup/format/record-files.ts";
+import { hasCompaction } from "../../backup/topic-configs.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { must } from "../../lib/assert.ts";
-import { hasCompaction } from "../plan/configs.ts";
 import { committedByPartition, untranslated } from "../plan/refill-groups.ts";
 import { judgeLoss } from "../plan/refill.ts";
 import { nextPosition, type LiveTopic, type Loss, type LossScan, type Survey } from "../plan/survey.ts";

@@ -15,7 +15,7 @@ import { must } from "../../lib/assert.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
-import { configsGroupOf, endsGroupOf, markInConfig } from "../../marks/marks.ts";
+import { configsGroupOf, endsGroupOf, hasRestoreMark, markInConfig } from "../../marks/marks.ts";
 import type { FoundAccess, FoundTopic, LiveTopic, Reading, Survey, UsedPartition } from "../plan/survey.ts";
 import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
 import type { Way } from "../rules/policies.ts";
@@ -116,15 +116,22 @@ async function addUsedPartitions(
     Array.from({ length: topics.get(topic)?.partitions ?? 0 }, (_, partition) => ({ topic, partition })),
   );
   const used = (await locate(transfer, partitions)).filter(({ bounds }) => bounds.end > 0);
+  const compacted = new Set(selected.filter(({ copy }) => copy.wasCompacted === true).map(({ name }) => name));
   let ends: Promise<Map<string, MarkedOffset>> | undefined;
   await transfer.inLanes(used, async ({ target, bounds }, channel) => {
     let writer = await readLastWriter(transfer.admin, target, bounds, channel);
-    if (writer === "unknown") {
+    const found = must(topics.get(target.topic), "the partition's topic");
+    // Only the planning of a compacted topic depends on it.
+    let isFirstFill = compacted.has(target.topic) && hasRestoreMark(found.overrides);
+    if (writer === "unknown" || isFirstFill) {
       ends ??= readEnds().then((all) => new Map(all.map((one) => [partitionName(one), one])));
       const { offset, mark } = (await ends).get(partitionName(target)) ?? {};
-      if (mark?.kind === "restored-end") writer = Number(offset) === bounds.end ? mark.producerId : "other";
+      if (mark?.kind === "restored-end") {
+        isFirstFill = false;
+        if (writer === "unknown") writer = Number(offset) === bounds.end ? mark.producerId : "other";
+      }
     }
-    topics.get(target.topic)?.used.push({ ...bounds, partition: target.partition, writer });
+    found.used.push({ ...bounds, partition: target.partition, writer, isFirstFill });
   });
 }
 

@@ -33,10 +33,6 @@ export function keepsAllRecords(configs: Configs): boolean {
   return Object.entries(NO_LIMITS).every(([key, value]) => configs[key] === value);
 }
 
-export function hasCompaction(configs: Configs | undefined): boolean {
-  return configs?.["cleanup.policy"]?.includes("compact") === true;
-}
-
 export function replicasOf({ topics, replicasMax }: Survey, { name, copy }: SelectedTopic): number {
   return topics.get(name)?.replicationFactor ?? Math.min(copy.replicationFactor, replicasMax);
 }

@@ -13,11 +13,23 @@ export interface Placement extends Numbering {
   readonly end: number;
   /** How many records the partition lacks that pruning has removed since the last run. */
   readonly missed: number;
+  /** Before this position, the partition may hold other records than the backup, which has been compacted since. */
+  readonly uncertainEnd: number;
+  /** Whether this run goes on before `uncertainEnd`. */
+  readonly isInexact: boolean;
 }
 
 /** For a partition that has never had a record. */
 export function placeFirst({ first, records, skipsDeleted }: SelectedRecords): Placement {
-  return { skipped: first, skipsDeleted, found: { start: 0, end: 0 }, end: records, missed: 0 };
+  return {
+    skipped: first,
+    skipsDeleted,
+    found: { start: 0, end: 0 },
+    end: records,
+    missed: 0,
+    uncertainEnd: 0,
+    isInexact: false,
+  };
 }
 
 /** Why this run's options cannot apply to what earlier runs wrote. The text follows the partition's name. */
@@ -44,14 +56,17 @@ export function placeBehind(plan: SelectedRecords, earlier: Numbering, found: Pl
   const next = Math.max(reached, plan.first);
   // Pruning removes only records that the source had deleted.
   const missed = plan.skipsDeleted ? 0 : next - reached;
-  if (next === plan.end) return { ...earlier, found, end: found.end, missed };
+  const uncertainEnd = earlier.skipped === plan.first ? 0 : plan.compactedEnd;
+  const common = { found, missed, uncertainEnd, isInexact: reached < uncertainEnd };
+  if (next === plan.end) return { ...earlier, ...common, end: found.end };
   // Neither part of the numbering ever goes back, because the broker remembers the sequence of an earlier producer ID.
   const skipped = next - found.end;
   const skipsDeleted = earlier.skipsDeleted || plan.skipsDeleted;
-  return { skipped, skipsDeleted, found, end: plan.end - skipped, missed };
+  return { skipped, skipsDeleted, ...common, end: plan.end - skipped };
 }
 
 /** Where a group goes on. If records behind `position` were skipped, the offset is too low, so the group misses none. */
-export function offsetOf({ skipped, found, end }: Placement, position: number): number {
+export function offsetOf({ skipped, found, end, uncertainEnd }: Placement, position: number): number {
+  if (position < uncertainEnd) return found.start;
   return Math.min(end, Math.max(found.start, position - skipped));
 }

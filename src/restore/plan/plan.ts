@@ -1,18 +1,19 @@
-import type { Configs } from "../../backup/topic-configs.ts";
+import { hasCompaction, type Configs } from "../../backup/topic-configs.ts";
 import { assert } from "../../lib/assert.ts";
 import { sumOf } from "../../lib/collections/lists.ts";
 import { isRetentionSuspended } from "../../marks/suspended-retention.ts";
 import type { Selection } from "../select/selection.ts";
 import { planAccess } from "./access.ts";
-import { hasCompaction, planLiveConfigs, planWrittenTopic } from "./configs.ts";
+import { planLiveConfigs, planWrittenTopic } from "./configs.ts";
 import { planRefills } from "./refill.ts";
 import { NOTHING_ADDED, type Planning, type PlanStep, type RestorePlan } from "./steps.ts";
 import type { Survey } from "./survey.ts";
-import { conflictOf, planFills } from "./topics.ts";
+import { conflictOf, matchEarlierRuns, planFills } from "./topics.ts";
 
 /** Decides, without I/O, what a restore of any kind does. The scenarios in testdata specify it. */
 export function planRestore(selection: Selection, survey: Survey): RestorePlan {
-  const { way, topics } = selection;
+  const { way } = selection;
+  const topics = selection.topics.map((topic) => matchEarlierRuns(survey, topic));
   const all = [...topics, ...survey.live];
   const counts = {
     topics: all.length,
@@ -32,7 +33,7 @@ export function planRestore(selection: Selection, survey: Survey): RestorePlan {
   };
   if (refusals.length > 0) return plan;
 
-  const planning = { ...selection, survey, plan };
+  const planning = { ...selection, topics, survey, plan };
   for (const [name, own] of planTopics(planning)) if (isRetentionSuspended(own)) plan.suspended.add(name);
   planAccess(planning);
   for (const step of plan.steps) assertOverwritesNothing(survey, step);

@@ -15,6 +15,25 @@ import { planAroundWrites } from "./temporary-configs.ts";
 
 /** Decides whether a topic can be restored whole, and which of its records a client still has to write. */
 
+/** A partition that has records goes on from the backup's full history, unless it may have stopped within a snapshot. */
+export function matchEarlierRuns(survey: Survey, topic: SelectedTopic): SelectedTopic {
+  const { history } = topic;
+  if (history === undefined) return topic;
+  const stored = [...topic.copy.partitions];
+  const partitions = [...topic.partitions];
+  for (const used of survey.topics.get(topic.name)?.used ?? []) {
+    const [compacted, all] = [partitions[used.partition], history.partitions[used.partition]];
+    if (compacted === undefined || all === undefined) continue;
+    const { skipped = 0, skipsDeleted = false } = numberingOf(survey, history, used) ?? {};
+    const beganWithHistory = !skipsDeleted || skipped === 0 || skipped === all.first;
+    const needsSnapshot = skipped === compacted.first || used.isFirstFill === true;
+    if (needsSnapshot && !beganWithHistory) continue;
+    partitions[used.partition] = all;
+    stored[used.partition] = must(history.copy.partitions[used.partition], "the partition's copy");
+  }
+  return { ...topic, copy: { ...topic.copy, partitions: stored }, partitions };
+}
+
 /** Why the topic is in the way, if it is. */
 export function conflictOf(survey: Survey, topic: SelectedTopic): string | undefined {
   const { name, partitions, restoreId } = topic;
@@ -41,7 +60,12 @@ export function conflictOf(survey: Survey, topic: SelectedTopic): string | undef
 function place(survey: Survey, topic: SelectedTopic, used: UsedPartition): Placement | string {
   const selected = must(topic.partitions[used.partition], "the partition's records");
   const earlier = numberingOf(survey, topic, used);
-  if (earlier !== undefined) return conflictWith(selected, earlier, used) ?? placeBehind(selected, earlier, used);
+  if (earlier !== undefined) {
+    const conflict = conflictWith(selected, earlier, used);
+    if (conflict !== undefined) return conflict;
+    const lacksSnapshot = used.isFirstFill === true && earlier.skipped > selected.first;
+    return lacksSnapshot ? "was begun from a snapshot that this run cannot use" : placeBehind(selected, earlier, used);
+  }
   return used.start === used.end
     ? "has held records before"
     : "holds records that are not from this backup, or are from another copy or a restore with --keep-offsets";
@@ -96,7 +120,12 @@ function placeTopic({ survey, plan, options }: Planning, topic: SelectedTopic): 
       plan.notices.push(
         `${name} was restored before, and its records have been deleted since. It gets only newer ones.`,
       );
-    if (placement.missed > 0)
+    if (placement.isInexact)
+      plan.problems.push(
+        `${name} goes on from records that have been compacted since the last restore. It gets every key's newest value, but ` +
+          "may get records twice, and keep deleted keys. For an exact copy, delete the topic and restore it again.",
+      );
+    else if (placement.missed > 0)
       plan.problems.push(
         `${name} goes on without ${counted(placement.missed, "record")} that the backup has pruned since the last restore. ` +
           "No later run can add them. Restore more often, or raise the backup's --keep.",

@@ -30,6 +30,7 @@ import {
   type Selection,
 } from "./selection.ts";
 import { configsOfShareGroups, withRestorableGroups } from "./share-groups.ts";
+import { withSnapshots } from "./snapshots.ts";
 
 /** Reads and verifies everything that will be restored. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE. */
 export async function selectTopics(
@@ -68,6 +69,8 @@ export async function selectTopics(
   for (const { copy, partitions } of topics) noticeDeleted(reader, copy.name, partitions);
   if (options.untilMs !== undefined)
     for (const { copy, partitions } of topics) noticePruned(reader, copy.name, partitions);
+  if (options.skipDeleted === true)
+    for (const [index, topic] of topics.entries()) topics[index] = await withSnapshots(reader, topic, options);
   const late = topics.flatMap(({ copy, partitions }) =>
     partitions.flatMap(({ hasLateRecords }, index) => (hasLateRecords ? `${copy.name}-${index}` : [])),
   );

@@ -4,7 +4,7 @@ import { OperationalError } from "../../lib/error.ts";
 import type { GroupOffset, PartitionCopy } from "../../backup/format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../../backup/format/record-files.ts";
 
-interface PartitionStart extends Pick<PartitionCopy, "prunedRecords" | "sourceStart"> {
+interface PartitionStart extends Pick<PartitionCopy, "prunedRecords" | "sourceStart" | "compactedEnd"> {
   readonly skipDeleted?: boolean | undefined;
 }
 
@@ -14,6 +14,8 @@ interface PartitionStart extends Pick<PartitionCopy, "prunedRecords" | "sourceSt
  */
 export class SelectedRecords {
   readonly prunedRecords: number;
+  /** The records before this position are a snapshot's, and had other positions before it. */
+  readonly compactedEnd: number;
   readonly skipsDeleted: boolean;
   /** The source had deleted the records before this offset. */
   readonly sourceStart: number;
@@ -33,6 +35,7 @@ export class SelectedRecords {
   hasLateRecords = false;
 
   readonly #untilMs: number;
+  readonly #groups: readonly GroupOffset[];
   /** The groups that have not been reached, the next one last. */
   readonly #pending: GroupOffset[];
   readonly #translated: GroupOffset[] = [];
@@ -40,7 +43,9 @@ export class SelectedRecords {
   /** The range ends before the first record that is newer than `untilMs`. */
   constructor(groups: readonly GroupOffset[], untilMs = Infinity, start: PartitionStart = {}) {
     this.#pending = groups.toSorted((a, b) => b.offset - a.offset);
+    this.#groups = groups;
     this.#untilMs = untilMs;
+    this.compactedEnd = start.compactedEnd?.position ?? 0;
     this.prunedRecords = start.prunedRecords ?? 0;
     this.skipsDeleted = start.skipDeleted ?? false;
     this.sourceStart = start.sourceStart ?? 0;
@@ -65,6 +70,11 @@ export class SelectedRecords {
   /** Each group's offset is the position of the first record that it has not read. That may lie before `first`. */
   get groups(): GroupOffset[] {
     return [...this.#translated, ...this.#pending.map((group) => ({ ...group, offset: this.end }))];
+  }
+
+  /** For other files of the partition, which it has yet to visit. */
+  sameSelectionOf(start: PartitionStart): SelectedRecords {
+    return new SelectedRecords(this.#groups, this.#untilMs, { ...start, skipDeleted: this.skipsDeleted });
   }
 
   estimateBytes(records: number): number {

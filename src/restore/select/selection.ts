@@ -10,7 +10,7 @@ import type { SelectedRecords } from "./selected-records.ts";
 export interface RestoreOptions extends TransferOptions, CopySelection {
   /** Restores the only topic in `topics` under this name, without its groups and ACLs. */
   readonly newName?: string | undefined;
-  /** Leaves out the records that retention or a client had deleted from the source. */
+  /** Leaves out the records that retention, compaction or a client had deleted from the source. */
   readonly skipDeleted?: boolean | undefined;
   /** Moves groups without members forwards to the backup's offsets. */
   readonly advanceGroups?: boolean | undefined;
@@ -39,6 +39,8 @@ export interface SelectedTopic {
   /** Marks its temporary configs. */
   readonly restoreId: number;
   readonly partitions: readonly SelectedRecords[];
+  /** If snapshots stand in for some of its files: the same selection without them. */
+  readonly history?: SelectedTopic;
 }
 
 export interface SelectedAccess extends Pick<Manifest, "users" | "acls" | "quotas"> {

@@ -46,7 +46,7 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
         .conflicts([...REFILL_OPTIONS, ...GROUP_OPTIONS]),
     )
     .option("--dry-run", "check the backup and the cluster, and report what would be restored")
-    .option("--skip-deleted", "leave out the records that retention or a client had deleted from the source")
+    .option("--skip-deleted", "leave out the records that had been deleted from the source")
     .option("--advance-groups", "move groups without members forwards to the backup's offsets")
     .option("--keep-records", "give the restored topics no retention limits")
     .option("--allow-incomplete", "restore what there is of a backup that did not finish")

@@ -1,0 +1,221 @@
+import { expect, test } from "vitest";
+import { copyDisk, restoreDisk } from "../../../sim/operators/disk-copy.ts";
+import { shortOrFull } from "../../../test/support/harness/iterations.ts";
+import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
+import { MemoryStorage } from "../../../test/support/simulated/memory-remote.ts";
+import { adminOf } from "../../admin/admin.ts";
+import { downloadBackup } from "../remote/download.ts";
+import { uploadBackup } from "../remote/upload.ts";
+import { backUp } from "../save/backup.ts";
+
+const DAY_MS = 86_400_000;
+const BACK_UP = "backup /b --keep 4d --json";
+const VALUE_BYTES = 30_000;
+const CONFIGS =
+  "cleanup.policy=compact segment.bytes=50000 min.cleanable.dirty.ratio=0.01 delete.retention.ms=999999999";
+
+/** Each day writes a key of its own, and a large value for the key "x". Only the source compacts. */
+async function withCompactedTopic(target = 1) {
+  const settings = ["log.cleaner.backoff.ms=200", "log.index.size.max.bytes=4096"];
+  const clusters = await backupClusters({ target, settings, targetSettings: ["log.cleaner.enable=false"] });
+  const { source, world, operator } = clusters;
+  await source.succeed(`topics create t --partitions 1 --config ${CONFIGS.replaceAll(" ", " --config ")}`);
+  const written: string[] = [];
+  const write = async () => {
+    const day = written.length / 2;
+    written.push(String.fromCodePoint(65 + day), `x${day}`);
+    await source.write("t", written.slice(-2).join(" ") + ".".repeat(VALUE_BYTES), 0, day * 1000);
+    await world.run({ forMs: 500 });
+    operator.clock.step(DAY_MS);
+  };
+  const days = async (count: number) => {
+    for (let day = 0; day < count; day++) {
+      await write();
+      await source.succeed(BACK_UP);
+    }
+  };
+  const values = async (cluster: typeof source, topic = "t") => (await cluster.values(topic)).replaceAll(".", "");
+  const version = () => JSON.parse(String(operator.disk.peek("/b/backup.json"))).version;
+  return { ...clusters, written, write, days, values, version };
+}
+
+function withRemote({ brokers, world, operator }: Awaited<ReturnType<typeof backupClusters>>) {
+  const { host } = brokers.clientNode;
+  const storage = new MemoryStorage(brokers.clientNode);
+  const options = { directory: "/b", remote: storage.folder(), timeoutMs: 5000, keepMs: 1 };
+  const admin = adminOf(brokers.client(), 5000);
+  return {
+    storage,
+    run: () => world.settle(backUp(admin, options)),
+    upload: () => world.settle(uploadBackup(host, options)),
+    /** Gives the operator the remote copy, in /fetched. */
+    download: async () => {
+      expect(await world.settle(downloadBackup(host, { ...options, directory: "/fetched" }))).toMatchObject({
+        problems: [],
+      });
+      restoreDisk(operator, copyDisk(brokers.clientNode));
+    },
+  };
+}
+
+test("--skip-deleted restores a snapshot, while --until and earlier releases still have the history", async () => {
+  const { source, target, written, days, values, version, put } = await withCompactedTopic();
+  await days(4);
+  await source.commit("g", "t", 4);
+  await days(1);
+  expect(version()).toBe(1);
+  await target.succeed("restore /b --skip-deleted");
+  expect(await values(target)).toBe("A B C D x3 E x4");
+  expect(await target.offsets("g")).toBe("t-0@2");
+  await target.succeed("restore /b --skip-deleted --topic t --as early --until 1970-01-01T00:00:01Z");
+  expect(await values(target, "early")).toBe("A x0 B x1");
+
+  put("/b/topics/1-t/0/00000000000000000000.1.log", "damage");
+  expect((await source.odradek("backup /b --check")).stdout).toContain("0.1.log is damaged");
+  await target.succeed("restore /b --skip-deleted --topic t --as all");
+  expect(await values(target, "all")).toBe(written.join(" "));
+});
+
+test.each(["", " --skip-deleted"])(
+  "a standby gets each later record once, and its group skips none (%s)",
+  async (flag) => {
+    const { source, target, written, days, values, version } = await withCompactedTopic();
+    await days(4);
+    await source.commit("g", "t", 2);
+    for (let round = 0; round < 5; round++) {
+      await days(round === 0 ? 1 : 3);
+      await target.succeed(`restore /b --advance-groups${flag}`);
+    }
+    expect(version()).toBe(4);
+    expect(await values(target)).toBe((flag ? ["A B C", ...written.slice(6)] : written).join(" "));
+    expect(await target.offsets("g")).toBe(flag ? "t-0@1" : "t-0@2");
+  },
+);
+
+test("a standby that was not fed for longer than --keep is told, and can begin again", async () => {
+  const { source, target, world, days, values } = await withCompactedTopic();
+  await days(2);
+  await target.succeed("restore /b");
+  await days(9);
+  expect(await target.odradek("restore /b")).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("delete the topic"),
+  });
+  expect((await values(target)).split(" ")).toEqual(expect.arrayContaining((await values(source)).split(" ")));
+  await target.succeed("topics delete t");
+  await world.run({ forMs: 1000 });
+  await target.succeed("restore /b --skip-deleted");
+  expect(await values(target)).toBe(await values(source));
+});
+
+test.each([
+  ["its own snapshot", 0, 0],
+  ["a newer snapshot", 3, 1],
+])("a restore that was killed within a snapshot goes on from %s, and misses no key", async (_, laterDays, code) => {
+  const { source, target, world, operator, days, values } = await withCompactedTopic();
+  await days(5);
+  void target.begin("restore /b --skip-deleted --throttle 1K");
+  await world.run({ forMs: 3000 });
+  operator.kill();
+  expect(await values(target)).toBe("A B C D");
+  await days(laterDays);
+  expect((await target.odradek("restore /b --skip-deleted")).code).toBe(code);
+  expect([...new Set((await values(target)).split(" "))].join(" ")).toBe(await values(source));
+});
+
+test("a snapshot is not used before the backup has the records that replaced its keys", async () => {
+  const { source, target, world, write, days, values } = await withCompactedTopic();
+  await days(4);
+  await source.write("t", `y${".".repeat(VALUE_BYTES)}`);
+  const running = source.begin(`${BACK_UP} --throttle 5K`);
+  await world.run({ forMs: 500 });
+  await source.write("t", "A2 y2");
+  for (let day = 0; day < 2; day++) await write();
+  expect((await world.settle(running)).code).toBe(0);
+  await target.succeed("restore /b --skip-deleted --topic t --as first");
+  expect(await values(target, "first")).toBe("A x0 B x1 C x2 D x3 y");
+  await source.succeed("backup /b");
+  await target.succeed("restore /b --skip-deleted");
+  expect(await values(target)).toBe("B C D y A2 y2 E x4 F x5");
+});
+
+test("the history stays until the remote has the snapshot", async () => {
+  const clusters = await withCompactedTopic(0);
+  const { source, write, values } = clusters;
+  const { run, upload, download } = withRemote(clusters);
+  for (let day = 0; day < 5; day++) {
+    if (day > 0) await upload();
+    await write();
+    await run();
+  }
+  expect((await run()).pruned?.records).toBe(0);
+  await upload();
+  expect((await run()).pruned?.records).toBe(3);
+  expect((await upload()).bytes).toBe(0);
+  await download();
+  await source.succeed("restore /fetched --topic t --as u");
+  expect(await values(source, "u")).toMatch(/^A B C D (x3 )?E x4$/);
+});
+
+test.each(["kill", "powerLoss", "space"] as const)(
+  "taking and adopting a snapshot survives %s at any point",
+  async (fault) => {
+    const { source, world, operator, write, days } = await withCompactedTopic(0);
+    await days(7);
+    await write();
+    const command = "backup /b --keep 3d --json";
+    const disk = copyDisk(operator);
+    const sizes = () =>
+      copyDisk(operator).flatMap(({ path, content }) => (path.endsWith(".log") ? content.length : []));
+    expect(JSON.parse((await source.succeed(command)).stdout).pruned.records).toBe(3);
+    const expected = sizes().toSorted();
+    const run = { isOver: false };
+    for (let step = 1; !run.isOver; step += shortOrFull(11, 1)) {
+      restoreDisk(operator, disk);
+      if (fault === "space") {
+        operator.disk.options.capacityBytes = operator.disk.files.usedBytes + step * 2000;
+        const { code, stderr } = await source.odradek(BACK_UP);
+        run.isOver = code === 0 && !stderr.includes("Failed to");
+        expect(step, stderr).toBeLessThan(100);
+        operator.disk.options.capacityBytes = Infinity;
+      } else {
+        const goal = operator.disk.calls + step;
+        void source.begin(command).then(() => (run.isOver = true));
+        await world.run({ until: () => run.isOver || operator.disk.calls >= goal, withinMs: 60_000 });
+        operator[fault]();
+      }
+      expect((await source.odradek("backup /b --check")).stdout).not.toContain("damaged");
+      await source.succeed("backup /b --keep 2d");
+      expect(sizes().toSorted()).toEqual(expected);
+    }
+  },
+);
+
+test("the size of a backup and the disk operations of a run do not grow with the earlier runs", async () => {
+  const { operator, days } = await withCompactedTopic(0);
+  const costOfSixDays = async () => {
+    const before = operator.disk.calls;
+    await days(6);
+    return [operator.disk.calls - before, operator.disk.files.usedBytes, operator.disk.peek("/b/backup.json").length];
+  };
+  await days(12);
+  const early = await costOfSixDays();
+  await days(24);
+  for (const [index, late] of (await costOfSixDays()).entries()) expect(late).toBeLessThan(1.1 * early[index]);
+});
+
+test("an uploaded topic that keeps its records does not keep a file for each run", async () => {
+  const clusters = await backupClusters({ target: 0, settings: ["message.max.bytes=2000000"] });
+  const { source, brokers } = clusters;
+  const { storage, run, upload } = withRemote(clusters);
+  await source.succeed("topics create t --partitions 1");
+  for (let count = 1; count <= 33; count++) {
+    await source.write("t", String(count).padEnd(1 << 20, "."));
+    await run();
+    // An upload verifies the files, and that they continue those in the remote.
+    if (count === 3 || count === 33) await upload();
+  }
+  expect((await run()).contents.records).toBe(33);
+  expect(copyDisk(brokers.clientNode).filter(({ path }) => path.endsWith(".log"))).toHaveLength(2);
+  expect([...storage.files.keys()].filter((name) => name.endsWith(".log"))).toHaveLength(2);
+});

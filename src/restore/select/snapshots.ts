@@ -1,0 +1,45 @@
+import { DamagedFile, partitionDirectory } from "../../backup/format/manifest.ts";
+import { visitBatches } from "../../backup/format/record-files.ts";
+import { fromSnapshot, usableSnapshots } from "../../backup/format/snapshots.ts";
+import type { BackupReader } from "../../backup/transfer.ts";
+import { must } from "../../lib/assert.ts";
+import { sumOf } from "../../lib/collections/lists.ts";
+import { counted } from "../../lib/text/wording.ts";
+import type { RestoreOptions, SelectedTopic } from "./selection.ts";
+
+/** For --skip-deleted: leaves out what compaction had removed from the source, as far as the backup's snapshots show it. */
+export async function withSnapshots(
+  reader: BackupReader,
+  history: SelectedTopic,
+  { directory }: RestoreOptions,
+): Promise<SelectedTopic> {
+  const stored = [...history.copy.partitions];
+  const partitions = [...history.partitions];
+  for (const [index, all] of history.partitions.entries()) {
+    const partition = must(stored[index], "the partition's copy");
+    const snapshot = usableSnapshots(partition, all.cutOffset).at(-1);
+    if (snapshot === undefined) continue;
+    const compacted = fromSnapshot(partition, snapshot);
+    const selected = all.sameSelectionOf(compacted);
+    try {
+      await visitBatches(
+        reader.host,
+        partitionDirectory(directory, history.copy, index),
+        compacted.files,
+        selected.visit,
+      );
+      stored[index] = compacted;
+      partitions[index] = selected;
+    } catch (error) {
+      if (!(error instanceof DamagedFile)) throw error;
+      reader.notice(`${error.message}. So ${history.name}-${index} also gets the records that compaction had removed.`);
+    }
+  }
+  const removed = sumOf(history.partitions, ({ records }) => records) - sumOf(partitions, ({ records }) => records);
+  if (removed === 0) return history;
+  reader.notice(
+    `Topic ${history.copy.name}: the backup has ${counted(removed, "record")} that compaction had removed from the source. ` +
+      "A partition that is still empty does not get them.",
+  );
+  return { ...history, copy: { ...history.copy, partitions: stored }, partitions, history };
+}
