@@ -166,7 +166,9 @@ export function contentsOf({ topics, users, acls, quotas }: Manifest): Contents 
     partitions: current.reduce((sum, { partitions }) => sum + partitions.length, 0),
     records: recordsIn(all.flatMap(({ files }) => files)),
     bytes: bytesIn(all.flatMap(allFilesOf)),
-    groups: new Set(current.flatMap(({ groups }) => groups.map(({ group }) => group))).size,
+    groups: new Set(
+      current.flatMap(({ groups, zookeeperGroups = [] }) => [...groups, ...zookeeperGroups].map(({ group }) => group)),
+    ).size,
     users: users.filter(({ copied }) => copied).length,
     acls: acls.length,
     quotas: quotas.length,

@@ -1,4 +1,5 @@
 import type { Admin } from "../admin/admin.ts";
+import type { ConfigValue } from "../kafka/client/cluster-admin.ts";
 import { fetchPartition } from "../kafka/client/fetch-partition.ts";
 import { brokerError } from "../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
@@ -100,13 +101,24 @@ export async function readGroupSettings(
   for (let at = 0; at < groups.length; at += TOPICS_PER_REQUEST) {
     const resources = groups.slice(at, at + TOPICS_PER_REQUEST).map((name) => ({ type: "group" as const, name }));
     for (const { resource, code, entries } of await cluster.describeConfigs(resources, { synonyms: false })) {
-      const overrides: Record<string, string> = {};
-      for (const { name, value, source } of entries)
-        if (value !== null && source === "DYNAMIC_GROUP_CONFIG") overrides[name] = value;
-      found.set(resource.name, { code, overrides });
+      found.set(resource.name, { code, overrides: valuesFrom(entries, "DYNAMIC_GROUP_CONFIG") });
     }
   }
   return found;
+}
+
+/** `name` is a broker's ID, or "" for the cluster's dynamic defaults. */
+export async function describeBroker({ cluster }: Admin, name: string): Promise<readonly ConfigValue[]> {
+  const [result] = await cluster.describeConfigs([{ type: "broker", name }], { synonyms: false });
+  const { code, message, entries } = must(result, "the broker's configs");
+  if (code !== ErrorCode.NONE) throw brokerError("failed to describe the brokers' configs", code, message);
+  return entries;
+}
+
+/** Those from `source`, or all. Brokers give out no passwords. */
+export function valuesFrom(entries: readonly ConfigValue[], source?: ConfigValue["source"]): Record<string, string> {
+  const wanted = entries.filter((entry) => source === undefined || entry.source === source);
+  return Object.fromEntries(wanted.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])));
 }
 
 /** Runs `step` only if the ensemble is that of the brokers. */

@@ -52,6 +52,7 @@ export function whatIsGone(before: MetadataVersion, after: MetadataVersion): str
   const acls = missing((version) => version.acls.filter((acl) => !isPlaceholder(acl)).map(aclKey));
   const quotas = missing((version) => version.quotas.map(({ entity }) => quotaEntityText(entity)));
   const groups = missing(({ groupConfigs = [] }) => groupConfigs.map(({ group }) => group));
+  const defaults = missing(({ clusterDefaults }) => Object.keys(clusterDefaults?.configs ?? {}));
   const topics = topicsThatLostConfigs(before, after);
   const phrases: string[] = [];
   if (users.length > 0) phrases.push(`${counted(users.length, "user")} (${someOf(users)})`);
@@ -59,6 +60,7 @@ export function whatIsGone(before: MetadataVersion, after: MetadataVersion): str
   if (quotas.length > 0) phrases.push(counted(quotas.length, "quota"));
   if (topics.length > 0) phrases.push(`configs of ${counted(topics.length, "topic")} (${someOf(topics)})`);
   if (groups.length > 0) phrases.push(`configs of ${counted(groups.length, "group")} (${someOf(groups)})`);
+  if (defaults.length > 0) phrases.push(`${counted(defaults.length, "cluster default")} (${someOf(defaults)})`);
   return phrases;
 }
 

@@ -102,6 +102,10 @@ const metadata = z.object({
   retention: z.optional(settings),
   /** The cluster's dynamic default. */
   minInsyncReplicas: z.optional(z.string()),
+  /** The dynamic configs for all brokers. Missing up to 0.7.0. */
+  clusterDefaults: z.optional(settings),
+  /** The keys that `clusterDefaults` leaves out, because a plugin's config may be a password. */
+  otherDefaultKeys: z.optional(z.array(z.string())),
   /** Left out if it would make the report too large. */
   access: z.optional(access),
   recovery: z.optional(recovery),

@@ -6,6 +6,7 @@ import { joinGroup } from "../kafka/protocol/messages/join-group.ts";
 import { writeTxnMarkers } from "../kafka/protocol/messages/write-txn-markers.ts";
 import { resumeRetention, suspendedKeys } from "../marks/suspended-retention.ts";
 import { batchProducerId } from "../kafka/records/batch.ts";
+import { readConsumerOffset, writeConsumerOffset } from "../kafka/znodes/operations.ts";
 import { encodeJson, requireManifest } from "../backup/format/manifest.ts";
 
 const REFILL = "restore /b --topic t";
@@ -88,10 +89,34 @@ test("writes behind newer records only with --append, and never in a compacted t
   expect(await source.odradek(`${REFILL} --partition 2`)).toMatchObject({ code: "UNKNOWN_TOPIC_OR_PARTITION" });
   await source.succeed("topics alter t --set cleanup.policy=compact");
   expect(await source.odradek(`${REFILL} --append`)).toMatchObject(failure("compaction would replace"));
+  await source.succeed(`${REFILL} --as old`);
+  expect(await source.values("old", 1)).toBe("c d e f");
   expect(await source.values("t", 1)).toBe("new");
   await source.succeed("topics alter t --set cleanup.policy=delete");
   for (let run = 0; run < 2; run++) await source.succeed(`${REFILL} --append`);
   expect([await source.values("t", 1), await source.offsets("g")]).toEqual(["new c d e f", "t-0@1 t-1@0"]);
+});
+
+test("waits for an open transaction, and needs --append once the partition's start has been deleted", async () => {
+  const { source, world, loseDisk, deleteBefore } = await withBackup();
+  await loseDisk();
+  const producer = await source.openTransaction("t", "open");
+  await world.settle(producer.send({ topic: "t", partition: 1, key: null, value: Buffer.from("open") }));
+  expect((await source.odradek(`${REFILL} --timeout 1000`)).stderr).toContain("still open there. Wait for it");
+  await world.settle(producer.abort());
+  await deleteBefore(1);
+  expect(await source.odradek(REFILL)).toMatchObject(failure("Add --append to refill it anyway"));
+  await source.succeed(`${REFILL} --append`);
+  expect(await source.values("t", 1)).toBe("c d e f");
+});
+
+test("translates an offset in ZooKeeper", async () => {
+  const { source, loseDisk } = await withBackup();
+  await source.inZooKeeper(writeConsumerOffset("old", "t", 1, 5));
+  await source.succeed("backup /b --zookeeper zookeeper:2181");
+  await loseDisk();
+  for (let run = 0; run < 2; run++) await source.succeed(`${REFILL} --zookeeper zookeeper:2181`);
+  expect(await source.inZooKeeper(readConsumerOffset("old", "t", 1))).toBe(3);
 });
 
 test.each([false, true])(

@@ -146,7 +146,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "schemas",
   ],
 
-  "restore/rules": ["kafka/protocol", "backup"],
+  "restore/rules": ["kafka/protocol", "kafka/config", "backup"],
   recover: ["lib", "host", "marks", "zookeeper", "kafka", "admin", "backup", "restore/rules", "schemas"],
   "restore/select": ["lib", "host", "marks", "kafka/protocol", "kafka/records", "backup", "restore/rules"],
   "restore/plan": [
@@ -168,6 +168,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka",
     "backup",
     "recover",
+    "restore/rules",
     "restore/select",
     "restore/plan",
   ],

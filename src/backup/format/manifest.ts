@@ -147,6 +147,10 @@ const topicCopy = z.object({
   inherited: settings,
   partitions: z.array(partitionCopy),
   groups: z.array(groupOffset),
+  /** The offsets under /consumers. Missing if there are none, and up to 0.7.0. */
+  zookeeperGroups: z.optional(
+    z.array(z.object({ group: z.string().check(z.regex(/^[^/]+$/)), partition: count, offset: count })),
+  ),
 });
 
 export const aclSchema = z.object({
@@ -189,6 +193,10 @@ const manifestSchema = z.object({
   ),
   /** Missing up to 0.6.0. */
   groupConfigs: z.optional(z.array(groupConfig)),
+  /** The dynamic configs for all brokers. Their time is apart, because 0.7.0 refuses another key in `readMs`. */
+  clusterDefaults: z.optional(z.object({ configs: settings, readMs: count })),
+  /** The dynamic configs of single brokers, by ID, without passwords. */
+  brokerConfigs: z.optional(z.record(z.string(), settings)),
 });
 
 const usersSchema = z.array(
@@ -200,12 +208,16 @@ const versionSchema = z.extend(z.pick(manifestSchema, { problems: true, users: t
   lastMs: count,
   readMs: readTimes,
   topics: z.array(
-    z.extend(z.omit(topicCopy, { retiredMs: true, prunedMs: true, wasCompacted: true, groups: true }), {
-      partitions: count,
-    }),
+    z.extend(
+      z.omit(topicCopy, { retiredMs: true, prunedMs: true, wasCompacted: true, groups: true, zookeeperGroups: true }),
+      {
+        partitions: count,
+      },
+    ),
   ),
   credentials: usersSchema,
   groupConfigs: manifestSchema.shape.groupConfigs,
+  clusterDefaults: manifestSchema.shape.clusterDefaults,
 });
 
 const envelope = z.object({ format: z.literal(FORMAT), version: z.int(), sha256: z.unknown(), content: z.unknown() });

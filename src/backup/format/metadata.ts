@@ -20,7 +20,7 @@ import {
 export interface BackupMetadata {
   readonly manifest: Pick<
     Manifest,
-    "clusterId" | "startedMs" | "problems" | "topics" | "users" | "acls" | "quotas" | "groupConfigs"
+    "clusterId" | "startedMs" | "problems" | "topics" | "users" | "acls" | "quotas" | "groupConfigs" | "clusterDefaults"
   > & {
     readonly readMs: ReadTimes;
   };
@@ -43,7 +43,12 @@ export async function metadataAt(
 ): Promise<BackupMetadata | undefined> {
   const sinceMs = (await versionTimes(disk, root, manifest)).findLast((ms) => ms <= untilMs);
   if (sinceMs === undefined) return undefined;
-  const { lastMs, readMs, topics, credentials, ...rest } = await readVersion(disk, root, manifest, sinceMs);
+  const { lastMs, readMs, topics, credentials, clusterDefaults, ...rest } = await readVersion(
+    disk,
+    root,
+    manifest,
+    sinceMs,
+  );
   // Only the first and the last run of a version are recorded.
   const known = (ms: number): number => (ms <= untilMs ? ms : sinceMs);
   const copies = topics.map((topic): TopicCopy => {
@@ -58,6 +63,7 @@ export async function metadataAt(
       startedMs: known(lastMs),
       readMs: Object.fromEntries(Object.entries(readMs).map(([kind, ms]) => [kind, known(ms)])),
       topics: copies,
+      clusterDefaults: clusterDefaults && { ...clusterDefaults, readMs: known(clusterDefaults.readMs) },
     },
     credentials,
   };
@@ -86,7 +92,7 @@ export async function readVersion(
 }
 
 export function newestVersion(manifest: Manifest, credentials: readonly UserCredentials[]): MetadataVersion {
-  const { startedMs, problems, users, acls, quotas, groupConfigs } = manifest;
+  const { startedMs, problems, users, acls, quotas, groupConfigs, clusterDefaults } = manifest;
   const copied = new Set(users.filter((user) => user.copied).map(({ name }) => name));
   const current = manifest.topics.filter(({ retiredMs }) => retiredMs === undefined);
   return {
@@ -108,6 +114,7 @@ export function newestVersion(manifest: Manifest, credentials: readonly UserCred
     acls,
     quotas,
     groupConfigs,
+    clusterDefaults,
   };
 }
 

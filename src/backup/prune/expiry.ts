@@ -59,6 +59,7 @@ export function dropExpired(manifest: Manifest, copies: readonly TopicCopy[], ke
     else if (files.length > 0 && files.every(isExpired)) {
       topic.prunedMs = manifest.startedMs;
       topic.groups = [];
+      topic.zookeeperGroups = undefined;
       topic.partitions = topic.partitions.map(withoutRecords);
     }
   }

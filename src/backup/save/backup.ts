@@ -20,6 +20,7 @@ import { shrink, type Pruned } from "../prune/prune.ts";
 import { currentFragments } from "../unfinished-restores.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
 import { readAccess, updateAccess, type Access } from "./access.ts";
+import { readDynamicConfigs, updateDynamicConfigs } from "./broker-configs.ts";
 import { readConfigs, type TopicConfigs } from "./configs.ts";
 import { Copier, type Work } from "./copy-partition.ts";
 import { takeCut } from "./cut.ts";
@@ -29,6 +30,7 @@ import { Store, type Upkeep } from "./store.ts";
 import { surveyTopics } from "./topics.ts";
 import { keepReplacedVersion, loadStoredVersion } from "./versions.ts";
 import { warnOfHidden } from "./visibility.ts";
+import { readZooKeeperGroups, stageZooKeeperGroups } from "./zookeeper-groups.ts";
 
 interface BackupOptions extends TransferOptions, Upkeep {
   readonly ageReport?: AgeReport | undefined;
@@ -52,14 +54,18 @@ export interface BackupResult {
  */
 export async function backUp(admin: Admin, options: BackupOptions): Promise<BackupResult> {
   const transfer = new Transfer(admin, options);
-  const { clusterId } = await admin.cluster.cluster();
+  const { clusterId, brokers } = await admin.cluster.cluster();
   const store = await Store.open(admin.client.host, options.directory, clusterId, options);
   try {
     const { manifest } = store;
     const { notices, problems } = transfer;
     const { keepMs } = options;
     const previousMs = manifest.startedMs;
-    const { copied, configs } = await copyCluster(transfer, store);
+    const { copied, configs } = await copyCluster(
+      transfer,
+      store,
+      brokers.map(({ id }) => id),
+    );
     const aging = copiesToAge(manifest, configs.settings.values(), options.topics);
     const isRunComplete = problems.length === 0 && isComplete(manifest);
     if (isRunComplete) {
@@ -86,27 +92,35 @@ function oldestVisitMs({ topics, startedMs }: Manifest, options: TransferOptions
 async function copyCluster(
   transfer: Transfer,
   store: Store,
+  brokers: readonly number[],
 ): Promise<{ copied: BackupResult["copied"]; configs: TopicConfigs }> {
   const { manifest } = store;
   const { disk, clock } = transfer.admin.client.host;
   const stored = await loadStoredVersion(disk, store);
   manifest.startedMs = clock.wallMs();
+  const zookeeperGroups = await readZooKeeperGroups(transfer, manifest);
   const cut = await takeCut(transfer, manifest);
   pushAll(transfer.problems, cut.groups.problems);
   // Each waits for its timeout if ZooKeeper is down.
-  const [configs, access, groupConfigs] = await Promise.all([
+  const [configs, access, groupConfigs, dynamicConfigs] = await Promise.all([
     readConfigs(transfer, cut.topics),
     readAccess(transfer, manifest),
     readGroupConfigs(transfer, manifest, cut.groups.shareGroups),
+    readDynamicConfigs(
+      transfer,
+      brokers.filter((id) => !cut.topology.silent.includes(id)),
+    ),
   ]);
   const { copies, work, isWhole } = await surveyTopics(transfer, manifest, cut, configs);
   manifest.groupConfigs = groupConfigs.groups;
   // A broker lists the configured groups from its cache. The quotas show that the brokers reach ZooKeeper.
   if (groupConfigs.isWhole && access.quotas !== undefined)
     manifest.readMs = { ...manifest.readMs, groupConfigs: manifest.startedMs };
+  updateDynamicConfigs(transfer, manifest, dynamicConfigs, access.quotas !== undefined);
   await saveMetadata(transfer, store, stored, access);
   await warnOfHidden(transfer, manifest);
   const acceptOffsets = stageOffsets(transfer, manifest, copies, cut);
+  const acceptZooKeeperGroups = stageZooKeeperGroups(copies, zookeeperGroups);
   const heldBack = cut.heldBack.map(({ topic, partition }) => `${topic}-${partition}`);
   if (heldBack.length > 0)
     transfer.problems.push(
@@ -117,7 +131,10 @@ async function copyCluster(
 
   const copied = work.length === 0 ? { records: 0, bytes: 0 } : await copyRecords(transfer, store, work);
   const incomplete = copies.flatMap(incompleteLines);
-  if (isWhole && heldBack.length === 0 && incomplete.length === 0) acceptOffsets();
+  if (isWhole && heldBack.length === 0 && incomplete.length === 0) {
+    acceptOffsets();
+    acceptZooKeeperGroups();
+  }
   const fragments = currentFragments(manifest).filter((fragment) => copies.includes(fragment));
   pushAll(transfer.problems, [...incomplete, ...heldGroupsLine(copies), ...fragments.map(fragmentLine)]);
   return { copied, configs };

@@ -63,7 +63,8 @@ export async function keepReplacedVersion(
 }
 
 /** Leaves out the times, and the order in which the brokers happened to list things. */
-function contentOf({ topics, users, credentials, acls, quotas, groupConfigs = [] }: MetadataVersion): unknown {
+function contentOf(version: MetadataVersion): unknown {
+  const { topics, users, credentials, acls, quotas, groupConfigs = [], clusterDefaults } = version;
   return {
     topics: topics.map((topic) => ({ ...topic, seenMs: 0 })),
     users: new Set(users.map(({ name }) => name)),
@@ -71,5 +72,6 @@ function contentOf({ topics, users, credentials, acls, quotas, groupConfigs = []
     acls: new Set(acls.map(aclKey)),
     quotas: new Map(quotas.map(({ entity, values }) => [quotaEntityText(entity), values])),
     groupConfigs,
+    clusterDefaults: clusterDefaults?.configs ?? {},
   };
 }

@@ -1,10 +1,11 @@
+import { offsetPath } from "../../backup/zookeeper-offsets.ts";
 import { encodeClusterId } from "../../kafka/znodes/cluster.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { maxOf } from "../../lib/collections/lists.ts";
 import { counted } from "../../lib/text/wording.ts";
 import { epochOf, makeZxid, zxid } from "../../zookeeper/protocol/ids.ts";
 import { ascending, nameOf } from "../elections.ts";
-import type { NewMetadata, Order, Plan, PlanText } from "../orders.ts";
+import type { NewMetadata, NewZnode, Order, Plan, PlanText } from "../orders.ts";
 import type { BrokerReport } from "../report.ts";
 import { compareWithBackup } from "./backup-records.ts";
 import { planCounters } from "./counters.ts";
@@ -48,6 +49,7 @@ export function planMetadata(inventory: Inventory, target: Source): Plan {
       ...(hasMetadata ? [] : [clusterZnode]),
       ...planCounters(inventory, settings.asOfMs),
       ...topics.filter(({ isRebuilt }) => isRebuilt).map(topicZnode),
+      ...topics.flatMap((topic) => consumerOffsetZnodes(inventory, topic)),
       ...settingZnodes(inventory, settings.changes),
     ],
     elections: outcomes.map(({ election }) => election),
@@ -76,6 +78,18 @@ export function planMetadata(inventory: Inventory, target: Source): Plan {
       ...accepted,
     ],
   };
+}
+
+/** An offset that ZooKeeper still has stays, even if it is older. Its group then only reads records again. */
+function consumerOffsetZnodes({ metadata }: Inventory, { name: topic, copy, isRebuilt }: FoundTopic): NewZnode[] {
+  if (copy?.zookeeperGroups === undefined) return [];
+  const mayBeDeleted = !isRebuilt && copy.seenMs < (metadata?.activeMs ?? 0);
+  if (mayBeDeleted) return [];
+  return copy.zookeeperGroups.map((one) => ({
+    path: offsetPath({ ...one, topic }),
+    data: String(one.offset),
+    keepsExisting: true,
+  }));
 }
 
 function planNewestSettings(inventory: Inventory, topics: readonly FoundTopic[]): SettingsPlan {

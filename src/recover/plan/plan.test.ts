@@ -122,6 +122,28 @@ test("the plan names committed records that an election overrules, and what the 
   expect(advice.join()).toMatch(/find-hanging.*groups reset/);
 });
 
+test("the cluster's defaults and the offsets in ZooKeeper come from the backup, unless ZooKeeper's data is newer", () => {
+  const [defaults, offset] = ["/config/brokers/<default>", "/consumers/g/offsets/t/0"];
+  const backup = backupOf({
+    inherited: { ...DEFAULTS, "retention.ms": "-1" },
+    zookeeperGroups: [{ group: "g", partition: 0, offset: 7 }],
+  });
+  backup.manifest.clusterDefaults = { configs: { "log.retention.ms": "-1" }, readMs: 40 };
+  const rebuilt = plan([node(1, [{}])], { backup });
+  expect([rebuilt.at(defaults).config, rebuilt.at(offset)]).toEqual([{ "log.retention.ms": "-1" }, 7]);
+  expect(resumeRetention(rebuilt.at("/config/topics/t").config)).toEqual({});
+
+  const stored = {
+    clusterDefaults: { "log.retention.bytes": "5" },
+    otherDefaultKeys: ["plugin.secret"],
+    access: { acls: [], entities: [] },
+  };
+  const planAt = (activeMs: number) =>
+    plan([keeper([{}], { ...stored, activeMs }), node(2, [{}])], { ...WITH_EMPTY_BROKER, backup });
+  expect([planAt(50).at(defaults), planAt(50).at(offset)]).toEqual([null, null]);
+  expect(planAt(30).znodes.find(({ path }) => path === defaults)?.keptKeys).toEqual(["plugin.secret"]);
+});
+
 const createdAt = (topic: string) => ({ identity: { cluster: "1@1", topic } });
 
 test.each<[string, Partial<StoredLog>, Partial<Metadata>?]>([

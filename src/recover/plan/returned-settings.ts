@@ -41,6 +41,7 @@ export function returnedSettings(inventory: Inventory): Backup | undefined {
       topics: topicCopies(inventory, newest.metadata, ms),
       acls: newest.metadata.access.acls,
       groupConfigs: groupConfigs(newest.metadata),
+      clusterDefaults: newest.metadata.clusterDefaults && { configs: newest.metadata.clusterDefaults, readMs: ms },
       ...usersAndQuotas(newest.metadata.access),
     },
   };

@@ -7,6 +7,7 @@ import { grouped, minOf } from "../../lib/collections/lists.ts";
 import { lineIf } from "../../lib/text/wording.ts";
 import type { NewZnode, PlanText, SettingChanges } from "../orders.ts";
 import { planAcls } from "./acls.ts";
+import { planClusterDefaults } from "./cluster-defaults.ts";
 import { planEntities } from "./entities.ts";
 import { planGroupConfigs } from "./group-configs.ts";
 import { asRecovered, recentRecovery, type Inventory } from "./inventory.ts";
@@ -29,7 +30,8 @@ export function planSettings(
   cluster: Comparison["cluster"],
 ): SettingsPlan {
   const comparison = { ...inventory, cluster, ...baselineOf(inventory) };
-  const configs = planTopicConfigs(comparison, topics);
+  const defaults = planClusterDefaults(comparison);
+  const configs = planTopicConfigs(comparison, topics, defaults.topicDefaults);
   const entities = planEntities(comparison);
   const groups = planGroupConfigs(comparison);
   const acls = planAcls(comparison, configs.unknown);
@@ -42,12 +44,12 @@ export function planSettings(
     advice.push(earlierVersionsAdvice(inventory.backup));
   return {
     changes: {
-      configs: [...configs.changes, ...groups.changes, ...entities.changes],
+      configs: [...defaults.changes, ...configs.changes, ...groups.changes, ...entities.changes],
       addedAcls: acls.added,
       removedAcls: acls.removed,
     },
     asOfMs,
-    ...joinTexts([configs, groups, entities, acls, { losses: unknownChanges(comparison, asOfMs), advice }]),
+    ...joinTexts([defaults, configs, groups, entities, acls, { losses: unknownChanges(comparison, asOfMs), advice }]),
   };
 }
 
@@ -112,7 +114,8 @@ function unknownChanges(comparison: Comparison, asOfMs: number): string[] {
         "compared, because they are too many, one is malformed, or the server runs 0.6.0.",
     );
   if (hasMetadata) return lines;
-  lines.push("Any dynamic configs of brokers, reassignments in progress, and the choice of preferred leaders.");
+  const brokers = backup?.manifest.clusterDefaults === undefined ? "brokers" : "single brokers";
+  lines.push(`Any dynamic configs of ${brokers}, reassignments in progress, and the choice of preferred leaders.`);
   if (backup?.manifest.readMs.groupConfigs === undefined)
     lines.push(
       "Any configs of groups. Set those of share groups again before their consumers start: without " +

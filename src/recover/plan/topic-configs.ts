@@ -21,7 +21,11 @@ interface TopicConfigsPlan extends PlanText {
   readonly unknown: readonly string[];
 }
 
-export function planTopicConfigs(comparison: Comparison, topics: readonly FoundTopic[]): TopicConfigsPlan {
+export function planTopicConfigs(
+  comparison: Comparison,
+  topics: readonly FoundTopic[],
+  defaults: Values,
+): TopicConfigsPlan {
   const { settings, cluster } = comparison;
   const changes: ConfigChange[] = [];
   const unknown: FoundTopic[] = [];
@@ -33,7 +37,7 @@ export function planTopicConfigs(comparison: Comparison, topics: readonly FoundT
     const { name } = topic;
     const write = (values: Values): void =>
       void changes.push({ entity: { type: "topics", name }, values, keptKeys: [] });
-    const copied = copiedConfigs(comparison, topic.copy);
+    const copied = copiedConfigs(defaults, topic.copy);
     if (isInternal(name, settings)) {
       if (topic.isRebuilt) write(internalConfigs(name, settings, copied));
       continue;
@@ -112,10 +116,9 @@ function newestConfigs(stored: Values, baseline: Values, copied: Values | undefi
 }
 
 /** A default that the topic had then and would not have now is set on the topic itself. */
-function copiedConfigs({ settings, metadata }: Comparison, copy: TopicCopy | undefined): Values | undefined {
+function copiedConfigs(defaults: Values, copy: TopicCopy | undefined): Values | undefined {
   const { configs = {}, inherited = {} } = copy ?? {};
   if (!wasDescribed({ configs, inherited }) || hasLostConfigs(configs)) return undefined;
-  const defaults = { ...settings.retention, ...metadata?.retention };
   const pinned = Object.entries(KEEP_ALL)
     .filter(([key]) => configs[key] === undefined)
     .map(([key, safe]) => [key, inherited[key] ?? safe] as const)

@@ -1,3 +1,4 @@
+import { isDynamic } from "../../kafka/config/dynamic.ts";
 import { aclOf, namesOf, PATTERN_TYPE_CODES, RESOURCE_TYPE_CODES } from "../../kafka/protocol/acls.ts";
 import { isScram } from "../../kafka/security/sasl/mechanism.ts";
 import { ACL_CHANGE_ROOTS, aclPath, aclTypePath, decodeAcls } from "../../kafka/znodes/acl.ts";
@@ -107,6 +108,7 @@ function readCluster(znodes: ClusterZnodes): Metadata {
     deleting: znodes.children(paths.deleteTopics),
     retention: unlessMalformed(() => readDefaultRetention(znodes)),
     minInsyncReplicas: unlessMalformed(() => readBrokerDefaults(znodes)?.get("min.insync.replicas")),
+    ...unlessMalformed(() => readClusterDefaults(znodes)),
     access: unlessMalformed(() => ({ acls: readAcls(znodes), entities: readEntities(znodes) })),
     recovery: recovery && { ...recovery, notStarted },
     restore: unlessMalformed(() => znodes.read(paths.restore, (_, data) => decodeRestore(data))),
@@ -145,6 +147,14 @@ function readPartitions(znodes: ClusterZnodes, topic: string): Metadata["partiti
 
 function readBrokerDefaults(znodes: ClusterZnodes): ReadonlyMap<string, string> | undefined {
   return znodes.read(paths.config("brokers", defaultEntity), decodeConfig);
+}
+
+function readClusterDefaults(znodes: ClusterZnodes): Pick<Metadata, "clusterDefaults" | "otherDefaultKeys"> {
+  const entries = [...(readBrokerDefaults(znodes) ?? [])];
+  return {
+    clusterDefaults: Object.fromEntries(entries.filter(([key]) => isDynamic(key))),
+    otherDefaultKeys: entries.map(([key]) => key).filter((key) => !isDynamic(key)),
+  };
 }
 
 function readDefaultRetention(znodes: ClusterZnodes): Record<string, string> {

@@ -20,6 +20,7 @@ import { changesBetween } from "../plan/configs.ts";
 import { stepsOf, type Counts, type RestorePlan, type StepOf } from "../plan/steps.ts";
 import { POLICIES } from "../rules/policies.ts";
 import type { Selection } from "../select/selection.ts";
+import { CLUSTER_DEFAULTS } from "./survey-defaults.ts";
 
 /** The steps that are admin requests. Brokers can validate these without applying them. */
 
@@ -37,6 +38,11 @@ export function requireDone(what: string, { code, message }: AdminOutcome): void
 /** Rejects at the first refusal, because the records need these. */
 export async function sendTopicSteps({ transfer, plan, validateOnly }: Sending): Promise<void> {
   const { cluster } = transfer.admin;
+  for (const { configs } of stepsOf(plan, "add-defaults"))
+    requireDone(
+      "set the cluster's defaults",
+      await cluster.alterConfigs(CLUSTER_DEFAULTS, changesBetween({}, configs), { validateOnly }),
+    );
   await forEach(stepsOf(plan, "create-topic"), REQUESTS_AT_ONCE, async ({ topic: name, partitions, ...step }) => {
     const topic = {
       name,

@@ -18,6 +18,7 @@ import { awaitMarks, finishTopics } from "./finish-topics.ts";
 import { commitInParts, commitOffsets, committedOffsets, hasMembers } from "./group-requests.ts";
 import { refill } from "./refill.ts";
 import { readAccess } from "./survey.ts";
+import { sendZooKeeperOffsets } from "./zookeeper-groups.ts";
 
 /** Carries a plan out as a client. It has no rules of its own, and checks that other clients have not overtaken the plan. */
 
@@ -63,9 +64,13 @@ async function writeTopics(sending: Sending): Promise<Pick<Contents, "records" |
   const marked = stepsOf(plan, "finish-topic").filter(({ topic }) => changed.has(topic.name));
   await awaitMarks(transfer, marked, "set");
   if (prepared.length > 0 && marked.length > 0) await transfer.admin.client.pause(APPLY_MS);
+  await sendZooKeeperOffsets(sending, stepsOf(plan, "move-zookeeper-offsets"));
   const refilled = await refill(transfer, plan);
   const filled = await fillPartitions(transfer, stepsOf(plan, "fill"));
   const groups = refilled.groups + (await offerOffsets(sending));
+  await attempt(transfer, "offsets in ZooKeeper", stepsOf(plan, "offer-zookeeper-offsets"), (steps) =>
+    sendZooKeeperOffsets(sending, steps),
+  );
   await saveEnds(sending);
   await finishTopics(sending);
   return { records: filled.records + refilled.records, bytes: filled.bytes + refilled.bytes, groups };

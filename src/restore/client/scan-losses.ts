@@ -30,6 +30,7 @@ export async function scanLosses(
       const stored = loss.copy.groups.filter(({ partition }) => partition === live.partition);
       const offsets = [
         ...stored.map((one) => storedOffset(one, options).offset),
+        ...(loss.copy.zookeeperGroups ?? []).flatMap((one) => (one.partition === live.partition ? one.offset : [])),
         ...Array.from(
           committed.get(partitionName(live))?.values() ?? [],
           (one) => untranslated(loss, one) ?? one.offset,

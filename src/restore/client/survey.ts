@@ -21,7 +21,9 @@ import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
 import type { Way } from "../rules/policies.ts";
 import { wantedAccess, type SelectedAccess, type SelectedTopic, type Selection } from "../select/selection.ts";
 import { scanLosses } from "./scan-losses.ts";
+import { surveyDefaults } from "./survey-defaults.ts";
 import { coordinatorsOf, type Coordinators, type MarkedOffset } from "./survey-groups.ts";
+import { surveyZooKeeperGroups } from "./zookeeper-groups.ts";
 
 /** Asks a running cluster what the planner must know. Changes nothing. `live` are the topics to refill. */
 export async function surveyCluster(
@@ -34,7 +36,7 @@ export async function surveyCluster(
   const { way, manifest, options } = selection;
   const isSource = clusterId === manifest.clusterId;
   const coordinators = await coordinatorsOf(admin, options);
-  const { topics, obstacles } = await readTopics(
+  const { topics, obstacles, hasOtherTopics } = await readTopics(
     admin,
     way,
     [...selection.topics, ...live].map(({ name }) => name),
@@ -54,12 +56,18 @@ export async function surveyCluster(
     wallMs: host.clock.wallMs(),
     isSource,
     replicasMax,
-    defaults: undefined,
+    ...(await surveyDefaults(
+      admin,
+      selection,
+      brokers.map(({ id }) => id),
+    )),
+    hasOtherTopics,
     topics,
     obstacles,
     refusedConfigs: await findRefusedConfigs(admin, missing, replicasMax),
     live: await scanLosses(transfer, { live, topics, groups }, options),
     groups,
+    zookeeperOffsets: await surveyZooKeeperGroups(selection, live, clusterId),
     access: await readAccess(transfer, wantedAccess(selection)),
   };
 }
@@ -71,7 +79,7 @@ async function readTopics(
   admin: Admin,
   way: Way,
   names: readonly string[],
-): Promise<{ topics: Topics; obstacles: Map<string, string> }> {
+): Promise<{ topics: Topics; obstacles: Map<string, string>; hasOtherTopics: boolean }> {
   const listed = new Map((await admin.cluster.topics({ internal: true })).map((topic) => [topic.name, topic]));
   const existing = names.filter((name) => listed.has(name));
   const topics: Topics = new Map();
@@ -90,7 +98,8 @@ async function readTopics(
     for (const topic of (await admin.client.metadata(unlisted)).topics)
       if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         obstacles.set(topic.name ?? "", `this user may not describe topic ${topic.name}. Restore as a super user`);
-  return { topics, obstacles };
+  const hasOtherTopics = [...listed.values()].some(({ name, internal }) => !internal && !topics.has(name));
+  return { topics, obstacles, hasOtherTopics };
 }
 
 async function addSavedConfigs(coordinators: Coordinators, manifest: Manifest, topics: Topics): Promise<void> {

@@ -11,6 +11,7 @@ import {
 } from "../../backup/format/manifest.ts";
 import { readLastBatch } from "../../backup/format/record-files.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
+import type { ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
 import type { Host } from "../../host/host.ts";
 import { BATCH_PREFIX_BYTES, batchBaseOffset, batchLeaderEpoch } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
@@ -37,6 +38,7 @@ export interface SourceTopic {
   readonly partitions: readonly SourceLog[];
   /** Each offset is within its restored partition. */
   readonly groups: readonly GroupOffset[];
+  readonly zookeeperGroups: readonly ZooKeeperOffset[];
 }
 
 export interface DiskSelection {
@@ -62,6 +64,9 @@ export async function selectFromBackup(reader: BackupReader, options: RestoreOpt
     const topic = await selectTopic(reader.host, one, options);
     const ranges = topic.partitions.map(({ startOffset, endOffset }) => [startOffset, endOffset]);
     hash.update(JSON.stringify([topic.name, topic.copy.number, topic.copy.configs, ranges, topic.groups]));
+    // Without these, the ID is that of 0.7.0, whose unfinished restores must still be recognized.
+    for (const group of topic.zookeeperGroups) hash.update(JSON.stringify(group));
+    if (one.history !== undefined) hash.update(JSON.stringify(topic.partitions.map(({ records }) => records)));
     topics.push(topic);
   }
   return { id: hash.digest("hex").slice(0, 16), topics, selected };
@@ -79,13 +84,14 @@ async function selectTopic(host: Host, topic: SelectedTopic, options: RestoreOpt
     const sourceEpoch = await readLastEpoch(host, directory, stored);
     partitions.push({ directory, files: stored.files, startOffset, endOffset, records, bytes, sourceEpoch });
   }
-  const groups = copy.groups.flatMap((stored) => {
-    const group = storedOffset(stored, options);
+  const withinLog = <T extends Pick<GroupOffset, "partition" | "offset">>(group: T): T[] => {
     const range = partitions[group.partition];
     if (range === undefined) return [];
-    return { ...group, offset: Math.min(Math.max(group.offset, range.startOffset), range.endOffset) };
-  });
-  return { name, copy, partitions, groups };
+    return [{ ...group, offset: Math.min(Math.max(group.offset, range.startOffset), range.endOffset) }];
+  };
+  const groups = copy.groups.flatMap((stored) => withinLog(storedOffset(stored, options)));
+  const zookeeperGroups = copy.zookeeperGroups?.flatMap((stored) => withinLog({ ...stored, topic: name })) ?? [];
+  return { name, copy, partitions, groups, zookeeperGroups };
 }
 
 /** The source's log may have begun with a gap. A consumer whose offset is in that gap must not be out of range. */

@@ -1,5 +1,7 @@
 import type { TopicCopy } from "../../backup/format/manifest.ts";
+import { acceptDynamic, isDynamic } from "../../kafka/config/dynamic.ts";
 import { isTopicKey } from "../../kafka/config/topic-config.ts";
+import { isInternalTopic } from "../../kafka/protocol/internal-topics.ts";
 import { isScram } from "../../kafka/security/sasl/mechanism.ts";
 import { sanitizeName } from "../../kafka/znodes/names.ts";
 import { configEntityOf, quotaValuesOf } from "../../kafka/znodes/quotas.ts";
@@ -7,6 +9,7 @@ import { userEntity } from "../../kafka/znodes/users.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { nameOf } from "../../recover/elections.ts";
 import type { FoundAccess, FoundTopic, Survey } from "../plan/survey.ts";
+import { asTopicConfigs } from "../rules/defaults.ts";
 import type { SelectedAccess, Selection } from "../select/selection.ts";
 import { entityConfigsIn, hasHeldRecords, replicasMaxOf, type TargetCluster } from "./cluster.ts";
 
@@ -16,6 +19,7 @@ export function surveyOf(target: TargetCluster, selection: Selection, wallMs: nu
   const defaults = {
     ...model.settings.retention,
     ...metadata.retention,
+    ...asTopicConfigs(metadata.clusterDefaults ?? {}),
     "min.insync.replicas": String(metadata.minInsyncReplicas ?? model.minInsyncReplicas),
   };
   const logs = grouped([...target.logs.values()].flat(), ({ topic }) => topic);
@@ -35,11 +39,18 @@ export function surveyOf(target: TargetCluster, selection: Selection, wallMs: nu
     new Map(
       Object.keys(configs).flatMap((key) => (isTopicKey(key) ? [] : [[key, "its brokers do not know the key."]])),
     );
+  const selected = new Set(selection.topics.map(({ name }) => name));
+  const copiedDefaults = new Map(Object.entries(selection.clusterDefaults ?? {}));
+  const { accepted } = acceptDynamic(copiedDefaults, "cluster default");
   return {
     wallMs,
     isSource: metadata.clusterId === selection.manifest.clusterId,
     replicasMax: replicasMaxOf(target),
     defaults,
+    // Without the access settings, no existing config znode is changed.
+    dynamicDefaults: metadata.access && metadata.clusterDefaults,
+    refusedDefaults: [...copiedDefaults.keys()].filter((key) => !isDynamic(key) || !accepted.has(key)),
+    hasOtherTopics: metadata.topics.some(({ name }) => !selected.has(name) && !isInternalTopic(name)),
     topics,
     obstacles: obstaclesOf(target, selection, topics),
     refusedConfigs: new Map(selection.topics.map(({ name, copy }) => [name, unknownKeys(copy)])),

@@ -10,6 +10,7 @@ import {
   resumeRetention,
   suspendRetention,
 } from "../../marks/suspended-retention.ts";
+import { mayDeleteMore } from "../rules/defaults.ts";
 import { merge } from "../rules/merge.ts";
 import { POLICIES, type Way } from "../rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
@@ -20,8 +21,6 @@ import type { FoundTopic, Survey } from "./survey.ts";
 /** Decides which configs a topic has after a restore. */
 
 const NO_LIMITS: Configs = { "retention.ms": "-1", "retention.bytes": "-1" };
-/** A lower value of any of these deletes records sooner. */
-const DELETION_LIMITS = /^(retention\.(ms|bytes)|delete\.retention\.ms|(min|max)\.compaction\.lag\.ms)$/;
 
 /** `present` is undefined for a topic that has no configs of its own, because a restore creates it. */
 export function ownConfigs({ options }: Planning, way: Way, present: Configs | undefined, copied: Configs): Configs {
@@ -126,13 +125,6 @@ export function mergeConfigs({ overrides, effective }: FoundTopic, stored: Confi
   if (changes.length === 0 && !hasLostConfigs(overrides)) return overrides;
   const deletesMore = changes.some(([key, value]) => mayDeleteMore(key, value, overrides[key] ?? effective[key]));
   return deletesMore || isRetentionSuspended(overrides) ? suspendRetention(values) : values;
-}
-
-function mayDeleteMore(key: string, value: string, present: string | undefined): boolean {
-  if (key === "cleanup.policy") return value.split(",").some((policy) => present?.includes(policy.trim()) !== true);
-  if (!DELETION_LIMITS.test(key)) return false;
-  const limitOf = (text: string): number => (Number(text) < 0 ? Infinity : Number(text));
-  return present === undefined || limitOf(value) < limitOf(present);
 }
 
 export function changesBetween(present: Configs, wanted: Configs): ConfigChange[] {

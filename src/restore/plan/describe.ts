@@ -2,8 +2,10 @@ import { partitionName } from "../../admin/partitions.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
+import { configsText } from "../rules/defaults.ts";
 import type { RestoreWay } from "../select/selection.ts";
 import { stepsOf, type PlanStep, type RestorePlan, type StepOf } from "./steps.ts";
+import { groupsOf } from "./zookeeper-groups.ts";
 
 /** A plan in the user's words. */
 
@@ -27,7 +29,9 @@ export function describePlan(plan: RestorePlan, keepsRecords: boolean): string[]
     const names = name === undefined ? "" : `: ${someOf(steps.map(name))}`;
     return lineIf(steps.length > 0, `  - ${action} ${counted(steps.length, noun)}${names}.`);
   };
+  const inZooKeeper = [...stepsOf(plan, "move-zookeeper-offsets"), ...stepsOf(plan, "offer-zookeeper-offsets")];
   const lines = [
+    describeDefaults(plan).map((text) => `  - ${text}`),
     line("create-topic", "Create", "topic", ({ topic }) => topic),
     line(
       "prepare-topic",
@@ -41,6 +45,7 @@ export function describePlan(plan: RestorePlan, keepsRecords: boolean): string[]
     line("refill", "Append the lost records to", "partition", ({ target }) => partitionName(target)),
     line("fill", "Write records to", "partition", ({ target }) => partitionName(target)),
     line("offer-offsets", "Where needed, set the offsets of", "group", ({ group }) => group.group),
+    inZooKeeper.map(({ offsets }) => `  - Set the offsets in ZooKeeper of: ${groupsOf(offsets)}.`),
     line("finish-topic", "Set the final configs of", "topic", ({ topic }) => topic.name),
     line("add-group-configs", "Add configs to", "group", ({ group }) => group),
     line("add-user", "Add", "user", ({ user }) => user.name),
@@ -56,6 +61,10 @@ export function adviceOf({ suspended, advice }: RestorePlan): string[] {
     `Retention and compaction are suspended for ${counted(suspended.size, "topic")} (${someOf([...suspended].toSorted())}). ` +
     "To see what they would delete and turn them on, run odradek retention confirm";
   return [...lineIf(suspended.size > 0, line), ...advice];
+}
+
+export function describeDefaults(plan: RestorePlan): string[] {
+  return stepsOf(plan, "add-defaults").map(({ configs }) => `Set the cluster's defaults: ${configsText(configs)}.`);
 }
 
 /** Throws ERR_RESTORE, naming every topic that is in the way. `more` is further advice. */

@@ -5,6 +5,7 @@ import { isRetentionSuspended } from "../../marks/suspended-retention.ts";
 import type { Selection } from "../select/selection.ts";
 import { planAccess } from "./access.ts";
 import { planLiveConfigs, planWrittenTopic } from "./configs.ts";
+import { planDefaults } from "./defaults.ts";
 import { planRefills } from "./refill.ts";
 import { NOTHING_ADDED, type Planning, type PlanStep, type RestorePlan } from "./steps.ts";
 import type { Survey } from "./survey.ts";
@@ -33,7 +34,7 @@ export function planRestore(selection: Selection, survey: Survey): RestorePlan {
   };
   if (refusals.length > 0) return plan;
 
-  const planning = { ...selection, topics, survey, plan };
+  const planning = planDefaults({ ...selection, topics, survey, plan });
   for (const [name, own] of planTopics(planning)) if (isRetentionSuspended(own)) plan.suspended.add(name);
   planAccess(planning);
   for (const step of plan.steps) assertOverwritesNothing(survey, step);
@@ -54,7 +55,8 @@ function planTopics(planning: Planning): Map<string, Configs> {
   }
 }
 
-export function assertOverwritesNothing({ topics }: Survey, step: PlanStep): void {
+export function assertOverwritesNothing({ topics, hasOtherTopics }: Survey, step: PlanStep): void {
+  if (step.kind === "add-defaults") assert(!hasOtherTopics, "a restore changes no other topic's defaults");
   if (step.kind === "create-topic") assert(!topics.has(step.topic), "only a missing topic is created");
   if (step.kind === "write-topic")
     assert((topics.get(step.topic)?.used.length ?? 0) === 0, "only logs that never had records are replaced");

@@ -7,6 +7,7 @@ import { storedOffset } from "../select/selection.ts";
 import { forecastCommit, GROUP_REFUSALS, groupProblem } from "./groups.ts";
 import type { Planning } from "./steps.ts";
 import { nextPosition, type LivePartition, type LiveTopic, type Loss, type LossScan, type Survey } from "./survey.ts";
+import { planZooKeeperMoves, type RefilledPartition } from "./zookeeper-groups.ts";
 
 /**
  * The groups' offsets in a refill. They are committed before the first record is written, because only then does an
@@ -18,6 +19,7 @@ export class RefillOffsets {
   readonly #committed: Map<string, Map<string, GroupOffset>>;
   /** By group. */
   readonly #staged = new Map<string, OffsetToCommit[]>();
+  readonly #refilled: RefilledPartition[] = [];
 
   constructor(planning: Planning) {
     this.#planning = planning;
@@ -92,6 +94,7 @@ export class RefillOffsets {
   }
 
   stageTranslated(live: LivePartition, loss: Loss, scan: LossScan): void {
+    this.#refilled.push({ live, loss, translate: (offset) => this.#translate(loss, scan, offset) });
     for (const one of this.#findOutdated(live, loss)) {
       const offset = this.#translate(loss, scan, one.offset);
       const metadata = encodeMark({ kind: "translated", restoreId: loss.target.producerId, original: one.offset });
@@ -107,6 +110,7 @@ export class RefillOffsets {
       this.#planning.plan.steps.push({ kind: "move-group", group, offsets });
       if (!forecastCommit(this.#planning, group)) for (const one of offsets) blocked.add(partitionName(one));
     }
+    planZooKeeperMoves(this.#planning, this.#refilled);
     return blocked;
   }
 

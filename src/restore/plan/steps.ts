@@ -2,6 +2,7 @@ import type { Contents } from "../../backup/check.ts";
 import type { StoredGroup, UserCredentials } from "../../backup/format/manifest.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
 import type { Findings } from "../../backup/transfer.ts";
+import type { ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
 import type { ConfigChange } from "../../kafka/client/cluster-admin.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
@@ -14,6 +15,8 @@ import type { Overlap, Survey } from "./survey.ts";
 /** The planner's output. */
 
 export type PlanStep =
+  /** Dynamic configs for all brokers. They come first, because a later run finds the cluster no longer empty. */
+  | { readonly kind: "add-defaults"; readonly configs: Configs }
   /** On disks: the topic with its logs and its groups' offsets, all as the source had them. */
   | { readonly kind: "write-topic"; readonly topic: string; readonly replicas: number; readonly configs: Configs }
   | { readonly kind: "save-configs"; readonly topic: string; readonly configs: Configs }
@@ -26,6 +29,7 @@ export type PlanStep =
     }
   | { readonly kind: "prepare-topic"; readonly topic: string; readonly changes: readonly ConfigChange[] }
   | { readonly kind: "add-partitions"; readonly topic: string; readonly partitions: number }
+  | { readonly kind: "move-zookeeper-offsets"; readonly offsets: readonly ZooKeeperChange[] }
   | { readonly kind: "move-group"; readonly group: StoredGroup; readonly offsets: readonly OffsetToCommit[] }
   /** `mayReorder`: whether the old records may be written behind and between newer ones. */
   | {
@@ -38,6 +42,7 @@ export type PlanStep =
   | { readonly kind: "fill"; readonly target: TargetPartition; readonly from: number }
   /** The group gets those of the offsets that `offsetsToCommit` allows at that moment. */
   | { readonly kind: "offer-offsets"; readonly group: StoredGroup; readonly offsets: readonly OfferedOffset[] }
+  | { readonly kind: "offer-zookeeper-offsets"; readonly offsets: readonly ZooKeeperChange[] }
   | { readonly kind: "save-ends"; readonly offsets: readonly OffsetToCommit[] }
   /** Replaces the temporary configs. */
   | {
@@ -66,6 +71,11 @@ export interface OfferedOffset extends OffsetToCommit {
   readonly wasHeldBack: boolean;
   /** Whether the partition still lacked records when this run began. */
   readonly wasUnfilled: boolean;
+}
+
+export interface ZooKeeperChange extends ZooKeeperOffset {
+  /** The offset that the survey found. */
+  readonly replaces: number | undefined;
 }
 
 export type Counts = Record<keyof Contents, number>;

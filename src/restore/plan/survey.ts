@@ -1,6 +1,7 @@
 import type { Bounds, TopicSettings } from "../../backup/cluster-reads.ts";
 import type { Manifest, StoredGroup, TopicCopy } from "../../backup/format/manifest.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
+import type { ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
@@ -14,8 +15,14 @@ export interface Survey {
   readonly isSource: boolean;
   /** The most replicas that a new topic can have. */
   readonly replicasMax: number;
-  /** The defaults of topic configs. Undefined for a client, which sees them only on existing topics. */
-  readonly defaults: Configs | undefined;
+  /** The defaults of topic configs, as far as they are known. */
+  readonly defaults: Configs;
+  /** The dynamic configs for all brokers. Undefined if this restore can't read or change them. */
+  readonly dynamicDefaults: Configs | undefined;
+  /** The keys of the source's dynamic defaults that the cluster refuses. */
+  readonly refusedDefaults: readonly string[];
+  /** Whether it has a topic that is neither selected nor internal. */
+  readonly hasOtherTopics: boolean;
   /** Those of the selected topics that exist. */
   readonly topics: ReadonlyMap<string, FoundTopic>;
   /** By topic, why nothing can be restored under its name. */
@@ -26,6 +33,8 @@ export interface Survey {
   readonly live: readonly LiveTopic[];
   /** A group that is not here is taken to have no offsets. */
   readonly groups: ReadonlyMap<string, FoundGroup>;
+  /** Missing if ZooKeeper was not asked. */
+  readonly zookeeperOffsets?: Reading<readonly ZooKeeperOffset[]> | undefined;
   /** Undefined if it is too much for a node's report, or malformed. */
   readonly access: FoundAccess | undefined;
 }

@@ -20,7 +20,8 @@ export async function selectMetadata(
   const copies = version.topics.filter(({ name }) => options.topics?.includes(name) ?? true);
   const topics = copies.map((copy): SelectedTopic => ({ way, name: copy.name, copy, restoreId: 0, partitions: [] }));
   const groupConfigs = selectGroupConfigs(version, version, copies, options);
-  return { way, manifest, options, topics, access: { ...version, groupConfigs, credentials } };
+  const clusterDefaults = version.clusterDefaults?.configs;
+  return { way, manifest, options, topics, clusterDefaults, access: { ...version, groupConfigs, credentials } };
 }
 
 async function selectVersion(

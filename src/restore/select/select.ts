@@ -1,11 +1,5 @@
 import { noteDamage, problemLine, scanCopies, type FileProblem } from "../../backup/check.ts";
-import {
-  readCredentials,
-  type GroupConfig,
-  type GroupOffset,
-  type Manifest,
-  type TopicCopy,
-} from "../../backup/format/manifest.ts";
+import { readCredentials, type GroupConfig, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
 import { metadataAt, versionTimes, type BackupMetadata } from "../../backup/format/metadata.ts";
 import { possibleLosses } from "../../backup/losses.ts";
 import { wasDescribed } from "../../backup/topic-configs.ts";
@@ -20,7 +14,7 @@ import { copyRestoreId } from "../../marks/marks.ts";
 import { chooseCopies } from "./choose-copies.ts";
 import { noticeDeleted, noticePruned } from "./deleted-records.ts";
 import { findFragmentProblems } from "./fragments.ts";
-import { SelectedRecords } from "./selected-records.ts";
+import { SelectedRecords, type GroupPosition } from "./selected-records.ts";
 import {
   NO_ACCESS,
   storedOffset,
@@ -48,7 +42,12 @@ export async function selectTopics(
   const chosen = await chooseCopies(reader, manifest, options);
   const copies = withRestorableGroups(reader, chosen).map((copy) => {
     const { configs, inherited } = earlierTopics.get(copy.number) ?? copy;
-    return { ...copy, configs, inherited, groups: options.newName === undefined ? copy.groups : [] };
+    return {
+      ...copy,
+      configs,
+      inherited,
+      ...(options.newName !== undefined && { groups: [], zookeeperGroups: undefined }),
+    };
   });
   const selected = new Map(copies.map((copy) => [copy, selectTopic(way, manifest, copy, options)]));
   const problems = await scanCopies(
@@ -79,15 +78,16 @@ export async function selectTopics(
       `The timestamps of ${someOf(late)} are out of order. A partition ends before its first record after --until, ` +
         "so some older records behind that one are left out.",
     );
+  const version = earlier?.manifest ?? manifest;
+  const clusterDefaults = version.clusterDefaults?.configs;
   if (options.newName !== undefined) {
     reader.notice(`Topic ${options.newName} gets neither the original's ACLs nor its groups' offsets.`);
-    return { ...nothing, topics };
+    return { ...nothing, topics, clusterDefaults };
   }
-  const version = earlier?.manifest ?? manifest;
   const { users, acls, quotas } = version;
   const groupConfigs = selectGroupConfigs(manifest, version, copies, options);
   const access = { users, acls, quotas, groupConfigs, credentials: earlier?.credentials ?? credentials ?? [] };
-  return { ...nothing, topics, access };
+  return { ...nothing, topics, clusterDefaults, access };
 }
 
 /** Offsets have no versions, so a share group may be newer than the selected `version`. It then gets its newest configs. */
@@ -122,8 +122,10 @@ async function earlierMetadata(
 }
 
 function selectTopic(way: RestoreWay, manifest: Manifest, copy: TopicCopy, options: RestoreOptions): SelectedTopic {
-  const groups = copy.partitions.map((): GroupOffset[] => []);
+  const groups = copy.partitions.map((): GroupPosition[] => []);
   for (const group of copy.groups) groups[group.partition]?.push(storedOffset(group, options));
+  for (const group of copy.zookeeperGroups ?? [])
+    groups[group.partition]?.push({ ...group, metadata: "", inZooKeeper: true });
   const { newName, untilMs, skipDeleted } = options;
   return {
     name: newName ?? copy.name,

@@ -4,6 +4,10 @@ import { OperationalError } from "../../lib/error.ts";
 import type { GroupOffset, PartitionCopy } from "../../backup/format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../../backup/format/record-files.ts";
 
+export interface GroupPosition extends GroupOffset {
+  readonly inZooKeeper?: true;
+}
+
 interface PartitionStart extends Pick<PartitionCopy, "prunedRecords" | "sourceStart" | "compactedEnd"> {
   readonly skipDeleted?: boolean | undefined;
 }
@@ -35,13 +39,13 @@ export class SelectedRecords {
   hasLateRecords = false;
 
   readonly #untilMs: number;
-  readonly #groups: readonly GroupOffset[];
+  readonly #groups: readonly GroupPosition[];
   /** The groups that have not been reached, the next one last. */
-  readonly #pending: GroupOffset[];
-  readonly #translated: GroupOffset[] = [];
+  readonly #pending: GroupPosition[];
+  readonly #translated: GroupPosition[] = [];
 
   /** The range ends before the first record that is newer than `untilMs`. */
-  constructor(groups: readonly GroupOffset[], untilMs = Infinity, start: PartitionStart = {}) {
+  constructor(groups: readonly GroupPosition[], untilMs = Infinity, start: PartitionStart = {}) {
     this.#pending = groups.toSorted((a, b) => b.offset - a.offset);
     this.#groups = groups;
     this.#untilMs = untilMs;
@@ -68,7 +72,7 @@ export class SelectedRecords {
   }
 
   /** Each group's offset is the position of the first record that it has not read. That may lie before `first`. */
-  get groups(): GroupOffset[] {
+  get groups(): GroupPosition[] {
     return [...this.#translated, ...this.#pending.map((group) => ({ ...group, offset: this.end }))];
   }
 

@@ -1,4 +1,5 @@
 import type { GroupConfig, GroupOffset, Manifest, TopicCopy, UserCredentials } from "../../backup/format/manifest.ts";
+import type { Configs } from "../../backup/topic-configs.ts";
 import type { TransferOptions } from "../../backup/transfer.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
 import { offeredAcls, type Way } from "../rules/policies.ts";
@@ -56,6 +57,8 @@ export interface Selection {
   readonly topics: readonly SelectedTopic[];
   /** Of the selected version. `wantedAccess` narrows it to the topics. */
   readonly access: SelectedAccess;
+  /** The source's dynamic configs for all brokers, in the selected version. */
+  readonly clusterDefaults?: Configs | undefined;
 }
 
 export const NO_ACCESS: SelectedAccess = { users: [], acls: [], quotas: [], groupConfigs: [], credentials: [] };

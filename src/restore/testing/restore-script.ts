@@ -6,6 +6,7 @@ import { adviceOf } from "../plan/describe.ts";
 import { planRestore } from "../plan/plan.ts";
 import type { PlanStep } from "../plan/steps.ts";
 import type { FoundGroup, FoundTopic, LiveTopic, Survey } from "../plan/survey.ts";
+import { asTopicConfigs } from "../rules/defaults.ts";
 import { selectGroupConfigs } from "../select/select.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
 import { NO_ACCESS, type RestoreOptions, type RestoreWay } from "../select/selection.ts";
@@ -18,6 +19,8 @@ import { targetOf } from "../select/target-partition.ts";
  *     in the cluster: partitions=N end=N writer=restore mark=created|existing|other saved-ms=N
  *     for a refill:   survivors=N newer=N
  *   backup|cluster group NAME TOPIC=OFFSET [members]
+ *   backup|cluster zookeeper-group NAME TOPIC=OFFSET
+ *   backup|cluster defaults static|dynamic [BROKER-CONFIG=VALUE...]
  *   backup|cluster user NAME [no-password]
  *   backup|cluster quota USER KEY=VALUE...
  *   backup|cluster group-config GROUP KEY=VALUE...
@@ -41,7 +44,7 @@ export class RestoreScript {
     const [verb, kind, ...words] = command.split(" ");
     if (verb === "plan") return this.#plan(kind as RestoreWay, fieldsOf(words));
     const key = `${verb} ${kind}`;
-    if (!/^(backup|cluster) (topic|group|user|quota|group-config|acl)$/.test(key))
+    if (!/^(backup|cluster) (topic|defaults|group|zookeeper-group|user|quota|group-config|acl)$/.test(key))
       throw new Error(`unknown: ${command}`);
     this.#facts.set(key, new Map(this.#all(key)).set(words[0], fieldsOf(words.slice(1))));
     return [];
@@ -49,6 +52,17 @@ export class RestoreScript {
 
   #all(key: string): [string, Fields][] {
     return [...(this.#facts.get(key) ?? [])];
+  }
+
+  #defaults(side: string): { dynamic: Fields; ofTopics: Fields } {
+    const { static: inFiles, dynamic = {} } = Object.fromEntries(this.#all(`${side} defaults`));
+    return { dynamic, ofTopics: { ...DEFAULTS, ...asTopicConfigs({ ...inFiles, ...dynamic }) } };
+  }
+
+  #zookeeperOffsets(side: string) {
+    return this.#all(`${side} zookeeper-group`).flatMap(([group, offsets]) =>
+      Object.entries(offsets).map(([topic, offset]) => ({ group, topic, partition: 0, offset: Number(offset) })),
+    );
   }
 
   #plan(way: RestoreWay, { topic, ...flags }: Fields): string[] {
@@ -65,14 +79,20 @@ export class RestoreScript {
       name: copy.name,
       copy,
       restoreId: copyRestoreId(BACKUP, copy),
-      partitions: [recordsOf(copy.groups)],
+      partitions: [
+        recordsOf([
+          ...copy.groups,
+          ...copy.zookeeperGroups.map((one) => ({ ...one, metadata: "", inZooKeeper: true })),
+        ]),
+      ],
     }));
     const access = this.#access("backup");
     const version = { groupConfigs: [...access.groupConfigs] };
     const groupConfigs = selectGroupConfigs(version, version, copies, options);
     const selected =
       way === "refill" ? { topics: [], access: NO_ACCESS } : { topics, access: { ...access, groupConfigs } };
-    const plan = planRestore({ way, manifest, options, ...selected }, this.#survey(way, copies));
+    const clusterDefaults = this.#defaults("backup").dynamic;
+    const plan = planRestore({ way, manifest, options, clusterDefaults, ...selected }, this.#survey(way, copies));
     return [
       ...plan.refusals.map((line) => `refusal: ${line}`),
       ...plan.steps
@@ -97,7 +117,8 @@ export class RestoreScript {
       topicId: null,
       seenMs: 0,
       replicationFactor: 1,
-      inherited: DEFAULTS,
+      inherited: this.#defaults("backup").ofTopics,
+      zookeeperGroups: this.#zookeeperOffsets("backup").filter(({ topic }) => topic === name),
       partitions: [{ next: FIRST_OFFSET + RECORDS, complete: true, files }],
       groups: this.#all("backup group")
         .filter(([, offsets]) => name in offsets)
@@ -148,7 +169,11 @@ export class RestoreScript {
       wallMs: 60_000,
       isSource: way === "refill",
       replicasMax: 1,
-      defaults: DEFAULTS,
+      defaults: this.#defaults("cluster").ofTopics,
+      dynamicDefaults: this.#defaults("cluster").dynamic,
+      refusedDefaults: [],
+      hasOtherTopics: present.size > existing.length,
+      zookeeperOffsets: this.#zookeeperOffsets("cluster"),
       topics: new Map(existing.map((copy) => [copy.name, foundTopic(copy, present.get(copy.name))])),
       obstacles: new Map(),
       refusedConfigs: new Map(),
@@ -231,14 +256,24 @@ function liveTopic(copy: TopicCopy, { survivors = "0", newer = "0" }: Fields): L
 
 /** Shows the steps in the order in which an executor takes them. */
 function phaseOf({ kind }: PlanStep): number {
-  return [/^(write|create|prepare|save-c|add-p)/, /^move/, /fill/, /^(offer|save)/, /^(finish|set)/, /^add/].findIndex(
-    (phase) => phase.test(kind),
-  );
+  return [
+    /^(write|create|prepare|save-c|add-[dp])/,
+    /^move/,
+    /fill/,
+    /^(offer|save)/,
+    /^(finish|set)/,
+    /^add/,
+  ].findIndex((phase) => phase.test(kind));
 }
 
 function detailsOf(step: PlanStep): string {
   const offsets = "offsets" in step ? step.offsets.map(({ topic, offset }) => `${topic}=${offset}`).join(" ") : "";
   switch (step.kind) {
+    case "add-defaults":
+      return valuesText(step.configs);
+    case "move-zookeeper-offsets":
+    case "offer-zookeeper-offsets":
+      return step.offsets.map(({ group, topic, offset }) => `${group}:${topic}=${offset}`).join(" ");
     case "write-topic":
     case "create-topic":
     case "save-configs":

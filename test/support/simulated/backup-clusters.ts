@@ -14,6 +14,9 @@ import { produce } from "../../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch, type BatchOptions, type RecordToWrite } from "../../../src/kafka/records/build.ts";
 import { fetchPartition } from "../../../src/kafka/client/fetch-partition.ts";
 import { readBounds, readSettings } from "../../../src/backup/cluster-reads.ts";
+import { withZooKeeper } from "../../../src/cli/kafka/with-zookeeper.ts";
+import type { Step } from "../../../src/kafka/znodes/requests.ts";
+import { ZooKeeperSession } from "../../../src/kafka/znodes/zookeeper-session.ts";
 import { must } from "../../../src/lib/assert.ts";
 import { errorCode, errorText, toError } from "../../../src/lib/error.ts";
 import { PrintedIo } from "../commands/admin-io.ts";
@@ -89,7 +92,7 @@ export async function backupClusters({ source = 1, target = 1, settings = [], ta
   await world.run({ forMs: 200 });
   const operator = world.addNode("operator");
 
-  const clusterOf = (ids: readonly number[]) => {
+  const clusterOf = (ids: readonly number[], chroot = "") => {
     const client = brokers.client({ bootstrap: ids.map((id) => ({ host: `kafka${id}`, port: 9092 })) });
     const admin = adminOf(client, 5000);
     /** Starts a command. `code` is the exit code, or the code of the error that is then in `stderr`. */
@@ -124,6 +127,10 @@ export async function backupClusters({ source = 1, target = 1, settings = [], ta
       odradek,
       send,
       records,
+      inZooKeeper: <T>(step: Step<T>) =>
+        world.settle(
+          withZooKeeper(`zookeeper:2181${chroot}`, 5000, client.host, (one) => new ZooKeeperSession(one).run(step)),
+        ),
       succeed: async (line: string) => {
         const result = await odradek(line);
         expect(result.code, `${line}\n${result.stdout}${result.stderr}`).toBe(0);
@@ -169,7 +176,7 @@ export async function backupClusters({ source = 1, target = 1, settings = [], ta
     operator,
     launch,
     source: clusterOf(brokers.ids.slice(0, source)),
-    target: clusterOf(brokers.ids.slice(source)),
+    target: clusterOf(brokers.ids.slice(source), "/target"),
     /** Replaces a file on the operator's machine. */
     put: (path: string, content: Buffer | string) => {
       const { disk } = operator.up ? operator.host : operator.start();

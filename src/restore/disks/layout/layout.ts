@@ -1,4 +1,5 @@
 import type { Contents } from "../../../backup/check.ts";
+import { offsetPath } from "../../../backup/zookeeper-offsets.ts";
 import { LEADER_EPOCH_MARGIN } from "../../../kafka/broker/lifecycle/generations.ts";
 import { afterRestore, decodeBackupRecord, encodeBackupRecord } from "../../../kafka/znodes/backup.ts";
 import { encodeConfig } from "../../../kafka/znodes/config.ts";
@@ -12,7 +13,7 @@ import { nameOf } from "../../../recover/elections.ts";
 import type { NewMetadata, NewZnode } from "../../../recover/orders.ts";
 import { znodeOwners } from "../../../recover/plan/refusals.ts";
 import { makeZxid } from "../../../zookeeper/protocol/ids.ts";
-import { adviceOf, requireNoRefusal } from "../../plan/describe.ts";
+import { adviceOf, describeDefaults, requireNoRefusal } from "../../plan/describe.ts";
 import { planRestore } from "../../plan/plan.ts";
 import { NOTHING_ADDED } from "../../plan/steps.ts";
 import type { TargetCluster } from "../cluster.ts";
@@ -71,6 +72,9 @@ export function planOffline(target: TargetCluster, selection: DiskSelection, run
       znodes: [
         ...topics.flatMap((topic) => topicZnodes(topic, leaderEpoch, target.metadata.controllerEpoch)),
         ...accessZnodes(target, plan),
+        ...selection.topics
+          .flatMap(({ zookeeperGroups }) => zookeeperGroups)
+          .map((one) => ({ path: offsetPath(one), data: String(one.offset) })),
         { path: paths.restore, data: record.toString() },
         ...backupAgeZnodes(target, wallMs),
       ],
@@ -79,7 +83,7 @@ export function planOffline(target: TargetCluster, selection: DiskSelection, run
       ),
     },
     contents,
-    steps: describeSteps(target, selection, brokers, contents),
+    steps: [...describeDefaults(plan), ...describeSteps(target, selection, brokers, contents)],
     warnings: [...plan.notices, ...topics.flatMap((topic) => topic.warnings), ...adviceOf(plan)],
   };
 }
@@ -165,7 +169,9 @@ function contentsOf({ topics }: DiskSelection): Omit<Contents, "users" | "acls" 
     partitions: partitions.length,
     records: partitions.reduce((sum, { records }) => sum + records, 0),
     bytes: bytesOf(partitions),
-    groups: new Set(topics.flatMap(({ groups }) => groups.map(({ group }) => group))).size,
+    groups: new Set(
+      topics.flatMap(({ groups, zookeeperGroups }) => [...groups, ...zookeeperGroups].map(({ group }) => group)),
+    ).size,
   };
 }
 
