@@ -1,4 +1,5 @@
 import type { Host } from "../host/host.ts";
+import { batchIsTransactional } from "../kafka/records/batch.ts";
 import { OperationalError } from "../lib/error.ts";
 import { forEach } from "../lib/async/for-each.ts";
 import { someOf } from "../lib/text/wording.ts";
@@ -18,6 +19,7 @@ import { visitBatches, type BatchVisitor } from "./format/record-files.ts";
 import { allFilesOf, bytesIn, recordsIn } from "./format/snapshots.ts";
 import { fragmentLine, heldGroupsLine, possibleLosses } from "./losses.ts";
 import { currentFragments } from "./unfinished-restores.ts";
+import { transactionsOf, type Transactions } from "./transactions.ts";
 import { Meter, type TransferOptions } from "./transfer.ts";
 
 /** Reads a backup from end to end, without a cluster. */
@@ -42,6 +44,8 @@ export interface BackupSummary {
 export interface CheckResult {
   /** Missing if the manifest is damaged. */
   readonly backup?: BackupSummary;
+  /** Missing if it has no transactional records. */
+  readonly transactions?: Transactions;
   readonly problems: readonly FileProblem[];
   /** What the backup may lack, although its runs copied all that they could find. */
   readonly notices: readonly string[];
@@ -61,9 +65,11 @@ export async function checkBackup(host: Host, options: CheckOptions): Promise<Ch
   const copies = manifest.topics.filter(({ name }) => options.topics?.includes(name) ?? true);
   for (const fragment of currentFragments(manifest))
     if (copies.includes(fragment)) problems.push(fragmentProblem(options.directory, fragment));
+  const scan = await scanCopies(host, options, manifest, copies);
   return {
     backup: summaryOf(manifest),
-    problems: [...problems, ...(await scanCopies(host, options, manifest, copies))],
+    ...(scan.hasTransactions && { transactions: transactionsOf(manifest) }),
+    problems: [...problems, ...scan.problems],
     notices: [...possibleLosses(manifest, copies), ...copies.flatMap(retiredLine)],
   };
 }
@@ -95,7 +101,7 @@ export async function scanCopies(
   manifest: Manifest,
   copies: readonly TopicCopy[],
   visitorOf?: (copy: TopicCopy, partition: number) => BatchVisitor,
-): Promise<FileProblem[]> {
+): Promise<{ problems: FileProblem[]; hasTransactions: boolean }> {
   // No run can complete the copy of a topic that is gone, so that matters only to a restore of it.
   const matters = ({ retiredMs }: TopicCopy): boolean => retiredMs === undefined || visitorOf !== undefined;
   const problems = [...manifest.problems, ...heldGroupsLine(copies.filter(matters))].map((problem): FileProblem => ({
@@ -108,9 +114,14 @@ export async function scanCopies(
   const filesOf = (copy: PartitionCopy): RecordFile[] => (visitorOf === undefined ? allFilesOf(copy) : copy.files);
   const total = bytesIn(partitions.flatMap(({ copy }) => filesOf(copy)));
   const meter = new Meter("checking", partitions.length, total, onProgress);
+  let hasTransactions = false;
   await forEach(partitions, FILES_AT_ONCE, async ({ topic, copy, index }) => {
     const directory = partitionDirectory(root, topic, index);
-    const visit = visitorOf?.(topic, index);
+    const visitor = visitorOf?.(topic, index);
+    const visit: BatchVisitor = (buffer, at, size) => {
+      hasTransactions ||= batchIsTransactional(buffer, at);
+      visitor?.(buffer, at, size);
+    };
     for (const file of filesOf(copy))
       await visitBatches(host, directory, [file], visit, (bytes) => meter.advance(bytes, bytes)).catch(
         noteDamage(problems),
@@ -125,7 +136,7 @@ export async function scanCopies(
       });
     meter.advance(0, 0, 1);
   });
-  return problems.toSorted((a, b) => Number(a.file > b.file) - Number(a.file < b.file));
+  return { problems: problems.toSorted((a, b) => Number(a.file > b.file) - Number(a.file < b.file)), hasTransactions };
 }
 
 /** A `catch` handler that adds a damaged file to `problems`, and throws any other error. */

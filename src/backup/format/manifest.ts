@@ -80,6 +80,8 @@ const partitionCopy = z.object({
   completedMs: z.optional(count),
   /** How many offsets were deleted before a run copied them, and the first and last of them. */
   missed: z.optional(z.object({ offsets: count, first: count, last: count })),
+  /** Whether a run has copied a transactional record. Missing up to 0.7.0. */
+  hasTransactions: z.optional(z.boolean()),
   mayLackTombstones: z.optional(z.boolean()),
   /** Whether the run that retired the copy found its last record gone. Missing up to 0.6.0. */
   wasTruncated: z.optional(z.boolean()),
@@ -182,6 +184,8 @@ const manifestSchema = z.object({
   readMs: z.optional(readTimes),
   /** When the last run of 0.6.0 or earlier began. Such a run overwrites the newest version. */
   overwrittenMs: z.optional(count),
+  /** Whether the current copies are known to end between transactions, and otherwise why not. A run of 0.7.0 drops it. */
+  transactions: z.optional(z.object({ whole: z.boolean(), reason: z.optional(z.string()) })),
   topics: z.array(topicCopy),
   users: z.array(z.object({ name: z.string(), copied: z.boolean() })),
   acls: z.array(aclSchema),

@@ -18,6 +18,7 @@ import { fragmentLine, heldGroupsLine, tombstonesLine } from "../losses.ts";
 import { ageFiles, copiesToAge } from "../prune/expiry.ts";
 import { shrink, type Pruned } from "../prune/prune.ts";
 import { currentFragments } from "../unfinished-restores.ts";
+import { NOT_ASKED, type Transactions } from "../transactions.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
 import { readAccess, updateAccess, type Access } from "./access.ts";
 import { readDynamicConfigs, updateDynamicConfigs } from "./broker-configs.ts";
@@ -30,10 +31,13 @@ import { Store, type Upkeep } from "./store.ts";
 import { surveyTopics } from "./topics.ts";
 import { keepReplacedVersion, loadStoredVersion } from "./versions.ts";
 import { warnOfHidden } from "./visibility.ts";
+import { takeWholeCut, type WholeCut } from "./whole-cut.ts";
 import { readZooKeeperGroups, stageZooKeeperGroups } from "./zookeeper-groups.ts";
 
 interface BackupOptions extends TransferOptions, Upkeep {
   readonly ageReport?: AgeReport | undefined;
+  /** Pauses transactions for a moment, so that the run copies each one whole or not at all. */
+  readonly wholeTransactions?: boolean | undefined;
 }
 
 export interface BackupResult {
@@ -44,6 +48,8 @@ export interface BackupResult {
   /** When the last complete run began, which may be this one. */
   readonly completeMs: number | undefined;
   readonly contents: Contents;
+  /** Missing if no run has copied a transactional record. */
+  readonly transactions: Transactions | undefined;
   readonly notices: readonly string[];
   readonly problems: readonly string[];
 }
@@ -65,6 +71,7 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
       transfer,
       store,
       brokers.map(({ id }) => id),
+      options,
     );
     const aging = copiesToAge(manifest, configs.settings.values(), options.topics);
     const isRunComplete = problems.length === 0 && isComplete(manifest);
@@ -76,7 +83,19 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
     if (isRunComplete) await options.ageReport?.complete("local", manifest.startedMs);
     const run = { ...options, transfer, store, copies: aging, configs, copiedBytes: copied.bytes };
     const pruned = isRunComplete ? await shrink(run) : undefined;
-    return { copied, pruned, completeMs: manifest.completeMs, contents: contentsOf(manifest), notices, problems };
+    const hasTransactions = manifest.topics.some(({ partitions }) =>
+      partitions.some((copy) => copy.hasTransactions === true),
+    );
+    const transactions = hasTransactions ? manifest.transactions : undefined;
+    return {
+      copied,
+      pruned,
+      completeMs: manifest.completeMs,
+      transactions,
+      contents: contentsOf(manifest),
+      notices,
+      problems,
+    };
   } finally {
     await store.close();
   }
@@ -93,13 +112,14 @@ async function copyCluster(
   transfer: Transfer,
   store: Store,
   brokers: readonly number[],
+  options: BackupOptions,
 ): Promise<{ copied: BackupResult["copied"]; configs: TopicConfigs }> {
   const { manifest } = store;
   const { disk, clock } = transfer.admin.client.host;
   const stored = await loadStoredVersion(disk, store);
   manifest.startedMs = clock.wallMs();
   const zookeeperGroups = await readZooKeeperGroups(transfer, manifest);
-  const cut = await takeCut(transfer, manifest);
+  const { cut, doubt } = await takeRequestedCut(transfer, manifest, options);
   pushAll(transfer.problems, cut.groups.problems);
   // Each waits for its timeout if ZooKeeper is down.
   const [configs, access, groupConfigs, dynamicConfigs] = await Promise.all([
@@ -111,7 +131,11 @@ async function copyCluster(
       brokers.filter((id) => !cut.topology.silent.includes(id)),
     ),
   ]);
+  const copiesBefore = manifest.topics.length;
   const { copies, work, isWhole } = await surveyTopics(transfer, manifest, cut, configs);
+  const keepsEnds = work.length === 0 && manifest.topics.length === copiesBefore;
+  const staysWhole = keepsEnds && manifest.transactions?.whole === true;
+  if (!staysWhole) manifest.transactions = { whole: false, reason: doubt ?? "the last run did not finish" };
   manifest.groupConfigs = groupConfigs.groups;
   // A broker lists the configured groups from its cache. The quotas show that the brokers reach ZooKeeper.
   if (groupConfigs.isWhole && access.quotas !== undefined)
@@ -134,10 +158,18 @@ async function copyCluster(
   if (isWhole && heldBack.length === 0 && incomplete.length === 0) {
     acceptOffsets();
     acceptZooKeeperGroups();
+    if (doubt === undefined) manifest.transactions = { whole: true };
   }
   const fragments = currentFragments(manifest).filter((fragment) => copies.includes(fragment));
   pushAll(transfer.problems, [...incomplete, ...heldGroupsLine(copies), ...fragments.map(fragmentLine)]);
   return { copied, configs };
+}
+
+async function takeRequestedCut(transfer: Transfer, manifest: Manifest, options: BackupOptions): Promise<WholeCut> {
+  if (options.wholeTransactions !== true) return { cut: await takeCut(transfer, manifest), doubt: NOT_ASKED };
+  const { cut, doubt } = await takeWholeCut(transfer, manifest);
+  if (doubt !== undefined || options.topics === undefined) return { cut, doubt };
+  return { cut, doubt: "the last run had --topic, and they may include other topics" };
 }
 
 async function saveMetadata(transfer: Transfer, store: Store, stored: MetadataVersion, access: Access): Promise<void> {

@@ -4,6 +4,7 @@ import {
   batchBaseOffset,
   batchCodec,
   batchIsControl,
+  batchIsTransactional,
   batchLastOffset,
   batchMagic,
   batchRecordCount,
@@ -27,6 +28,7 @@ export interface BatchesToStore {
 interface CommittedBatches extends BatchesToStore {
   /** The offsets of markers and aborted records. */
   skipped: number;
+  hasTransactions?: true;
   /** Why the batch at `next` cannot be read. */
   problem: string | undefined;
 }
@@ -132,6 +134,7 @@ class KeptBatches {
   }
 
   #count(buffer: Buffer, at: number, size: number): void {
+    if (batchIsTransactional(buffer, at)) this.result.hasTransactions = true;
     this.result.bytes += size;
     this.result.records += batchRecordCount(buffer, at);
     this.result.last = { offset: batchLastOffset(buffer, at), bytes: size };

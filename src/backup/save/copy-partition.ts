@@ -139,6 +139,7 @@ export class Copier {
         // A failed write abandons this request.
         void settled(reading);
         if (mayMissTombstones && batches.records + batches.skipped < batches.next - from) copy.mayLackTombstones = true;
+        if (batches.hasTransactions) copy.hasTransactions = true;
         await writer.append(batches);
         buffers.release(fetched.bytes);
         this.records += batches.records;

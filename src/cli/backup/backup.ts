@@ -4,6 +4,7 @@ import { listVersions } from "../../backup/history.ts";
 import { keepWarning } from "../../backup/prune/keep-warning.ts";
 import type { Uploaded } from "../../backup/remote/upload.ts";
 import { backUp, type BackupResult } from "../../backup/save/backup.ts";
+import { transactionsLine } from "../../backup/transactions.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { counted, sizeText } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
@@ -17,6 +18,7 @@ import { conclude, contentsText, metadataText, summaryText, transfer, withProgre
 
 export interface BackupArguments extends MonitoringArguments, RemoteArguments {
   readonly keep?: number;
+  readonly wholeTransactions?: boolean;
   readonly check?: boolean;
   readonly list?: boolean;
   readonly versions?: boolean;
@@ -33,7 +35,7 @@ export async function backup(
   const remote = options.remote === undefined ? undefined : remoteAt(options.remote, options);
   const ageReport = await beginAgeReport(target, options, io);
   const path = await withClusterId(pattern, target, options, io);
-  const upkeep = { ageReport, keepMs: options.keep, remote };
+  const upkeep = { ageReport, keepMs: options.keep, remote, wholeTransactions: options.wholeTransactions };
   const result = await transfer(path, target, options, io, (admin, common) => backUp(admin, { ...common, ...upkeep }));
   const { uploaded, problems } = await upload(path, remote, options, io);
   if (uploaded?.completeMs !== undefined) await ageReport?.complete("remote", uploaded.completeMs);
@@ -46,6 +48,7 @@ function summaryLines(path: string, result: BackupResult, uploaded: Uploaded | u
   const lines = [`Copied ${counted(copied.records, "new record")} (${sizeText(copied.bytes)}).`];
   if (pruned !== undefined) lines.push(`Pruned ${counted(pruned.records, "record")} (${sizeText(pruned.bytes)}).`);
   lines.push(`${absolutePath(path)} holds ${contentsText(contents)}.`);
+  if (result.transactions !== undefined) lines.push(transactionsLine(result.transactions));
   if (uploaded !== undefined) lines.push(`Uploaded ${sizeText(uploaded.bytes)} of records to ${uploaded.path}.`);
   if (problems.length > 0) lines.push("The backup is incomplete. Run it again when the above is fixed.");
   return lines;
@@ -59,6 +62,7 @@ export async function check(path: string, options: BackupArguments, io: AdminIo)
   if (options.json === true) io.out(JSON.stringify({ ok, ...result }));
   else {
     if (found !== undefined) io.out(summaryText(found));
+    if (result.transactions !== undefined) io.out(transactionsLine(result.transactions));
     for (const problem of problems) io.out(problemLine(problem));
     const state = notices.length === 0 ? "complete" : `complete except for ${counted(notices.length, "notice")}`;
     io.out(ok ? `The backup is ${state}, and its checksums match.` : `Found ${counted(problems.length, "problem")}.`);

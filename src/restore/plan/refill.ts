@@ -61,6 +61,10 @@ export function planRefills(planning: Planning): Map<string, Configs> {
   }
   const blocked = offsets.planMoves();
   for (const loss of refilled) describeRefill(plan, loss, blocked);
+  if (refilled.some(({ copy, target }) => copy.partitions[target.partition]?.hasTransactions === true))
+    plan.notices.push(
+      "Transactions since the last backup are not known to be whole: only the other partitions have their part.",
+    );
   pushAll(plan.notices, possibleLosses(manifest, [...new Set(refilled.map(({ copy }) => copy))]));
   return configs;
 }

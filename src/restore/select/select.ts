@@ -3,6 +3,7 @@ import { readCredentials, type GroupConfig, type Manifest, type TopicCopy } from
 import { metadataAt, versionTimes, type BackupMetadata } from "../../backup/format/metadata.ts";
 import { possibleLosses } from "../../backup/losses.ts";
 import { wasDescribed } from "../../backup/topic-configs.ts";
+import { transactionsLine, transactionsOf } from "../../backup/transactions.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
 import { isFragment } from "../../backup/unfinished-restores.ts";
 import { must } from "../../lib/assert.ts";
@@ -50,7 +51,7 @@ export async function selectTopics(
     };
   });
   const selected = new Map(copies.map((copy) => [copy, selectTopic(way, manifest, copy, options)]));
-  const problems = await scanCopies(
+  const { problems, hasTransactions } = await scanCopies(
     host,
     options,
     manifest,
@@ -65,6 +66,7 @@ export async function selectTopics(
   judge(reader, problems, options);
   for (const line of possibleLosses(manifest, copies)) reader.notice(line);
   const topics = [...selected.values()];
+  if (hasTransactions) reader.notice(describeTransactions(manifest, topics));
   for (const { copy, partitions } of topics) noticeDeleted(reader, copy.name, partitions);
   if (options.untilMs !== undefined)
     for (const { copy, partitions } of topics) noticePruned(reader, copy.name, partitions);
@@ -88,6 +90,20 @@ export async function selectTopics(
   const groupConfigs = selectGroupConfigs(manifest, version, copies, options);
   const access = { users, acls, quotas, groupConfigs, credentials: earlier?.credentials ?? credentials ?? [] };
   return { ...nothing, topics, clusterDefaults, access };
+}
+
+/** What is known of the backup holds for the restore only if that takes all current copies to their ends. */
+function describeTransactions(manifest: Manifest, topics: readonly SelectedTopic[]): string {
+  const doubt = "The restored transactions are not known to be whole";
+  if (topics.some(({ partitions }) => partitions.some(({ cutOffset }) => cutOffset !== undefined)))
+    return `${doubt}: --until may end within one.`;
+  const current = new Set(
+    manifest.topics.filter(({ retiredMs }) => retiredMs === undefined).map(({ number }) => number),
+  );
+  if (topics.some(({ copy }) => !current.has(copy.number)))
+    return `${doubt}: an earlier copy of a topic may end within one.`;
+  if (topics.length < current.size) return `${doubt}: --topic may leave out a part of them.`;
+  return transactionsLine(transactionsOf(manifest));
 }
 
 /** Offsets have no versions, so a share group may be newer than the selected `version`. It then gets its newest configs. */

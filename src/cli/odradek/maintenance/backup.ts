@@ -29,6 +29,12 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
         .argParser(durationWithUnit)
         .conflicts(READ_ONLY),
     )
+    .addOption(
+      new Option("--whole-transactions", "delay transactions for a moment, so that none is copied in part").conflicts([
+        ...WITHOUT_A_RUN,
+        "stopMonitoring",
+      ]),
+    )
     .addOption(new Option("--remote <name:path>", "also upload the backup with rclone").conflicts(READ_ONLY))
     .addOption(
       new Option("--download <name:path>", "only fetch a backup that --remote uploaded; needs no cluster")
