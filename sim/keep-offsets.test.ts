@@ -196,6 +196,19 @@ test("records, surplus partitions and a small disk are refused before anything i
     /on kafka1 needs 32 KiB/,
   );
   expect(site.cluster.machines.map(copyDisk)).toEqual(before);
+  disk.options.capacityBytes += 100_000;
+  await site.restore({ topics: ["ledger"], newName: "other" });
+  await site.start();
+  expect(await site.read("other")).toBe(LEDGER);
+});
+
+test("a cluster that has never run is refused until it has been started once", async () => {
+  const site = new OffsetsSite(1, 2);
+  restoreDisk(site.operator, backup);
+  await expect(site.restore()).rejects.toThrow("Start the cluster once");
+  await site.start();
+  await site.stop();
+  expect((await site.restore()).kind).toBe("restore");
 });
 
 test("after a disk error no broker starts, and the next run copies only what is missing", async () => {
