@@ -24,6 +24,7 @@ export interface Mutation {
     | "groups"
     | "queues"
     | "backups"
+    | "backup-year"
     | "ensemble"
     | "operators"
     | "outages"

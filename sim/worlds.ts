@@ -1,3 +1,4 @@
+import { drawYear, runBackupYear, YEAR_KINDS } from "./backup-year.ts";
 import { runBackups } from "./backups.ts";
 import { runCluster } from "./cluster.ts";
 import { runEnsemble } from "./ensemble.ts";
@@ -28,6 +29,7 @@ export const WORLDS: ReadonlyMap<string, WorldDefinition> = new Map([
   ["groups", defineWorld({ kinds: broker.FAULT_KINDS, run: runGroups, plan: (seed) => drawGroups(seed).plan })],
   ["queues", defineWorld({ kinds: broker.FAULT_KINDS, run: runQueues, plan: (seed) => drawQueues(seed).plan })],
   ["backups", defineWorld({ kinds: broker.FAULT_KINDS, run: runBackups, plan: (seed) => drawGroups(seed).plan })],
+  ["backup-year", defineWorld({ kinds: YEAR_KINDS, run: runBackupYear, plan: drawYear })],
   ["ensemble", defineWorld({ kinds: member.FAULT_KINDS, run: runEnsemble, plan: (seed) => drawEnsemble(seed).plan })],
   ["operators", defineWorld({ kinds: OPERATION_KINDS, run: runOperators, plan: drawOperations })],
   ["outages", defineWorld({ kinds: OUTAGE_KINDS, run: runOutages, plan: drawOutages })],

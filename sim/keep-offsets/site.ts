@@ -3,9 +3,10 @@ import { readBounds } from "../../src/backup/cluster-reads.ts";
 import type { RestoreOptions } from "../../src/restore/select/selection.ts";
 import { backUp } from "../../src/backup/save/backup.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
+import type { WorldOptions } from "../../src/host/sim/options.ts";
 import { World } from "../../src/host/sim/world.ts";
 import { fetchPartition } from "../../src/kafka/client/fetch-partition.ts";
-import { readFetched } from "../../src/kafka/client/fetched-batches.ts";
+import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetched-batches.ts";
 import { readBrokerConfig } from "../../src/kafka/config/broker-config.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { assert, must } from "../../src/lib/assert.ts";
@@ -20,7 +21,7 @@ import { ClusterWorld } from "../kafka/cluster-world.ts";
 import { kafkaClient } from "../kafka/transaction-clients.ts";
 import { copyDisk, restoreDisk, type DiskCopy } from "../operators/disk-copy.ts";
 
-const BACKUP = { directory: "/backup", timeoutMs: 10_000 };
+export const BACKUP = { directory: "/backup", timeoutMs: 10_000 };
 const BROKER_SETTINGS = [
   "zookeeper.session.timeout.ms=2000",
   "replica.lag.time.max.ms=2000",
@@ -46,8 +47,12 @@ export class OffsetsSite {
   readonly alarms: string[] = [];
   #admin: Admin | undefined;
 
-  constructor(size: number, seed: number) {
-    this.world = new World({ seed, expected: ({ reason }) => errorCode(reason) === "ERR_LOG_DIRECTORY_NAME" });
+  constructor(size: number, seed: number | string, observers: Pick<WorldOptions, "print" | "onEvent"> = {}) {
+    this.world = new World({
+      ...observers,
+      seed,
+      expected: ({ reason }) => errorCode(reason) === "ERR_LOG_DIRECTORY_NAME",
+    });
     this.cluster = new ClusterWorld(this.world, {
       members: size,
       brokers: size,
@@ -158,22 +163,27 @@ export class OffsetsSite {
   }
 
   /** `START..END`, and `OFFSET=VALUE` for each committed record. Throws unless a consumer reaches the end. */
-  read(topic: string, partition = 0): Promise<string> {
-    return this.world.settle(this.#read({ topic, partition }));
+  async read(topic: string, partition = 0): Promise<string> {
+    const { range, all } = await this.world.settle(this.#read({ topic, partition }));
+    return [range, ...all.map(({ offset, value }) => `${offset}=${String(value)}`)].join(" ");
   }
 
-  async #read(at: TopicPartition): Promise<string> {
+  async records(topic: string): Promise<ConsumedRecord[]> {
+    return (await this.world.settle(this.#read({ topic, partition: 0 }))).all;
+  }
+
+  async #read(at: TopicPartition): Promise<{ range: string; all: ConsumedRecord[] }> {
     const { start, end } = must((await readBounds(this.admin, [at], { readCommitted: true }))[0], "bounds");
-    const words = [`${start}..${end}`];
+    const all: ConsumedRecord[] = [];
     for (let from = start; from < end;) {
       const query = { ...at, offset: from, bytesMax: 1 << 20, readCommitted: true, channel: "check" };
       const { bytes, aborted } = await fetchPartition(this.admin.client, query);
       const { records, next } = readFetched({ ...at, bytes: must(bytes, "fetched bytes"), from, aborted });
       assert(next > from, `a consumer of ${at.topic} is stuck at offset ${from}`);
-      for (const { offset, value } of records) words.push(`${offset}=${String(value)}`);
+      for (const record of records) all.push(record);
       from = next;
     }
-    return words.join(" ");
+    return { range: `${start}..${end}`, all };
   }
 
   async offsets(group: string): Promise<string> {

@@ -1,0 +1,88 @@
+import { isDeepStrictEqual } from "node:util";
+import { adminOf } from "../../src/admin/admin.ts";
+import { describeBroker, readSettings, valuesFrom } from "../../src/backup/cluster-reads.ts";
+import { downloadBackup } from "../../src/backup/remote/download.ts";
+import { readConsumerOffset } from "../../src/kafka/znodes/operations.ts";
+import { restore } from "../../src/restore/client/restore.ts";
+import { MemoryStorage } from "../../test/support/simulated/memory-remote.ts";
+import { kafkaClient } from "../kafka/transaction-clients.ts";
+import { BACKUP, OffsetsSite } from "../keep-offsets/site.ts";
+import { Violation } from "../zookeeper/violation.ts";
+import { DAY_MS, FIRST_RETENTION_MS, GROUP, inZooKeeper, passTime, type AgingCluster } from "./aging-cluster.ts";
+
+/** What the cluster had when a complete run began. */
+export interface BackedUp {
+  readonly wallMs: number;
+  readonly state: ReadonlyMap<string, string>;
+  readonly transfers: number;
+}
+
+/** The source's disks count as two thirds full at their worst. */
+const DISK_RATIO = 1.5;
+/** What a restore reckons for the small files of five logs, which take no space on a simulated disk. */
+const SMALL_FILES_BYTES = 5 * 32 * 1024;
+
+/** Brings the remote copy back as the runbook does, onto disks of the source's size, and compares it with the source. */
+export async function drill(
+  source: AgingCluster,
+  remote: MemoryStorage,
+  last: BackedUp,
+  earlier: BackedUp,
+): Promise<void> {
+  const check = (rule: string, found: unknown, expected: unknown): void => {
+    if (isDeepStrictEqual(found, expected)) return;
+    const text = JSON.stringify({ found, expected }).replaceAll(/\.{3,}/g, "");
+    throw new Violation(rule, `on day ${source.day}: ${text}`);
+  };
+  const target = await restoreSite(source, remote);
+  const { world, cluster, operator } = target;
+  const valuesOf = async (topic: string): Promise<string[]> =>
+    (await target.records(topic)).map(({ value }) => String(value));
+
+  const debits = await valuesOf("debit");
+  check("transactions are whole", await valuesOf("credit"), debits);
+  check("committed transfers return", debits, source.transfers.slice(0, Math.max(last.transfers, debits.length)));
+  check("every key has its newest value", await stateOf(target, "state"), Object.fromEntries(last.state));
+  const unexpired = async (site: OffsetsSite): Promise<string[]> =>
+    (await site.records("events"))
+      .filter(({ timestamp }) => timestamp > last.wallMs - (source.retentionDays - 0.5) * DAY_MS)
+      .map(({ offset, value }) => `${offset}=${String(value)}`);
+  check("records stay for as long as in the source", await unexpired(target), await unexpired(source.site));
+  check("the configs return", await configsOf(target), await configsOf(source.site));
+  check("a group goes on at its offset", await target.offsets(GROUP), `events-0@${source.offset}`);
+  const host = operator.start();
+  const inZnode = await world.settle(inZooKeeper(target, host, readConsumerOffset(GROUP, "events", 0)));
+  check("an offset in ZooKeeper returns", inZnode, source.offset);
+
+  for (const { disk } of cluster.brokers) disk.options.capacityBytes = Infinity;
+  const admin = adminOf(kafkaClient(cluster, operator, "until"), BACKUP.timeoutMs);
+  const until = { topics: ["state"], newName: "earlier", untilMs: earlier.wallMs, skipDeleted: true };
+  await world.settle(restore(admin, { ...BACKUP, ...until }));
+  check("--until gives the state of that time", await stateOf(target, "earlier"), Object.fromEntries(earlier.state));
+}
+
+async function restoreSite(source: AgingCluster, { files }: MemoryStorage): Promise<OffsetsSite> {
+  const target = new OffsetsSite(source.site.cluster.brokers.length, source.day);
+  const { world, cluster, operator } = target;
+  passTime(target, source.day * DAY_MS + Math.ceil(source.site.world.nowMs));
+  await target.start();
+  await target.stop();
+  const remote = Object.assign(new MemoryStorage(operator), { files }).folder();
+  await world.settle(downloadBackup(operator.start(), { ...BACKUP, remote }));
+  for (const { disk } of cluster.brokers)
+    disk.options.capacityBytes = Math.ceil(DISK_RATIO * source.diskBytes) + SMALL_FILES_BYTES;
+  await target.restore({ skipDeleted: true });
+  await target.start();
+  await world.run({ forMs: FIRST_RETENTION_MS });
+  return target;
+}
+
+async function stateOf(site: OffsetsSite, topic: string): Promise<Record<string, string>> {
+  const newest = new Map((await site.records(topic)).map(({ key, value }) => [String(key), value]));
+  return Object.fromEntries([...newest].flatMap(([key, value]) => (value === null ? [] : [[key, String(value)]])));
+}
+
+async function configsOf({ world, admin }: OffsetsSite): Promise<unknown> {
+  const topics = await world.settle(readSettings(admin, ["events", "state"]));
+  return [valuesFrom(await world.settle(describeBroker(admin, ""))), ...topics];
+}
