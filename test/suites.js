@@ -3,7 +3,7 @@
 /** Tests that repeat a run for every seed, disk operation or bit, or are otherwise too slow for `npm test`. */
 const EXHAUSTIVE_IN_GATE = [
   "src/admin/rebalance/plan.test.ts",
-  "src/backup/faults.test.ts",
+  "src/backup/{faults,prune/snapshots}.test.ts",
   "src/cli/{odradek/{maintenance/rebalance,maintenance/rebalance-faults,health/verify},deploy/move-replicas,kafka/perf-tests}.test.ts",
   "src/deploy/{plan/member-change,kraft/kraft}.test.ts",
   "src/host/sim/power-loss.test.ts",
@@ -17,7 +17,7 @@ const EXHAUSTIVE_IN_GATE = [
 /** Slow tests of limits, of rare procedures and of combinations of options. */
 const EXHAUSTIVE_IN_FULL = [
   "src/backup/limits.test.ts",
-  "src/restore/repeat.test.ts",
+  "src/restore/{repeat,advice}.test.ts",
   "src/deploy/security/stages.test.ts",
   "src/kafka/broker/request-bounds.test.ts",
   "src/schemas/worker.test.ts",
@@ -116,6 +116,7 @@ export const SUITES = [
       `${SWEEP} --windows --world operators --sweep 20`,
       `${SWEEP} --windows --world backups --sweep 10`,
       `${SWEEP} --world queues --seed 3..200`,
+      `${SWEEP} --world backup-year --sweep 4`,
       `${SWEEP} --world recoveries --sweep 100`,
       `${SWEEP} --world outages --sweep 200`,
       `${SWEEP} --world twins --sweep 100`,

@@ -8,11 +8,13 @@ import { writeConsumerOffset } from "../../src/kafka/znodes/operations.ts";
 import type { Step } from "../../src/kafka/znodes/requests.ts";
 import { ZooKeeperSession } from "../../src/kafka/znodes/zookeeper-session.ts";
 import { must } from "../../src/lib/assert.ts";
+import { sumOf } from "../../src/lib/collections/lists.ts";
 import type { Prng } from "../../src/lib/prng.ts";
 import { changesBetween } from "../../src/restore/plan/configs.ts";
 import { transactionalProducer } from "../kafka/transaction-clients.ts";
 import type { OffsetsSite } from "../keep-offsets/site.ts";
 import { commit, create } from "../keep-offsets/story.ts";
+import { copyDisk } from "../operators/disk-copy.ts";
 
 export const DAY_MS = 86_400_000;
 /** A broker first applies retention this long after its start. */
@@ -45,7 +47,7 @@ export class AgingCluster {
   retentionDays = 0;
   /** Of GROUP in `events`, both at its coordinator and in ZooKeeper. */
   offset = 0;
-  /** The most that a broker's disk has held. */
+  /** The most that the broker's segments have held. With records this few, their indexes would outweigh them. */
   diskBytes = 0;
   readonly #draws: Prng;
   readonly #producer: TransactionalProducer;
@@ -58,6 +60,8 @@ export class AgingCluster {
 
   async prepare(): Promise<void> {
     const { site } = this;
+    // Timers do not follow the steps of the clock, so deleted segments would stay for weeks.
+    await this.#set({ type: "broker", name: "" }, { "log.segment.delete.delay.ms": "0" });
     await create(site, "events", 1, { "segment.bytes": "13000" });
     await create(site, "state", 1, {
       "cleanup.policy": "compact",
@@ -95,7 +99,11 @@ export class AgingCluster {
     await world.settle(this.#write());
     await commit(site, GROUP, "events", this.offset);
     await world.settle(inZooKeeper(site, admin.client.host, writeConsumerOffset(GROUP, "events", 0, this.offset)));
-    for (const { disk } of cluster.brokers) this.diskBytes = Math.max(this.diskBytes, disk.files.usedBytes);
+    const segments = copyDisk(cluster.node(1)).filter(({ path }) => path.endsWith(".log"));
+    this.diskBytes = Math.max(
+      this.diskBytes,
+      sumOf(segments, ({ content }) => content?.length ?? 0),
+    );
     await world.run({ forMs: 1100 });
   }
 

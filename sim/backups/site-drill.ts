@@ -19,8 +19,8 @@ export interface BackedUp {
 
 /** The source's disks count as two thirds full at their worst. */
 const DISK_RATIO = 1.5;
-/** What a restore reckons for the small files of five logs, which take no space on a simulated disk. */
-const SMALL_FILES_BYTES = 5 * 32 * 1024;
+/** What a restore reckons for the small files of five logs, and a snapshot's slack. */
+const FIXED_BYTES = (5 * 32 + 64) * 1024;
 
 /** Brings the remote copy back as the runbook does, onto disks of the source's size, and compares it with the source. */
 export async function drill(
@@ -54,7 +54,6 @@ export async function drill(
   const inZnode = await world.settle(inZooKeeper(target, host, readConsumerOffset(GROUP, "events", 0)));
   check("an offset in ZooKeeper returns", inZnode, source.offset);
 
-  for (const { disk } of cluster.brokers) disk.options.capacityBytes = Infinity;
   const admin = adminOf(kafkaClient(cluster, operator, "until"), BACKUP.timeoutMs);
   const until = { topics: ["state"], newName: "earlier", untilMs: earlier.wallMs, skipDeleted: true };
   await world.settle(restore(admin, { ...BACKUP, ...until }));
@@ -70,8 +69,9 @@ async function restoreSite(source: AgingCluster, { files }: MemoryStorage): Prom
   const remote = Object.assign(new MemoryStorage(operator), { files }).folder();
   await world.settle(downloadBackup(operator.start(), { ...BACKUP, remote }));
   for (const { disk } of cluster.brokers)
-    disk.options.capacityBytes = Math.ceil(DISK_RATIO * source.diskBytes) + SMALL_FILES_BYTES;
+    disk.options.capacityBytes = disk.files.usedBytes + Math.ceil(DISK_RATIO * source.diskBytes) + FIXED_BYTES;
   await target.restore({ skipDeleted: true });
+  for (const { disk } of cluster.brokers) disk.options.capacityBytes = Infinity;
   await target.start();
   await world.run({ forMs: FIRST_RETENTION_MS });
   return target;

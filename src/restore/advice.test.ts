@@ -17,7 +17,7 @@ async function withBackup() {
   await source.succeed("backup /b");
   const refuses = async (cluster: typeof source, command: string, advice: string) => {
     const { code, stdout, stderr } = await cluster.odradek(command);
-    expect(code, command).not.toBe(0);
+    expect(code).not.toBe(0);
     expect(stdout + stderr).toContain(advice);
   };
   const deleteT = async (cluster: typeof source) => {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { copyDisk, restoreDisk } from "../../../sim/operators/disk-copy.ts";
-import { shortOrFull } from "../../../test/support/harness/iterations.ts";
+import { IS_FULL, shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
 import { MemoryStorage } from "../../../test/support/simulated/memory-remote.ts";
 import { adminOf } from "../../admin/admin.ts";
@@ -76,7 +76,7 @@ test("--skip-deleted restores a snapshot, while --until and earlier releases sti
   expect(await values(target, "all")).toBe(written.join(" "));
 });
 
-test.each(["", " --skip-deleted"])(
+test.each(shortOrFull([" --skip-deleted"], [" --skip-deleted", ""]))(
   "a standby gets each later record once, and its group skips none (%s)",
   async (flag) => {
     const { source, target, written, days, values, version } = await withCompactedTopic();
@@ -157,7 +157,7 @@ test("the history stays until the remote has the snapshot", async () => {
   expect(await values(source, "u")).toMatch(/^A B C D (x3 )?E x4$/);
 });
 
-test.each(["kill", "powerLoss", "space"] as const)(
+test.each(shortOrFull(["powerLoss", "space"], ["powerLoss", "space", "kill"]))(
   "taking and adopting a snapshot survives %s at any point",
   async (fault) => {
     const { source, world, operator, write, days } = await withCompactedTopic(0);
@@ -168,7 +168,7 @@ test.each(["kill", "powerLoss", "space"] as const)(
     const sizes = () =>
       copyDisk(operator).flatMap(({ path, content }) => (path.endsWith(".log") ? content.length : []));
     expect(JSON.parse((await source.succeed(command)).stdout).pruned.records).toBe(3);
-    const expected = sizes().toSorted();
+    const expected = sizes().toSorted((a, b) => a - b);
     const run = { isOver: false };
     for (let step = 1; !run.isOver; step += shortOrFull(11, 1)) {
       restoreDisk(operator, disk);
@@ -176,7 +176,7 @@ test.each(["kill", "powerLoss", "space"] as const)(
         operator.disk.options.capacityBytes = operator.disk.files.usedBytes + step * 2000;
         const { code, stderr } = await source.odradek(BACK_UP);
         run.isOver = code === 0 && !stderr.includes("Failed to");
-        expect(step, stderr).toBeLessThan(100);
+        expect(step).toBeLessThan(100);
         operator.disk.options.capacityBytes = Infinity;
       } else {
         const goal = operator.disk.calls + step;
@@ -186,23 +186,26 @@ test.each(["kill", "powerLoss", "space"] as const)(
       }
       expect((await source.odradek("backup /b --check")).stdout).not.toContain("damaged");
       await source.succeed("backup /b --keep 2d");
-      expect(sizes().toSorted()).toEqual(expected);
+      expect(sizes().toSorted((a, b) => a - b)).toEqual(expected);
     }
   },
 );
 
-test("the size of a backup and the disk operations of a run do not grow with the earlier runs", async () => {
-  const { operator, days } = await withCompactedTopic(0);
-  const costOfSixDays = async () => {
-    const before = operator.disk.calls;
-    await days(6);
-    return [operator.disk.calls - before, operator.disk.files.usedBytes, operator.disk.peek("/b/backup.json").length];
-  };
-  await days(12);
-  const early = await costOfSixDays();
-  await days(24);
-  for (const [index, late] of (await costOfSixDays()).entries()) expect(late).toBeLessThan(1.1 * early[index]);
-});
+test.runIf(IS_FULL)(
+  "the size of a backup and the disk operations of a run do not grow with the earlier runs",
+  async () => {
+    const { operator, days } = await withCompactedTopic(0);
+    const costOfSixDays = async () => {
+      const before = operator.disk.calls;
+      await days(6);
+      return [operator.disk.calls - before, operator.disk.files.usedBytes, operator.disk.peek("/b/backup.json").length];
+    };
+    await days(12);
+    const early = await costOfSixDays();
+    await days(24);
+    for (const [index, late] of (await costOfSixDays()).entries()) expect(late).toBeLessThan(1.1 * early[index]);
+  },
+);
 
 test("an uploaded topic that keeps its records does not keep a file for each run", async () => {
   const clusters = await backupClusters({ target: 0, settings: ["message.max.bytes=2000000"] });

@@ -4,7 +4,6 @@ import { orFailure } from "../../backup/save/attempts.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
 import type { ConfigChange } from "../../kafka/client/cluster-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import { errorCode } from "../../lib/error.ts";
 import { changesBetween } from "../plan/configs.ts";
 import type { Survey } from "../plan/survey.ts";
 import { asTopicConfigs } from "../rules/defaults.ts";
@@ -25,7 +24,7 @@ export async function surveyDefaults(
 ): Promise<FoundDefaults> {
   if (way === "refill") return UNKNOWN;
   const shared = await orFailure(describeBroker(admin, ""));
-  if (errorCode(shared) === "CLUSTER_AUTHORIZATION_FAILED") return UNKNOWN;
+  if (shared instanceof Error && !admin.client.isRetriable(shared)) return UNKNOWN;
   if (shared instanceof Error) throw shared;
   const dynamicDefaults = valuesFrom(shared, "DYNAMIC_DEFAULT_BROKER_CONFIG");
   const defaults = { ...(await readTopicDefaults(admin, brokers)), ...asTopicConfigs(dynamicDefaults) };
