@@ -5,6 +5,7 @@ import { REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import { GROUP_METADATA_TOPIC } from "../../kafka/protocol/internal-topics.ts";
 import { describeShareGroupOffsets } from "../../kafka/protocol/messages/share-group-offsets.ts";
+import { must } from "../../lib/assert.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { errorCode, ignoreCodes, ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { markInOffset, type Mark } from "../../marks/marks.ts";
@@ -58,25 +59,44 @@ export async function coordinatorsOf(admin: Admin, { dryRun = false }: RestoreOp
         if (isUnserved && shared.has(stored.group)) continue;
         if (isRefill || wanted.has(stored.group)) wanted.set(stored.group, stored);
       }
-      const topics = new Map([...whole, ...live].map(({ name }) => [name, name]));
-      // The offsets of all groups are kept at once, so they share the names of their topics.
-      const selected = ({ topic: name, partition, offset, metadata = "" }: OffsetToCommit): OffsetToCommit | [] => {
-        const topic = topics.get(name);
-        return topic === undefined ? [] : { topic, partition, offset, metadata };
-      };
+      const topics = [...whole, ...live].map(({ name }) => name);
+      const indexes = new Map(topics.map((name, index) => [name, index]));
       await forEach([...wanted.values()], REQUESTS_AT_ONCE, async (stored) => {
         const all = await orFailure(offsetsOf(stored));
         const hasFailed = all instanceof Error;
         if (hasFailed && isRefill && errorCode(all) !== "ERR_UNSUPPORTED_VERSION") throw all;
-        const offsets = hasFailed ? all : all.flatMap(selected);
+        const offsets = hasFailed ? all : all.filter(({ topic }) => indexes.has(topic));
         const looksForMembers = dryRun && mayAsk && !hasFailed && (active?.has(stored.group) ?? true);
-        found.set(stored.group, {
+        const group = {
           ...stored,
-          offsets,
           hasMembers: looksForMembers && (await hasMembers(admin, stored).catch(ignoreOperational)) === true,
-        });
+        };
+        const staysWhole = isRefill || offsets instanceof Error;
+        found.set(stored.group, staysWhole ? { ...group, offsets } : packed(group, offsets, topics, indexes));
       });
       return found;
+    },
+  };
+}
+
+/** A dry run keeps the offsets of all groups at once, so they become objects only while the planner reads them. */
+function packed(
+  group: Omit<FoundGroup, "offsets">,
+  offsets: readonly OffsetToCommit[],
+  topics: readonly string[],
+  indexes: ReadonlyMap<string, number>,
+): FoundGroup {
+  const topicIndexes = Int32Array.from(offsets, ({ topic }) => must(indexes.get(topic), "a selected topic"));
+  const partitions = Int32Array.from(offsets, ({ partition }) => partition);
+  const values = Float64Array.from(offsets, ({ offset }) => Number(offset));
+  return {
+    ...group,
+    get offsets(): OffsetToCommit[] {
+      return Array.from(topicIndexes, (topicIndex, at) => ({
+        topic: must(topics[topicIndex], "the topic"),
+        partition: must(partitions[at], "the partition"),
+        offset: must(values[at], "the offset"),
+      }));
     },
   };
 }
