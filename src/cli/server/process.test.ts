@@ -61,7 +61,7 @@ describe("bin/run-class", () => {
       program,
       `require("node:fs").appendFileSync(${JSON.stringify(told)}, process.argv.at(-1) + " " + process.env.ODRADEK_NOHUP + "\\n")`,
     );
-    const server = ["-mark", "kafka.Kafka", "server", "server"];
+    const server = ["-mark", "example.Server", "server", "server"];
     for (const command of [
       [script, ...server, "plain"],
       ["nohup", script, ...server, "nohup"],
