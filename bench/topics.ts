@@ -1,8 +1,8 @@
 import { readdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { realHost } from "../src/host/real/host.ts";
-import { BrokerConnection } from "../src/kafka/client/broker-connection.ts";
-import type { NewTopic } from "../src/kafka/client/cluster-admin.ts";
+import { BrokerConnection } from "../src/kafka/client/connection/broker-connection.ts";
+import type { NewTopic } from "../src/kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { metadata } from "../src/kafka/protocol/messages/metadata.ts";
 import type { Contestant } from "./contestants/contestant.ts";

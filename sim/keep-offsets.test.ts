@@ -11,7 +11,7 @@ import {
 } from "../src/backup/format/manifest.ts";
 import { withZooKeeper } from "../src/cli/kafka/with-zookeeper.ts";
 import { writeFileSync } from "../src/host/durable-file.ts";
-import { fetchPartition } from "../src/kafka/client/fetch-partition.ts";
+import { fetchPartition } from "../src/kafka/client/fetch/fetch-partition.ts";
 import { batchBaseOffset, batchIsTransactional } from "../src/kafka/records/batch.ts";
 import { buildBatch } from "../src/kafka/records/build.ts";
 import { readEndTxnMarker } from "../src/kafka/records/control.ts";

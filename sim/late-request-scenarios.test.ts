@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { apis } from "../src/kafka/protocol/apis.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { buildBatch } from "../src/kafka/records/build.ts";
-import { BrokerConnection } from "../src/kafka/client/broker-connection.ts";
+import { BrokerConnection } from "../src/kafka/client/connection/broker-connection.ts";
 import {
   produceErrors,
   produceRequest,

@@ -3,7 +3,7 @@ import { alterConfigs } from "../src/admin/configs.ts";
 import type { Host } from "../src/host/host.ts";
 import type { SimNode } from "../src/host/sim/node.ts";
 import { sleep } from "../src/host/wait.ts";
-import { ClusterAdmin } from "../src/kafka/client/cluster-admin.ts";
+import { ClusterAdmin } from "../src/kafka/client/admin/cluster-admin.ts";
 import { KafkaClient } from "../src/kafka/client/kafka-client.ts";
 import { deleteRecords } from "../src/kafka/protocol/messages/delete-records.ts";
 import { must } from "../src/lib/assert.ts";

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { ClusterAdmin } from "../src/kafka/client/cluster-admin.ts";
-import { GroupAdmin } from "../src/kafka/client/group-admin.ts";
+import { ClusterAdmin } from "../src/kafka/client/admin/cluster-admin.ts";
+import { GroupAdmin } from "../src/kafka/client/admin/group-admin.ts";
 import type { KafkaClient } from "../src/kafka/client/kafka-client.ts";
-import { ShareGroupAdmin } from "../src/kafka/client/share-group-admin.ts";
+import { ShareGroupAdmin } from "../src/kafka/client/admin/share-group-admin.ts";
 import { apis } from "../src/kafka/protocol/apis.ts";
 import { DeadLetterConfig, DeadLetterMessage } from "../src/kafka/protocol/dead-letters.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";

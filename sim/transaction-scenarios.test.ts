@@ -3,7 +3,7 @@ import { adminOf } from "../src/admin/admin.ts";
 import { decideTransaction, describeUndecided } from "../src/admin/undecided.ts";
 import { must } from "../src/lib/assert.ts";
 import { fetchOffsets } from "../src/kafka/client/group-offsets.ts";
-import type { TransactionalProducer } from "../src/kafka/client/transactional-producer.ts";
+import type { TransactionalProducer } from "../src/kafka/client/producer/transactional-producer.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../src/kafka/protocol/internal-topics.ts";
 import { produce } from "../src/kafka/protocol/messages/produce.ts";

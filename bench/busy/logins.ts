@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
-import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
-import { alterScramUser } from "../../src/kafka/client/scram-users.ts";
-import { clientSecurityOf } from "../../src/kafka/client/security-properties.ts";
+import { BrokerConnection } from "../../src/kafka/client/connection/broker-connection.ts";
+import { alterScramUser } from "../../src/kafka/client/admin/scram-users.ts";
+import { clientSecurityOf } from "../../src/kafka/client/connection/security-properties.ts";
 import { apiVersions } from "../../src/kafka/protocol/messages/api-versions.ts";
 import { must } from "../../src/lib/assert.ts";
 import { ignoreOperational } from "../../src/lib/error.ts";

@@ -1,4 +1,4 @@
-import { GroupMember } from "../../src/kafka/client/group-member.ts";
+import { GroupMember } from "../../src/kafka/client/consumer/group-member.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { ignoreOperational } from "../../src/lib/error.ts";
 import { REQUEST_MS_MAX } from "../../test/support/busy/replay-connection.ts";

@@ -4,7 +4,7 @@ import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { realHost } from "../../src/host/real/host.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { Producer } from "../../src/kafka/client/producer.ts";
+import { Producer } from "../../src/kafka/client/producer/producer.ts";
 import { electLeaders } from "../../src/kafka/protocol/messages/elect-leaders.ts";
 import { must } from "../../src/lib/assert.ts";
 import { eventually } from "../../test/support/harness/processes.ts";

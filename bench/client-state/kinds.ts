@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import type { StateKind } from "../../src/host/state-limits.ts";
-import type { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
+import type { BrokerConnection } from "../../src/kafka/client/connection/broker-connection.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
 import type { ZooKeeperClient } from "../../src/zookeeper/client/client.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { realHost } from "../../src/host/real/host.ts";
-import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
+import { BrokerConnection } from "../../src/kafka/client/connection/broker-connection.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { ZooKeeperClient } from "../../src/zookeeper/client/client.ts";
 import { eventually, freePort, temporaryDirectory } from "../../test/support/harness/processes.ts";

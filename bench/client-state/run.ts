@@ -1,7 +1,7 @@
 // Grows each kind of client state past its limit, and checks that the server serves, restarts and stays responsive.
 import process from "node:process";
 import { parseArgs } from "node:util";
-import type { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
+import type { BrokerConnection } from "../../src/kafka/client/connection/broker-connection.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { assert } from "../../src/lib/assert.ts";
 import { eventually } from "../../test/support/harness/processes.ts";

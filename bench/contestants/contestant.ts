@@ -1,4 +1,4 @@
-import type { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
+import type { ClusterAdmin } from "../../src/kafka/client/admin/cluster-admin.ts";
 import type { ServerProcess } from "../../test/support/harness/processes.ts";
 import type { Topology } from "../settings.ts";
 

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node
 import { join } from "node:path";
 import { tmpdir } from "node:os";
 import { realHost } from "../../src/host/real/host.ts";
-import { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
+import { ClusterAdmin } from "../../src/kafka/client/admin/cluster-admin.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { must } from "../../src/lib/assert.ts";
 import { eventually, freePort, run, ServerProcess } from "../../test/support/harness/processes.ts";

@@ -1,6 +1,6 @@
 import { deletePartitionRecords } from "../../src/admin/partitions.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { buildProduce, readProduce } from "../../src/kafka/client/produce-request.ts";
+import { buildProduce, readProduce } from "../../src/kafka/client/producer/produce-request.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { produce } from "../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";

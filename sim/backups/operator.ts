@@ -2,7 +2,7 @@ import { adminOf } from "../../src/admin/admin.ts";
 import type { Pruned } from "../../src/backup/prune/prune.ts";
 import { backUp } from "../../src/backup/save/backup.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
-import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
+import { GroupAdmin } from "../../src/kafka/client/admin/group-admin.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { isOperational, toError } from "../../src/lib/error.ts";
 import type { Prng } from "../../src/lib/prng.ts";

@@ -1,4 +1,4 @@
-import type { ConsumedRecord } from "../../src/kafka/client/fetched-batches.ts";
+import type { ConsumedRecord } from "../../src/kafka/client/fetch/fetched-batches.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { identityOf, type IdempotentProducer } from "./producers.ts";

@@ -1,4 +1,4 @@
-import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetched-batches.ts";
+import { readFetched, type ConsumedRecord } from "../../src/kafka/client/fetch/fetched-batches.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { fetch } from "../../src/kafka/protocol/messages/fetch.ts";

@@ -1,5 +1,5 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
-import { readFetched } from "../../src/kafka/client/fetched-batches.ts";
+import { readFetched } from "../../src/kafka/client/fetch/fetched-batches.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { BATCH_HEADER_BYTES, batchMagic, isBatchChecksumValid, wholeBatchSize } from "../../src/kafka/records/batch.ts";
 import { filesOfNode, type StoredFiles } from "../stored-files.ts";

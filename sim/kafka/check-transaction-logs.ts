@@ -1,6 +1,6 @@
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { must } from "../../src/lib/assert.ts";
-import { readFetched, type ConsumedRecord, type FetchedBytes } from "../../src/kafka/client/fetched-batches.ts";
+import { readFetched, type ConsumedRecord, type FetchedBytes } from "../../src/kafka/client/fetch/fetched-batches.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../src/kafka/protocol/internal-topics.ts";
 import { filesOfNode } from "../stored-files.ts";

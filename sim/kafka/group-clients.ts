@@ -1,7 +1,7 @@
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { errorCode } from "../../src/lib/error.ts";
 import type { Prng } from "../../src/lib/prng.ts";
-import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
+import { GroupAdmin } from "../../src/kafka/client/admin/group-admin.ts";
 import { commitOffsets, fetchOffsets } from "../../src/kafka/client/group-offsets.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";

@@ -1,5 +1,5 @@
 import type { Decoded, Input } from "../../src/codec/schema.ts";
-import type { VersionedResponse } from "../../src/kafka/client/api-negotiation.ts";
+import type { VersionedResponse } from "../../src/kafka/client/connection/api-negotiation.ts";
 import { KafkaClient, type KafkaClientOptions, type SendOptions } from "../../src/kafka/client/kafka-client.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";

@@ -1,6 +1,6 @@
 import { must } from "../../src/lib/assert.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
-import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
+import { GroupAdmin } from "../../src/kafka/client/admin/group-admin.ts";
 import { commitOffsets, fetchOffsets } from "../../src/kafka/client/group-offsets.ts";
 import { groupPartition } from "../../src/kafka/coordinators/group/group-core.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";

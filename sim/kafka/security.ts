@@ -1,5 +1,5 @@
-import { clientSasl } from "../../src/kafka/client/sasl-login.ts";
-import type { ClientSecurity } from "../../src/kafka/client/security.ts";
+import { clientSasl } from "../../src/kafka/client/connection/sasl-login.ts";
+import type { ClientSecurity } from "../../src/kafka/client/connection/security.ts";
 import { plainLogin } from "../../src/kafka/security/sasl/plain.ts";
 
 /**

@@ -1,8 +1,8 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
-import { Consumer, type ConsumerOptions, type ConsumerSource } from "../../src/kafka/client/consumer.ts";
+import { Consumer, type ConsumerOptions, type ConsumerSource } from "../../src/kafka/client/consumer/consumer.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { Producer } from "../../src/kafka/client/producer.ts";
-import { TransactionalProducer } from "../../src/kafka/client/transactional-producer.ts";
+import { Producer } from "../../src/kafka/client/producer/producer.ts";
+import { TransactionalProducer } from "../../src/kafka/client/producer/transactional-producer.ts";
 import { Codec } from "../../src/kafka/records/batch.ts";
 import { BROKER_PORT, type ClusterWorld } from "./cluster-world.ts";
 import { clientSecurity } from "./security.ts";

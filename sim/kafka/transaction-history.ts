@@ -1,5 +1,5 @@
-import type { ConsumedRecord } from "../../src/kafka/client/consumer.ts";
-import type { RecordToSend } from "../../src/kafka/client/producer.ts";
+import type { ConsumedRecord } from "../../src/kafka/client/consumer/consumer.ts";
+import type { RecordToSend } from "../../src/kafka/client/producer/producer.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { Violation } from "../zookeeper/violation.ts";

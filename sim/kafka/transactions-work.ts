@@ -2,10 +2,10 @@ import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts
 import { must } from "../../src/lib/assert.ts";
 import { TaskGroup } from "../../src/lib/async/task-group.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
-import type { ConsumedRecord, Consumer } from "../../src/kafka/client/consumer.ts";
+import type { ConsumedRecord, Consumer } from "../../src/kafka/client/consumer/consumer.ts";
 import { fetchOffsets } from "../../src/kafka/client/group-offsets.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import type { Producer } from "../../src/kafka/client/producer.ts";
+import type { Producer } from "../../src/kafka/client/producer/producer.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../src/kafka/protocol/internal-topics.ts";
 import { incrementalAlterConfigs } from "../../src/kafka/protocol/messages/incremental-alter-configs.ts";

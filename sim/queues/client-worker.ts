@@ -1,4 +1,4 @@
-import { ShareConsumer } from "../../src/kafka/client/share-consumer.ts";
+import { ShareConsumer } from "../../src/kafka/client/share/share-consumer.ts";
 import { must } from "../../src/lib/assert.ts";
 import { orUndefined } from "../kafka/client.ts";
 import { identityOf } from "../kafka/producers.ts";

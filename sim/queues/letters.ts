@@ -1,5 +1,5 @@
 import { consumerOf } from "../kafka/transaction-clients.ts";
-import type { ConsumedRecord } from "../../src/kafka/client/fetched-batches.ts";
+import type { ConsumedRecord } from "../../src/kafka/client/fetch/fetched-batches.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { DeadLetterHeader } from "../../src/kafka/protocol/dead-letters.ts";
 import { listOffsets } from "../../src/kafka/protocol/messages/list-offsets.ts";

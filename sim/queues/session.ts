@@ -1,5 +1,5 @@
 import type { Decoded, Input } from "../../src/codec/schema.ts";
-import { readFetched } from "../../src/kafka/client/fetched-batches.ts";
+import { readFetched } from "../../src/kafka/client/fetch/fetched-batches.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { AcknowledgeType, ShareSessionEpoch } from "../../src/kafka/protocol/messages/share-fetch.ts";

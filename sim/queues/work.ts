@@ -1,7 +1,7 @@
-import { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
-import type { ConsumedRecord } from "../../src/kafka/client/fetched-batches.ts";
+import { ClusterAdmin } from "../../src/kafka/client/admin/cluster-admin.ts";
+import type { ConsumedRecord } from "../../src/kafka/client/fetch/fetched-batches.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { ShareGroupAdmin } from "../../src/kafka/client/share-group-admin.ts";
+import { ShareGroupAdmin } from "../../src/kafka/client/admin/share-group-admin.ts";
 import { DeadLetterConfig } from "../../src/kafka/protocol/dead-letters.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import type { Partition } from "../../src/kafka/replication/partition.ts";

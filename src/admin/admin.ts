@@ -1,8 +1,8 @@
-import { ClusterAdmin, outcomeText, type AdminOutcome } from "../kafka/client/cluster-admin.ts";
-import { GroupAdmin } from "../kafka/client/group-admin.ts";
+import { ClusterAdmin, outcomeText, type AdminOutcome } from "../kafka/client/admin/cluster-admin.ts";
+import { GroupAdmin } from "../kafka/client/admin/group-admin.ts";
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
-import { ShareGroupAdmin } from "../kafka/client/share-group-admin.ts";
-import { TransactionAdmin } from "../kafka/client/transaction-admin.ts";
+import { ShareGroupAdmin } from "../kafka/client/admin/share-group-admin.ts";
+import { TransactionAdmin } from "../kafka/client/admin/transaction-admin.ts";
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
 import { OperationalError } from "../lib/error.ts";
 

@@ -5,7 +5,7 @@ import type {
   ConfigResource,
   ConfigResourceType,
   DescribedConfig,
-} from "../kafka/client/cluster-admin.ts";
+} from "../kafka/client/admin/cluster-admin.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError, UsageError } from "../lib/error.ts";
 import { hideSecrets } from "../lib/text/secrets.ts";

@@ -1,5 +1,5 @@
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
-import { Producer } from "../kafka/client/producer.ts";
+import { Producer } from "../kafka/client/producer/producer.ts";
 import { Codec } from "../kafka/records/batch.ts";
 
 /** For a command that writes existing records again. It leaves their size limit to the topic. */

@@ -1,4 +1,4 @@
-import type { ClusterAdmin, NewTopic } from "../kafka/client/cluster-admin.ts";
+import type { ClusterAdmin, NewTopic } from "../kafka/client/admin/cluster-admin.ts";
 import { OperationalError, UsageError } from "../lib/error.ts";
 import { createTopic } from "./topics.ts";
 

@@ -1,4 +1,4 @@
-import type { DescribedConfig } from "../kafka/client/cluster-admin.ts";
+import type { DescribedConfig } from "../kafka/client/admin/cluster-admin.ts";
 import { OperationalError } from "../lib/error.ts";
 import type { Admin } from "./admin.ts";
 import { alterConfigs, configsOf, ownSource, type ConfigEdit } from "./configs.ts";

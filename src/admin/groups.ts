@@ -1,5 +1,5 @@
-import { mapGroups, type DescribedGroup, type ListedGroup } from "../kafka/client/group-admin.ts";
-import { deleteInSteps } from "../kafka/client/group-deletion.ts";
+import { mapGroups, type DescribedGroup, type ListedGroup } from "../kafka/client/admin/group-admin.ts";
+import { deleteInSteps } from "../kafka/client/admin/group-deletion.ts";
 import { brokerError } from "../kafka/client/kafka-client.ts";
 import type { OffsetSpec } from "../kafka/client/partition-offsets.ts";
 import { decodeAssignment } from "../kafka/protocol/consumer-protocol.ts";

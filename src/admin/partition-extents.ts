@@ -1,6 +1,6 @@
-import type { PartitionDescription } from "../kafka/client/cluster-admin.ts";
+import type { PartitionDescription } from "../kafka/client/admin/cluster-admin.ts";
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
-import { replicasOn, type StoredReplica } from "../kafka/client/log-dirs.ts";
+import { replicasOn, type StoredReplica } from "../kafka/client/admin/log-dirs.ts";
 import { partitionOffsets } from "../kafka/client/partition-offsets.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";

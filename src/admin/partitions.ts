@@ -1,4 +1,4 @@
-import type { AdminOutcome } from "../kafka/client/cluster-admin.ts";
+import type { AdminOutcome } from "../kafka/client/admin/cluster-admin.ts";
 import { perTopic } from "../kafka/client/group-offsets.ts";
 import {
   brokerError,

@@ -1,5 +1,5 @@
 import { parse } from "lossless-json";
-import type { ConsumedRecord } from "../kafka/client/fetched-batches.ts";
+import type { ConsumedRecord } from "../kafka/client/fetch/fetched-batches.ts";
 import { toError, UsageError } from "../lib/error.ts";
 import { compareDecimals, parseDecimal, type Decimal } from "../schemas/decimal.ts";
 import { digitsOf, isObject, own, parseJson, printJson, type Json } from "../schemas/exact-json.ts";

@@ -1,6 +1,6 @@
-import { fetchOnce, type FetchResult, type Wanted } from "../kafka/client/fetch-once.ts";
-import { recordsRemovedError } from "../kafka/client/fetch-request.ts";
-import type { ConsumedRecord } from "../kafka/client/fetched-batches.ts";
+import { fetchOnce, type FetchResult, type Wanted } from "../kafka/client/fetch/fetch-once.ts";
+import { recordsRemovedError } from "../kafka/client/fetch/fetch-request.ts";
+import type { ConsumedRecord } from "../kafka/client/fetch/fetched-batches.ts";
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError, relayed } from "../lib/error.ts";

@@ -1,5 +1,5 @@
-import { fetchPartition } from "../kafka/client/fetch-partition.ts";
-import { AbortFilter, readFetched, type ConsumedRecord } from "../kafka/client/fetched-batches.ts";
+import { fetchPartition } from "../kafka/client/fetch/fetch-partition.ts";
+import { AbortFilter, readFetched, type ConsumedRecord } from "../kafka/client/fetch/fetched-batches.ts";
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { batchLastOffset, batchProducerId, wholeBatchSize } from "../kafka/records/batch.ts";

@@ -1,5 +1,5 @@
 import { brokerError } from "../kafka/client/kafka-client.ts";
-import type { DescribedShareGroup } from "../kafka/client/share-group-admin.ts";
+import type { DescribedShareGroup } from "../kafka/client/admin/share-group-admin.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { ignoreCodes } from "../lib/error.ts";

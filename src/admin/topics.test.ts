@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { errorCode } from "../lib/error.ts";
 import { describeConfigs as describeConfigsApi } from "../kafka/protocol/messages/describe-configs.ts";
 import { listPartitionReassignments } from "../kafka/protocol/messages/list-partition-reassignments.ts";
-import { ClusterAdmin } from "../kafka/client/cluster-admin.ts";
+import { ClusterAdmin } from "../kafka/client/admin/cluster-admin.ts";
 import {
   describeTopics,
   matchesFilter,

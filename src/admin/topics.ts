@@ -4,7 +4,7 @@ import type {
   NewTopic,
   AdminOutcome,
   TopicDescription,
-} from "../kafka/client/cluster-admin.ts";
+} from "../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError, UsageError } from "../lib/error.ts";

@@ -1,6 +1,10 @@
 import { brokerError } from "../kafka/client/kafka-client.ts";
 import { partitionOffsets } from "../kafka/client/partition-offsets.ts";
-import type { ActiveProducer, DescribedTransaction, ListedTransaction } from "../kafka/client/transaction-admin.ts";
+import type {
+  ActiveProducer,
+  DescribedTransaction,
+  ListedTransaction,
+} from "../kafka/client/admin/transaction-admin.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { TRANSACTION_STATE_TOPIC } from "../kafka/protocol/internal-topics.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";

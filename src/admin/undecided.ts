@@ -1,7 +1,7 @@
-import { fetchPartition } from "../kafka/client/fetch-partition.ts";
-import { readFetched } from "../kafka/client/fetched-batches.ts";
+import { fetchPartition } from "../kafka/client/fetch/fetch-partition.ts";
+import { readFetched } from "../kafka/client/fetch/fetched-batches.ts";
 import { partitionOffsets } from "../kafka/client/partition-offsets.ts";
-import type { ActiveProducer } from "../kafka/client/transaction-admin.ts";
+import type { ActiveProducer } from "../kafka/client/admin/transaction-admin.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import {
   decodeGapOffset,

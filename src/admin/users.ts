@@ -1,5 +1,5 @@
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
-import { alterScramUser, describeScramUsers, type ScramUser } from "../kafka/client/scram-users.ts";
+import { alterScramUser, describeScramUsers, type ScramUser } from "../kafka/client/admin/scram-users.ts";
 import { scramMechanisms, type ScramMechanism } from "../kafka/security/sasl/mechanism.ts";
 import { ITERATIONS_MIN } from "../kafka/security/sasl/scram-credential.ts";
 import { OperationalError } from "../lib/error.ts";

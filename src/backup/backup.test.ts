@@ -4,7 +4,7 @@ import { list } from "tar";
 import { expect, test } from "vitest";
 import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../admin/partitions.ts";
-import { alterScramUser } from "../kafka/client/scram-users.ts";
+import { alterScramUser } from "../kafka/client/admin/scram-users.ts";
 import { Codec } from "../kafka/records/batch.ts";
 import { readConfig } from "../kafka/znodes/operations.ts";
 import { userEntity } from "../kafka/znodes/users.ts";

@@ -1,6 +1,6 @@
 import type { Admin } from "../admin/admin.ts";
-import type { ConfigValue } from "../kafka/client/cluster-admin.ts";
-import { fetchPartition } from "../kafka/client/fetch-partition.ts";
+import type { ConfigValue } from "../kafka/client/admin/cluster-admin.ts";
+import { fetchPartition } from "../kafka/client/fetch/fetch-partition.ts";
 import { brokerError } from "../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { shortOrFull } from "../../test/support/harness/iterations.ts";
 import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
 import { aclsThroughBrokers } from "../admin/acls.ts";
-import { alterScramUser } from "../kafka/client/scram-users.ts";
+import { alterScramUser } from "../kafka/client/admin/scram-users.ts";
 import { LOST_CONFIGS, suspendRetention } from "../marks/suspended-retention.ts";
 import { sanitizeName } from "../kafka/znodes/names.ts";
 import { encodeJson, requireManifest } from "./format/manifest.ts";

@@ -1,5 +1,5 @@
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
-import { describeScramUsers } from "../kafka/client/scram-users.ts";
+import { describeScramUsers } from "../kafka/client/admin/scram-users.ts";
 import { desanitizeName } from "../kafka/znodes/names.ts";
 
 /** The names with which the SCRAM users log in. */

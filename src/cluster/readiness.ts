@@ -3,7 +3,7 @@ import { takeSnapshot } from "../admin/health/snapshot.ts";
 import type { Host } from "../host/host.ts";
 import { sleep } from "../host/wait.ts";
 import { KafkaClient, type ClusterMetadata } from "../kafka/client/kafka-client.ts";
-import type { ClientSecurity } from "../kafka/client/security.ts";
+import type { ClientSecurity } from "../kafka/client/connection/security.ts";
 import type { Address } from "../lib/network/address.ts";
 import { toError } from "../lib/error.ts";
 

@@ -1,5 +1,5 @@
 import { parseDeclaredTopic } from "../admin/declared-topics.ts";
-import type { NewTopic } from "../kafka/client/cluster-admin.ts";
+import type { NewTopic } from "../kafka/client/admin/cluster-admin.ts";
 import { splitList } from "../kafka/config/listeners.ts";
 import { isLoopback, type Address } from "../lib/network/address.ts";
 import { OperationalError } from "../lib/error.ts";

@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import type { Host } from "../host/host.ts";
 import { subjectOf } from "../host/tls/peer-certificate.ts";
 import { offsetsTopicSpec, transactionTopicSpec } from "../kafka/broker/topics/coordinator-topic.ts";
-import type { ClientSecurity } from "../kafka/client/security.ts";
+import type { ClientSecurity } from "../kafka/client/connection/security.ts";
 import type { BrokerConfig } from "../kafka/config/broker-config.ts";
 import { isScram } from "../kafka/security/sasl/mechanism.ts";
 import {

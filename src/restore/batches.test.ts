@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { contentOf } from "../../test/support/simulated/backup-clusters.ts";
-import { readFetched } from "../kafka/client/fetched-batches.ts";
+import { readFetched } from "../kafka/client/fetch/fetched-batches.ts";
 import { BatchBuilder } from "../kafka/records/batch-builder.ts";
 import {
   BATCH_HEADER_BYTES,

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
-import { alterScramUser } from "../kafka/client/scram-users.ts";
+import { alterScramUser } from "../kafka/client/admin/scram-users.ts";
 import { joinGroup } from "../kafka/protocol/messages/join-group.ts";
 import { readUserNames } from "../backup/user-names.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../admin/partitions.ts";
-import { fetchPartition } from "../kafka/client/fetch-partition.ts";
+import { fetchPartition } from "../kafka/client/fetch/fetch-partition.ts";
 import { joinGroup } from "../kafka/protocol/messages/join-group.ts";
 import { writeTxnMarkers } from "../kafka/protocol/messages/write-txn-markers.ts";
 import { resumeRetention, suspendedKeys } from "../marks/suspended-retention.ts";

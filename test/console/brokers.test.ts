@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { alterReassignments } from "../../src/kafka/client/reassignments.ts";
+import { alterReassignments } from "../../src/kafka/client/admin/reassignments.ts";
 import { createTopic, evenly, produce } from "./cluster-fixtures.ts";
 import { expectAccessible, screenshot, useConsole } from "./harness.ts";
 

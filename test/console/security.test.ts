@@ -6,7 +6,7 @@ import { aclsThroughBrokers } from "../../src/admin/acls.ts";
 import { createUser } from "../../src/admin/users.ts";
 import { parseBootstrap } from "../../src/cli/connection/bootstrap.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { clientSecurityOf } from "../../src/kafka/client/security-properties.ts";
+import { clientSecurityOf } from "../../src/kafka/client/connection/security-properties.ts";
 import { metadata } from "../../src/kafka/protocol/messages/metadata.ts";
 import { errorCode } from "../../src/lib/error.ts";
 import { ODRADEK } from "../support/clusters/local-cluster.ts";

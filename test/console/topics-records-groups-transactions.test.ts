@@ -1,10 +1,10 @@
 import { readFile } from "node:fs/promises";
 import type { Page } from "playwright-core";
 import { beforeAll, expect, test } from "vitest";
-import { Consumer } from "../../src/kafka/client/consumer.ts";
-import { Producer, type RecordToSend } from "../../src/kafka/client/producer.ts";
-import { ShareConsumer } from "../../src/kafka/client/share-consumer.ts";
-import { TransactionalProducer } from "../../src/kafka/client/transactional-producer.ts";
+import { Consumer } from "../../src/kafka/client/consumer/consumer.ts";
+import { Producer, type RecordToSend } from "../../src/kafka/client/producer/producer.ts";
+import { ShareConsumer } from "../../src/kafka/client/share/share-consumer.ts";
+import { TransactionalProducer } from "../../src/kafka/client/producer/transactional-producer.ts";
 import { expectAccessible, screenshot, useConsole } from "./harness.ts";
 
 // One file, so that the four pages share a cluster and a browser.

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { ShareConsumer } from "../../src/kafka/client/share-consumer.ts";
+import { ShareConsumer } from "../../src/kafka/client/share/share-consumer.ts";
 import { ownClient } from "../support/clusters/own-client.ts";
 import { run } from "../support/harness/processes.ts";
 

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { aclsThroughBrokers } from "../../src/admin/acls.ts";
 import { kafkaAcls } from "../../src/cli/kafka/acls.ts";
 import { realHost } from "../../src/host/real/host.ts";
-import type { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
+import type { BrokerConnection } from "../../src/kafka/client/connection/broker-connection.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { aclToFields, filterToFields } from "../../src/kafka/protocol/acl-fields.ts";
 import type { Acl } from "../../src/kafka/protocol/acls.ts";

@@ -7,7 +7,7 @@ import { readGroupSettings } from "../../src/backup/cluster-reads.ts";
 import { parseBootstrap } from "../../src/cli/connection/bootstrap.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { ShareConsumer } from "../../src/kafka/client/share-consumer.ts";
+import { ShareConsumer } from "../../src/kafka/client/share/share-consumer.ts";
 import { RESTORE_DIRECTORY } from "../../src/kafka/log/files/names.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { KafkaCluster, type BrokerKind } from "../support/clusters/kafka-cluster.ts";

@@ -2,7 +2,7 @@ import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { realHost } from "../../src/host/real/host.ts";
-import { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
+import { ClusterAdmin } from "../../src/kafka/client/admin/cluster-admin.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { apacheKafkaClassPath, dumpLog, mavenClassPath } from "../support/apache/apache-kafka.ts";
 import { fetchAll } from "../support/requests/fetched-records.ts";

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import type { Decoded, Input } from "../../src/codec/schema.ts";
 import { realHost } from "../../src/host/real/host.ts";
-import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
+import { BrokerConnection } from "../../src/kafka/client/connection/broker-connection.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { encodeAssignment, encodeSubscription, decodeAssignment } from "../../src/kafka/protocol/consumer-protocol.ts";

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
-import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
+import { ClusterAdmin } from "../../src/kafka/client/admin/cluster-admin.ts";
+import { GroupAdmin } from "../../src/kafka/client/admin/group-admin.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { JavaTools } from "../support/client-matrix/drivers/java.ts";

@@ -13,11 +13,11 @@ import {
   writeSavedGroup,
 } from "../../src/deploy/kraft/groups/saved-groups.ts";
 import { shareStateSettings } from "../../src/deploy/kraft/groups/state-topic.ts";
-import { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
-import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
+import { ClusterAdmin } from "../../src/kafka/client/admin/cluster-admin.ts";
+import { GroupAdmin } from "../../src/kafka/client/admin/group-admin.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { ShareConsumer } from "../../src/kafka/client/share-consumer.ts";
-import { ShareGroupAdmin } from "../../src/kafka/client/share-group-admin.ts";
+import { ShareConsumer } from "../../src/kafka/client/share/share-consumer.ts";
+import { ShareGroupAdmin } from "../../src/kafka/client/admin/share-group-admin.ts";
 import { encodeRecord } from "../../src/kafka/coordinators/group/group-records.ts";
 import { shareGroupRecords, stateValue } from "../../src/kafka/coordinators/group/share/records.ts";
 import type { StoredRecord } from "../../src/kafka/coordinators/group/types.ts";

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { realHost } from "../../src/host/real/host.ts";
-import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
-import { GroupMember } from "../../src/kafka/client/group-member.ts";
+import { GroupAdmin } from "../../src/kafka/client/admin/group-admin.ts";
+import { GroupMember } from "../../src/kafka/client/consumer/group-member.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { groupPartition } from "../../src/kafka/coordinators/group/group-core.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { kafkaConfigs } from "../../src/cli/kafka/configs.ts";
 import { realHost } from "../../src/host/real/host.ts";
-import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
+import { BrokerConnection } from "../../src/kafka/client/connection/broker-connection.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { entityToFields } from "../../src/kafka/protocol/quota-fields.ts";
 import type { QuotaEntity } from "../../src/kafka/protocol/quotas.ts";

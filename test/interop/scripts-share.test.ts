@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { ShareConsumer } from "../../src/kafka/client/share-consumer.ts";
+import { ShareConsumer } from "../../src/kafka/client/share/share-consumer.ts";
 import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
 import { jvm } from "../support/apache/jvm.ts";
 import { JVM_MS_MAX, NEWEST_KAFKA, startNewestKafka } from "../support/apache/newest-kafka.ts";

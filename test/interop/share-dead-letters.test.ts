@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { transactionalProducer } from "../../sim/kafka/transaction-clients.ts";
-import { ClusterAdmin } from "../../src/kafka/client/cluster-admin.ts";
+import { ClusterAdmin } from "../../src/kafka/client/admin/cluster-admin.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { DeadLetterConfig } from "../../src/kafka/protocol/dead-letters.ts";
 import { isOperational } from "../../src/lib/error.ts";

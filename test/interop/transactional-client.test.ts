@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { must } from "../../src/lib/assert.ts";
-import { Consumer, type ConsumerSource } from "../../src/kafka/client/consumer.ts";
+import { Consumer, type ConsumerSource } from "../../src/kafka/client/consumer/consumer.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { TransactionalProducer } from "../../src/kafka/client/transactional-producer.ts";
+import { TransactionalProducer } from "../../src/kafka/client/producer/transactional-producer.ts";
 import { Codec } from "../../src/kafka/records/batch.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";

@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { join, resolve } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { realHost } from "../../src/host/real/host.ts";
-import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
+import { BrokerConnection } from "../../src/kafka/client/connection/broker-connection.ts";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
 import { freePort, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { readLayout } from "../../src/admin/rebalance/survey.ts";
-import { listReassignments } from "../../src/kafka/client/reassignments.ts";
+import { listReassignments } from "../../src/kafka/client/admin/reassignments.ts";
 import { FaultWorkload, hasFaultClients } from "../support/clusters/fault-workload.ts";
 import { KafkaCluster } from "../support/clusters/kafka-cluster.ts";
 import { ODRADEK, odradek } from "../support/clusters/local-cluster.ts";

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { ClusterAdmin, outcomeText, type AdminOutcome } from "../../src/kafka/client/cluster-admin.ts";
+import { ClusterAdmin, outcomeText, type AdminOutcome } from "../../src/kafka/client/admin/cluster-admin.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
-import { alterReassignments } from "../../src/kafka/client/reassignments.ts";
+import { alterReassignments } from "../../src/kafka/client/admin/reassignments.ts";
 import { alterReplicaLogDirs } from "../../src/kafka/protocol/messages/alter-replica-log-dirs.ts";
 import { deleteRecords } from "../../src/kafka/protocol/messages/delete-records.ts";
 import { electLeaders } from "../../src/kafka/protocol/messages/elect-leaders.ts";

@@ -1,4 +1,4 @@
-import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import { DeadLetterHeader } from "../../kafka/protocol/dead-letters.ts";
 import type { RecordPlace } from "../records-at.ts";
 

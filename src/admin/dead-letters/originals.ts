@@ -1,4 +1,4 @@
-import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import type { FoundRecord } from "../records-at.ts";
 
 /** How far a producer's clock may be ahead of the broker's. */

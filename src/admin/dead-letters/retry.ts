@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
-import type { Producer } from "../../kafka/client/producer.ts";
+import type { Producer } from "../../kafka/client/producer/producer.ts";
 import { DeadLetterConfig } from "../../kafka/protocol/dead-letters.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";

@@ -1,5 +1,5 @@
-import type { DescribedConfig } from "../../kafka/client/cluster-admin.ts";
-import { DEAD_LETTERS_LEVEL, SHARE_FEATURE } from "../../kafka/client/share-group-admin.ts";
+import type { DescribedConfig } from "../../kafka/client/admin/cluster-admin.ts";
+import { DEAD_LETTERS_LEVEL, SHARE_FEATURE } from "../../kafka/client/admin/share-group-admin.ts";
 import { DeadLetterConfig } from "../../kafka/protocol/dead-letters.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { assertNever } from "../../lib/assert.ts";

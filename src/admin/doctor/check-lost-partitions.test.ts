@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { append, jobs } from "../../../test/support/clusters/queue.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
-import { ClusterAdmin } from "../../kafka/client/cluster-admin.ts";
+import { ClusterAdmin } from "../../kafka/client/admin/cluster-admin.ts";
 import { surveyCluster } from "../health/survey.ts";
 import { diagnose } from "./diagnose.ts";
 

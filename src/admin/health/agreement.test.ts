@@ -12,7 +12,7 @@ import { openContext } from "../../console/server/context.ts";
 import { topicSummaries, topicView } from "../../console/views/topics.ts";
 import { obstacle } from "../../deploy/plan/gate.ts";
 import { viewCluster } from "../../deploy/survey/cluster-view.ts";
-import { alterReassignments } from "../../kafka/client/reassignments.ts";
+import { alterReassignments } from "../../kafka/client/admin/reassignments.ts";
 import { describeTopics } from "../topics.ts";
 import { isUnderReplicated, partitionsWhere } from "./predicates.ts";
 import { withMoves } from "./snapshot.ts";

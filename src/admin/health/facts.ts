@@ -1,6 +1,6 @@
 import type { MemoryPressure } from "../../host/memory-pressure.ts";
 import type { Saturation } from "../../host/saturation.ts";
-import type { PartitionDescription } from "../../kafka/client/cluster-admin.ts";
+import type { PartitionDescription } from "../../kafka/client/admin/cluster-admin.ts";
 import type { HealthReport } from "../../kafka/znodes/health.ts";
 import type { Address } from "../../lib/network/address.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";

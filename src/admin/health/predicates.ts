@@ -1,4 +1,4 @@
-import type { PartitionDescription } from "../../kafka/client/cluster-admin.ts";
+import type { PartitionDescription } from "../../kafka/client/admin/cluster-admin.ts";
 
 /* What the commands, the console, the deployer and the test kit mean by each word. Partitions are judged as by
  * core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */

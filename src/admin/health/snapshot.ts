@@ -1,6 +1,6 @@
-import { describedTopics, type TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import { describedTopics, type TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
 import type { ClusterMetadata, KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { CONTROLLER_PATIENCE_MS, movesInProgress, type Reassignment } from "../../kafka/client/reassignments.ts";
+import { CONTROLLER_PATIENCE_MS, movesInProgress, type Reassignment } from "../../kafka/client/admin/reassignments.ts";
 import { metadata as metadataApi } from "../../kafka/protocol/messages/metadata.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { isUnderReplicated } from "./predicates.ts";

@@ -1,9 +1,9 @@
 import type { Host } from "../../host/host.ts";
 import { NoResponse } from "../../host/no-response.ts";
-import { ClusterAdmin, type DescribedConfig } from "../../kafka/client/cluster-admin.ts";
+import { ClusterAdmin, type DescribedConfig } from "../../kafka/client/admin/cluster-admin.ts";
 import { KafkaClient, type ClusterMetadata } from "../../kafka/client/kafka-client.ts";
-import { fullDirectoriesOf } from "../../kafka/client/log-dirs.ts";
-import { isSecurityError, type ClientSecurity } from "../../kafka/client/security.ts";
+import { fullDirectoriesOf } from "../../kafka/client/admin/log-dirs.ts";
+import { isSecurityError, type ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
 import { isRetentionSuspended } from "../../marks/suspended-retention.ts";

@@ -2,7 +2,7 @@ import type { Host } from "../../host/host.ts";
 import { parsePressure, PRESSURE_CONFIG } from "../../host/memory-pressure.ts";
 import { parseSaturation, SATURATION_CONFIG } from "../../host/saturation.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
-import { protocolOf } from "../../kafka/client/security.ts";
+import { protocolOf } from "../../kafka/client/connection/security.ts";
 import { LOST_LOGS_CONFIG } from "../../kafka/protocol/extensions.ts";
 import type { BrokerRegistration } from "../../kafka/znodes/broker.ts";
 import { formatAddress, isLoopback, sameAddress, type Address } from "../../lib/network/address.ts";

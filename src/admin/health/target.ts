@@ -1,4 +1,4 @@
-import type { ClientSecurity } from "../../kafka/client/security.ts";
+import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
 import type { Address } from "../../lib/network/address.ts";
 import type { ConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";

@@ -1,6 +1,10 @@
-import { outcomeText } from "../../kafka/client/cluster-admin.ts";
-import { replicasOn } from "../../kafka/client/log-dirs.ts";
-import { alterReassignments, listReassignments, type ReassignmentFailure } from "../../kafka/client/reassignments.ts";
+import { outcomeText } from "../../kafka/client/admin/cluster-admin.ts";
+import { replicasOn } from "../../kafka/client/admin/log-dirs.ts";
+import {
+  alterReassignments,
+  listReassignments,
+  type ReassignmentFailure,
+} from "../../kafka/client/admin/reassignments.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { pushAll } from "../../lib/collections/lists.ts";

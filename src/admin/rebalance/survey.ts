@@ -1,6 +1,6 @@
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { replicasOn } from "../../kafka/client/log-dirs.ts";
-import { listReassignments, type Reassignment } from "../../kafka/client/reassignments.ts";
+import { replicasOn } from "../../kafka/client/admin/log-dirs.ts";
+import { listReassignments, type Reassignment } from "../../kafka/client/admin/reassignments.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { sharedMachines } from "../health/machines.ts";
 import { comparePartitions, partitionName } from "../partitions.ts";

@@ -1,4 +1,4 @@
-import type { ConfigChange, ConfigResource } from "../../kafka/client/cluster-admin.ts";
+import type { ConfigChange, ConfigResource } from "../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { throwIfFailed, type Admin } from "../admin.ts";

@@ -4,7 +4,7 @@ import {
   type ClusterAdmin,
   type ConfigChange,
   type ConfigResult,
-} from "../../kafka/client/cluster-admin.ts";
+} from "../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { resumeRetention, suspendedKeys } from "../../marks/suspended-retention.ts";
 import { must } from "../../lib/assert.ts";

@@ -1,5 +1,5 @@
-import { outcomeText, type TopicDescription } from "../../kafka/client/cluster-admin.ts";
-import { replicasOn } from "../../kafka/client/log-dirs.ts";
+import { outcomeText, type TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
+import { replicasOn } from "../../kafka/client/admin/log-dirs.ts";
 import { partitionOffsets, type OffsetResult, type OffsetSpec } from "../../kafka/client/partition-offsets.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { isRetentionSuspended } from "../../marks/suspended-retention.ts";

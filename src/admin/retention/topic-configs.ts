@@ -1,4 +1,4 @@
-import type { ClusterAdmin, ConfigResult, DescribedConfig } from "../../kafka/client/cluster-admin.ts";
+import type { ClusterAdmin, ConfigResult, DescribedConfig } from "../../kafka/client/admin/cluster-admin.ts";
 import { SUSPENDABLE_KEYS } from "../../marks/suspended-retention.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 

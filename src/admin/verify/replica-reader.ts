@@ -1,4 +1,4 @@
-import { buildFetch, FETCH_VERSIONS, readFetch } from "../../kafka/client/fetch-request.ts";
+import { buildFetch, FETCH_VERSIONS, readFetch } from "../../kafka/client/fetch/fetch-request.ts";
 import { isLeaderMoving, retryCause, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { fetch } from "../../kafka/protocol/messages/fetch.ts";

@@ -1,4 +1,4 @@
-import { AbortFilter, type FetchedBytes } from "../../kafka/client/fetched-batches.ts";
+import { AbortFilter, type FetchedBytes } from "../../kafka/client/fetch/fetched-batches.ts";
 import {
   batchBaseOffset,
   batchIsControl,

@@ -1,4 +1,4 @@
-import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
+import { fetchPartition } from "../../kafka/client/fetch/fetch-partition.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { batchLastOffset, isBatchChecksumValid, wholeBatchSize } from "../../kafka/records/batch.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";

@@ -1,6 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
-import { replicasOn } from "../../kafka/client/log-dirs.ts";
+import { replicasOn } from "../../kafka/client/admin/log-dirs.ts";
 import { retainRecords } from "../../kafka/log/cleaner/retain.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { batchBaseOffset, batchLastOffset, batchRecordCount } from "../../kafka/records/batch.ts";

@@ -4,7 +4,7 @@ import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
 import { MemoryStorage } from "../../../test/support/simulated/memory-remote.ts";
 import { deletePartitionRecords } from "../../admin/partitions.ts";
-import { alterScramUser } from "../../kafka/client/scram-users.ts";
+import { alterScramUser } from "../../kafka/client/admin/scram-users.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { encodeJson, requireManifest } from "../format/manifest.ts";
 import { downloadBackup } from "./download.ts";

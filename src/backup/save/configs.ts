@@ -1,5 +1,5 @@
-import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
-import { movesInProgress } from "../../kafka/client/reassignments.ts";
+import type { TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
+import { movesInProgress } from "../../kafka/client/admin/reassignments.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import { readSettings, TOPICS_PER_REQUEST, type TopicSettings } from "../cluster-reads.ts";

@@ -1,5 +1,5 @@
 import { ZERO_UUID } from "../../codec/model.ts";
-import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
+import { fetchPartition } from "../../kafka/client/fetch/fetch-partition.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
 import { someOf } from "../../lib/text/wording.ts";

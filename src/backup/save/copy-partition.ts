@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
-import { readFetched, type ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import { readFetched, type ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { batchIsControl, batchLastOffset, wholeBatchSize } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
-import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch-partition.ts";
+import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch/fetch-partition.ts";
 import { settled } from "../../lib/error.ts";
 import { readBounds } from "../cluster-reads.ts";
 import type { PartitionCopy } from "../format/manifest.ts";

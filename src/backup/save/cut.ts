@@ -1,5 +1,5 @@
 import { ZERO_UUID } from "../../codec/model.ts";
-import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import type { TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";

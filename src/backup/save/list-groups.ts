@@ -1,4 +1,4 @@
-import type { ListedGroup } from "../../kafka/client/group-admin.ts";
+import type { ListedGroup } from "../../kafka/client/admin/group-admin.ts";
 import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC, partitionForKey } from "../../kafka/protocol/internal-topics.ts";

@@ -1,4 +1,4 @@
-import { fetchPartition } from "../../kafka/client/fetch-partition.ts";
+import { fetchPartition } from "../../kafka/client/fetch/fetch-partition.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import {

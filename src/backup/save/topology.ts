@@ -1,5 +1,5 @@
 import { within } from "../../host/wait.ts";
-import { describedTopics, type TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import { describedTopics, type TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import type { Transfer } from "../transfer.ts";

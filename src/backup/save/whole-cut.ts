@@ -1,5 +1,5 @@
 import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { sendPause, type PauseReply } from "../../kafka/client/transaction-pause.ts";
+import { sendPause, type PauseReply } from "../../kafka/client/admin/transaction-pause.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { PAUSE_MS_MAX, PAUSE_REST_FACTOR } from "../../kafka/protocol/extensions.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../kafka/protocol/internal-topics.ts";

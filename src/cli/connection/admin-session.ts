@@ -1,7 +1,7 @@
 import { adminOf, type Admin } from "../../admin/admin.ts";
 import type { Host } from "../../host/host.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import type { ClientSecurity } from "../../kafka/client/security.ts";
+import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
 import type { Address } from "../../lib/network/address.ts";
 import { multiline, printable, type Printable } from "../../lib/text/printable.ts";
 import { waitForCluster } from "./bootstrap.ts";

@@ -1,8 +1,8 @@
 import process from "node:process";
 import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
-import { clientSecurityOf } from "../../kafka/client/security-properties.ts";
-import type { ClientSecurity } from "../../kafka/client/security.ts";
+import { clientSecurityOf } from "../../kafka/client/connection/security-properties.ts";
+import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { securityProtocols, usesSasl, usesTls } from "../../kafka/protocol/security-protocol.ts";
 import { clientLoginKeys } from "../../kafka/security/sasl/client-properties.ts";
 import { clientTlsKeys } from "../../kafka/security/tls/client-properties.ts";

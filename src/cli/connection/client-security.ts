@@ -1,7 +1,7 @@
 import process from "node:process";
 import type { Host } from "../../host/host.ts";
-import { clientSecurityOf } from "../../kafka/client/security-properties.ts";
-import type { ClientSecurity } from "../../kafka/client/security.ts";
+import { clientSecurityOf } from "../../kafka/client/connection/security-properties.ts";
+import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { blameNode, ownEnsembleSecurity } from "../../node/installed/credentials.ts";
 import { loadZooKeeperSecurity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ClientConfig, readProperties } from "./client-properties.ts";

@@ -7,7 +7,7 @@ import { holdersOf } from "../../deploy/plan/only-copies.ts";
 import { MIN_ISR } from "../../deploy/plan/replicas.ts";
 import type { ReplicaStep } from "../../deploy/plan/steps.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
-import { alterReassignments } from "../../kafka/client/reassignments.ts";
+import { alterReassignments } from "../../kafka/client/admin/reassignments.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";

@@ -1,5 +1,5 @@
 import type { Admin } from "../../admin/admin.ts";
-import { protocolOf } from "../../kafka/client/security.ts";
+import { protocolOf } from "../../kafka/client/connection/security.ts";
 import { createPersistentPaths } from "../../kafka/znodes/operations.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import type { Step } from "../../kafka/znodes/requests.ts";

@@ -2,7 +2,7 @@ import { throwIfFailed } from "../../admin/admin.ts";
 import { conflict, exactlyOne, fileOption } from "./options.ts";
 import { ZK_TLS_SPEC } from "./with-zookeeper.ts";
 import { alterConfigs, describeConfigs, parseConfigs, type ConfigEdit } from "../../admin/configs.ts";
-import type { ConfigResourceType } from "../../kafka/client/cluster-admin.ts";
+import type { ConfigResourceType } from "../../kafka/client/admin/cluster-admin.ts";
 import { must } from "../../lib/assert.ts";
 import { UsageError } from "../../lib/error.ts";
 import { printText, type AdminIo } from "../connection/admin-session.ts";

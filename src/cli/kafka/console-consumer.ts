@@ -1,5 +1,5 @@
-import { rangeAssignor, roundRobinAssignor, type Assignor } from "../../kafka/client/assignors.ts";
-import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer.ts";
+import { rangeAssignor, roundRobinAssignor, type Assignor } from "../../kafka/client/consumer/assignors.ts";
+import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer/consumer.ts";
 import { UsageError } from "../../lib/error.ts";
 import { javaPattern } from "../../lib/java/java-pattern.ts";
 import { parseBootstrap } from "../connection/bootstrap.ts";

@@ -1,5 +1,5 @@
 import { within } from "../../host/wait.ts";
-import { Consumer, type ConsumerOptions } from "../../kafka/client/consumer.ts";
+import { Consumer, type ConsumerOptions } from "../../kafka/client/consumer/consumer.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { UsageError } from "../../lib/error.ts";
 import { errorReporter, parseBootstrap } from "../connection/bootstrap.ts";

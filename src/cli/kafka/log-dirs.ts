@@ -1,6 +1,6 @@
 import { comparePartitions, partitionName } from "../../admin/partitions.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { logDirsOf } from "../../kafka/client/log-dirs.ts";
+import { logDirsOf } from "../../kafka/client/admin/log-dirs.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { UsageError } from "../../lib/error.ts";
 import { withAdmin } from "../connection/admin-session.ts";

@@ -1,6 +1,6 @@
 import type { ConfigEdit } from "../../admin/configs.ts";
 import { alterQuotas, listQuotas, parseQuotaValue, quotaOf } from "../../admin/quotas.ts";
-import { alterScramUser, describeScramUsers } from "../../kafka/client/scram-users.ts";
+import { alterScramUser, describeScramUsers } from "../../kafka/client/admin/scram-users.ts";
 import {
   ANY_NAME,
   checkEntity,

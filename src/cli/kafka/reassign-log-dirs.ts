@@ -1,6 +1,6 @@
 import { comparePartitions, partitionName } from "../../admin/partitions.ts";
 import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { moveToLogDirs, replicasOn, type ReplicaDirectory } from "../../kafka/client/log-dirs.ts";
+import { moveToLogDirs, replicasOn, type ReplicaDirectory } from "../../kafka/client/admin/log-dirs.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import type { Assignment } from "./partitions-file.ts";

@@ -4,8 +4,12 @@ import { sameReplicas } from "../../admin/rebalance/layout.ts";
 import type { Move } from "../../admin/rebalance/plan.ts";
 import { moveOf, readLayout } from "../../admin/rebalance/survey.ts";
 import { brokerResource, rateKey, replicasKey, SIDES, throttledReplicas } from "../../admin/rebalance/throttle.ts";
-import type { ConfigResource, AdminOutcome } from "../../kafka/client/cluster-admin.ts";
-import { alterReassignments, listReassignments, type ReassignmentFailure } from "../../kafka/client/reassignments.ts";
+import type { ConfigResource, AdminOutcome } from "../../kafka/client/admin/cluster-admin.ts";
+import {
+  alterReassignments,
+  listReassignments,
+  type ReassignmentFailure,
+} from "../../kafka/client/admin/reassignments.ts";
 import { placeReplicas } from "../../kafka/controller/assignment.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";

@@ -3,7 +3,7 @@ import { formatResetPlan } from "../../admin/csv.ts";
 import { findGroup, resetGroup, wrongKindError, type DeletedGroup } from "../../admin/groups.ts";
 import { warningText } from "../../admin/reset-plan.ts";
 import { shareGroupView, shareOffsetRows, type ShareGroupView } from "../../admin/share-groups.ts";
-import { mapGroups } from "../../kafka/client/group-admin.ts";
+import { mapGroups } from "../../kafka/client/admin/group-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
 import { errorText, OperationalError } from "../../lib/error.ts";

@@ -12,7 +12,7 @@ import {
 } from "../../admin/topics.ts";
 import { throwIfFailed, type Admin } from "../../admin/admin.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
-import type { ConfigChange, NewTopic, TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import type { ConfigChange, NewTopic, TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
 import { isInternalTopic } from "../../kafka/protocol/internal-topics.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { listChildren, type Step } from "../../kafka/znodes/requests.ts";

@@ -1,7 +1,7 @@
 import type { Admin } from "../../admin/admin.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { describeTransaction, findHanging, partitionsIn } from "../../admin/transactions.ts";
-import type { ActiveProducer } from "../../kafka/client/transaction-admin.ts";
+import type { ActiveProducer } from "../../kafka/client/admin/transaction-admin.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";

@@ -1,6 +1,6 @@
 import { parseConfigs, type ConfigEdit } from "../../admin/configs.ts";
 import type { Host } from "../../host/host.ts";
-import type { ScramPassword, ScramUser } from "../../kafka/client/scram-users.ts";
+import type { ScramPassword, ScramUser } from "../../kafka/client/admin/scram-users.ts";
 import { isScram, type ScramMechanism } from "../../kafka/security/sasl/mechanism.ts";
 import {
   credentialOf,

@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
-import { clientSecurityOf } from "../../kafka/client/security-properties.ts";
+import { clientSecurityOf } from "../../kafka/client/connection/security-properties.ts";
 import { MODULE_CLASSES } from "../../kafka/security/sasl/login-modules.ts";
 import { kafkaConfigs } from "./configs.ts";
 import { kafkaTopics } from "./topics.ts";

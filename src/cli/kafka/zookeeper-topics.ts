@@ -2,7 +2,7 @@ import { throwIfFailed } from "../../admin/admin.ts";
 import type { ConfigEdit } from "../../admin/configs.ts";
 import { matchesFilter, type PartitionFilter } from "../../admin/topics.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
-import type { NewTopic, TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import type { NewTopic, TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
 import { createTopicConfigs } from "../../kafka/config/alter.ts";
 import { addPartitions } from "../../kafka/controller/add-partitions.ts";
 import type { Candidate } from "../../kafka/controller/assignment.ts";

@@ -2,7 +2,7 @@ import { Command, CommanderError } from "commander";
 import { expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
-import { GroupAdmin } from "../../kafka/client/group-admin.ts";
+import { GroupAdmin } from "../../kafka/client/admin/group-admin.ts";
 import { errorCode } from "../../lib/error.ts";
 import { addGroups } from "./data/groups.ts";
 import { addTopics } from "./data/topics.ts";

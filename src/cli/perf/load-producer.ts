@@ -1,7 +1,7 @@
 import type { Timer } from "../../host/clock.ts";
 import { Sleeper } from "../../host/wait.ts";
 import { brokerError, isLeaderMoving, type KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { buildProduce, produceVersions, readProduce } from "../../kafka/client/produce-request.ts";
+import { buildProduce, produceVersions, readProduce } from "../../kafka/client/producer/produce-request.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { metadata } from "../../kafka/protocol/messages/metadata.ts";
 import { produce } from "../../kafka/protocol/messages/produce.ts";

@@ -6,7 +6,7 @@ import {
   retryCause,
   type KafkaClient,
 } from "../../kafka/client/kafka-client.ts";
-import { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
+import { TransactionalProducer } from "../../kafka/client/producer/transactional-producer.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { initProducerId } from "../../kafka/protocol/messages/init-producer-id.ts";
 import type { Host } from "../../host/host.ts";

@@ -3,7 +3,7 @@ import {
   type ConsumedRecord,
   type FetchedBytes,
   type FetchedRecords,
-} from "../../kafka/client/fetched-batches.ts";
+} from "../../kafka/client/fetch/fetched-batches.ts";
 import {
   batchCodec,
   batchIsControl,

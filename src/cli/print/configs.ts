@@ -1,5 +1,5 @@
 import { ownSource } from "../../admin/configs.ts";
-import type { ConfigResource, DescribedConfig } from "../../kafka/client/cluster-admin.ts";
+import type { ConfigResource, DescribedConfig } from "../../kafka/client/admin/cluster-admin.ts";
 import { formatted, joined, type Formatted } from "../../lib/text/printable.ts";
 
 /**

@@ -1,6 +1,6 @@
 import type { GroupKind } from "../../admin/group-positions.ts";
 import type { DeletedGroup, DeletedOffset, MemberRow, OffsetRow, PlannedReset, StateRow } from "../../admin/groups.ts";
-import type { ListedGroup } from "../../kafka/client/group-admin.ts";
+import type { ListedGroup } from "../../kafka/client/admin/group-admin.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { subtractLongs } from "../../lib/bytes/long.ts";
 import { formatted, joined, type Formatted, type Printable } from "../../lib/text/printable.ts";

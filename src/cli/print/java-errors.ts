@@ -1,4 +1,4 @@
-import type { AdminOutcome } from "../../kafka/client/cluster-admin.ts";
+import type { AdminOutcome } from "../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 
 /** The default messages that Apache's tools print for the errors of elections and deletions. Source: Errors.java. */

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { PartitionDescription, TopicDescription } from "../../kafka/client/cluster-admin.ts";
-import type { ConsumedRecord } from "../../kafka/client/consumer.ts";
+import type { PartitionDescription, TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
+import type { ConsumedRecord } from "../../kafka/client/consumer/consumer.ts";
 import type { Formatted } from "../../lib/text/printable.ts";
 import * as configs from "./configs.ts";
 import * as groups from "./groups.ts";

@@ -1,4 +1,4 @@
-import type { ConsumedRecord } from "../../kafka/client/consumer.ts";
+import type { ConsumedRecord } from "../../kafka/client/consumer/consumer.ts";
 
 /** Converts a field's bytes to the bytes to print. */
 export type FieldFormatter = (bytes: Buffer) => Buffer;

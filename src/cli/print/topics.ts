@@ -1,6 +1,6 @@
 import { replicationFactor } from "../../admin/health/predicates.ts";
 import type { PartitionExtent } from "../../admin/partition-extents.ts";
-import type { PartitionDescription, TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import type { PartitionDescription, TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
 import { formatted, joined, type Formatted } from "../../lib/text/printable.ts";
 import { sizeText } from "../../lib/text/wording.ts";
 import { MISSING, tableLines } from "./table.ts";

@@ -1,7 +1,7 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { OPEN_STATES, type AbortPlan, type OpenTransaction, type StableOffset } from "../../admin/transactions.ts";
 import type { UndecidedDescription } from "../../admin/undecided.ts";
-import type { DescribedTransaction, ListedTransaction } from "../../kafka/client/transaction-admin.ts";
+import type { DescribedTransaction, ListedTransaction } from "../../kafka/client/admin/transaction-admin.ts";
 import { fittedTable, type Cell } from "./table.ts";
 
 /** The output of `odradek transactions`, as lines. */

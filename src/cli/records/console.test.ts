@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import type { Host } from "../../host/host.ts";
 import { World } from "../../host/sim/world.ts";
-import { ClusterAdmin } from "../../kafka/client/cluster-admin.ts";
-import { GroupAdmin } from "../../kafka/client/group-admin.ts";
+import { ClusterAdmin } from "../../kafka/client/admin/cluster-admin.ts";
+import { GroupAdmin } from "../../kafka/client/admin/group-admin.ts";
 import { fetchOffsets } from "../../kafka/client/group-offsets.ts";
 import { produce as produceApi } from "../../kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../../kafka/records/build.ts";

@@ -1,10 +1,10 @@
 import { partitionName } from "../../admin/partitions.ts";
 import type { TopicRange } from "../../admin/record-scan.ts";
 import { within } from "../../host/wait.ts";
-import { Consumer, type ConsumerOptions } from "../../kafka/client/consumer.ts";
-import { recordsRemovedError } from "../../kafka/client/fetch-request.ts";
+import { Consumer, type ConsumerOptions } from "../../kafka/client/consumer/consumer.ts";
+import { recordsRemovedError } from "../../kafka/client/fetch/fetch-request.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import type { ClientSecurity } from "../../kafka/client/security.ts";
+import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import { errorReporter, waitForCluster } from "../connection/bootstrap.ts";

@@ -1,6 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { within } from "../../host/wait.ts";
-import type { Consumer } from "../../kafka/client/consumer.ts";
+import type { Consumer } from "../../kafka/client/consumer/consumer.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";

@@ -1,8 +1,8 @@
 import { placeText, recordsAt } from "../../admin/records-at.ts";
 import { sleep } from "../../host/wait.ts";
-import type { ConsumedRecord } from "../../kafka/client/consumer.ts";
+import type { ConsumedRecord } from "../../kafka/client/consumer/consumer.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { ShareGroupAdmin } from "../../kafka/client/share-group-admin.ts";
+import { ShareGroupAdmin } from "../../kafka/client/admin/share-group-admin.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { ignoreNotFound, type RegistryClient } from "../../schemas/client.ts";
 import type { RecordDecoder } from "../../schemas/record-decoder.ts";

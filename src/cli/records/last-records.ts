@@ -1,6 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { mergedRecords, type MergeOptions, type TopicRange } from "../../admin/record-scan.ts";
-import type { ConsumedRecord } from "../../kafka/client/consumer.ts";
+import type { ConsumedRecord } from "../../kafka/client/consumer/consumer.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 
 /**

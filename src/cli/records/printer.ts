@@ -1,4 +1,4 @@
-import type { ConsumedRecord } from "../../kafka/client/consumer.ts";
+import type { ConsumedRecord } from "../../kafka/client/consumer/consumer.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import { OutputError } from "../io/output.ts";
 import { unlessAborted, type ToolIo } from "../io/tool-io.ts";

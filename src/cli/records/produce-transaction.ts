@@ -1,5 +1,5 @@
 import { sleep } from "../../host/wait.ts";
-import type { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
+import type { TransactionalProducer } from "../../kafka/client/producer/transactional-producer.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { unlessAborted, type ToolIo } from "../io/tool-io.ts";
 

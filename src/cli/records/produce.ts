@@ -1,7 +1,7 @@
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { Producer, type ProducerOptions, type RecordToSend } from "../../kafka/client/producer.ts";
-import type { ClientSecurity } from "../../kafka/client/security.ts";
-import { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
+import { Producer, type ProducerOptions, type RecordToSend } from "../../kafka/client/producer/producer.ts";
+import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
+import { TransactionalProducer } from "../../kafka/client/producer/transactional-producer.ts";
 import { Codec } from "../../kafka/records/batch.ts";
 import type { Address } from "../../lib/network/address.ts";
 import { errorCode, toError } from "../../lib/error.ts";

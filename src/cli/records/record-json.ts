@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import type { ConsumedRecord } from "../../kafka/client/consumer.ts";
+import type { ConsumedRecord } from "../../kafka/client/consumer/consumer.ts";
 import { toLong, type Long } from "../../lib/bytes/long.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { printable } from "../../lib/text/printable.ts";

@@ -1,6 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { applyFilters, type RecordFilter } from "../../admin/record-filter.ts";
-import type { ConsumedRecord } from "../../kafka/client/consumer.ts";
+import type { ConsumedRecord } from "../../kafka/client/consumer/consumer.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { RecordDecoder } from "../../schemas/record-decoder.ts";
 

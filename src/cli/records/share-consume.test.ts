@@ -3,7 +3,7 @@ import { queueCommands } from "../../../test/support/commands/queue-commands.ts"
 import { PRODUCER } from "../../../test/support/simulated/backup-clusters.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { sleep } from "../../host/wait.ts";
-import { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
+import { TransactionalProducer } from "../../kafka/client/producer/transactional-producer.ts";
 import { decodeOffsetsRecord } from "../dump/decoders.ts";
 import { OutputError } from "../io/output.ts";
 import { INTERNAL_FORMATTERS } from "../print/internal-records.ts";

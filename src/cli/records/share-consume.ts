@@ -1,14 +1,14 @@
 import { partitionName } from "../../admin/partitions.ts";
 import type { Timer } from "../../host/clock.ts";
 import { within } from "../../host/wait.ts";
-import type { ConsumedRecord } from "../../kafka/client/consumer.ts";
+import type { ConsumedRecord } from "../../kafka/client/consumer/consumer.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import {
   ShareConsumer,
   type AcknowledgeOutcome,
   type ShareConsumerOptions,
   type ShareRecord,
-} from "../../kafka/client/share-consumer.ts";
+} from "../../kafka/client/share/share-consumer.ts";
 import { errorCode, isOperational, OperationalError, settled, toError } from "../../lib/error.ts";
 import { counted } from "../../lib/text/wording.ts";
 import { errorReporter, waitForCluster } from "../connection/bootstrap.ts";

@@ -1,6 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { ShareGroupAdmin, type SharePartitionOffset } from "../../kafka/client/share-group-admin.ts";
+import { ShareGroupAdmin, type SharePartitionOffset } from "../../kafka/client/admin/share-group-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, ignoreCodes, OperationalError } from "../../lib/error.ts";

@@ -1,7 +1,7 @@
 import { basename, dirname } from "node:path/posix";
 import type { Disk } from "../../host/disk.ts";
 import { replaceTextFile } from "../../host/durable-file.ts";
-import { readFetched } from "../../kafka/client/fetched-batches.ts";
+import { readFetched } from "../../kafka/client/fetch/fetched-batches.ts";
 import { readTextFile, withOffset } from "../../kafka/log/files/checkpoint.ts";
 import { otherSpelling } from "../../kafka/log/files/directory-conflict.ts";
 import { LOCK_FILE, LOG_START_FILE, partitionName } from "../../kafka/log/files/names.ts";

@@ -1,5 +1,5 @@
-import { buildFetch, FETCH_VERSIONS, readFetch } from "../../kafka/client/fetch-request.ts";
-import { readFetched, type ConsumedRecord as FetchedRecord } from "../../kafka/client/fetched-batches.ts";
+import { buildFetch, FETCH_VERSIONS, readFetch } from "../../kafka/client/fetch/fetch-request.ts";
+import { readFetched, type ConsumedRecord as FetchedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { partitionOffsets } from "../../kafka/client/partition-offsets.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";

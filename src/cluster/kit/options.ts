@@ -1,4 +1,4 @@
-import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
+import type { NewTopic } from "../../kafka/client/admin/cluster-admin.ts";
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { whyKeyIsIgnored } from "../../kafka/config/keys/ignored.ts";
 import { ownKeys } from "../../kafka/config/keys/own.ts";

@@ -1,5 +1,5 @@
 import { types } from "node:util";
-import { Producer, type RecordToSend } from "../../kafka/client/producer.ts";
+import { Producer, type RecordToSend } from "../../kafka/client/producer/producer.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { Codec } from "../../kafka/records/batch.ts";
 import { UsageError } from "../../lib/error.ts";

@@ -1,7 +1,7 @@
-import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
-import { GroupAdmin } from "../../kafka/client/group-admin.ts";
-import { ShareGroupAdmin } from "../../kafka/client/share-group-admin.ts";
-import { TransactionAdmin } from "../../kafka/client/transaction-admin.ts";
+import type { NewTopic } from "../../kafka/client/admin/cluster-admin.ts";
+import { GroupAdmin } from "../../kafka/client/admin/group-admin.ts";
+import { ShareGroupAdmin } from "../../kafka/client/admin/share-group-admin.ts";
+import { TransactionAdmin } from "../../kafka/client/admin/transaction-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../kafka/protocol/internal-topics.ts";
 import { initProducerId } from "../../kafka/protocol/messages/init-producer-id.ts";

@@ -1,6 +1,6 @@
 import type { Host } from "../../host/host.ts";
-import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
-import type { ClientSecurity } from "../../kafka/client/security.ts";
+import type { NewTopic } from "../../kafka/client/admin/cluster-admin.ts";
+import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import type { RegistryListener } from "../../registry/listener.ts";

@@ -1,6 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import type { ClientSecurity } from "../../kafka/client/security.ts";
+import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import type { ClusterNode } from "../cluster.ts";
 

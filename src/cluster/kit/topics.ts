@@ -1,4 +1,4 @@
-import { ClusterAdmin, outcomeText, type NewTopic } from "../../kafka/client/cluster-admin.ts";
+import { ClusterAdmin, outcomeText, type NewTopic } from "../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { createTopics as createTopicsApi } from "../../kafka/protocol/messages/create-topics.ts";
 import { viewsOf } from "./health.ts";

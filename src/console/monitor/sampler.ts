@@ -3,7 +3,7 @@ import { snapshotOf, type ClusterSnapshot } from "../../admin/health/snapshot.ts
 import type { Host } from "../../host/host.ts";
 import { within } from "../../host/wait.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
-import type { Reassignment } from "../../kafka/client/reassignments.ts";
+import type { Reassignment } from "../../kafka/client/admin/reassignments.ts";
 import { sameAddress, type Address } from "../../lib/network/address.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";

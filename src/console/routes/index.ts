@@ -1,4 +1,4 @@
-import { protocolOf } from "../../kafka/client/security.ts";
+import { protocolOf } from "../../kafka/client/connection/security.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import { NO_INPUT, route, type Routes } from "../server/route.ts";
 import { clusterRoutes } from "./cluster/index.ts";

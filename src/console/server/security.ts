@@ -1,6 +1,6 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
-import { clientSecurityOf } from "../../kafka/client/security-properties.ts";
+import { clientSecurityOf } from "../../kafka/client/connection/security-properties.ts";
 import { loadZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import type { SecuritySettings } from "../messages.ts";
 

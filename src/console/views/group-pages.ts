@@ -1,5 +1,5 @@
 import type { Admin } from "../../admin/admin.ts";
-import type { ListedGroup } from "../../kafka/client/group-admin.ts";
+import type { ListedGroup } from "../../kafka/client/admin/group-admin.ts";
 
 export interface GroupPageQuery {
   /** A part of the id, in any case. */

@@ -3,7 +3,7 @@ import { partitionsOf, resetGroup, type ResetScope } from "../../admin/groups.ts
 import { comparePartitions, partitionName } from "../../admin/partitions.ts";
 import type { ResetScenario } from "../../admin/reset-plan.ts";
 import { describeShareGroups } from "../../admin/share-groups.ts";
-import type { ListedGroup } from "../../kafka/client/group-admin.ts";
+import type { ListedGroup } from "../../kafka/client/admin/group-admin.ts";
 import { fetchOffsets } from "../../kafka/client/group-offsets.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";

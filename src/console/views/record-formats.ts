@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { formatCsv, spreadsheetText } from "../../admin/csv.ts";
 import { originOf, type Origin } from "../../admin/dead-letters/origin.ts";
-import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import { printable } from "../../lib/text/printable.ts";
 import type { RecordDecoder } from "../../schemas/record-decoder.ts";

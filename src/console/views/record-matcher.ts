@@ -1,5 +1,5 @@
 import { applyFilters, type RecordFilter } from "../../admin/record-filter.ts";
-import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import type { RecordDecoder } from "../../schemas/record-decoder.ts";
 
 export interface TextFilter {

@@ -1,9 +1,9 @@
 import type { Admin } from "../../admin/admin.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
-import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { partitionOffsets, type OffsetSpec } from "../../kafka/client/partition-offsets.ts";
-import { Producer, type RecordToSend, type Sent } from "../../kafka/client/producer.ts";
+import { Producer, type RecordToSend, type Sent } from "../../kafka/client/producer/producer.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";

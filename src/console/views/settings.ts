@@ -2,7 +2,7 @@ import type { Admin } from "../../admin/admin.ts";
 import { configsOf } from "../../admin/configs.ts";
 import { checkDeadLetterTopic, type DeadLetterTopic } from "../../admin/dead-letters/topic.ts";
 import { groupConfigs } from "../../admin/group-configs.ts";
-import type { DescribedConfig } from "../../kafka/client/cluster-admin.ts";
+import type { DescribedConfig } from "../../kafka/client/admin/cluster-admin.ts";
 import { mentionsSecret } from "../../lib/text/secrets.ts";
 
 /** The settings of topics and groups, sorted by name. */

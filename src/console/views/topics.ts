@@ -3,9 +3,9 @@ import { isOffline, isUnderReplicated, replicationFactor } from "../../admin/hea
 import { takeSnapshot, withMoves } from "../../admin/health/snapshot.ts";
 import { deletePartitionRecords, partitionName } from "../../admin/partitions.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
-import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import type { TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
-import { replicasOn, type StoredReplica } from "../../kafka/client/log-dirs.ts";
+import { replicasOn, type StoredReplica } from "../../kafka/client/admin/log-dirs.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";

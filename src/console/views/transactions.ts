@@ -11,8 +11,8 @@ import {
   type AbortTarget,
   type OpenTransaction,
 } from "../../admin/transactions.ts";
-import { fetchOnce } from "../../kafka/client/fetch-once.ts";
-import type { DescribedTransaction } from "../../kafka/client/transaction-admin.ts";
+import { fetchOnce } from "../../kafka/client/fetch/fetch-once.ts";
+import type { DescribedTransaction } from "../../kafka/client/admin/transaction-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";

@@ -3,9 +3,9 @@ import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brok
 import { adminOf, type Admin } from "../../admin/admin.ts";
 import { parseFilters } from "../../admin/record-filter.ts";
 import { planAbort, planKey } from "../../admin/transactions.ts";
-import type { ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
-import { Producer, type RecordToSend } from "../../kafka/client/producer.ts";
-import { TransactionalProducer } from "../../kafka/client/transactional-producer.ts";
+import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
+import { Producer, type RecordToSend } from "../../kafka/client/producer/producer.ts";
+import { TransactionalProducer } from "../../kafka/client/producer/transactional-producer.ts";
 import { groupPage } from "./group-pages.ts";
 import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "./groups.ts";
 import { csvLines, jsonLines, PREVIEW, recordView } from "./record-formats.ts";

@@ -1,5 +1,5 @@
 import type { Host } from "../../host/host.ts";
-import { clientSecurityOf } from "../../kafka/client/security-properties.ts";
+import { clientSecurityOf } from "../../kafka/client/connection/security-properties.ts";
 import { parseListenerKey } from "../../kafka/config/listener-keys.ts";
 import type { Endpoint } from "../../kafka/protocol/endpoint.ts";
 import { usesSasl } from "../../kafka/protocol/security-protocol.ts";

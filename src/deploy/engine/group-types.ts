@@ -1,4 +1,4 @@
-import type { ListedGroup } from "../../kafka/client/group-admin.ts";
+import type { ListedGroup } from "../../kafka/client/admin/group-admin.ts";
 import { BUILD } from "../../lib/build.ts";
 import { printable } from "../../lib/text/printable.ts";
 import { someOf } from "../../lib/text/wording.ts";

@@ -1,5 +1,5 @@
 import type { Quorum } from "../../admin/health/quorum.ts";
-import type { NegotiatedConnection } from "../../kafka/client/api-negotiation.ts";
+import type { NegotiatedConnection } from "../../kafka/client/connection/api-negotiation.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import {
   addRaftVoter,

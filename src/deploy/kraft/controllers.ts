@@ -1,5 +1,5 @@
 import { QUORUM_REQUEST, quorumOf } from "../../admin/health/quorum.ts";
-import { NegotiatedConnection } from "../../kafka/client/api-negotiation.ts";
+import { NegotiatedConnection } from "../../kafka/client/connection/api-negotiation.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
 import { ignoreOperational } from "../../lib/error.ts";

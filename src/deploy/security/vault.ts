@@ -4,7 +4,7 @@ import { z } from "zod";
 import type { Host } from "../../host/host.ts";
 import { tlsVersions } from "../../host/tls.ts";
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
-import { clientSasl } from "../../kafka/client/sasl-login.ts";
+import { clientSasl } from "../../kafka/client/connection/sasl-login.ts";
 import { plainLogin } from "../../kafka/security/sasl/plain.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import { Secret } from "../../lib/config/key.ts";

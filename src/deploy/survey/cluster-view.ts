@@ -1,9 +1,9 @@
 import { aclsThroughBrokers } from "../../admin/acls.ts";
 import { takeSnapshot } from "../../admin/health/snapshot.ts";
 import { listQuotas } from "../../admin/quotas.ts";
-import { ClusterAdmin, type ConfigResult } from "../../kafka/client/cluster-admin.ts";
+import { ClusterAdmin, type ConfigResult } from "../../kafka/client/admin/cluster-admin.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { fullDirectoriesOf } from "../../kafka/client/log-dirs.ts";
+import { fullDirectoriesOf } from "../../kafka/client/admin/log-dirs.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { Address } from "../../lib/network/address.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";

@@ -1,4 +1,4 @@
-import { GroupAdmin } from "../../kafka/client/group-admin.ts";
+import { GroupAdmin } from "../../kafka/client/admin/group-admin.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { GROUP_METADATA_TOPIC } from "../../kafka/protocol/internal-topics.ts";
 import { ignoreOperational } from "../../lib/error.ts";

@@ -1,5 +1,5 @@
 import type { Host } from "../../host/host.ts";
-import type { ClientSecurity } from "../../kafka/client/security.ts";
+import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 

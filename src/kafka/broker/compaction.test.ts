@@ -4,7 +4,7 @@ import { produceBatch } from "../../../test/support/requests/produce-batch.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { must } from "../../lib/assert.ts";
 import { renderMetrics } from "../../lib/metrics.ts";
-import { ClusterAdmin, type ConfigResource } from "../client/cluster-admin.ts";
+import { ClusterAdmin, type ConfigResource } from "../client/admin/cluster-admin.ts";
 import { storedRecords } from "../log/cleaner/testing.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 

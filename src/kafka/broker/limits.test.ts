@@ -3,7 +3,7 @@ import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brok
 import { FileCache } from "../../host/file-cache.ts";
 import type { Connection } from "../../host/net.ts";
 import { startLoadedBroker } from "../../node/kafka-broker.ts";
-import { BrokerConnection } from "../client/broker-connection.ts";
+import { BrokerConnection } from "../client/connection/broker-connection.ts";
 import type { BrokerId } from "../protocol/ids.ts";
 import { createTopics } from "../protocol/messages/create-topics.ts";
 import { deleteTopics } from "../protocol/messages/delete-topics.ts";

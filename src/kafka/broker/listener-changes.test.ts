@@ -4,7 +4,7 @@ import { produceBatch } from "../../../test/support/requests/produce-batch.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { withZooKeeper } from "../../cli/kafka/with-zookeeper.ts";
 import { startLoadedBroker } from "../../node/kafka-broker.ts";
-import { clientSecurityOf } from "../client/security-properties.ts";
+import { clientSecurityOf } from "../client/connection/security-properties.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { MODULE_CLASSES } from "../security/sasl/login-modules.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { parseExposition, sampleOf, type ExposedFamily } from "../../../test/support/monitoring/exposition.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { renderMetrics } from "../../lib/metrics.ts";
-import { BrokerConnection } from "../client/broker-connection.ts";
+import { BrokerConnection } from "../client/connection/broker-connection.ts";
 import { toBrokerId } from "../protocol/ids.ts";
 import { createTopics } from "../protocol/messages/create-topics.ts";
 import { fetch } from "../protocol/messages/fetch.ts";

@@ -3,7 +3,7 @@ import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brok
 import { ZERO_UUID } from "../../codec/model.ts";
 import { must } from "../../lib/assert.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
-import { ClusterAdmin } from "../client/cluster-admin.ts";
+import { ClusterAdmin } from "../client/admin/cluster-admin.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { BrokerId } from "../protocol/ids.ts";

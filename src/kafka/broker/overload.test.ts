@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Queue } from "../../../test/support/simulated/share-queue.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
-import { buildProduce } from "../client/produce-request.ts";
+import { buildProduce } from "../client/producer/produce-request.ts";
 import { apis } from "../protocol/apis.ts";
 import { buildBatch } from "../records/build.ts";
 

@@ -5,7 +5,7 @@ import { withTripwires } from "../../host/sim/tripwires.ts";
 import type { World } from "../../host/sim/world.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
-import type { BrokerConnection } from "../client/broker-connection.ts";
+import type { BrokerConnection } from "../client/connection/broker-connection.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { toBrokerId } from "../protocol/ids.ts";
 import { createTopics } from "../protocol/messages/create-topics.ts";

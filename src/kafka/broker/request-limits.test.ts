@@ -3,7 +3,7 @@ import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brok
 import { Target, TARGET_SETTINGS } from "../../../test/support/requests/worst-request-target.ts";
 import { frameOf } from "../../../test/support/requests/worst-requests.ts";
 import type { Connection } from "../../host/net.ts";
-import { BrokerConnection } from "../client/broker-connection.ts";
+import { BrokerConnection } from "../client/connection/broker-connection.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { buildBatch } from "../records/build.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { BrokerConnection } from "../client/broker-connection.ts";
-import { ClusterAdmin } from "../client/cluster-admin.ts";
+import { BrokerConnection } from "../client/connection/broker-connection.ts";
+import { ClusterAdmin } from "../client/admin/cluster-admin.ts";
 import { metadata } from "../protocol/messages/metadata.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 

@@ -11,8 +11,8 @@ import { deleteCommand, listCommand, passwordCommand } from "../../cli/odradek/a
 import { FrameDecoder } from "../../lib/bytes/frames.ts";
 import { parseJaasFile } from "../../lib/java/jaas.ts";
 import { parseProperties } from "../../lib/java/properties.ts";
-import { BrokerConnection } from "../client/broker-connection.ts";
-import { clientSecurityOf } from "../client/security-properties.ts";
+import { BrokerConnection } from "../client/connection/broker-connection.ts";
+import { clientSecurityOf } from "../client/connection/security-properties.ts";
 import { readBrokerConfig } from "../config/broker-config.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";

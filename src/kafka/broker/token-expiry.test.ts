@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from "vitest";
 import { produceBatch } from "../../../test/support/requests/produce-batch.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
-import { clientSecurityOf } from "../client/security-properties.ts";
+import { clientSecurityOf } from "../client/connection/security-properties.ts";
 import { apis } from "../protocol/apis.ts";
 import { MODULE_CLASSES } from "../security/sasl/login-modules.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { renderMetrics } from "../../lib/metrics.ts";
-import { BrokerConnection } from "../client/broker-connection.ts";
+import { BrokerConnection } from "../client/connection/broker-connection.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { toBrokerId } from "../protocol/ids.ts";

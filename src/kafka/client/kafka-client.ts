@@ -12,8 +12,8 @@ import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { findCoordinator } from "../protocol/messages/find-coordinator.ts";
 import { metadata as metadataApi } from "../protocol/messages/metadata.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
-import { NegotiatedConnection, type VersionedResponse, type VersionBounds } from "./api-negotiation.ts";
-import { isSecurityError, type ClientSecurity } from "./security.ts";
+import { NegotiatedConnection, type VersionedResponse, type VersionBounds } from "./connection/api-negotiation.ts";
+import { isSecurityError, type ClientSecurity } from "./connection/security.ts";
 
 export interface KafkaClientOptions {
   readonly host: Host;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { LogFields } from "../../host/log.ts";
 import { realHost } from "../../host/real/host.ts";
-import { BrokerConnection } from "../client/broker-connection.ts";
+import { BrokerConnection } from "../client/connection/broker-connection.ts";
 import { updateMetadata } from "../protocol/messages/update-metadata.ts";
 import { route } from "./request.ts";
 import { Server } from "./server.ts";

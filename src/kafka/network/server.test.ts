@@ -8,7 +8,7 @@ import { realHost } from "../../host/real/host.ts";
 import { World } from "../../host/sim/world.ts";
 import type { Connection } from "../../host/net.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { BrokerConnection } from "../client/broker-connection.ts";
+import { BrokerConnection } from "../client/connection/broker-connection.ts";
 import { encodeFrame } from "../protocol/frame.ts";
 import { requestHeader, requestHeaderVersion } from "../protocol/header.ts";
 import { apiVersions } from "../protocol/messages/api-versions.ts";

@@ -7,7 +7,7 @@ import { assert, must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { Prng } from "../../lib/prng.ts";
 import { TaskGroup } from "../../lib/async/task-group.ts";
-import type { Link } from "../client/peer-link.ts";
+import type { Link } from "../client/connection/peer-link.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { ReplicaFetchers } from "./replica-fetchers.ts";

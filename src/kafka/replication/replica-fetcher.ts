@@ -8,7 +8,7 @@ import { AssertionFailure, assertNever } from "../../lib/assert.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { Slots } from "../../lib/async/slots.ts";
 import { TaskGroup } from "../../lib/async/task-group.ts";
-import type { Link, PeerLink } from "../client/peer-link.ts";
+import type { Link, PeerLink } from "../client/connection/peer-link.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { fetch } from "../protocol/messages/fetch.ts";

@@ -1,6 +1,6 @@
 import type { Host } from "../../host/host.ts";
-import { BrokerConnection } from "../../kafka/client/broker-connection.ts";
-import { PeerLink, responseOf } from "../../kafka/client/peer-link.ts";
+import { BrokerConnection } from "../../kafka/client/connection/broker-connection.ts";
+import { PeerLink, responseOf } from "../../kafka/client/connection/peer-link.ts";
 import { isUndecidedTag } from "../../kafka/protocol/extensions.ts";
 import { describeProducers } from "../../kafka/protocol/messages/describe-producers.ts";
 import { Peer } from "../../kafka/replication/repair/peer.ts";

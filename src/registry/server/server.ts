@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { getRequestListener } from "@hono/node-server";
 import type { Host } from "../../host/host.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { clientSecurityOf } from "../../kafka/client/security-properties.ts";
+import { clientSecurityOf } from "../../kafka/client/connection/security-properties.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import type { RegistrySettings } from "../messages.ts";
 import { Registry, type SchemaWork } from "../registry.ts";

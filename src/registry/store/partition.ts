@@ -1,7 +1,7 @@
-import { buildFetch, FETCH_VERSIONS, fetchErrorCode, readFetch } from "../../kafka/client/fetch-request.ts";
-import { readFetched } from "../../kafka/client/fetched-batches.ts";
+import { buildFetch, FETCH_VERSIONS, fetchErrorCode, readFetch } from "../../kafka/client/fetch/fetch-request.ts";
+import { readFetched } from "../../kafka/client/fetch/fetched-batches.ts";
 import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { buildProduce, produceVersions, readProduce } from "../../kafka/client/produce-request.ts";
+import { buildProduce, produceVersions, readProduce } from "../../kafka/client/producer/produce-request.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { fetch } from "../../kafka/protocol/messages/fetch.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";

@@ -1,4 +1,4 @@
-import { ClusterAdmin, outcomeText } from "../../kafka/client/cluster-admin.ts";
+import { ClusterAdmin, outcomeText } from "../../kafka/client/admin/cluster-admin.ts";
 import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";

@@ -4,7 +4,7 @@ import { inCluster } from "../../backup/cluster-reads.ts";
 import type { UserCredentials } from "../../backup/format/manifest.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
-import { outcomeText, type AdminOutcome, type ConfigChange } from "../../kafka/client/cluster-admin.ts";
+import { outcomeText, type AdminOutcome, type ConfigChange } from "../../kafka/client/admin/cluster-admin.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { isScram } from "../../kafka/security/sasl/mechanism.ts";

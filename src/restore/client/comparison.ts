@@ -3,8 +3,8 @@ import { readBounds, type Bounds } from "../../backup/cluster-reads.ts";
 import { batchesIn, readRecordFile } from "../../backup/format/record-files.ts";
 import { isSameRecord } from "../../backup/save/copy-partition.ts";
 import type { Transfer } from "../../backup/transfer.ts";
-import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch-partition.ts";
-import { AbortFilter, readFetched, type ConsumedRecord } from "../../kafka/client/fetched-batches.ts";
+import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch/fetch-partition.ts";
+import { AbortFilter, readFetched, type ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import {

@@ -3,7 +3,7 @@ import { locate, readBounds, readLastWriter, type Bounds } from "../../backup/cl
 import { readRecordFile } from "../../backup/format/record-files.ts";
 import { Meter, type Transfer } from "../../backup/transfer.ts";
 import { brokerError, isLeaderMoving, type KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { buildProduce, produceVersions, readProduce } from "../../kafka/client/produce-request.ts";
+import { buildProduce, produceVersions, readProduce } from "../../kafka/client/producer/produce-request.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { produce } from "../../kafka/protocol/messages/produce.ts";
 import { batchRecordCount } from "../../kafka/records/batch.ts";

@@ -2,7 +2,7 @@ import type { Admin } from "../../admin/admin.ts";
 import { readSettings, type TopicSettings } from "../../backup/cluster-reads.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
-import type { ConfigChange } from "../../kafka/client/cluster-admin.ts";
+import type { ConfigChange } from "../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";

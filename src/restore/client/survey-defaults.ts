@@ -2,7 +2,7 @@ import type { Admin } from "../../admin/admin.ts";
 import { describeBroker, valuesFrom } from "../../backup/cluster-reads.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
-import type { ConfigChange } from "../../kafka/client/cluster-admin.ts";
+import type { ConfigChange } from "../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { changesBetween } from "../plan/configs.ts";
 import type { Survey } from "../plan/survey.ts";

@@ -8,7 +8,7 @@ import { orFailure } from "../../backup/save/attempts.ts";
 import { restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
 import { readUserNames } from "../../backup/user-names.ts";
-import { outcomeText } from "../../kafka/client/cluster-admin.ts";
+import { outcomeText } from "../../kafka/client/admin/cluster-admin.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";

@@ -1,6 +1,6 @@
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { chosenConfigs, hasOwnConfigs, restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
-import type { ConfigChange } from "../../kafka/client/cluster-admin.ts";
+import type { ConfigChange } from "../../kafka/client/admin/cluster-admin.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { hasRestoreMark } from "../../marks/marks.ts";

@@ -3,7 +3,7 @@ import type { StoredGroup, UserCredentials } from "../../backup/format/manifest.
 import type { Configs } from "../../backup/topic-configs.ts";
 import type { Findings } from "../../backup/transfer.ts";
 import type { ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
-import type { ConfigChange } from "../../kafka/client/cluster-admin.ts";
+import type { ConfigChange } from "../../kafka/client/admin/cluster-admin.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
 import type { QuotaEntity } from "../../kafka/protocol/quotas.ts";

@@ -1,5 +1,5 @@
-import { ClusterAdmin, outcomeText } from "../../../src/kafka/client/cluster-admin.ts";
-import { buildFetch, FETCH_VERSIONS, readFetch } from "../../../src/kafka/client/fetch-request.ts";
+import { ClusterAdmin, outcomeText } from "../../../src/kafka/client/admin/cluster-admin.ts";
+import { buildFetch, FETCH_VERSIONS, readFetch } from "../../../src/kafka/client/fetch/fetch-request.ts";
 import { ErrorCode } from "../../../src/kafka/protocol/error-codes.ts";
 import { fetch } from "../../../src/kafka/protocol/messages/fetch.ts";
 import { ownClient } from "../clusters/own-client.ts";

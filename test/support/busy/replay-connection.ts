@@ -1,7 +1,7 @@
 import { connect, type Socket } from "node:net";
 import { Reader } from "../../../src/codec/reader.ts";
 import type { Decoded, Input } from "../../../src/codec/schema.ts";
-import { buildProduce } from "../../../src/kafka/client/produce-request.ts";
+import { buildProduce } from "../../../src/kafka/client/producer/produce-request.ts";
 import type { Api } from "../../../src/kafka/protocol/api.ts";
 import { encodeFrame } from "../../../src/kafka/protocol/frame.ts";
 import {

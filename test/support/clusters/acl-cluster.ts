@@ -1,7 +1,7 @@
 import { aclsThroughBrokers, type AclAdmin } from "../../../src/admin/acls.ts";
 import { kafkaAcls } from "../../../src/cli/kafka/acls.ts";
 import type { SimNode } from "../../../src/host/sim/node.ts";
-import { BrokerConnection } from "../../../src/kafka/client/broker-connection.ts";
+import { BrokerConnection } from "../../../src/kafka/client/connection/broker-connection.ts";
 import { PrintedIo } from "../commands/admin-io.ts";
 import { aclOf, prepareTable } from "../requests/authorization-table.ts";
 import { SimulatedBrokers } from "../simulated/simulated-brokers.ts";

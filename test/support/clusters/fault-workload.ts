@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import { GroupAdmin } from "../../../src/kafka/client/group-admin.ts";
+import { GroupAdmin } from "../../../src/kafka/client/admin/group-admin.ts";
 import type { KafkaClient } from "../../../src/kafka/client/kafka-client.ts";
 import type { Consumer } from "../client-matrix/client.ts";
 import { hasKcat } from "../client-matrix/drivers/kcat.ts";

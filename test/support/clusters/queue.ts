@@ -1,7 +1,7 @@
 import { expect } from "vitest";
 import type { KafkaClient } from "../../../src/kafka/client/kafka-client.ts";
-import { buildProduce, readProduce } from "../../../src/kafka/client/produce-request.ts";
-import { ShareConsumer, type ShareRecord } from "../../../src/kafka/client/share-consumer.ts";
+import { buildProduce, readProduce } from "../../../src/kafka/client/producer/produce-request.ts";
+import { ShareConsumer, type ShareRecord } from "../../../src/kafka/client/share/share-consumer.ts";
 import { produce } from "../../../src/kafka/protocol/messages/produce.ts";
 import type { TopicPartition } from "../../../src/kafka/protocol/topic-partition.ts";
 import { Codec } from "../../../src/kafka/records/batch.ts";

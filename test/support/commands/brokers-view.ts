@@ -1,7 +1,7 @@
 import { expect } from "vitest";
 import type { Decoded } from "../../../src/codec/schema.ts";
 import { realHost } from "../../../src/host/real/host.ts";
-import { BrokerConnection } from "../../../src/kafka/client/broker-connection.ts";
+import { BrokerConnection } from "../../../src/kafka/client/connection/broker-connection.ts";
 import { createTopics } from "../../../src/kafka/protocol/messages/create-topics.ts";
 import { metadata } from "../../../src/kafka/protocol/messages/metadata.ts";
 import { eventually } from "../harness/processes.ts";

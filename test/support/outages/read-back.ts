@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { fetchOnce } from "../../../src/kafka/client/fetch-once.ts";
+import { fetchOnce } from "../../../src/kafka/client/fetch/fetch-once.ts";
 import { ignoreOperational } from "../../../src/lib/error.ts";
 import { PARTITIONS, type ThreeServers } from "./three-servers.ts";
 

@@ -1,6 +1,6 @@
 import type { AclAdmin } from "../../../src/admin/acls.ts";
 import type { Input } from "../../../src/codec/schema.ts";
-import type { BrokerConnection } from "../../../src/kafka/client/broker-connection.ts";
+import type { BrokerConnection } from "../../../src/kafka/client/connection/broker-connection.ts";
 import { CLUSTER_NAME, type Acl } from "../../../src/kafka/protocol/acls.ts";
 import type { Api } from "../../../src/kafka/protocol/api.ts";
 import { apis } from "../../../src/kafka/protocol/apis.ts";

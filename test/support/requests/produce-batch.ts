@@ -1,4 +1,4 @@
-import type { BrokerConnection } from "../../../src/kafka/client/broker-connection.ts";
+import type { BrokerConnection } from "../../../src/kafka/client/connection/broker-connection.ts";
 import { produce } from "../../../src/kafka/protocol/messages/produce.ts";
 import { Codec } from "../../../src/kafka/records/batch.ts";
 import { buildBatch, type RecordToWrite } from "../../../src/kafka/records/build.ts";

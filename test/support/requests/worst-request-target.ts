@@ -1,5 +1,5 @@
 import type { Host } from "../../../src/host/host.ts";
-import { BrokerConnection } from "../../../src/kafka/client/broker-connection.ts";
+import { BrokerConnection } from "../../../src/kafka/client/connection/broker-connection.ts";
 import { apis } from "../../../src/kafka/protocol/apis.ts";
 import { must } from "../../../src/lib/assert.ts";
 import { frameOf } from "./worst-requests.ts";

@@ -1,5 +1,5 @@
 import type { Decoded, Input } from "../../../src/codec/schema.ts";
-import type { BrokerConnection } from "../../../src/kafka/client/broker-connection.ts";
+import type { BrokerConnection } from "../../../src/kafka/client/connection/broker-connection.ts";
 import type { Api } from "../../../src/kafka/protocol/api.ts";
 import { errorName } from "../../../src/kafka/protocol/error-codes.ts";
 import type { Target } from "./target.ts";

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { realHost } from "../../../src/host/real/host.ts";
-import { BrokerConnection } from "../../../src/kafka/client/broker-connection.ts";
+import { BrokerConnection } from "../../../src/kafka/client/connection/broker-connection.ts";
 import { JVM_MS_MAX, startNewestKafka } from "../apache/newest-kafka.ts";
 import { temporaryDirectory } from "../harness/processes.ts";
 import { SimulatedBrokers } from "../simulated/simulated-brokers.ts";

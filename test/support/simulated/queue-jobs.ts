@@ -2,7 +2,7 @@ import { expect } from "vitest";
 import type { Admin } from "../../../src/admin/admin.ts";
 import { readGroupSettings } from "../../../src/backup/cluster-reads.ts";
 import type { World } from "../../../src/host/sim/world.ts";
-import { ShareConsumer } from "../../../src/kafka/client/share-consumer.ts";
+import { ShareConsumer } from "../../../src/kafka/client/share/share-consumer.ts";
 
 /** A share group that reads one topic of a simulated cluster. */
 export function queueOf(world: World, admin: Admin, groupId: string, topic: string) {

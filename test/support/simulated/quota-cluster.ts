@@ -1,5 +1,5 @@
 import { alterQuotas } from "../../../src/admin/quotas.ts";
-import { BrokerConnection } from "../../../src/kafka/client/broker-connection.ts";
+import { BrokerConnection } from "../../../src/kafka/client/connection/broker-connection.ts";
 import type { QuotaEntity, QuotaValues } from "../../../src/kafka/protocol/quotas.ts";
 import { SimulatedBrokers } from "./simulated-brokers.ts";
 

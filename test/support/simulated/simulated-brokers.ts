@@ -4,7 +4,10 @@ import type { Memory } from "../../../src/host/memory.ts";
 import type { SimNode } from "../../../src/host/sim/node.ts";
 import { World } from "../../../src/host/sim/world.ts";
 import type { Broker } from "../../../src/kafka/broker/broker.ts";
-import { BrokerConnection, type BrokerConnectionOptions } from "../../../src/kafka/client/broker-connection.ts";
+import {
+  BrokerConnection,
+  type BrokerConnectionOptions,
+} from "../../../src/kafka/client/connection/broker-connection.ts";
 import { KafkaClient, type KafkaClientOptions } from "../../../src/kafka/client/kafka-client.ts";
 import { readBrokerConfig } from "../../../src/kafka/config/broker-config.ts";
 import type { LoadedBroker } from "../../../src/kafka/config/load.ts";

@@ -1,5 +1,5 @@
 import type { StateKind } from "../../../src/host/state-limits.ts";
-import { BrokerConnection } from "../../../src/kafka/client/broker-connection.ts";
+import { BrokerConnection } from "../../../src/kafka/client/connection/broker-connection.ts";
 import { apis } from "../../../src/kafka/protocol/apis.ts";
 import { TransactionCluster } from "./transaction-cluster.ts";
 

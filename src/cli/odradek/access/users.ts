@@ -1,6 +1,6 @@
 import { InvalidArgumentError, type Command } from "commander";
 import { createUser, deleteUser, setPassword } from "../../../admin/users.ts";
-import { describeScramUsers, type ScramUser } from "../../../kafka/client/scram-users.ts";
+import { describeScramUsers, type ScramUser } from "../../../kafka/client/admin/scram-users.ts";
 import { isScram, scramMechanisms, type ScramMechanism } from "../../../kafka/security/sasl/mechanism.ts";
 import { ITERATIONS_MAX, ITERATIONS_MIN } from "../../../kafka/security/sasl/scram-credential.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";

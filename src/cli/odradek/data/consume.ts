@@ -1,6 +1,6 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { parseFilters, type RecordFilter } from "../../../admin/record-filter.ts";
-import type { ConsumedRecord, ConsumerSource } from "../../../kafka/client/consumer.ts";
+import type { ConsumedRecord, ConsumerSource } from "../../../kafka/client/consumer/consumer.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { printable } from "../../../lib/text/printable.ts";
 import type { RecordDecoder } from "../../../schemas/record-decoder.ts";

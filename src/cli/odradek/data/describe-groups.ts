@@ -9,7 +9,7 @@ import {
   type StateRow,
 } from "../../../admin/groups.ts";
 import { describeShareGroups, shareOffsetRows, type ShareGroupView } from "../../../admin/share-groups.ts";
-import { mapGroups } from "../../../kafka/client/group-admin.ts";
+import { mapGroups } from "../../../kafka/client/admin/group-admin.ts";
 import { ignoreOperational, UsageError } from "../../../lib/error.ts";
 import { exactJson } from "../../../lib/text/long-text.ts";
 import { printText, type AdminIo } from "../../connection/admin-session.ts";

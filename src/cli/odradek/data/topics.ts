@@ -14,7 +14,7 @@ import {
   topicPattern,
   type PartitionFilter,
 } from "../../../admin/topics.ts";
-import { outcomeText, type TopicDescription } from "../../../kafka/client/cluster-admin.ts";
+import { outcomeText, type TopicDescription } from "../../../kafka/client/admin/cluster-admin.ts";
 import type { KafkaClient } from "../../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { isRetentionSuspended } from "../../../marks/suspended-retention.ts";

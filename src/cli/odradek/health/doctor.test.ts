@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { PrintedIo } from "../../../../test/support/commands/admin-io.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
-import { ClusterAdmin } from "../../../kafka/client/cluster-admin.ts";
+import { ClusterAdmin } from "../../../kafka/client/admin/cluster-admin.ts";
 import { BUILD } from "../../../lib/build.ts";
 import { doctor, type DoctorOptions } from "./doctor.ts";
 import { status } from "./status.ts";

@@ -3,7 +3,7 @@ import { adminOf } from "../../../admin/admin.ts";
 import { declareTopic, parseDeclaredTopic } from "../../../admin/declared-topics.ts";
 import type { Brokers } from "../../../cluster/readiness.ts";
 import type { Host } from "../../../host/host.ts";
-import type { NewTopic } from "../../../kafka/client/cluster-admin.ts";
+import type { NewTopic } from "../../../kafka/client/admin/cluster-admin.ts";
 import { KafkaClient } from "../../../kafka/client/kafka-client.ts";
 import { toError } from "../../../lib/error.ts";
 

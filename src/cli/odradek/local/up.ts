@@ -15,7 +15,7 @@ import { checkSystem } from "../../../cluster/system.ts";
 import { realHost, type RealHost } from "../../../host/real/host.ts";
 import { absolutePath } from "../../../host/real/system.ts";
 import { acceptTermination, signalChild } from "../../../host/real/process/terminate.ts";
-import type { NewTopic } from "../../../kafka/client/cluster-admin.ts";
+import type { NewTopic } from "../../../kafka/client/admin/cluster-admin.ts";
 import { formatAddress, type Address } from "../../../lib/network/address.ts";
 import { BUILD } from "../../../lib/build.ts";
 import { OperationalError, plainMessage, toError } from "../../../lib/error.ts";

@@ -9,7 +9,7 @@ import { restoreIdOf } from "../../../marks/marks.ts";
 import { resumeTopics } from "../../../admin/retention/resume.ts";
 import { resumedSettings } from "../../../admin/retention/settings.ts";
 import { surveyRetention } from "../../../admin/retention/survey.ts";
-import { replicasOn } from "../../../kafka/client/log-dirs.ts";
+import { replicasOn } from "../../../kafka/client/admin/log-dirs.ts";
 import { apis } from "../../../kafka/protocol/apis.ts";
 import { LOST_CONFIGS, suspendRetention } from "../../../marks/suspended-retention.ts";
 import { buildBatch } from "../../../kafka/records/build.ts";

@@ -2,7 +2,7 @@ import { Command } from "commander";
 import { expect, test } from "vitest";
 import { PrintedIo } from "../../../../test/support/commands/admin-io.ts";
 import { movingCluster } from "../../../../test/support/simulated/moving-cluster.ts";
-import { readFetched } from "../../../kafka/client/fetched-batches.ts";
+import { readFetched } from "../../../kafka/client/fetch/fetched-batches.ts";
 import { createEntry } from "../../../kafka/log/set-aside/entry.ts";
 import { setBatchOffsetAndEpoch } from "../../../kafka/records/batch.ts";
 import { buildBatch } from "../../../kafka/records/build.ts";

@@ -5,7 +5,7 @@ import { Mover } from "../../../admin/rebalance/execute.ts";
 import { bytesToCopy, type Goal } from "../../../admin/rebalance/plan.ts";
 import { THROTTLE_DEFAULT, THROTTLE_MIN } from "../../../admin/rebalance/reach.ts";
 import { planFor } from "../../../admin/rebalance/survey.ts";
-import { logDirsOf } from "../../../kafka/client/log-dirs.ts";
+import { logDirsOf } from "../../../kafka/client/admin/log-dirs.ts";
 import { must } from "../../../lib/assert.ts";
 import { isMisled } from "../../monitor/nodes.ts";
 import { NO_INPUT, route } from "../../server/route.ts";

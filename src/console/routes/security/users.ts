@@ -1,6 +1,6 @@
 import { z } from "zod";
 import { createUser, deleteUser, setPassword } from "../../../admin/users.ts";
-import { describeScramUsers } from "../../../kafka/client/scram-users.ts";
+import { describeScramUsers } from "../../../kafka/client/admin/scram-users.ts";
 import { NO_INPUT, route, type Routes } from "../../server/route.ts";
 
 const user = z.string().min(1).max(1024);

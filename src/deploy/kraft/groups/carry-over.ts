@@ -1,12 +1,12 @@
-import { ClusterAdmin } from "../../../kafka/client/cluster-admin.ts";
-import { GroupAdmin } from "../../../kafka/client/group-admin.ts";
+import { ClusterAdmin } from "../../../kafka/client/admin/cluster-admin.ts";
+import { GroupAdmin } from "../../../kafka/client/admin/group-admin.ts";
 import { brokerError, type KafkaClient } from "../../../kafka/client/kafka-client.ts";
 import {
   DEAD_LETTERS_LEVEL,
   SHARE_FEATURE,
   ShareGroupAdmin,
   type ShareStartOffset,
-} from "../../../kafka/client/share-group-admin.ts";
+} from "../../../kafka/client/admin/share-group-admin.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { updateFeatures } from "../../../kafka/protocol/messages/kraft-admin.ts";
 import { UNRESOLVED_START_OFFSET } from "../../../kafka/protocol/share-state.ts";

@@ -1,9 +1,9 @@
 import { z } from "zod";
-import { ClusterAdmin } from "../../../kafka/client/cluster-admin.ts";
-import { fetchPartition } from "../../../kafka/client/fetch-partition.ts";
-import { readFetched, type ConsumedRecord } from "../../../kafka/client/fetched-batches.ts";
+import { ClusterAdmin } from "../../../kafka/client/admin/cluster-admin.ts";
+import { fetchPartition } from "../../../kafka/client/fetch/fetch-partition.ts";
+import { readFetched, type ConsumedRecord } from "../../../kafka/client/fetch/fetched-batches.ts";
 import { brokerError, type KafkaClient } from "../../../kafka/client/kafka-client.ts";
-import { buildProduce, produceVersions, readProduce } from "../../../kafka/client/produce-request.ts";
+import { buildProduce, produceVersions, readProduce } from "../../../kafka/client/producer/produce-request.ts";
 import { ErrorCode } from "../../../kafka/protocol/error-codes.ts";
 import { produce } from "../../../kafka/protocol/messages/produce.ts";
 import { Codec } from "../../../kafka/records/batch.ts";

@@ -1,4 +1,4 @@
-import { buildProduce, readProduce } from "../../client/produce-request.ts";
+import { buildProduce, readProduce } from "../../client/producer/produce-request.ts";
 import { DeadLetterConfig } from "../../protocol/dead-letters.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { createTopics } from "../../protocol/messages/create-topics.ts";

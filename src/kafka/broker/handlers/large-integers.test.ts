@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
-import { ClusterAdmin } from "../../client/cluster-admin.ts";
-import { GroupAdmin } from "../../client/group-admin.ts";
+import { ClusterAdmin } from "../../client/admin/cluster-admin.ts";
+import { GroupAdmin } from "../../client/admin/group-admin.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { deleteRecords } from "../../protocol/messages/delete-records.ts";
 import { fetch } from "../../protocol/messages/fetch.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { Decoded, Input } from "../../../codec/schema.ts";
-import { BrokerConnection } from "../../client/broker-connection.ts";
+import { BrokerConnection } from "../../client/connection/broker-connection.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
 import type { LogConfig } from "../../log/log-config.ts";
 import { Server } from "../../network/server.ts";

@@ -3,7 +3,7 @@ import { expect, test, vi } from "vitest";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { DEFAULT_FORMAT, formatRecord } from "../../../cli/print/records.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
-import { readFetched } from "../../client/fetched-batches.ts";
+import { readFetched } from "../../client/fetch/fetched-batches.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { createTopics } from "../../protocol/messages/create-topics.ts";
 import { fetch } from "../../protocol/messages/fetch.ts";

@@ -5,7 +5,7 @@ import type { Logger } from "../../../host/log.ts";
 import { assertNever } from "../../../lib/assert.ts";
 import { formatAddress, type Address } from "../../../lib/network/address.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import type { PeerLink } from "../../client/peer-link.ts";
+import type { PeerLink } from "../../client/connection/peer-link.ts";
 import { brokersWithFaults, describeFaults, type Faults } from "../../znodes/demotion-policy.ts";
 import {
   encodeObservations,

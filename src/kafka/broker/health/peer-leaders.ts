@@ -1,7 +1,7 @@
 import { Backoff } from "../../../host/wait.ts";
 import type { Address } from "../../../lib/network/address.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import { responseOf, type PeerLink } from "../../client/peer-link.ts";
+import { responseOf, type PeerLink } from "../../client/connection/peer-link.ts";
 import { metadata as metadataApi } from "../../protocol/messages/metadata.ts";
 import { addressOf } from "../metadata/endpoints.ts";
 import type { LeaderNews, MetadataCache } from "../metadata/metadata-cache.ts";

@@ -1,5 +1,5 @@
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import { responseOf, type PeerLink } from "../../client/peer-link.ts";
+import { responseOf, type PeerLink } from "../../client/connection/peer-link.ts";
 import { apiVersions } from "../../protocol/messages/api-versions.ts";
 
 const PING = { clientSoftwareName: "", clientSoftwareVersion: "" };

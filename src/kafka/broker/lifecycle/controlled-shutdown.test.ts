@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { World } from "../../../host/sim/world.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import type { BrokerEndpoint } from "../../client/controller-link.ts";
+import type { BrokerEndpoint } from "../../client/connection/controller-link.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { requestControlledShutdown } from "./controlled-shutdown.ts";
 

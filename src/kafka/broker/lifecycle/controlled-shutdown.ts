@@ -2,8 +2,8 @@ import type { Timer, Timers } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
 import { within } from "../../../host/wait.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
-import type { BrokerEndpoint } from "../../client/controller-link.ts";
-import type { Link } from "../../client/peer-link.ts";
+import type { BrokerEndpoint } from "../../client/connection/controller-link.ts";
+import type { Link } from "../../client/connection/peer-link.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { controlledShutdown } from "../../protocol/messages/controlled-shutdown.ts";
 

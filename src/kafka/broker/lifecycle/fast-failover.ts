@@ -3,7 +3,7 @@ import type { Logger } from "../../../host/log.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import type { PeerLink } from "../../client/peer-link.ts";
+import type { PeerLink } from "../../client/connection/peer-link.ts";
 import type { Endpoint } from "../../protocol/endpoint.ts";
 import { brokerOfPath, paths } from "../../znodes/paths.ts";
 import {

@@ -2,7 +2,7 @@ import type { Host } from "../../../host/host.ts";
 import { PeerTimeout } from "../../../host/peer-timeout.ts";
 import { Backoff, Sleeper } from "../../../host/wait.ts";
 import { errorCode, isOperational, toError } from "../../../lib/error.ts";
-import type { PeerLink } from "../../client/peer-link.ts";
+import type { PeerLink } from "../../client/connection/peer-link.ts";
 
 /** How long a broker has to answer a probe. */
 const ANSWER_MS_MAX = 300;

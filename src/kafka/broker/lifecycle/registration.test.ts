@@ -3,7 +3,7 @@ import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-b
 import type { SimNode } from "../../../host/sim/node.ts";
 import { must } from "../../../lib/assert.ts";
 import { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
-import { ClusterAdmin } from "../../client/cluster-admin.ts";
+import { ClusterAdmin } from "../../client/admin/cluster-admin.ts";
 
 const SESSION_FILE = "/kafka/.zookeeper-session";
 const WAITED = "waiting for the other session to expire";

@@ -3,7 +3,7 @@ import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { isOperational } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import { responseOf } from "../../client/peer-link.ts";
+import { responseOf } from "../../client/connection/peer-link.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";

@@ -1,5 +1,5 @@
 import type { Address } from "../../../lib/network/address.ts";
-import type { BrokerEndpoint } from "../../client/controller-link.ts";
+import type { BrokerEndpoint } from "../../client/connection/controller-link.ts";
 import type { MetadataCache } from "./metadata-cache.ts";
 
 /** A live broker's address for the given listener. Allocates nothing. */

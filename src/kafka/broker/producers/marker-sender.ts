@@ -1,5 +1,5 @@
 import { isOperational } from "../../../lib/error.ts";
-import type { NegotiatedConnection } from "../../client/api-negotiation.ts";
+import type { NegotiatedConnection } from "../../client/connection/api-negotiation.ts";
 import type { Marker, MarkerResult } from "../../coordinators/transaction/types.ts";
 import { partitionName } from "../../log/files/names.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";

@@ -1,5 +1,5 @@
 import { ignoreOperational } from "../../../lib/error.ts";
-import type { NegotiatedConnection } from "../../client/api-negotiation.ts";
+import type { NegotiatedConnection } from "../../client/connection/api-negotiation.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import type { ProducerIdAndEpoch, VerifyRequest } from "../../coordinators/transaction/types.ts";
 import { partitionName } from "../../log/files/names.ts";

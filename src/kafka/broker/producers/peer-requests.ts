@@ -1,10 +1,10 @@
 import type { Host } from "../../../host/host.ts";
 import { isOperational } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
-import { NegotiatedConnection } from "../../client/api-negotiation.ts";
-import type { BrokerEndpoint } from "../../client/controller-link.ts";
-import { PeerLink } from "../../client/peer-link.ts";
-import type { ClientSecurity } from "../../client/security.ts";
+import { NegotiatedConnection } from "../../client/connection/api-negotiation.ts";
+import type { BrokerEndpoint } from "../../client/connection/controller-link.ts";
+import { PeerLink } from "../../client/connection/peer-link.ts";
+import type { ClientSecurity } from "../../client/connection/security.ts";
 import { endpointOf } from "../metadata/endpoints.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 

@@ -8,7 +8,7 @@ import { addTopics } from "../../../cli/odradek/data/topics.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import type { SimNode } from "../../../host/sim/node.ts";
 import type { KeyAndCertificate } from "../../../host/tls/certificates.ts";
-import { ClusterAdmin } from "../../client/cluster-admin.ts";
+import { ClusterAdmin } from "../../client/admin/cluster-admin.ts";
 
 const ca = await TestAuthority.create();
 const otherCa = await TestAuthority.create("Other CA");

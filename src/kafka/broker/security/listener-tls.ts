@@ -3,7 +3,7 @@ import { Reloader } from "../../../host/tls/reloader.ts";
 import { problemText } from "../../../host/tls/remedies.ts";
 import { checkOwnPort, failsAlike, logSelfCheck, type PortUse, type SelfCheck } from "../../../host/tls/self-check.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import type { ClientTls } from "../../client/security.ts";
+import type { ClientTls } from "../../client/connection/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { listenerConfig } from "../../config/listener-keys.ts";
 import { listenerUse, loadListenerCredentials } from "../../config/listener-tls-use.ts";

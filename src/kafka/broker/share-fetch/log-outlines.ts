@@ -1,5 +1,5 @@
 import { maxOf } from "../../../lib/collections/lists.ts";
-import type { NegotiatedConnection } from "../../client/api-negotiation.ts";
+import type { NegotiatedConnection } from "../../client/connection/api-negotiation.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { listOffsets } from "../../protocol/messages/list-offsets.ts";
 import { offsetForLeaderEpoch } from "../../protocol/messages/offset-for-leader-epoch.ts";

@@ -5,7 +5,7 @@ import { Queue, summaryOf } from "../../../../test/support/simulated/share-queue
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { aclsThroughBrokers } from "../../../admin/acls.ts";
 import { renderMetrics } from "../../../lib/metrics.ts";
-import { TransactionalProducer } from "../../client/transactional-producer.ts";
+import { TransactionalProducer } from "../../client/producer/transactional-producer.ts";
 import { apis } from "../../protocol/apis.ts";
 import { AcknowledgeType, AcquireMode } from "../../protocol/messages/share-fetch.ts";
 import { Codec } from "../../records/batch.ts";

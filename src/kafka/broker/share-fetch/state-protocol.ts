@@ -1,5 +1,5 @@
 import { must } from "../../../lib/assert.ts";
-import type { NegotiatedConnection } from "../../client/api-negotiation.ts";
+import type { NegotiatedConnection } from "../../client/connection/api-negotiation.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { readShareGroupState, writeShareGroupState } from "../../protocol/messages/share-group-state.ts";
 import {

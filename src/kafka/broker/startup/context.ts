@@ -3,7 +3,7 @@ import type { Logger } from "../../../host/log.ts";
 import type { SaturationWatch } from "../../../host/saturation.ts";
 import type { StatePool } from "../../../host/state-limits.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import type { ClientSecurity } from "../../client/security.ts";
+import type { ClientSecurity } from "../../client/connection/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { Controller } from "../../controller/controller.ts";
 import type { Authorizer } from "../../network/authorizer.ts";

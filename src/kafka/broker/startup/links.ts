@@ -1,7 +1,7 @@
 import type { Address } from "../../../lib/network/address.ts";
-import { BrokerConnection } from "../../client/broker-connection.ts";
-import type { BrokerEndpoint } from "../../client/controller-link.ts";
-import { PeerLink } from "../../client/peer-link.ts";
+import { BrokerConnection } from "../../client/connection/broker-connection.ts";
+import type { BrokerEndpoint } from "../../client/connection/controller-link.ts";
+import { PeerLink } from "../../client/connection/peer-link.ts";
 import { cannotReach } from "../../znodes/demotion-policy.ts";
 import { controllerEndpoint } from "../metadata/endpoints.ts";
 import type { Peers } from "../producers/peer-requests.ts";

@@ -1,6 +1,6 @@
 import type { Address } from "../../../lib/network/address.ts";
 import { isOperational } from "../../../lib/error.ts";
-import type { Link } from "../../client/peer-link.ts";
+import type { Link } from "../../client/connection/peer-link.ts";
 import type { RepairCluster } from "../../replication/repair/context.ts";
 import { announceLogDirFailure } from "../../znodes/operations.ts";
 import { addressOf } from "../metadata/endpoints.ts";

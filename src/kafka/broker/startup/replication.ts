@@ -1,8 +1,8 @@
 import type { Family } from "../../../lib/metrics.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
-import { BrokerConnection } from "../../client/broker-connection.ts";
-import { ControllerLink } from "../../client/controller-link.ts";
-import { PeerLink } from "../../client/peer-link.ts";
+import { BrokerConnection } from "../../client/connection/broker-connection.ts";
+import { ControllerLink } from "../../client/connection/controller-link.ts";
+import { PeerLink } from "../../client/connection/peer-link.ts";
 import { RACK_AWARE_SELECTOR } from "../../config/keys/log.ts";
 import { IsrUpdates } from "../../replication/isr-updates.ts";
 import { LogMoves } from "../../replication/log-moves.ts";

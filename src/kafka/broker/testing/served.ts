@@ -1,6 +1,6 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import { World } from "../../../host/sim/world.ts";
-import { BrokerConnection } from "../../client/broker-connection.ts";
+import { BrokerConnection } from "../../client/connection/broker-connection.ts";
 import type { Route } from "../../network/request.ts";
 import { Server } from "../../network/server.ts";
 import type { Api } from "../../protocol/api.ts";

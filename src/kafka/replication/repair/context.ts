@@ -2,7 +2,7 @@ import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import type { Sleeper } from "../../../host/wait.ts";
 import type { Slots } from "../../../lib/async/slots.ts";
-import type { Link } from "../../client/peer-link.ts";
+import type { Link } from "../../client/connection/peer-link.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { Leadership } from "../partition.ts";

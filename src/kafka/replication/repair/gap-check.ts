@@ -1,6 +1,6 @@
 import { Condition } from "../../../host/condition.ts";
 import { Backoff, Sleeper } from "../../../host/wait.ts";
-import { readFetched } from "../../client/fetched-batches.ts";
+import { readFetched } from "../../client/fetch/fetched-batches.ts";
 import { formatRanges, type OffsetRange, type Suspect } from "../../log/files/damage.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { isInService } from "../../protocol/extensions.ts";

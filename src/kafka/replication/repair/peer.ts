@@ -1,5 +1,5 @@
-import type { FetchedBytes } from "../../client/fetched-batches.ts";
-import { responseOf, type Link } from "../../client/peer-link.ts";
+import type { FetchedBytes } from "../../client/fetch/fetched-batches.ts";
+import { responseOf, type Link } from "../../client/connection/peer-link.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { LOG_COPY_REPLICA_ID } from "../../protocol/extensions.ts";

@@ -1,4 +1,4 @@
-import type { ShareStartOffset } from "../../../kafka/client/share-group-admin.ts";
+import type { ShareStartOffset } from "../../../kafka/client/admin/share-group-admin.ts";
 import { encodeRecord } from "../../../kafka/coordinators/group/group-records.ts";
 import { shareGroupRecords } from "../../../kafka/coordinators/group/share/records.ts";
 import type { StoredRecord } from "../../../kafka/coordinators/group/types.ts";

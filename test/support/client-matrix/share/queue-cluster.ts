@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { ShareGroupAdmin } from "../../../../src/kafka/client/share-group-admin.ts";
+import { ShareGroupAdmin } from "../../../../src/kafka/client/admin/share-group-admin.ts";
 import type { KafkaClient } from "../../../../src/kafka/client/kafka-client.ts";
 import { inclusiveRange } from "../../share-requests/conversation.ts";
 import type { KafkaCluster, Settings } from "../../clusters/kafka-cluster.ts";

@@ -1,0 +1,84 @@
+import type { Decoded } from "../../../codec/schema.ts";
+import { ignoreOperational } from "../../../lib/error.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { alterReplicaLogDirs } from "../../protocol/messages/alter-replica-log-dirs.ts";
+import { describeLogDirs } from "../../protocol/messages/describe-log-dirs.ts";
+import type { TopicPartition } from "../../protocol/topic-partition.ts";
+import { perTopic } from "../group-offsets.ts";
+import { brokerError, type KafkaClient, type RetryOptions } from "../kafka-client.ts";
+
+export interface ReplicaDirectory extends TopicPartition {
+  readonly directory: string;
+}
+
+export interface StoredReplica extends ReplicaDirectory {
+  readonly bytes: number;
+  /** Whether this is the copy that a move between log directories is writing. */
+  readonly isFuture: boolean;
+}
+
+export async function logDirsOf(
+  client: KafkaClient,
+  broker: number,
+  options: RetryOptions = {},
+): Promise<Decoded<typeof describeLogDirs.response>["results"]> {
+  const { response } = await client.retry({ again: () => false, retryTimeoutMs: options.retryTimeoutMs }, () =>
+    client.send(broker, describeLogDirs, () => ({ topics: null }), options),
+  );
+  // Before version 3, a broker reports a lack of authorization as an empty list.
+  const code = response.errorCode || (response.results.length === 0 ? ErrorCode.CLUSTER_AUTHORIZATION_FAILED : 0);
+  if (code !== ErrorCode.NONE) throw brokerError(`failed to describe the log directories of broker ${broker}`, code);
+  return response.results;
+}
+
+/** Before version 4 the size is unknown, which is -1. */
+export function isFullDirectory({ usableBytes }: { readonly usableBytes: number }): boolean {
+  return usableBytes === 0;
+}
+
+/** The log directories that take no more records. Empty if the broker does not tell. */
+export async function fullDirectoriesOf(client: KafkaClient, broker: number): Promise<string[]> {
+  const sent = await client
+    .send(broker, describeLogDirs, () => ({ topics: [] }), { versions: { first: 4 } })
+    .catch(ignoreOperational);
+  return sent?.response.results.filter(isFullDirectory).map(({ logDir }) => logDir) ?? [];
+}
+
+export async function replicasOn(
+  client: KafkaClient,
+  broker: number,
+  options?: RetryOptions,
+): Promise<StoredReplica[]> {
+  return (await logDirsOf(client, broker, options)).flatMap(({ logDir: directory, topics }) =>
+    topics.flatMap(({ name: topic, partitions }) =>
+      partitions.map(({ partitionIndex: partition, partitionSize: bytes, isFutureKey: isFuture }) => ({
+        topic,
+        partition,
+        directory,
+        bytes,
+        isFuture,
+      })),
+    ),
+  );
+}
+
+/** Starts to move replicas between a broker's log directories. Returns each one's error code. */
+export async function moveToLogDirs(
+  client: KafkaClient,
+  broker: number,
+  replicas: readonly ReplicaDirectory[],
+): Promise<(TopicPartition & { readonly code: number })[]> {
+  const dirs = [...new Set(replicas.map(({ directory }) => directory))].map((path) => ({
+    path,
+    topics: perTopic(
+      replicas.filter(({ directory }) => directory === path),
+      ({ partition }) => partition,
+    ),
+  }));
+  const { response } = await client.retry({ again: () => false }, () =>
+    client.send(broker, alterReplicaLogDirs, () => ({ dirs })),
+  );
+  return response.results.flatMap(({ topicName: topic, partitions }) =>
+    partitions.map(({ partitionIndex: partition, errorCode: code }) => ({ topic, partition, code })),
+  );
+}
