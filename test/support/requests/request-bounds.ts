@@ -78,16 +78,22 @@ export function testRequestBounds({ itemsMax, shapes }: BoundsOptions): void {
     expect(apiKeys.filter(({ apiKey }) => !WORST_ROWS.some(({ api }) => api.key === apiKey))).toEqual([]);
   });
 
+  // This comes first: the later tests leave large groups behind, whose expiry would count as the request's work.
+  test("no request costs much before login", async () => {
+    for (const row of WORST_ROWS) {
+      const [path] = listsOf(row);
+      const cost = path && (await costOf(row, path, "most", "unauthenticated"));
+      if (cost === undefined) continue;
+      const title = `${row.api.name} ${row.version}`;
+      expect.soft(cost.longestTurn, title).toBeLessThan(WORK_BEFORE_LOGIN_MAX);
+      if (cost.request.bytes > 1000) expect.soft(cost.response, title).toBe("closed");
+    }
+  });
+
   test.each(WORST_ROWS.map((row) => [row.api.name, row.version, row] as const))(
     "%s %i",
     async (_name, _version, row) => {
-      for (const [index, path] of listsOf(row).entries()) {
-        const stranger = index === 0 ? await costOf(row, path, "most", "unauthenticated") : undefined;
-        if (stranger !== undefined)
-          expect.soft(stranger.longestTurn, "before login").toBeLessThan(WORK_BEFORE_LOGIN_MAX);
-        if (stranger !== undefined && stranger.request.bytes > 1000)
-          expect.soft(stranger.response, "before login").toBe("closed");
-
+      for (const path of listsOf(row)) {
         for (const sender of ["denied", "allowed"] as const) {
           for (const shape of shapes) {
             const title = `${path.join(".")}, ${shape}, ${sender}`;
