@@ -12,6 +12,7 @@ import { loginNames } from "./user-names.ts";
 
 const ZOOKEEPER = "--zookeeper zookeeper:2181";
 const BACKUP = `backup /b ${ZOOKEEPER}`;
+const DAY_MS = 86_400_000;
 const CONFIGS = { "cleanup.policy": "compact" };
 const failure = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) });
 
@@ -174,4 +175,20 @@ test("a change of configs that the cluster refuses is not reported as made", asy
   const result = await source.odradek("restore /b --metadata-only");
   expect(result).toMatchObject(failure("The configs of topic t were not restored"));
   expect(result.stderr).not.toMatch(/Topic t gets|suspended/);
+});
+
+test.each([4000, -400])("--until finds each version after a run whose clock was off by %i days", async (days) => {
+  const { source, operator, metadata } = await withBackup();
+  const times = [operator.host.clock.wallMs()];
+  for (const [index, errorMs] of [0, days * DAY_MS, 0, 0].entries()) {
+    operator.clock.step(DAY_MS + errorMs);
+    await source.succeed(`topics create t${index} --partitions 1`);
+    await source.succeed(BACKUP);
+    operator.clock.step(-errorMs);
+    if (index >= 2) times.push(operator.host.clock.wallMs());
+  }
+  const counts = [];
+  for (const untilMs of times) counts.push((await metadata(untilMs)).manifest.topics.length);
+  expect(counts).toEqual([1, 4, 5]);
+  await source.succeed("backup /b --check");
 });

@@ -29,7 +29,7 @@ import { readGroupConfigs } from "./group-configs.ts";
 import { stageOffsets } from "./offsets.ts";
 import { Store, type Upkeep } from "./store.ts";
 import { surveyTopics } from "./topics.ts";
-import { keepReplacedVersion, loadStoredVersion } from "./versions.ts";
+import { correctFutureVersion, keepReplacedVersion, loadStoredVersion } from "./versions.ts";
 import { warnOfHidden } from "./visibility.ts";
 import { takeWholeCut, type WholeCut } from "./whole-cut.ts";
 import { readZooKeeperGroups, stageZooKeeperGroups } from "./zookeeper-groups.ts";
@@ -117,6 +117,7 @@ async function copyCluster(
   const { manifest } = store;
   const { disk, clock } = transfer.admin.client.host;
   const stored = await loadStoredVersion(disk, store);
+  await correctFutureVersion(disk, store, clock.wallMs());
   manifest.startedMs = clock.wallMs();
   const zookeeperGroups = await readZooKeeperGroups(transfer, manifest);
   const { cut, doubt } = await takeRequestedCut(transfer, manifest, options);

@@ -7,6 +7,7 @@ import {
   encodeJson,
   ignoreDamage,
   readCredentials,
+  readVersionFile,
   versionFileName,
   VERSIONS,
   writeJson,
@@ -29,6 +30,28 @@ export async function loadStoredVersion(disk: Disk, { root, manifest }: Store): 
 }
 
 /**
+ * A run whose clock was ahead dates its version in the future, which would hide that version and all later ones from
+ * --until. If `nowMs` fits the run before it, the version gets that time instead.
+ */
+export async function correctFutureVersion(disk: Disk, store: Store, nowMs: number): Promise<void> {
+  const { root, manifest } = store;
+  const { versions = [] } = manifest;
+  const [earlierMs, newestMs] = [versions.at(-2), versions.at(-1)];
+  if (newestMs === undefined || newestMs <= nowMs || (await hasFile(disk, root, newestMs))) return;
+  if (earlierMs !== undefined) {
+    const earlier = await readVersionFile(disk, root, earlierMs).catch(ignoreDamage);
+    const isClockBehind = nowMs <= Math.max(earlierMs, earlier?.lastMs ?? 0);
+    if (isClockBehind) return;
+  }
+  manifest.versions = versions.with(-1, nowMs);
+  await store.checkpoint();
+}
+
+async function hasFile(disk: Disk, root: string, sinceMs: number): Promise<boolean> {
+  return (await disk.stat(`${root}/${VERSIONS}/${versionFileName(sinceMs)}`)) !== undefined;
+}
+
+/**
  * If the run has `found` other metadata, moves the `stored` one into a file of its own. This must finish before the
  * manifest or users.json is replaced. Returns the time of the version that it has replaced, if any.
  */
@@ -47,7 +70,7 @@ export async function keepReplacedVersion(
   const directory = `${root}/${VERSIONS}`;
   const name = versionFileName(storedMs);
   // An interrupted run has written the file, and may then have replaced the passwords in users.json.
-  const isWritten = (await disk.stat(`${directory}/${name}`)) !== undefined;
+  const isWritten = await hasFile(disk, root, storedMs);
   if (!isWritten && isDeepStrictEqual(contentOf(stored), contentOf(found))) return undefined;
   if (versions.length >= VERSIONS_MAX)
     throw new OperationalError(
