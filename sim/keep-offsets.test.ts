@@ -23,6 +23,7 @@ import { interruptEverywhere } from "./keep-offsets/interruptions.ts";
 import { OffsetsSite } from "./keep-offsets/site.ts";
 import { backUpSource, commit, contentOf, create, EXPECTED, LEDGER, usedTarget, write } from "./keep-offsets/story.ts";
 import { copyDisk, restoreDisk } from "./operators/disk-copy.ts";
+import { recover } from "./operators/recover.ts";
 
 const backup = await backUpSource();
 
@@ -209,6 +210,26 @@ test("a cluster that has never run is refused until it has been started once", a
   await site.start();
   await site.stop();
   expect((await site.restore()).kind).toBe("restore");
+});
+
+test("a restore that lacks a member or a broker is refused, and succeeds with all of them", async () => {
+  const site = await stoppedTarget(3);
+  const { machines, members, brokers } = site.cluster;
+  for (const absent of [[members[0]], [brokers[0]], members, brokers]) {
+    const present = machines.filter((node) => !absent.includes(node));
+    await expect(site.world.settle(site.beginRestore({}, present))).rejects.toThrow("disks of all brokers and members");
+  }
+  expect((await site.restore()).kind).toBe("restore");
+});
+
+test("a cluster without ZooKeeper's data is refused until it has been recovered", async () => {
+  const site = await stoppedTarget(1);
+  restoreDisk(site.cluster.members[0], []);
+  await expect(site.restore()).rejects.toThrow("Run odradek recover first");
+  await recover(site, { leavesStopped: true });
+  await site.restore();
+  await site.start();
+  expect(await site.read("ledger")).toBe(LEDGER);
 });
 
 test("after a disk error no broker starts, and the next run copies only what is missing", async () => {

@@ -131,10 +131,10 @@ export class OffsetsSite {
   }
 
   /** The servers must be stopped. */
-  async beginRestore(options: Partial<RestoreOptions> = {}): Promise<OfflinePlan> {
+  async beginRestore(options: Partial<RestoreOptions> = {}, on = this.cluster.machines): Promise<OfflinePlan> {
     for (const node of this.nodes) if (!node.up) node.start();
     const { host } = this.operator;
-    const nodes = this.cluster.machines.map((node) => this.#restoreNode(node));
+    const nodes = on.map((node) => this.#restoreNode(node));
     const selection = await selectFromBackup({ host, notice: () => undefined }, { ...BACKUP, ...options });
     const plan = makePlan(host, await surveyNodes(nodes, selection), selection);
     await carryOutPlan(host, nodes, plan, undefined);

@@ -32,6 +32,16 @@ test("writes no manifest that is too long to read", async () => {
   expect(() => grown(512)).toThrow("backup.json is left as it was, because it would exceed 512 MiB");
 });
 
+test("a backup with the most versions takes no more, and a new directory does", async () => {
+  const { source, put, read } = await withBackup();
+  const manifest = await read();
+  const earlier = Array.from({ length: 99_999 }, (_, ms) => ms);
+  put("/b/backup.json", encodeJson({ ...manifest, versions: [...earlier, ...manifest.versions] }));
+  await source.succeed("topics create more --partitions 1");
+  expect((await source.odradek("backup /b")).stderr).toContain("which is the limit. Back up into a new directory");
+  expect((await source.succeed("backup /new")).stdout).toContain("3 topics");
+});
+
 test.runIf(IS_FULL)(
   "reads a manifest of more bytes than a string has characters",
   async () => {
@@ -55,6 +65,7 @@ test.runIf(IS_FULL)(
       stderr: expect.stringContaining("Offsets of 1 group (new) were not copied"),
     });
     expect((await read()).topics[1].groups).toMatchObject([{ group: "stored", offset: 1 }]);
+    expect((await source.succeed("backup /new --topic t")).stdout).toContain("2 groups");
   },
   300_000,
 );

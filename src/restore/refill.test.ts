@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { copyDisk, restoreDisk } from "../../sim/operators/disk-copy.ts";
 import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
 import { deletePartitionRecords } from "../admin/partitions.ts";
 import { fetchPartition } from "../kafka/client/fetch/fetch-partition.ts";
@@ -337,4 +338,25 @@ test("counts the committed records that an outdated replica has aborted", async 
     failure("u-0 has aborted 1 record that the backup"),
   );
   expect(await source.values("u")).toBe("a b");
+});
+
+test("a refill whose next records have been pruned names the restore that reads the rest", async () => {
+  const { source, world, operator, deleteBefore, loseDisk } = await withBackup();
+  await source.write("t", "g".repeat(5000), 1);
+  await source.succeed("backup /b");
+  await deleteBefore(7);
+  await source.write("t", "h", 1);
+  await source.succeed("backup /b --keep 1d");
+  const unpruned = copyDisk(operator);
+  await source.succeed("backup /b --keep 1ms");
+  const pruned = copyDisk(operator);
+  await loseDisk();
+  restoreDisk(operator, unpruned);
+  void source.begin(`${REFILL} --throttle 1K`);
+  await world.run({ forMs: 2000 });
+  restoreDisk(operator, pruned);
+  const refusal = await source.odradek(REFILL);
+  expect(refusal).toMatchObject(failure("has pruned the next records"));
+  await source.succeed(`restore /b ${/restore with (.*) NAME/.exec(refusal.stderr)[1]} rest`);
+  expect(await source.values("rest", 1)).toBe("h");
 });
