@@ -29,8 +29,9 @@ export async function findLacking(
   return isOlder && !isUpToDate ? "a later complete run" : undefined;
 }
 
-function hasVersionsOf({ versions, overwrittenMs = 0 }: Manifest, { versions: theirs = [] }: Manifest): boolean {
-  const ours = new Set(versions);
+function hasVersionsOf(local: Manifest, { versions: theirs = [] }: Manifest): boolean {
+  const { versions = [], misdatedVersions = [], overwrittenMs = 0 } = local;
+  const ours = new Set([...versions, ...misdatedVersions]);
   const wasOverwritten = (sinceMs: number): boolean => sinceMs === theirs.at(-1) && sinceMs < overwrittenMs;
   return theirs.every((sinceMs) => ours.has(sinceMs) || wasOverwritten(sinceMs));
 }

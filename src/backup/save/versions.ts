@@ -44,6 +44,7 @@ export async function correctFutureVersion(disk: Disk, store: Store, nowMs: numb
     if (isClockBehind) return;
   }
   manifest.versions = versions.with(-1, nowMs);
+  manifest.misdatedVersions = [...(manifest.misdatedVersions ?? []), newestMs];
   await store.checkpoint();
 }
 
