@@ -49,6 +49,7 @@ export class AgingCluster {
   offset = 0;
   /** The most that the broker's segments have held. With records this few, their indexes would outweigh them. */
   diskBytes = 0;
+  segmentCount = 0;
   readonly #draws: Prng;
   readonly #producer: TransactionalProducer;
 
@@ -100,6 +101,7 @@ export class AgingCluster {
     await commit(site, GROUP, "events", this.offset);
     await world.settle(inZooKeeper(site, admin.client.host, writeConsumerOffset(GROUP, "events", 0, this.offset)));
     const segments = copyDisk(cluster.node(1)).filter(({ path }) => path.endsWith(".log"));
+    this.segmentCount = segments.length;
     this.diskBytes = Math.max(
       this.diskBytes,
       sumOf(segments, ({ content }) => content?.length ?? 0),

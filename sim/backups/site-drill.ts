@@ -21,6 +21,8 @@ export interface BackedUp {
 const DISK_RATIO = 1.5;
 /** What a restore reckons for the small files of five logs, and a snapshot's slack. */
 const FIXED_BYTES = (5 * 32 + 64) * 1024;
+/** However few its records, a segment takes a block for them and one for its time index, in the source too. */
+const SEGMENT_BLOCKS_BYTES = 2 * 4096;
 
 /** Brings the remote copy back as the runbook does, onto disks of the source's size, and compares it with the source. */
 export async function drill(
@@ -68,8 +70,8 @@ async function restoreSite(source: AgingCluster, { files }: MemoryStorage): Prom
   await target.stop();
   const remote = Object.assign(new MemoryStorage(operator), { files }).folder();
   await world.settle(downloadBackup(operator.start(), { ...BACKUP, remote }));
-  for (const { disk } of cluster.brokers)
-    disk.options.capacityBytes = disk.files.usedBytes + Math.ceil(DISK_RATIO * source.diskBytes) + FIXED_BYTES;
+  const roomBytes = Math.ceil(DISK_RATIO * source.diskBytes) + source.segmentCount * SEGMENT_BLOCKS_BYTES + FIXED_BYTES;
+  for (const { disk } of cluster.brokers) disk.options.capacityBytes = disk.files.usedBytes + roomBytes;
   await target.restore({ skipDeleted: true });
   for (const { disk } of cluster.brokers) disk.options.capacityBytes = Infinity;
   await target.start();
