@@ -7,8 +7,7 @@ import { placeText } from "../../deploy/remote/fleet.ts";
 import type { Script } from "../../deploy/remote/script.ts";
 import { all, changeServer } from "../../deploy/roll/execute.ts";
 import { retireScript, uninstallScript } from "../../deploy/roll/scripts.ts";
-import { saveState } from "../../deploy/saved-state/file.ts";
-import { NO_STATE } from "../../deploy/saved-state/schema.ts";
+import { setStateAside } from "../../deploy/saved-state/file.ts";
 import { asFound } from "../../deploy/security/stages.ts";
 import { vaultDirectory } from "../../deploy/security/vault.ts";
 import { isServing, type Survey } from "../../deploy/survey/facts.ts";
@@ -69,7 +68,7 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
     await onAll("stopping the controller", () => retireScript(spec, CONTROLLER));
     await onAll("stopping ZooKeeper", () => retireScript(spec, "zookeeper"));
     await onAll("removing files", ({ data }) => uninstallScript(spec, deletesData ? data : undefined));
-    if (deletesData && spec.saved !== undefined) for (const line of saveState(spec, NO_STATE)) say(line);
+    if (deletesData) for (const line of setStateAside(spec)) say(line);
     say(deletesData ? "Destroyed, with its data." : "Destroyed. odradek deploy starts it again with the same data.");
     if (deletesData && site.vault !== undefined)
       say(

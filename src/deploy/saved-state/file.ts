@@ -48,6 +48,23 @@ export function saveState(spec: ClusterSpec, state: SavedState): string[] {
   ];
 }
 
+/** The next deploy makes a new cluster. But the operator may mean to restore the destroyed one, so its state is kept aside. */
+export function setStateAside(spec: ClusterSpec): string[] {
+  const text = textOf(spec.saved ?? NO_STATE);
+  if (text === textOf(NO_STATE)) return [];
+  const path = savedStatePath(spec);
+  try {
+    writeToVault(spec, [{ name: `${NAME}.destroyed`, text, mode: 0o600 }]);
+  } catch (error) {
+    if (!isOperational(error)) throw error;
+    return [`The next deploy takes this cluster's settings from ${path}, because ${toError(error).message}`];
+  }
+  return [
+    ...saveState(spec, NO_STATE),
+    `To deploy a cluster with the same listeners and kept settings, as for a restore, first move ${path}.destroyed to ${path}.`,
+  ];
+}
+
 function textOf(state: SavedState): string {
   return `${JSON.stringify(savedStateSchema.parse(state), undefined, 2)}\n`;
 }

@@ -1,4 +1,4 @@
-import { existsSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -12,7 +12,7 @@ import { nodeFiles } from "../node-files/files.ts";
 import { withSafeMinIsr } from "../plan/replicas.ts";
 import { atStage, securingOf } from "../security/securing.ts";
 import { vaultDirectory } from "../security/vault.ts";
-import { savedStatePath, saveState, withSavedState } from "./file.ts";
+import { savedStatePath, saveState, setStateAside, withSavedState } from "./file.ts";
 import { checkSavedState, stateOf } from "./state.ts";
 
 const HOSTS = "0=a 1=b 2=c";
@@ -100,4 +100,17 @@ test("an ordinary cluster gets no file, and a missing or damaged one matters onl
   expect(await severities()).toEqual([]);
   writeFileSync(savedStatePath(file), "{");
   expect([await severities(), await severities({ running: file })]).toEqual([["problem"], []]);
+});
+
+test("destroying a cluster sets its state aside, and says how to get it back", async () => {
+  const file = clusterFile();
+  const before = await afterLossOf(
+    adopted(file, () => "log.retention.hours=9"),
+    file,
+  );
+  const [, from, to] = /move (.*) to (.*)\./.exec(setStateAside(before).join());
+  expect((await load(file)).saved).toEqual({ hosts: [] });
+  expect(setStateAside(await load(file))).toEqual([]);
+  renameSync(from, to);
+  expect((await load(file)).saved).toEqual(before.saved);
 });
