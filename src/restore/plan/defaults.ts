@@ -7,6 +7,7 @@ import { merge, withKeys } from "../rules/merge.ts";
 import { POLICIES } from "../rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import type { Planning } from "./steps.ts";
+import type { Survey } from "./survey.ts";
 
 /** Decides whether the source's defaults return as the cluster's, or as configs of the restored topics. */
 
@@ -41,16 +42,20 @@ export function planDefaults(planning: Planning): Planning {
 }
 
 function defaultsToAdd({ way, survey, options, clusterDefaults: copied = {} }: Planning): Configs {
-  const { dynamicDefaults: present, refusedDefaults, hasOtherTopics, replicasMax, defaults } = survey;
+  const { dynamicDefaults: present, hasOtherTopics, defaults } = survey;
   const hasRecords = [...survey.topics.values()].some(({ used }) => used.length > 0);
   if (present === undefined || options.topics !== undefined || hasOtherTopics || hasRecords) return {};
   const isSafe = ([key, value]: [string, string]): boolean => {
-    if (NEVER_RESTORED.test(key) || refusedDefaults.includes(key)) return false;
-    if (key === "min.insync.replicas") return Number(value) <= replicasMax;
+    if (!fitsCluster(survey, key, value)) return false;
     // Its topics have records, and retention can be suspended only for a topic.
     return way !== "metadata-only" || !defaultMayDeleteMore(key, value, defaults);
   };
   return Object.fromEntries(Object.entries(merge(POLICIES[way].access, { present, copied }).taken).filter(isSafe));
+}
+
+function fitsCluster({ refusedDefaults, replicasMax }: Survey, key: string, value: string | undefined): boolean {
+  if (NEVER_RESTORED.test(key) || refusedDefaults.includes(key)) return false;
+  return key !== "min.insync.replicas" || Number(value) <= replicasMax;
 }
 
 function reportLeftOut({ plan, survey, manifest, clusterDefaults = {} }: Planning, added: Configs): void {
@@ -74,10 +79,7 @@ function pinsOf({ way, survey, clusterDefaults = {} }: Planning, topic: Selected
   if (keepsItsConfigs || !hasOwnConfigs(copy)) return {};
 
   const own = { ...copy.configs, ...(existed && chosenConfigs(found.overrides)) };
-  const refused = survey.refusedDefaults;
-  const dynamic = asTopicConfigs(
-    withKeys(clusterDefaults, (key) => !NEVER_RESTORED.test(key) && !refused.includes(key)),
-  );
+  const dynamic = asTopicConfigs(withKeys(clusterDefaults, (key) => fitsCluster(survey, key, clusterDefaults[key])));
   const chosenHere = asTopicConfigs(survey.dynamicDefaults ?? {});
   const isNeeded = ([key, value]: [string, string]): boolean => {
     if (key in own || value === defaults[key]) return false;

@@ -1,7 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import type { StoredGroup } from "../../backup/format/manifest.ts";
 import type { Findings } from "../../backup/transfer.ts";
-import type { ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import { must } from "../../lib/assert.ts";
 import { someOf } from "../../lib/text/wording.ts";
@@ -10,7 +9,7 @@ import { shareGroupsIn } from "../select/share-groups.ts";
 import { offsetOf, type Placement } from "./placement.ts";
 import type { OfferedOffset, Planning } from "./steps.ts";
 import type { FoundGroup } from "./survey.ts";
-import { planZooKeeperGroups } from "./zookeeper-groups.ts";
+import { planZooKeeperGroups, type OfferedZooKeeperOffset } from "./zookeeper-groups.ts";
 
 /** Decides where the groups go on in topics whose records are renumbered. */
 
@@ -27,14 +26,14 @@ export function groupProblem({ group }: StoredGroup, reason: string): string {
 export function planGroups(planning: Planning, placed: ReadonlyMap<SelectedTopic, readonly Placement[]>): void {
   const { plan, survey, options, topics } = planning;
   const byGroup = new Map<string, OfferedOffset[]>();
-  const zookeeperOffsets: ZooKeeperOffset[] = [];
+  const zookeeperOffsets: OfferedZooKeeperOffset[] = [];
   for (const [{ name: topic, partitions }, placements] of placed) {
     for (const stored of partitions.flatMap(({ groups }) => groups)) {
       const { group, partition, offset: position, metadata, newer } = stored;
       const placement = must(placements[partition], "the partition's placement");
       const offset = offsetOf(placement, position);
       if (stored.inZooKeeper) {
-        zookeeperOffsets.push({ group, topic, partition, offset });
+        zookeeperOffsets.push({ group, topic, partition, offset, foundEnd: placement.found.end });
         continue;
       }
       const offsets = byGroup.get(group) ?? [];

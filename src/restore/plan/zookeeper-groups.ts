@@ -7,20 +7,31 @@ import type { LivePartition, Loss } from "./survey.ts";
 
 /** Decides where the groups go on that keep their offsets in ZooKeeper. */
 
-/** `offered` are the backup's offsets in whole topics, translated. */
-export function planZooKeeperGroups(planning: Planning, offered: readonly ZooKeeperOffset[]): void {
+/** One of the backup's offsets in a whole topic, translated. */
+export interface OfferedZooKeeperOffset extends ZooKeeperOffset {
+  /** The partition's end before this run. */
+  readonly foundEnd: number;
+}
+
+export function planZooKeeperGroups(planning: Planning, offered: readonly OfferedZooKeeperOffset[]): void {
   const { plan, options } = planning;
   const found = foundOrReport(planning, offered);
   if (found === undefined) return;
   const present = new Map(found.map((one) => [offsetPath(one), one.offset]));
   const changes: ZooKeeperChange[] = [];
   const kept: ZooKeeperOffset[] = [];
-  for (const one of offered) {
+  const moves: ZooKeeperChange[] = [];
+  for (const { foundEnd, ...one } of offered) {
     const replaces = present.get(offsetPath(one));
-    if (replaces === undefined || (options.advanceGroups === true && replaces < one.offset))
+    if (replaces === one.offset) continue;
+    // Deleting a topic leaves these offsets behind. They move before the first record, while that can still be seen.
+    const isLeftOver = replaces !== undefined && replaces > foundEnd;
+    if (isLeftOver) moves.push({ ...one, replaces });
+    else if (replaces === undefined || (options.advanceGroups === true && replaces < one.offset))
       changes.push({ ...one, replaces });
-    else if (replaces !== one.offset) kept.push(one);
+    else kept.push(one);
   }
+  if (moves.length > 0) plan.steps.push({ kind: "move-zookeeper-offsets", offsets: moves });
   if (changes.length > 0) plan.steps.push({ kind: "offer-zookeeper-offsets", offsets: changes });
   if (kept.length > 0)
     plan.notices.push(`These groups already have other offsets in ZooKeeper, and keep them: ${groupsOf(kept)}.`);
