@@ -17,6 +17,11 @@ test.each([
     { kind: "numbering", restoreId, skipped: 3, skipsDeleted: true },
     (text) => markInProducerId(Number(text), restoreId, 3),
   ],
+  [
+    "4599999999999992",
+    { kind: "numbering", restoreId, skipped: 3, skipsDeleted: true, fromSnapshot: true },
+    (text) => markInProducerId(Number(text), restoreId, 3),
+  ],
   ['{"a":"1"}', { kind: "saved-configs", configs: { a: "1" } }, inGroup(configsGroupOf(backup))],
   ["4600000000000000", { kind: "restored-end", producerId: restoreId }, inGroup(endsGroupOf(backup))],
   ["odradek-refill-4600000000000000-12", { kind: "translated", restoreId, original: 12 }, inGroup("g")],

@@ -29,6 +29,8 @@ export interface Numbering {
   readonly skipped: number;
   /** Whether a run had --skip-deleted. */
   readonly skipsDeleted: boolean;
+  /** The first records came from a snapshot. Release 0.7.0 would go on at the wrong record, so it must not know this mark. */
+  readonly fromSnapshot?: boolean | undefined;
 }
 
 /** `odradek recover` closes resources with ACLs for this principal, until the operator has added the real ones. */
@@ -54,8 +56,10 @@ export function encodeMark(mark: Mark): string {
       return String(mark.former === "unset" ? UNSET : UNSET_MAXIMUM);
     case "lost-configs":
       return String(LOST);
-    case "numbering":
-      return String(mark.restoreId + 2 * mark.skipped + Number(mark.skipsDeleted));
+    case "numbering": {
+      const difference = 2 * mark.skipped + Number(mark.skipsDeleted);
+      return String(mark.fromSnapshot === true ? mark.restoreId - 1 - difference : mark.restoreId + difference);
+    }
     case "saved-configs":
       return JSON.stringify(mark.configs);
     case "restored-end":
@@ -81,10 +85,17 @@ export function markInProducerId(
   restoreId: number,
   endPosition: number,
 ): Extract<Mark, Numbering> | undefined {
-  const difference = producerId - restoreId;
+  const fromSnapshot = producerId < restoreId;
+  const difference = fromSnapshot ? restoreId - 1 - producerId : producerId - restoreId;
   const skipped = Math.floor(difference / 2);
-  if (skipped < 0 || skipped > endPosition) return undefined;
-  return { kind: "numbering", restoreId, skipped, skipsDeleted: difference % 2 === 1 };
+  if (skipped > endPosition) return undefined;
+  return {
+    kind: "numbering",
+    restoreId,
+    skipped,
+    skipsDeleted: difference % 2 === 1,
+    ...(fromSnapshot && { fromSnapshot }),
+  };
 }
 
 export function markInOffset(group: string, metadata = ""): Mark | undefined {

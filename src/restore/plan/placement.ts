@@ -20,10 +20,11 @@ export interface Placement extends Numbering {
 }
 
 /** For a partition that has never had a record. */
-export function placeFirst({ first, records, skipsDeleted }: SelectedRecords): Placement {
+export function placeFirst({ first, records, skipsDeleted, compactedEnd }: SelectedRecords): Placement {
   return {
     skipped: first,
     skipsDeleted,
+    fromSnapshot: compactedEnd > first,
     found: { start: 0, end: 0 },
     end: records,
     missed: 0,
@@ -62,7 +63,7 @@ export function placeBehind(plan: SelectedRecords, earlier: Numbering, found: Pl
   // Neither part of the numbering ever goes back, because the broker remembers the sequence of an earlier producer ID.
   const skipped = next - found.end;
   const skipsDeleted = earlier.skipsDeleted || plan.skipsDeleted;
-  return { skipped, skipsDeleted, ...common, end: plan.end - skipped };
+  return { ...earlier, skipped, skipsDeleted, ...common, end: plan.end - skipped };
 }
 
 /** Where a group goes on. If records behind `position` were skipped, the offset is too low, so the group misses none. */

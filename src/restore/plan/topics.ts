@@ -145,8 +145,8 @@ function planFill(
   partition: number,
   placement: Placement,
 ): TargetPartition {
-  const { found, end, skipped, skipsDeleted } = placement;
-  const producerId = Number(encodeMark({ kind: "numbering", restoreId: topic.restoreId, skipped, skipsDeleted }));
+  const { found, end, skipped } = placement;
+  const producerId = Number(encodeMark({ ...placement, kind: "numbering", restoreId: topic.restoreId }));
   const stored = targetOf(options.directory, topic.copy, { partition, producerId, records: end });
   const target = { ...stored, topic: topic.name, firstSequence: stored.firstSequence - skipped };
   if (found.end < end) plan.steps.push({ kind: "fill", target, from: found.end });
