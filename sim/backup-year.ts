@@ -1,5 +1,5 @@
 import { adminOf } from "../src/admin/admin.ts";
-import { uploadBackup } from "../src/backup/remote/upload.ts";
+import { uploadBackup, uploadLocked } from "../src/backup/remote/upload.ts";
 import { backUp } from "../src/backup/save/backup.ts";
 import type { ZooKeeperAccess } from "../src/backup/transfer.ts";
 import { withTripwires } from "../src/host/sim/tripwires.ts";
@@ -116,7 +116,8 @@ async function backUpAndUpload({ site, day }: AgingCluster, storage: MemoryStora
     keepMs: KEEP_DAYS * DAY_MS,
     wholeTransactions: true,
   };
-  const { problems, transactions } = await backUp(admin, options);
+  const beforeSnapshots = async (): Promise<void> => void (await uploadLocked(host, options));
+  const { problems, transactions } = await backUp(admin, { ...options, beforeSnapshots });
   await uploadBackup(host, options);
   return problems[0] ?? transactions?.reason;
 }

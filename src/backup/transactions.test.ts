@@ -40,3 +40,22 @@ test("a backup, its check and its restore say whether transactions are known to 
   await source.write("t", "behind");
   await expectAll(" --whole-transactions --timeout 1000", "whole: committed records wait behind an open transaction");
 });
+
+test("compaction casts doubt on transactions only if it may have used records behind the cut", async () => {
+  const { source, world } = await backupClusters({ target: 0, settings: ["log.cleaner.backoff.ms=200"] });
+  const configs = "--config cleanup.policy=compact --config segment.bytes=3000 --config min.cleanable.dirty.ratio=0.01";
+  await source.succeed(`topics create t --partitions 1 ${configs}`);
+  await source.succeed("topics create u --partitions 1");
+  await world.settle((await source.openTransaction("u", "a")).commit());
+  const replace = async () => {
+    for (let count = 0; count < 3; count++) await source.write("t", "x".repeat(2000));
+    await world.run({ forMs: 500 });
+  };
+  await replace();
+  expect((await source.succeed("backup /b --whole-transactions")).stdout).toContain(WHOLE);
+  await replace();
+  const running = source.begin("backup /b --whole-transactions --throttle 1K");
+  await world.run({ forMs: 1000 });
+  await replace();
+  expect((await world.settle(running)).stdout).toContain("compaction may have removed records of t-0");
+});

@@ -176,9 +176,7 @@ test.runIf(classPath !== undefined && newestClassPath !== undefined)(
     for (const [index, [start, said]] of steps.entries()) {
       const backup = join(directory.path, `backup-${index}`);
       await succeed(source, `backup ${backup}`);
-      expect(await succeed(source, `backup ${backup}`)).toMatch(
-        /^Copied 0 new records.*\n.* holds 6 topics.*\n(.* known to be whole.*\n)?$/,
-      );
+      expect(await succeed(source, `backup ${backup}`)).toMatch(/^Copied 0 new records.*\n.* holds 6 topics.*\n$/);
       await source.close();
       const target = await start();
       await succeed(target, `restore ${backup} --topic bulk --until 2001-01-01T00:00`);

@@ -17,7 +17,7 @@ import type { TopicConfigs } from "../save/configs.ts";
 import type { Store, Upkeep } from "../save/store.ts";
 import type { Transfer } from "../transfer.ts";
 import { dropExpired, mayHaveLostAll } from "./expiry.ts";
-import { reportFailure } from "./failures.ts";
+import { dropDamagedSnapshot } from "./failures.ts";
 import { mergeFiles } from "./merge-files.ts";
 import { matureSnapshot, snapshotsToKeep } from "./snapshot-rules.ts";
 import { takeSnapshots } from "./take-snapshots.ts";
@@ -40,7 +40,8 @@ interface CompleteRun extends Upkeep {
 export async function shrink(run: CompleteRun): Promise<Pruned | undefined> {
   const { transfer, store, copies, keepMs, remote } = run;
   const pruned = keepMs === undefined ? undefined : await prune(run, keepMs);
-  const hasSnapshots = keepMs !== undefined && (await takeSnapshots(transfer, store, copies, run.configs));
+  const hasSnapshots =
+    keepMs !== undefined && (await takeSnapshots(transfer, store, copies, run.configs, run.beforeSnapshots));
   const hasMerged = remote !== undefined && (await mergeFiles(transfer, copies, run.copiedBytes));
   if (hasSnapshots || hasMerged) {
     await store.checkpoint();
@@ -71,16 +72,22 @@ async function replaceWithSnapshots({ transfer, store, copies, remote }: Complet
   let unsent: Set<RecordFile | undefined> | undefined;
   for (const topic of copies.filter(({ retiredMs }) => retiredMs === undefined))
     for (const [index, partition] of topic.partitions.entries()) {
-      const snapshot = matureSnapshot(partition, keepMs);
-      if (snapshot === undefined) continue;
-      const awaited = (unsent ??= await findUnsent(store, remote));
-      if (snapshot.files.some((file) => awaited.has(file))) continue;
-      try {
-        await visitBatches(transfer.host, partitionDirectory(store.root, topic, index), snapshot.files);
-        topic.partitions[index] = fromSnapshot(partition, snapshot);
-      } catch (error) {
-        reportFailure(transfer, `prune ${topic.name}-${index}`)(error);
+      const mature = matureSnapshot(partition, keepMs);
+      const directory = partitionDirectory(store.root, topic, index);
+      let isReady = false;
+      for (const snapshot of partition.snapshots ?? []) {
+        const awaited = (unsent ??= await findUnsent(store, remote));
+        const isSent = !snapshot.files.some((file) => awaited.has(file));
+        // One that is still unsent may be what has stopped the upload.
+        if (isSent && snapshot !== mature) continue;
+        try {
+          await visitBatches(transfer.host, directory, snapshot.files);
+          isReady ||= isSent;
+        } catch (error) {
+          dropDamagedSnapshot(transfer, directory, partition)(error);
+        }
       }
+      if (mature !== undefined && isReady) topic.partitions[index] = fromSnapshot(partition, mature);
     }
 }
 

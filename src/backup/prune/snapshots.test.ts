@@ -139,6 +139,72 @@ test("a snapshot is not used before the backup has the records that replaced its
   expect(await values(target)).toBe("B C D y A2 y2 E x4 F x5");
 });
 
+test("a partition that was wiped, written again and compacted gets a new copy", async () => {
+  const { source, world, brokers, write, days, values } = await withCompactedTopic(0);
+  await days(2);
+  await brokers.stop(1);
+  brokers.replace(1);
+  await brokers.start(1);
+  await world.run({ forMs: 2000 });
+  for (let day = 0; day < 4; day++) await write();
+  expect((await source.succeed(BACK_UP)).stderr).toContain("was recreated or truncated");
+  await source.succeed("restore /b --topic t --as old --copy 1");
+  await source.succeed("restore /b --topic t --as new --copy 2");
+  expect(await values(source, "old")).toBe("A x0 B x1");
+  expect(await values(source, "new")).toMatch(/^C D E (x4 )?F x5$/);
+});
+
+test.each([
+  ["is the same", "A", false],
+  ["differs", "B", true],
+])("a compacted partition is compared by a record far before the copy's end, which %s", async (_, first, isWiped) => {
+  const { source, world, brokers } = await withCompactedTopic(0);
+  const fill = async (count: number) => {
+    for (let n = 0; n < count; n++) await source.write("t", `x${".".repeat(VALUE_BYTES)}`, 0, 0);
+    await world.run({ forMs: 500 });
+  };
+  await source.write("t", "A", 0, 5000);
+  await fill(5);
+  await source.succeed(BACK_UP);
+  if (isWiped) {
+    await brokers.stop(1);
+    brokers.replace(1);
+    await brokers.start(1);
+    await world.run({ forMs: 2000 });
+    await source.write("t", first, 0, 5000);
+  }
+  await fill(8);
+  expect((await source.succeed(BACK_UP)).stderr.includes("was recreated or truncated")).toBe(isWiped);
+});
+
+test("a damaged snapshot is taken again", async () => {
+  const { source, days, put, version } = await withCompactedTopic(0);
+  await days(5);
+  put("/b/topics/1-t/0/00000000000000000000.1.log", "damage");
+  expect((await source.succeed("backup /b --keep 1ms")).stderr).toContain("This snapshot is dropped");
+  await source.succeed("backup /b --check");
+  put("/b/topics/1-t/0/00000000000000000000.1.log", "damage");
+  await days(8);
+  await source.succeed("backup /b --check");
+  expect(version()).toBe(4);
+});
+
+test("a snapshot that takes longer than delete.retention.ms keeps the tombstones, and warns of nothing", async () => {
+  const { source, target, write } = await withCompactedTopic();
+  await source.write("t", "z");
+  await source.send("t", [{ key: Buffer.from("z"), value: null, timestamp: 0 }]);
+  for (let day = 0; day < 7; day++) {
+    if (day === 1) await source.succeed("topics alter t --set delete.retention.ms=0");
+    await write();
+    await source.succeed("backup /b");
+  }
+  await source.succeed(BACK_UP);
+  expect((await target.succeed("restore /b --skip-deleted")).stderr).not.toContain("tombstones");
+  const valuesOfZ = async (cluster: typeof source) =>
+    (await cluster.records("t")).filter(({ key }) => String(key) === "z").map(({ value }) => value);
+  expect([await valuesOfZ(source), await valuesOfZ(target)]).toEqual([[], [null]]);
+});
+
 test("the history stays until the remote has the snapshot", async () => {
   const clusters = await withCompactedTopic(0);
   const { source, write, values } = clusters;

@@ -12,15 +12,16 @@ import { readBounds, type Bounds } from "../cluster-reads.ts";
 import { endPositionOf } from "../copies.ts";
 import { partitionDirectory, type PartitionCopy, type RecordFile, type TopicCopy } from "../format/manifest.ts";
 import { batchesIn, DECOMPRESSED_BYTES_MAX, readRecordFile } from "../format/record-files.ts";
-import { allFilesOf, bytesIn } from "../format/snapshots.ts";
+import { allFilesOf, bytesIn, recordsIn } from "../format/snapshots.ts";
 import { orFailure } from "../save/attempts.ts";
 import type { TopicConfigs } from "../save/configs.ts";
-import { compareLastRecord, type SourcePartition } from "../save/copy-partition.ts";
-import type { Store } from "../save/store.ts";
+import { compareLastRecord } from "../save/compare-records.ts";
+import type { SourcePartition } from "../save/copy-partition.ts";
+import type { Store, Upkeep } from "../save/store.ts";
 import { hasCompaction } from "../topic-configs.ts";
 import type { Transfer } from "../transfer.ts";
 import { isPrunable } from "./expiry.ts";
-import { reportFailure } from "./failures.ts";
+import { dropDamagedSnapshot, reportFailure } from "./failures.ts";
 import { needsSnapshot, newestFiles } from "./snapshot-rules.ts";
 import { changedMeanwhile, SurvivingOffsets } from "./surviving-offsets.ts";
 
@@ -37,6 +38,7 @@ export async function takeSnapshots(
   store: Store,
   copies: readonly TopicCopy[],
   { settings }: TopicConfigs,
+  before: Upkeep["beforeSnapshots"],
 ): Promise<boolean> {
   const compacted = copies.flatMap((topic): Compacted[] => {
     const { effective = {} } = settings.get(topic.name) ?? {};
@@ -48,12 +50,14 @@ export async function takeSnapshots(
     });
   });
   const oversized = await findOversized(transfer, compacted);
+  if (oversized.length === 0) return false;
+  await before?.();
   await transfer.inLanes(oversized, (source, channel) =>
-    takeSnapshot(transfer, store, source, channel).catch(
-      reportFailure(transfer, `take a snapshot of ${partitionName(source)}`),
-    ),
+    takeSnapshot(transfer, store, source, channel)
+      .catch(dropDamagedSnapshot(transfer, source.directory, source.copy))
+      .catch(reportFailure(transfer, `take a snapshot of ${partitionName(source)}`)),
   );
-  return oversized.length > 0;
+  return true;
 }
 
 async function findOversized(transfer: Transfer, partitions: readonly Compacted[]): Promise<Oversized[]> {
@@ -78,18 +82,17 @@ async function findOversized(transfer: Transfer, partitions: readonly Compacted[
 
 /** The manifest names the snapshot only once it is complete. */
 async function takeSnapshot(transfer: Transfer, store: Store, source: Oversized, channel: string): Promise<void> {
-  const { admin, host, options } = transfer;
+  const { admin, options } = transfer;
   const { copy } = source;
-  const startMs = host.clock.monotonicMs();
   const { start } = await stableBounds(transfer, source);
   const files = await writeSurvivors(transfer, store, source, new SurvivingOffsets(transfer, source, start, channel));
   const { end: sourceEnd } = await stableBounds(transfer, source);
   const continuity = await compareLastRecord(admin.client, source, { channel, retryTimeoutMs: options.timeoutMs });
   if (sourceEnd < copy.next || continuity === "different") throw changedMeanwhile();
 
-  if (host.clock.monotonicMs() - startMs > source.tombstonesMs) copy.mayLackTombstones = true;
+  const savesNothing = recordsIn(files) === recordsIn(newestFiles(copy));
   const end = { offset: must(copy.last, "the last batch").offset + 1, position: endPositionOf(copy) };
-  copy.snapshots = [...(copy.snapshots ?? []), { files, end, sourceEnd }];
+  if (!savesNothing) copy.snapshots = [...(copy.snapshots ?? []), { files, end, sourceEnd }];
   copy.surplusBytes = Math.max(0, bytesIn(files) - source.sourceBytes);
 }
 
@@ -103,9 +106,10 @@ async function stableBounds({ admin }: Transfer, source: SourcePartition): Promi
 async function writeSurvivors(
   { host }: Transfer,
   store: Store,
-  { directory, copy }: SourcePartition,
+  { directory, copy, tombstonesMs }: Compacted,
   survivors: SurvivingOffsets,
 ): Promise<RecordFile[]> {
+  const startMs = host.clock.monotonicMs();
   const generation = 1 + maxOf(allFilesOf(copy).map((file) => file.generation ?? 0));
   const written: PartitionCopy = { next: 0, complete: false, files: [] };
   const writer = store.writerFor(directory, written, generation);
@@ -114,8 +118,12 @@ async function writeSurvivors(
     // The next run recognizes the partition by its last batch.
     if (batchLastOffset(batch, 0) === copy.last?.offset) return batch;
     const offsets = await survivors.between(batchBaseOffset(batch, 0), batchLastOffset(batch, 0));
-    if (offsets.size === 0) return undefined;
-    const filter = { keep: ({ offset }: RecordReader) => offsets.has(offset) };
+    // By now, the source may have removed the tombstone of a value that this snapshot already has.
+    const keepsTombstones = host.clock.monotonicMs() - startMs >= tombstonesMs;
+    if (offsets.size === 0 && !keepsTombstones) return undefined;
+    const filter = {
+      keep: (record: RecordReader) => offsets.has(record.offset) || (keepsTombstones && record.valueLength < 0),
+    };
     const { bytes, problem } = retainRecords(reader, batch, 0, batch.length, filter, DECOMPRESSED_BYTES_MAX);
     return problem === undefined ? bytes : batch;
   };

@@ -21,14 +21,16 @@ export interface Uploaded {
 export async function uploadBackup(host: Host, options: RemoteOptions): Promise<Uploaded> {
   const lock = await lockBackup(host.disk, options.directory);
   try {
-    return await uploadLocked(host, options, await requireManifest(host.disk, options.directory));
+    return await uploadLocked(host, options);
   } finally {
     await lock.release();
   }
 }
 
-async function uploadLocked(host: Host, options: RemoteOptions, manifest: Manifest): Promise<Uploaded> {
+/** For a caller that holds the backup's lock. */
+export async function uploadLocked(host: Host, options: RemoteOptions): Promise<Uploaded> {
   const { directory: root } = options;
+  const manifest = await requireManifest(host.disk, root);
   const folder = options.remote.subfolder(manifest.id);
   const before = await folder.list();
   const previous = newestUpload(before);
@@ -89,10 +91,11 @@ async function requireArrival(
 
 /** A file of another size is left from an interrupted upload. */
 async function missingFrom({ disk }: Host, listing: Listing, files: readonly StoredFile[]): Promise<StoredFile[]> {
-  const missing: StoredFile[] = [];
+  // A snapshot's file may equal one of the history, and then has the same name.
+  const missing = new Map<string, StoredFile>();
   for (const file of files) {
     const bytes = file.entry?.bytes ?? (await disk.stat(file.path))?.size;
-    if (bytes === undefined || listing.get(file.remoteName) !== bytes) missing.push(file);
+    if (bytes === undefined || listing.get(file.remoteName) !== bytes) missing.set(file.remoteName, file);
   }
-  return missing;
+  return [...missing.values()];
 }

@@ -22,6 +22,7 @@ import { NOT_ASKED, type Transactions } from "../transactions.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
 import { readAccess, updateAccess, type Access } from "./access.ts";
 import { readDynamicConfigs, updateDynamicConfigs } from "./broker-configs.ts";
+import { compactedMeanwhile } from "./compacted-meanwhile.ts";
 import { readConfigs, type TopicConfigs } from "./configs.ts";
 import { Copier, type Work } from "./copy-partition.ts";
 import { takeCut } from "./cut.ts";
@@ -154,12 +155,15 @@ async function copyCluster(
     );
   addReport(transfer, manifest);
 
-  const copied = work.length === 0 ? { records: 0, bytes: 0 } : await copyRecords(transfer, store, work);
+  const { copied, withGaps } = await copyRecords(transfer, store, work);
   const incomplete = copies.flatMap(incompleteLines);
   if (isWhole && heldBack.length === 0 && incomplete.length === 0) {
     acceptOffsets();
     acceptZooKeeperGroups();
-    if (doubt === undefined) manifest.transactions = { whole: true };
+    if (doubt === undefined) {
+      const reason = await compactedMeanwhile(transfer, withGaps);
+      manifest.transactions = reason === undefined ? { whole: true } : { whole: false, reason };
+    }
   }
   const fragments = currentFragments(manifest).filter((fragment) => copies.includes(fragment));
   pushAll(transfer.problems, [...incomplete, ...heldGroupsLine(copies), ...fragments.map(fragmentLine)]);
@@ -187,7 +191,12 @@ async function saveMetadata(transfer: Transfer, store: Store, stored: MetadataVe
   if (credentials !== undefined) await writeJson(disk, store.root, USERS, encodeJson(credentials));
 }
 
-async function copyRecords(transfer: Transfer, store: Store, work: readonly Work[]): Promise<BackupResult["copied"]> {
+async function copyRecords(
+  transfer: Transfer,
+  store: Store,
+  work: readonly Work[],
+): Promise<{ copied: BackupResult["copied"]; withGaps: Work[] }> {
+  if (work.length === 0) return { copied: { records: 0, bytes: 0 }, withGaps: [] };
   await store.checkpoint();
   const offsets = work.reduce((sum, { copy, end }) => sum + end - copy.next, 0);
   const meter = new Meter("copying", work.length, offsets, transfer.options.onProgress);
@@ -203,7 +212,7 @@ async function copyRecords(transfer: Transfer, store: Store, work: readonly Work
   }
   const compacted = work.filter(({ copy }) => copy.mayLackTombstones === true);
   for (const topic of new Set(compacted.map((one) => one.topic))) transfer.notice(tombstonesLine(topic));
-  return { records: copier.records, bytes: meter.bytes };
+  return { copied: { records: copier.records, bytes: meter.bytes }, withGaps: [...copier.withGaps] };
 }
 
 function incompleteLines({ name, partitions }: TopicCopy): string[] {

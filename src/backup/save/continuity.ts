@@ -7,7 +7,8 @@ import { partitionDirectory, recordFilePath, type TopicCopy } from "../format/ma
 import { requireSize } from "../format/record-files.ts";
 import { SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
-import { compareLastRecord, type Continuity, type SourcePartition } from "./copy-partition.ts";
+import { compareLastRecord, type Continuity } from "./compare-records.ts";
+import type { SourcePartition } from "./copy-partition.ts";
 import type { Cut, CutTopic } from "./cut.ts";
 
 /** Whether a topic is still the one that was copied. Kafka 2.7.1 has no topic IDs, and no version reports a truncation. */

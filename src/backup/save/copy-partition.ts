@@ -1,24 +1,16 @@
-import { isDeepStrictEqual } from "node:util";
-import { readFetched, type ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
-import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
-import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { batchIsControl, batchLastOffset, wholeBatchSize } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
 import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch/fetch-partition.ts";
 import { settled } from "../../lib/error.ts";
 import { readBounds } from "../cluster-reads.ts";
-import type { PartitionCopy } from "../format/manifest.ts";
-import { readLastBatch } from "../format/record-files.ts";
 import { missedLine } from "../losses.ts";
 import { SHORT_TIMEOUT_MS, type Meter, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
 import { committedBatches } from "./committed-batches.ts";
+import { compareLastRecord, type CopiedPartition } from "./compare-records.ts";
 import type { PartitionWriter, Store } from "./store.ts";
 
-export interface SourcePartition extends TopicPartition {
-  readonly directory: string;
-  readonly copy: PartitionCopy;
+export interface SourcePartition extends CopiedPartition {
   /** The leader's epoch when the run compared the partition with its copy. */
   readonly leaderEpoch: number | undefined;
 }
@@ -29,45 +21,14 @@ export interface Work extends SourcePartition {
   readonly mayMissTombstones: boolean;
 }
 
-export type Continuity = "same" | "different" | "unknown";
-
-/**
- * Whether the partition still has the last record of its copy. A missing record proves nothing: retention or compaction
- * may have removed it.
- */
-export async function compareLastRecord(
-  client: KafkaClient,
-  { topic, partition, directory, copy }: SourcePartition,
-  request: { readonly channel: string; readonly retryTimeoutMs: number },
-): Promise<Continuity> {
-  const { buffers } = client.host;
-  const stored = await readLastBatch(client.host, directory, copy);
-  if (stored === undefined) return "unknown";
-  const recordsOf = (bytes: Buffer, from: number) => readFetched({ topic, partition, bytes, from, aborted: undefined });
-  const ours = must(recordsOf(stored, 0).records.at(-1), "the last record of a stored batch");
-  const query = { topic, partition, offset: ours.offset, bytesMax: 1, readCommitted: false, ...request };
-  const { bytes } = await fetchPartition(client, query);
-  if (bytes === undefined) return "unknown";
-  const [theirs] = recordsOf(bytes, ours.offset).records;
-  const isMarker = wholeBatchSize(bytes, 0, bytes.length) > 0 && batchIsControl(bytes, 0);
-  let result: Continuity = isMarker && batchLastOffset(bytes, 0) === ours.offset ? "different" : "unknown";
-  if (theirs?.offset === ours.offset) result = isSameRecord(ours, theirs) ? "same" : "different";
-  buffers.release(stored);
-  buffers.release(bytes);
-  return result;
-}
-
-export function isSameRecord(a: ConsumedRecord, b: ConsumedRecord): boolean {
-  const fields = ["timestamp", "key", "value", "headers"] as const;
-  return fields.every((field) => isDeepStrictEqual(a[field], b[field]));
-}
-
 const RETRY_MS = 200;
 const CHANGED = "the partition was truncated or recreated during this run";
 
 /** Copies partitions from the cluster to the store. */
 export class Copier {
   records = 0;
+  /** The partitions in which compaction had removed some of the offsets to copy. */
+  readonly withGaps = new Set<Work>();
   readonly #transfer: Transfer;
   readonly #store: Store;
   readonly #meter: Meter;
@@ -102,6 +63,10 @@ export class Copier {
       const query = { topic, partition, offset, bytesMax, readCommitted: true, channel };
       return this.#orProblem(fetchPartition(client, { ...query, retryTimeoutMs: this.#timeoutMs }));
     };
+    const noteGap = (): void => {
+      this.withGaps.add(source);
+      if (mayMissTombstones) copy.mayLackTombstones = true;
+    };
     let { leaderEpoch } = source;
     let progressMs = clock.monotonicMs();
     let reading: Promise<PartitionFetchResult | string> | undefined;
@@ -129,7 +94,7 @@ export class Copier {
       } else if (fetched.bytes.length === 0) {
         // Compaction has removed the rest.
         if (fetched.lastStableOffset >= end) {
-          if (mayMissTombstones) copy.mayLackTombstones = true;
+          noteGap();
           copy.next = end;
         }
       } else {
@@ -138,7 +103,7 @@ export class Copier {
         if (batches.next < end && batches.problem === undefined) reading = read(batches.next);
         // A failed write abandons this request.
         void settled(reading);
-        if (mayMissTombstones && batches.records + batches.skipped < batches.next - from) copy.mayLackTombstones = true;
+        if (batches.records + batches.skipped < batches.next - from) noteGap();
         if (batches.hasTransactions) copy.hasTransactions = true;
         await writer.append(batches);
         buffers.release(fetched.bytes);

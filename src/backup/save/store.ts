@@ -35,6 +35,8 @@ const SYNCS_AT_ONCE = 8;
 
 /** What happens to the files later, which decides when a partition begins a new one. */
 export interface Upkeep {
+  /** Snapshots can take hours, so this may upload the run's records first. The backup is locked, and all of it is saved. */
+  readonly beforeSnapshots?: (() => Promise<void>) | undefined;
   /** For how long records stay after the source has deleted them. Default: for ever. */
   readonly keepMs?: number | undefined;
   /** Where the backup is uploaded after the run. */

@@ -2,7 +2,7 @@ import type { ClusterTarget } from "../../admin/health/target.ts";
 import { checkBackup, problemLine } from "../../backup/check.ts";
 import { listVersions } from "../../backup/history.ts";
 import { keepWarning } from "../../backup/prune/keep-warning.ts";
-import type { Uploaded } from "../../backup/remote/upload.ts";
+import { uploadLocked, type Uploaded } from "../../backup/remote/upload.ts";
 import { backUp, type BackupResult } from "../../backup/save/backup.ts";
 import { transactionsLine } from "../../backup/transactions.ts";
 import { absolutePath } from "../../host/real/system.ts";
@@ -35,9 +35,23 @@ export async function backup(
   const remote = options.remote === undefined ? undefined : remoteAt(options.remote, options);
   const ageReport = await beginAgeReport(target, options, io);
   const path = await withClusterId(pattern, target, options, io);
-  const upkeep = { ageReport, keepMs: options.keep, remote, wholeTransactions: options.wholeTransactions };
+  let earlyBytes = 0;
+  // If this upload fails, the final one tries again and reports why.
+  const beforeSnapshots = async (): Promise<void> => {
+    const early = (await upload(path, remote, options, io, uploadLocked)).uploaded;
+    earlyBytes = early?.bytes ?? 0;
+    if (early?.completeMs !== undefined) await ageReport?.complete("remote", early.completeMs);
+  };
+  const upkeep = {
+    ageReport,
+    beforeSnapshots,
+    keepMs: options.keep,
+    remote,
+    wholeTransactions: options.wholeTransactions,
+  };
   const result = await transfer(path, target, options, io, (admin, common) => backUp(admin, { ...common, ...upkeep }));
-  const { uploaded, problems } = await upload(path, remote, options, io);
+  const { uploaded: final, problems } = await upload(path, remote, options, io);
+  const uploaded = final && { ...final, bytes: earlyBytes + final.bytes };
   if (uploaded?.completeMs !== undefined) await ageReport?.complete("remote", uploaded.completeMs);
   const outcome = { ...result, uploaded, problems: [...result.problems, ...problems, ...(ageReport?.problems ?? [])] };
   return conclude(outcome, options, io, summaryLines(path, result, uploaded));
@@ -47,8 +61,8 @@ function summaryLines(path: string, result: BackupResult, uploaded: Uploaded | u
   const { copied, pruned, contents, problems } = result;
   const lines = [`Copied ${counted(copied.records, "new record")} (${sizeText(copied.bytes)}).`];
   if (pruned !== undefined) lines.push(`Pruned ${counted(pruned.records, "record")} (${sizeText(pruned.bytes)}).`);
-  lines.push(`${absolutePath(path)} holds ${contentsText(contents)}.`);
-  if (result.transactions !== undefined) lines.push(transactionsLine(result.transactions));
+  const holds = `${absolutePath(path)} holds ${contentsText(contents)}.`;
+  lines.push(result.transactions === undefined ? holds : `${holds} ${transactionsLine(result.transactions)}`);
   if (uploaded !== undefined) lines.push(`Uploaded ${sizeText(uploaded.bytes)} of records to ${uploaded.path}.`);
   if (problems.length > 0) lines.push("The backup is incomplete. Run it again when the above is fixed.");
   return lines;

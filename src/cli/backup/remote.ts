@@ -27,10 +27,11 @@ export async function upload(
   remote: Remote | undefined,
   options: RemoteArguments,
   io: AdminIo,
+  send: typeof uploadBackup = uploadBackup,
 ): Promise<{ readonly uploaded?: Uploaded; readonly problems: readonly string[] }> {
   if (remote === undefined) return { problems: [] };
   try {
-    const uploaded = await withBar(path, remote, options, io, (common) => uploadBackup(io.host, common));
+    const uploaded = await withBar(path, remote, options, io, (common) => send(io.host, common));
     return { uploaded, problems: [] };
   } catch (error) {
     if (!isOperational(error)) throw error;

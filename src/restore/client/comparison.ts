@@ -1,7 +1,7 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { readBounds, type Bounds } from "../../backup/cluster-reads.ts";
 import { batchesIn, readRecordFile } from "../../backup/format/record-files.ts";
-import { isSameRecord } from "../../backup/save/copy-partition.ts";
+import { isSameRecord } from "../../backup/save/compare-records.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch/fetch-partition.ts";
 import { AbortFilter, readFetched, type ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";

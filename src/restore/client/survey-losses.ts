@@ -2,7 +2,7 @@ import { partitionName } from "../../admin/partitions.ts";
 import { locate, readBounds, readSettings, type Bounds, type Located } from "../../backup/cluster-reads.ts";
 import { endPositionOf } from "../../backup/copies.ts";
 import { partitionDirectory, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
-import { compareLastRecord, type Continuity } from "../../backup/save/copy-partition.ts";
+import { compareLastRecord, type Continuity } from "../../backup/save/compare-records.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import type { TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
 import { fetchPartition } from "../../kafka/client/fetch/fetch-partition.ts";
