@@ -29,6 +29,26 @@ test.each([
   expect(await target.configs("t")).toEqual(configs);
 });
 
+test("a standby follows a default retention that the source has dropped, but keeps one that its user chose", async () => {
+  const { source, target, world } = await backupClusters();
+  const [hour, chosen] = [{ "log.retention.ms": "3600000" }, { "log.retention.ms": "5000000" }];
+  const change = ({ admin }: typeof source, from, to) =>
+    world.settle(admin.cluster.alterConfigs({ type: "broker", name: "" }, changesBetween(from, to)));
+  const afterRestore = async () => {
+    await source.write("t", "a");
+    await source.succeed("backup /b");
+    await target.succeed("restore /b");
+    return valuesFrom(await world.settle(describeBroker(target.admin, "")));
+  };
+  await source.succeed("topics create t --partitions 1");
+  await change(source, {}, hour);
+  expect(await afterRestore()).toEqual(hour);
+  await change(source, hour, {});
+  expect(await afterRestore()).toEqual({ "log.retention.ms": "604800000" });
+  await change(target, {}, chosen);
+  expect(await afterRestore()).toEqual(chosen);
+});
+
 test("an offset in ZooKeeper waits for a complete run, and is translated", async () => {
   const { source, target, world } = await backupClusters();
   const restored = () => target.inZooKeeper(readConsumerOffset("billing", "t", 0));

@@ -119,6 +119,8 @@ test.each([
   operator.kill();
   expect(await values(target)).toBe("A B C D");
   await days(laterDays);
+  // This removes the mark of the unfinished restore.
+  if (laterDays > 0) await target.succeed("topics alter t --set retention.bytes=-1");
   expect((await target.odradek("restore /b --skip-deleted")).code).toBe(code);
   expect([...new Set((await values(target)).split(" "))].join(" ")).toBe(await values(source));
 });

@@ -15,7 +15,7 @@ import { must } from "../../lib/assert.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
-import { configsGroupOf, endsGroupOf, hasRestoreMark, markInConfig } from "../../marks/marks.ts";
+import { configsGroupOf, endsGroupOf, hasRestoreMark, markInConfig, markInProducerId } from "../../marks/marks.ts";
 import type { FoundAccess, FoundTopic, LiveTopic, Reading, Survey, UsedPartition } from "../plan/survey.ts";
 import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
 import type { Way } from "../rules/policies.ts";
@@ -46,8 +46,11 @@ export async function surveyCluster(
     throw new OperationalError("ERR_RESTORE", `topic ${gone.name} was deleted during the restore. Run it again`);
   const whole = way === "metadata-only" ? [] : selection.topics;
   if (way !== "metadata-only") await addSavedConfigs(coordinators, manifest, topics);
-  await addUsedPartitions(transfer, whole, topics, async () =>
-    isSource ? [] : coordinators.marksIn(endsGroupOf(manifest)),
+  await addUsedPartitions(
+    transfer,
+    whole,
+    topics,
+    isSource ? undefined : () => coordinators.marksIn(endsGroupOf(manifest)),
   );
   const missing = whole.filter(({ name }) => !topics.has(name));
   const replicasMax = await findReplicasMax(admin, brokers, missing);
@@ -119,20 +122,23 @@ async function addUsedPartitions(
   transfer: Transfer,
   selected: readonly SelectedTopic[],
   topics: Topics,
-  readEnds: () => Promise<MarkedOffset[]>,
+  readEnds: (() => Promise<MarkedOffset[]>) | undefined,
 ): Promise<void> {
   const partitions = selected.flatMap(({ name: topic }) =>
     Array.from({ length: topics.get(topic)?.partitions ?? 0 }, (_, partition) => ({ topic, partition })),
   );
   const used = (await locate(transfer, partitions)).filter(({ bounds }) => bounds.end > 0);
-  const compacted = new Set(selected.filter(({ copy }) => copy.wasCompacted === true).map(({ name }) => name));
+  const compacted = new Map(selected.filter(({ copy }) => copy.wasCompacted === true).map((one) => [one.name, one]));
   let ends: Promise<Map<string, MarkedOffset>> | undefined;
   await transfer.inLanes(used, async ({ target, bounds }, channel) => {
     let writer = await readLastWriter(transfer.admin, target, bounds, channel);
     const found = must(topics.get(target.topic), "the partition's topic");
     // Only the planning of a compacted topic depends on it.
-    let isFirstFill = compacted.has(target.topic) && hasRestoreMark(found.overrides);
-    if (writer === "unknown" || isFirstFill) {
+    const topic = compacted.get(target.topic);
+    // Someone may have replaced the temporary configs, so only a saved end shows that a snapshot was written whole.
+    const needsSavedEnd = readEnds !== undefined && topic !== undefined && beganWithSnapshot(topic, writer);
+    let isFirstFill = needsSavedEnd || (topic !== undefined && hasRestoreMark(found.overrides));
+    if (readEnds !== undefined && (writer === "unknown" || isFirstFill)) {
       ends ??= readEnds().then((all) => new Map(all.map((one) => [partitionName(one), one])));
       const { offset, mark } = (await ends).get(partitionName(target)) ?? {};
       if (mark?.kind === "restored-end") {
@@ -142,6 +148,10 @@ async function addUsedPartitions(
     }
     found.used.push({ ...bounds, partition: target.partition, writer, isFirstFill });
   });
+}
+
+function beganWithSnapshot({ restoreId }: SelectedTopic, writer: UsedPartition["writer"]): boolean {
+  return typeof writer === "number" && markInProducerId(writer, restoreId, Infinity)?.fromSnapshot === true;
 }
 
 /**

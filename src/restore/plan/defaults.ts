@@ -7,7 +7,7 @@ import { merge, withKeys } from "../rules/merge.ts";
 import { POLICIES } from "../rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import type { Planning } from "./steps.ts";
-import type { Survey } from "./survey.ts";
+import type { FoundTopic, Survey } from "./survey.ts";
 
 /** Decides whether the source's defaults return as the cluster's, or as configs of the restored topics. */
 
@@ -20,7 +20,7 @@ const KAFKA_DEFAULTS: Configs = { "cleanup.policy": "delete", "retention.ms": "6
 /** Returns the input for the other rules, in which the cluster and the topics already have what this one gives them. */
 export function planDefaults(planning: Planning): Planning {
   const { survey, plan } = planning;
-  const added = defaultsToAdd(planning);
+  const added = { ...defaultsToRaise(planning), ...defaultsToAdd(planning) };
   if (Object.keys(added).length > 0) plan.steps.push({ kind: "add-defaults", configs: added });
   if (planning.options.topics === undefined) reportLeftOut(planning, added);
 
@@ -38,7 +38,12 @@ export function planDefaults(planning: Planning): Planning {
     ...topic,
     copy: { ...topic.copy, configs: { ...pins, ...topic.copy.configs } },
   }));
-  return { ...planning, topics, survey: { ...survey, defaults } };
+  const withAdded = (one: FoundTopic): FoundTopic => ({
+    ...one,
+    effective: { ...one.effective, ...withKeys(asTopicConfigs(added), (key) => !(key in one.overrides)) },
+  });
+  const found = new Map([...survey.topics].map(([name, one]) => [name, withAdded(one)]));
+  return { ...planning, topics, survey: { ...survey, defaults, topics: found } };
 }
 
 function defaultsToAdd({ way, survey, options, clusterDefaults: copied = {} }: Planning): Configs {
@@ -51,6 +56,20 @@ function defaultsToAdd({ way, survey, options, clusterDefaults: copied = {} }: P
     return way !== "metadata-only" || !defaultMayDeleteMore(key, value, defaults);
   };
   return Object.fromEntries(Object.entries(merge(POLICIES[way].access, { present, copied }).taken).filter(isSafe));
+}
+
+/** A standby got the source's limits from its first restore, and must follow once the source keeps its records longer. */
+function defaultsToRaise({ way, survey, manifest, topics, clusterDefaults = {} }: Planning): Configs {
+  if (way !== "restore" || survey.isSource) return {};
+  const raised: Record<string, string> = {};
+  for (const [brokerKey, present] of Object.entries(survey.dynamicDefaults ?? {})) {
+    if (manifest.formerDefaults?.includes(`${brokerKey}=${present}`) !== true) continue;
+    const [key = ""] = Object.keys(asTopicConfigs({ [brokerKey]: present }));
+    const value = clusterDefaults[brokerKey] ?? topics.find(({ copy }) => key in copy.inherited)?.copy.inherited[key];
+    const keepsMore = value !== undefined && mayDeleteMore(key, present, value) && !mayDeleteMore(key, value, present);
+    if (keepsMore) raised[brokerKey] = value;
+  }
+  return raised;
 }
 
 function fitsCluster({ refusedDefaults, replicasMax }: Survey, key: string, value: string | undefined): boolean {

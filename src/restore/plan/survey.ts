@@ -52,7 +52,7 @@ export interface UsedPartition extends Pick<Bounds, "start" | "end"> {
   readonly partition: number;
   /** The producer ID of its last batch, if a restore may have written that. */
   readonly writer: number | "other" | "unknown";
-  /** Whether its topic is unfinished, and no run is known to have filled the partition to its end. */
+  /** Whether its topic may be unfinished, and no run is known to have filled the partition to its end. */
   readonly isFirstFill?: boolean;
 }
 
