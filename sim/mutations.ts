@@ -317,8 +317,8 @@ export const MUTATIONS: readonly Mutation[] = [
     replace: "true; this.queue.afterWritten(old, (error) => error ?? old.trim());",
     also: {
       file: "kafka/log/recovery/open-log.ts",
-      find: "clean ? [] : await this.#unflushedGaps(judgement)",
-      replace: "[] as Hole[]",
+      find: "clean ? NO_GAPS : findUnflushedGaps(log, files)",
+      replace: "NO_GAPS",
     },
     by: { file: "damage-scenarios", title: "a kill while a roll waits" },
   },
@@ -331,9 +331,9 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "sequence numbers are lost after a restart",
-    file: "kafka/log/recovery/open-log.ts",
-    find: "const state = await this.#producersAt(endOffset, startOffset);",
-    replace: "const state = this.#context.producers.newState(snapshots); state.endOffset = endOffset;",
+    file: "kafka/log/recovery/recover-log.ts",
+    find: "const state = await replayProducersTo(log, endOffset, startOffset);",
+    replace: "const state = log.context.producers.newState(snapshots); state.endOffset = endOffset;",
     by: "nodes",
   },
   {
@@ -353,7 +353,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a broker trusts its logs after a crash",
     file: "kafka/log/recovery/open-log.ts",
-    find: "await this.#recover(await this.#unindexed(judgement));",
+    find: "await recoverLog(log, plan, work);",
     replace: "",
     by: "nodes",
   },

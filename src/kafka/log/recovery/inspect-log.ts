@@ -1,0 +1,106 @@
+import { assertNever } from "../../../lib/assert.ts";
+import type { SegmentFile } from "../files/names.ts";
+import { MANIFEST_FILE, NO_MANIFEST, type Manifest } from "../files/side-format.ts";
+import type { Segment } from "../segments/segment.ts";
+import { judgeFiles, type Judgement } from "./judge-files.ts";
+import { judgeUnflushedGaps, type UnflushedGaps } from "./judge-gaps.ts";
+import type { LoadPlan, RecoveryRange } from "./load-plan.ts";
+import type { LoadingLog } from "./loading-log.ts";
+
+/** Gathers the evidence for the decisions of a load. Nothing here writes or removes anything. */
+
+/** The index files that have no segment. */
+export function findOrphans(log: LoadingLog): SegmentFile[] {
+  return log.found.files.filter(({ kind, offset }) => kind !== "snapshot" && !log.segmentStartingAt(offset));
+}
+
+/** The transaction indexes must have been loaded. */
+export function compareFiles(log: LoadingLog, plan: LoadPlan): Judgement {
+  const { files, history } = log.found;
+  return judgeFiles({
+    files,
+    segments: log.segments.all.map((one) => [one.baseOffset, one.sizeBytes, one.txns.table.sizeBytes]),
+    manifest: plan.manifest === "compare" ? manifestOf(log) : NO_MANIFEST,
+    startOffset: log.options.startOffset,
+    historyStart: history && (history.entries[0]?.startOffset ?? Infinity),
+    isCompacted: log.isCompacted,
+  });
+}
+
+/** A manifest is no longer final if Apache Kafka has run since, which resizes the last index whenever it loads a log. */
+function manifestOf(log: LoadingLog): Manifest {
+  const { directory, sideFiles } = log.found;
+  if (!sideFiles.manifest.isFinal) return sideFiles.manifest;
+  const timeOf = (path: string): number => log.context.disk.statSync(path)?.modifiedMs ?? 0;
+  const lastIndex = log.pathOf(log.segments.all.at(-1)?.baseOffset ?? 0, "index");
+  return { ...sideFiles.manifest, isFinal: timeOf(lastIndex) <= timeOf(`${directory.path}/${MANIFEST_FILE}`) };
+}
+
+/** The segments to recover. */
+export interface RecoveryWork {
+  /** Those whose indexes must be rebuilt, ascending, each with the reason. */
+  readonly badIndexes: ReadonlyMap<Segment, string>;
+  /** The base offset from which all segments are recovered, if any. */
+  readonly from: number | undefined;
+}
+
+export async function findRecoveryWork(log: LoadingLog, plan: LoadPlan, files: Judgement): Promise<RecoveryWork> {
+  const badIndexes = await findBadIndexes(log, files);
+  const first = await firstToRecover(log, plan.recovers, badIndexes);
+  return { badIndexes, from: first?.baseOffset };
+}
+
+async function findBadIndexes(log: LoadingLog, { lackingAborts, doubtful }: Judgement): Promise<Map<Segment, string>> {
+  const names = new Set(log.found.files.map(({ offset, kind }) => `${offset}.${kind}`));
+  const problems = new Map<Segment, string>();
+  for (const segment of log.segments.all) {
+    const { baseOffset } = segment;
+    let problem = segment.txns.problem(baseOffset);
+    if (!names.has(`${baseOffset}.index`)) problem = "the offset index is missing";
+    else if (!names.has(`${baseOffset}.timeindex`)) problem = "the time index is missing";
+    else if (lackingAborts.has(baseOffset)) problem = "the transaction index is missing or has shrunk";
+    else if (doubtful.has(baseOffset) && (await log.inspectEnd(segment)) === undefined)
+      problem = "the segment ends early";
+    if (problem !== undefined) problems.set(segment, problem);
+  }
+  return problems;
+}
+
+async function firstToRecover(
+  log: LoadingLog,
+  range: RecoveryRange,
+  badIndexes: RecoveryWork["badIndexes"],
+): Promise<Segment | undefined> {
+  const { segments } = log;
+  switch (range.kind) {
+    case "none":
+      return undefined;
+    case "all":
+      return segments.first;
+    case "repaired":
+      return segments.from(range.from)[0];
+    case "unflushed": {
+      const [first] = segments.from(range.from);
+      const previous = first && segments.floor(first.baseOffset - 1);
+      if (previous === undefined || badIndexes.has(previous)) return first;
+      // If it was rolled after the last flush, its indexes may lack their last entries.
+      const end = await log.inspectEnd(previous);
+      return end?.isIndexed === true ? first : previous;
+    }
+    default:
+      return assertNever(range);
+  }
+}
+
+/** The segments must have been recovered. */
+export function findUnflushedGaps(log: LoadingLog, { unchanged }: Judgement): UnflushedGaps {
+  const { startOffset, recoveryPoint, cleanerOffset = 0 } = log.options;
+  const { knownOffset, isCompacted } = log;
+  const segments = log.segments.all.map((segment) => ({
+    baseOffset: segment.baseOffset,
+    hasRecords: log.hasRecords(segment),
+    isUnchanged: unchanged.has(segment.baseOffset),
+    recovered: log.recovered.get(segment),
+  }));
+  return judgeUnflushedGaps({ segments, startOffset, recoveryPoint, knownOffset, isCompacted, cleanerOffset });
+}
