@@ -6,7 +6,7 @@ import { errorCode, isOperational, OperationalError, toError } from "../../../li
 import { javaHash } from "../../../lib/java/java-hash.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
-import { isRecoverable } from "../consumer/consumer.ts";
+import { isRecoverable } from "../consumer/consumer-tasks.ts";
 import { brokerError, type KafkaClient } from "../kafka-client.ts";
 import { ShareMember } from "./share-member.ts";
 import { readAcquired, type Acknowledgement, type AcquiredBytes, type ShareRecord } from "./share-records.ts";
