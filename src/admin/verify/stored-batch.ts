@@ -1,4 +1,5 @@
 import { AbortFilter, type FetchedBytes } from "../../kafka/client/fetch/fetched-batches.ts";
+import { intactBatches } from "../../kafka/client/fetch/intact-batches.ts";
 import {
   batchBaseOffset,
   batchIsControl,
@@ -6,8 +7,6 @@ import {
   batchLastOffset,
   batchLeaderEpoch,
   batchProducerId,
-  isBatchChecksumValid,
-  wholeBatchSize,
 } from "../../kafka/records/batch.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../../kafka/records/compression.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
@@ -85,24 +84,13 @@ export function splitBatches({ bytes, from, aborted }: Pick<FetchedBytes, "bytes
   readonly batches: readonly StoredBatch[];
   readonly isCorrupt: boolean;
 } {
-  const batches: StoredBatch[] = [];
+  const intact = intactBatches(bytes, from);
   const aborts = new AbortFilter(aborted);
-  const endOf = (back: number): number => (batches.at(-back)?.lastOffset ?? from - 1) + 1;
-  for (let at = 0; at < bytes.length;) {
-    const size = wholeBatchSize(bytes, at, bytes.length);
-    // A response may end in a part of a batch, but the first one is always whole.
-    if (size === 0 && at > 0) break;
-    if (size <= 0 || !isBatchChecksumValid(bytes, at, size)) return { batches, isCorrupt: true };
-    if (batchLastOffset(bytes, at) < endOf(1) || (at > 0 && batchBaseOffset(bytes, at) < endOf(1))) {
-      // Base offsets have no checksum. If the batch before this one follows a gap, the wrong one may be that.
-      if ((batches.at(-1)?.baseOffset ?? 0) > endOf(2)) batches.pop();
-      return { batches, isCorrupt: true };
-    }
-    const isAborted = aborts.isAborted(bytes, at, size);
-    const isUndecided = aborted === undefined && batchIsTransactional(bytes, at);
+  const batches = intact.batches.map((batch) => {
+    const isAborted = aborts.isAborted(batch, 0, batch.length);
+    const isUndecided = aborted === undefined && batchIsTransactional(batch, 0);
     const outcome = isAborted ? "aborted" : isUndecided ? "undecided" : "committed";
-    batches.push(new StoredBatch(bytes.subarray(at, at + size), batchIsControl(bytes, at) ? "marker" : outcome));
-    at += size;
-  }
-  return { batches, isCorrupt: false };
+    return new StoredBatch(batch, batchIsControl(batch, 0) ? "marker" : outcome);
+  });
+  return { batches, isCorrupt: intact.corruptFrom !== undefined };
 }

@@ -9,7 +9,7 @@ import {
   type Suspect,
   type UndecidedGap,
 } from "../../log/files/damage.ts";
-import type { Fill, Wait } from "./plan.ts";
+import type { Fill, ReplicasWait } from "./plan.ts";
 
 /** Decides, without I/O, what becomes of the offsets that no replica could supply. */
 
@@ -52,13 +52,16 @@ export function endsLog(
   return isUnacknowledged || isTorn;
 }
 
-/** `filled` stops at the first hole that ends the log. `failed` are the replicas that stopped responding meanwhile. */
+/**
+ * `filled` stops at the first hole that ends the log. `failed` are the replicas that stopped responding meanwhile, or
+ * sent a corrupt batch. They count as silent.
+ */
 export function settleFill(
   filled: readonly FilledHole[],
   failed: readonly number[],
   damage: Damage,
   plan: Fill,
-): Settlement | Wait {
+): Settlement | ReplicasWait {
   const cut = filled.find((one) => endsLog(one, failed, damage, plan));
   assert(cut === undefined || cut === filled.at(-1), "a hole was filled beyond the log's new end");
   const gapAtCut = cut?.gaps.at(-1);

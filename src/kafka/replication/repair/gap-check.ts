@@ -1,6 +1,5 @@
 import { Condition } from "../../../host/condition.ts";
 import { Backoff, Sleeper } from "../../../host/wait.ts";
-import { readFetched } from "../../client/fetch/fetched-batches.ts";
 import { formatRanges, type OffsetRange, type Suspect } from "../../log/files/damage.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { isInService } from "../../protocol/extensions.ts";
@@ -12,6 +11,8 @@ import { localBatchAt, Peer } from "./peer.ts";
 /** For this long, readers wait at a gap that is probably a loss, instead of skipping it. */
 const HOLD_MS = 10_000;
 const BACKOFF_MS = [100, 2000] as const;
+/** A corrupt replica stays so until an operator acts, and each search may read most of its log. */
+const CORRUPT_RETRY_MS = 600_000;
 
 /** What another replica shows about a gap of this log. */
 type GapEvidence =
@@ -34,6 +35,8 @@ export class GapCheck {
   #cleanedBelow: number;
   /** The replicas that have nothing that is missing from the suspect gaps. */
   readonly #agreed = new Set<number>();
+  /** When to search a replica again in which the last search met a corrupt batch. */
+  readonly #searchAgainAtMs = new Map<number, number>();
   #isClosed = false;
 
   constructor(context: RepairContext, log: PartitionLog) {
@@ -72,6 +75,10 @@ export class GapCheck {
     const hasExpiredGaps = stored.length > 0 && !log.hasOpenGaps;
     if (hasExpiredGaps && !this.#isClosed) await log.setGaps({ undecided: [] });
     return missing;
+  }
+
+  get #nowMs(): number {
+    return this.#context.host.clock.monotonicMs();
   }
 
   get #isActive(): boolean {
@@ -148,15 +155,28 @@ export class GapCheck {
     const undecided = log.undecided.filter((gap) => evidence.get(gap) !== "accountsForGap");
     if (undecided.length < log.undecided.length) await log.setGaps({ undecided });
     const isBehind = Math.max(peerStart, peer.highWatermark) < (suspects.at(-1)?.to ?? 0);
-    if (isBehind) return [];
+    const isPostponed = this.#nowMs < (this.#searchAgainAtMs.get(peer.broker) ?? -Infinity);
+    if (isBehind || isPostponed) return [];
 
     const compactable = suspects.filter((gap) => gap.mayBeCompacted && gap.to > peerStart);
     let lost: OffsetRange | "peerLags" | undefined;
     if (compactable.length > 0)
       lost = await this.#context.turns.background.run(() => this.#findLoss(compactable, peer, peerStart));
+    if (peer.isCorrupt) this.#postponeSearch(peer, compactable);
     if (lost === "peerLags") return [];
-    if (!peer.hasFailed) this.#agreed.add(peer.broker);
+    if (peer.isReliable) this.#agreed.add(peer.broker);
     return lost === undefined ? [] : [lost];
+  }
+
+  #postponeSearch({ broker }: Peer, gaps: readonly OffsetRange[]): void {
+    if (!this.#searchAgainAtMs.has(broker))
+      this.#context.logger.warn("Cannot check a gap in a log, because another replica is corrupt", {
+        partition: this.#log.name,
+        offsets: formatRanges(gaps),
+        broker,
+        action: "Keep a copy of that replica before you rebuild it: it may have records that this one lacks",
+      });
+    this.#searchAgainAtMs.set(broker, this.#nowMs + CORRUPT_RETRY_MS);
   }
 
   async #evidenceOn(gap: OffsetRange, peer: Peer, peerStart: number): Promise<GapEvidence> {
@@ -181,11 +201,11 @@ export class GapCheck {
     const search = new LostRecordSearch(gaps);
     let from = search.nextOffset(peerStart);
     while (from !== undefined) {
-      const read = readFetched(await peer.fetch(from, { committed: true }));
+      const read = await peer.committedRecords(from);
       // It cannot yet show all the records that this log's cleaner knew, so it must be asked again.
       if (peer.lastStableOffset < this.#cleanedBelow) return "peerLags";
-      const hasAdvanced = read.problem === undefined && read.next !== from;
-      if (peer.hasFailed || !hasAdvanced) return undefined;
+      const hasAdvanced = read.next !== from;
+      if (!peer.isReliable || !hasAdvanced) return undefined;
       const isCompacted = this.#context.logs.isCompacted(this.#log);
       for (const record of read.records) {
         const lost = search.add(record, isCompacted);

@@ -1,4 +1,5 @@
-import type { FetchedBytes } from "../../client/fetch/fetched-batches.ts";
+import { readFetched, type FetchedBytes, type FetchedRecords } from "../../client/fetch/fetched-batches.ts";
+import { intactBatches } from "../../client/fetch/intact-batches.ts";
 import { responseOf, type Link } from "../../client/connection/peer-link.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -6,13 +7,7 @@ import { LOG_COPY_REPLICA_ID } from "../../protocol/extensions.ts";
 import { fetch } from "../../protocol/messages/fetch.ts";
 import { listOffsets } from "../../protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
-import {
-  batchBaseOffset,
-  batchLastOffset,
-  batchLeaderEpoch,
-  isBatchChecksumValid,
-  wholeBatchSize,
-} from "../../records/batch.ts";
+import { batchBaseOffset, batchLastOffset, batchLeaderEpoch, wholeBatchSize } from "../../records/batch.ts";
 
 const FETCH_VERSION = 11;
 const LIST_OFFSETS_VERSION = 5;
@@ -37,9 +32,7 @@ export interface PeerState extends LogEnd {
 
 /** Reads another replica of a partition, in any role, with requests that Kafka 2.7.1 answers too. */
 export class Peer {
-  /** A request has failed, so an empty result proves nothing. */
-  hasFailed = false;
-  /** It has sent a corrupt batch, as Apache's brokers do. */
+  /** A read has reached a corrupt batch. Apache's brokers send those unchecked. */
   isCorrupt = false;
   /** As of the last fetch. */
   highWatermark = -1;
@@ -50,9 +43,12 @@ export class Peer {
   readonly #link: () => Link | undefined;
   readonly #at: TopicPartition;
   readonly #pace: ((bytes: number) => Promise<void>) | undefined;
-  /** The batches from `#bufferedFrom` on. */
+  /** The verified batches from `#bufferedFrom` on. */
   #buffer: Buffer = NOTHING;
   #bufferedFrom = 0;
+  #hasFailed = false;
+  /** Where a response had a corrupt batch. If its offsets are wrong, a fetch from there may skip it and show a gap. */
+  #corruptFrom: number | undefined;
 
   constructor(
     broker: number,
@@ -66,16 +62,16 @@ export class Peer {
     this.#pace = pace;
   }
 
-  /** Whether a batch that it did not send is one that it does not have. */
+  /** Whether a batch that it did not send is one that it does not have. Check this before relying on a gap. */
   get isReliable(): boolean {
-    return !this.hasFailed && !this.isCorrupt;
+    return !this.#hasFailed && !this.isCorrupt;
   }
 
   /** Undefined if it does not respond. */
   async state(): Promise<PeerState | undefined> {
     const end = await this.#listOffset(LATEST);
     const last = end !== undefined && end.offset > 0 ? await this.batchAt(end.offset - 1, 1) : undefined;
-    if (end === undefined || this.hasFailed) return undefined;
+    if (end === undefined || this.#hasFailed) return undefined;
     return { broker: this.broker, offset: end.offset, leaderEpoch: end.leaderEpoch, epoch: epochOf(last) };
   }
 
@@ -86,13 +82,17 @@ export class Peer {
   /** The first batch that ends at or above `offset`. Ascending calls share their fetches. */
   async batchAt(offset: number, maxBytes = FETCH_BYTES): Promise<Buffer | undefined> {
     if (offset < this.#bufferedFrom || this.#skipTo(offset) === 0)
-      this.#buffer = (await this.fetch(offset, { maxBytes })).bytes;
+      this.#buffer = (await this.#fetch(offset, { maxBytes })).bytes;
     this.#bufferedFrom = offset;
     const size = this.#skipTo(offset);
-    if (size > 0 && isBatchChecksumValid(this.#buffer, 0, size)) return this.#buffer.subarray(0, size);
-    this.isCorrupt ||= this.#buffer.length > 0;
-    this.#buffer = NOTHING;
-    return undefined;
+    return size > 0 ? this.#buffer.subarray(0, size) : undefined;
+  }
+
+  /** What a read_committed consumer would get from one fetch. */
+  async committedRecords(from: number): Promise<FetchedRecords> {
+    const read = readFetched(await this.#fetch(from, { committed: true }));
+    if (read.problem !== undefined) this.isCorrupt = true;
+    return read;
   }
 
   /** Whether it has the log's first batch from `offset` on. Two logs that share a batch share their history up to it. */
@@ -103,11 +103,15 @@ export class Peer {
     return batchBaseOffset(mine, 0) === batchBaseOffset(theirs, 0) && epochOf(mine) === epochOf(theirs);
   }
 
-  /** Reads up to its log end offset, or what a read_committed consumer would get. */
-  async fetch(from: number, { maxBytes = FETCH_BYTES, committed = false }): Promise<FetchedBytes> {
+  /** Reads up to its log end offset, or its last stable offset. Returns only whole, intact batches. */
+  async #fetch(from: number, { maxBytes = FETCH_BYTES, committed = false }): Promise<FetchedBytes> {
     const { topic, partition } = this.#at;
+    if (from === this.#corruptFrom) {
+      this.isCorrupt = true;
+      return { topic, partition, from, bytes: NOTHING, aborted: [] };
+    }
     const response = await responseOf(
-      (this.hasFailed ? undefined : this.#link())?.send(fetch, FETCH_VERSION, {
+      (this.#hasFailed ? undefined : this.#link())?.send(fetch, FETCH_VERSION, {
         replicaId: committed ? DEBUGGING_REPLICA_ID : LOG_COPY_REPLICA_ID,
         isolationLevel: committed ? 1 : 0,
         maxWaitMs: 0,
@@ -122,13 +126,19 @@ export class Peer {
       this.partitionStartOffset = result.logStartOffset;
       this.highWatermark = result.highWatermark;
       this.lastStableOffset = result.lastStableOffset;
-    } else this.hasFailed ||= result?.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE;
-    const bytes = Buffer.concat(result?.records ?? []);
-    await this.#pace?.(bytes.length);
+    } else this.#hasFailed ||= result?.errorCode !== ErrorCode.OFFSET_OUT_OF_RANGE;
+    const received = Buffer.concat(result?.records ?? []);
+    await this.#pace?.(received.length);
+    const { batches, corruptFrom } = intactBatches(received, from);
+    this.#corruptFrom = corruptFrom ?? this.#corruptFrom;
+    // A corrupt batch further on counts only once a read reaches it.
+    if (corruptFrom === from) this.isCorrupt = true;
+    const intactBytes = batches.reduce((sum, batch) => sum + batch.length, 0);
+    const bytes = received.subarray(0, intactBytes);
     return { topic, partition, from, bytes, aborted: result?.abortedTransactions ?? [] };
   }
 
-  /** Returns the size of the batch that is then first in the buffer: 0 if it is incomplete, -1 if it is invalid. */
+  /** Returns the size of the batch that is then first in the buffer, or 0 if none is left. */
   #skipTo(offset: number): number {
     for (;;) {
       const size = wholeBatchSize(this.#buffer, 0, this.#buffer.length);
@@ -142,8 +152,8 @@ export class Peer {
     const request = { replicaId: DEBUGGING_REPLICA_ID, isolationLevel: 0, topics };
     const response = await responseOf(this.#link()?.send(listOffsets, LIST_OFFSETS_VERSION, request));
     const result = response?.topics[0]?.partitions[0];
-    this.hasFailed ||= result?.errorCode !== ErrorCode.NONE;
-    return this.hasFailed ? undefined : result;
+    this.#hasFailed ||= result?.errorCode !== ErrorCode.NONE;
+    return this.#hasFailed ? undefined : result;
   }
 }
 

@@ -58,7 +58,16 @@ export interface Fill {
 export type Wait =
   | { readonly kind: "wait"; readonly for: "controller" | "leader" | "disk" }
   | { readonly kind: "wait"; readonly for: "room"; readonly bytes: number }
-  | { readonly kind: "wait"; readonly for: "replicas"; readonly brokers: readonly number[] };
+  | ReplicasWait;
+
+export interface ReplicasWait {
+  readonly kind: "wait";
+  readonly for: "replicas";
+  /** They may have the missing records, and could not be read. */
+  readonly brokers: readonly number[];
+  /** Those of them that have sent a corrupt batch. */
+  readonly corrupt?: readonly number[];
+}
 
 /** Decides on a damaged replica's next step. */
 export function planRepair(inputs: PlanInputs): RepairPlan {

@@ -270,6 +270,14 @@ export class Repair {
 }
 
 function explanationOf(wait: Wait, acceptLossPath: string): Pick<ConditionReport, "reason" | "action"> {
+  const corrupt = wait.for === "replicas" ? (wait.corrupt ?? []) : [];
+  if (corrupt.length > 0)
+    return {
+      reason: `brokers ${corrupt.join(", ")} may have the missing records, but their replicas are corrupt too`,
+      action:
+        "Start any other replica that is down, or restore the segment on those brokers from a copy. " +
+        `To give up those records instead, create the file ${acceptLossPath}`,
+    };
   if (wait.for === "replicas")
     return {
       reason: `brokers ${wait.brokers.join(", ")} may have the missing records and do not respond`,

@@ -113,7 +113,7 @@ export class RepairSteps {
   async #fill(log: PartitionLog, damage: Damage, plan: Fill): Promise<WorkResult> {
     const peers = plan.peers.map(({ broker }) => this.#context.peer(broker));
     const staged = this.#staged;
-    const failed = (): number[] => peers.filter((peer) => peer.hasFailed).map(({ broker }) => broker);
+    const failed = (): number[] => peers.filter((peer) => !peer.isReliable).map(({ broker }) => broker);
     const filled: FilledHole[] = [];
     for (const hole of damage.holes.filter((one) => !isOpenEnded(one))) {
       const result = await fillHole(log, hole, peers, staged);
@@ -121,7 +121,8 @@ export class RepairSteps {
       if (endsLog(result, failed(), damage, plan)) break;
     }
     const settlement = settleFill(filled, failed(), damage, plan);
-    if (settlement.kind === "wait") return settlement;
+    if (settlement.kind === "wait")
+      return { ...settlement, corrupt: peers.filter((peer) => peer.isCorrupt).map(({ broker }) => broker) };
     if (staged.isOverflowed) return { kind: "wait", for: "room", bytes: staged.bytes };
 
     const { cutAt, lost, undecided, suspects } = settlement;
