@@ -16,6 +16,23 @@ export function parseDuration(text: string): number | undefined {
   return Number.isSafeInteger(ms) ? ms : undefined;
 }
 
+const UNIT_WORDS: Readonly<Record<string, keyof typeof UNIT_MS>> = {
+  week: "w",
+  day: "d",
+  hour: "h",
+  minute: "m",
+  min: "m",
+  second: "s",
+  millisecond: "ms",
+};
+const UNIT_WORD = new RegExp(`(${Object.keys(UNIT_WORDS).join("|")})s?`, "g");
+
+/** Like `parseDuration`, and also as messages print one: `30 s`, `1.5 hours`. */
+export function parsePrintedDuration(text: string): number | undefined {
+  const short = text.replace(UNIT_WORD, (_match, word: string) => UNIT_WORDS[word] ?? word);
+  return parseDuration(short.replace(/(?<=\d) (?=[a-z])|(?<=[a-z]) (?=\d)/g, ""));
+}
+
 function parseWithUnits(text: string): number | undefined {
   const counts = WITH_UNITS.exec(text)?.slice(1);
   if (counts === undefined) return undefined;
