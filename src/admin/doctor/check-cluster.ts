@@ -19,6 +19,7 @@ import { checkProtocol, checkQuorum } from "./check-apache.ts";
 import { checkMemberProblem, IF_MOST_ARE_LOST } from "./check-member-problem.ts";
 import { checkFullDisks } from "./check-full-disks.ts";
 import { servicesOf, type Facts } from "./facts.ts";
+import { arePeerPortsPrivate } from "./unchecked.ts";
 
 /** The checks of a running cluster, as seen from this machine. */
 export function checkCluster(facts: Facts): Finding[] {
@@ -35,7 +36,7 @@ export function checkCluster(facts: Facts): Finding[] {
     ...checkOneEnsemble(cluster),
     ...checkOneCluster(cluster),
     ...checkHealthReports(cluster),
-    ...checkPeerPorts(cluster),
+    ...(arePeerPortsPrivate(facts, cluster) ? [] : checkPeerPorts(cluster)),
     ...cluster.brokers.flatMap((broker) => checkUnregistered(broker) ?? checkBroker(broker, facts)),
     ...(causes.length > 0 ? causes : checkController(facts, cluster)),
     ...checkFullDisks(cluster),
@@ -117,7 +118,8 @@ function checkMember({ id, address, state }: MemberFacts): Finding[] {
 }
 
 /** A node's own member need not be among those that its broker uses. */
-function checkOwnMembers({ nodes }: Facts, { members }: ClusterFacts): Finding[] {
+function checkOwnMembers({ nodes }: Facts, { members, uncheckedMembers = [] }: ClusterFacts): Finding[] {
+  if (uncheckedMembers.length > 0) return [];
   if (members.some(({ state }) => state.kind !== "serving")) return [];
   return nodes.flatMap(({ member }) => {
     const { myId, client, state } = member?.settings ?? {};

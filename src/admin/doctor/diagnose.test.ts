@@ -330,3 +330,17 @@ test.each<[string, string, Change]>([
   expect(findings.map(({ severity, code }) => `${severity} ${code}`)).toEqual([expected]);
   expect(findings.flatMap(({ fix, commands }) => [fix, ...commands]).join("\n")).toContain(advice);
 });
+
+test("what a client cannot see is skipped", () => {
+  const { cluster } = healthy().facts;
+  const skipped = () => {
+    const checks = diagnose({ nodes: [], cluster });
+    expect(checks.flatMap(({ findings }) => findings)).toEqual([]);
+    return checks.filter((check) => check.skipped !== undefined).map(({ name }) => name);
+  };
+  for (const { ports } of cluster.ensemble) ports.quorum.error = ports.election.error = "ETIMEDOUT";
+  expect(skipped()).toContain("peer-ports");
+  Object.assign(cluster, { members: [], ensemble: [] });
+  for (const broker of cluster.brokers) broker.settings = {};
+  expect(skipped()).toEqual(expect.arrayContaining(["configs", "memory"]));
+});

@@ -13,6 +13,7 @@ import { checkSecurity } from "./check-security.ts";
 import { checkSaturation, checkSharedMachines } from "./check-shared-machines.ts";
 import { checkSyncLimit } from "./check-sync-limit.ts";
 import { servicesOf, type Facts } from "./facts.ts";
+import { areConfigsHidden, CONFIGS_HIDDEN, uncheckedParts } from "./unchecked.ts";
 
 interface Check {
   readonly name: string;
@@ -32,6 +33,11 @@ function needsSettings(facts: Facts): string | undefined {
 
 function needsBroker({ cluster }: Facts): string | undefined {
   return cluster?.topics === undefined ? "no broker responds" : undefined;
+}
+
+function needsReports({ cluster }: Facts): string | undefined {
+  if (cluster === undefined || !isRunning(cluster)) return "no server responds";
+  return areConfigsHidden(cluster) ? CONFIGS_HIDDEN : undefined;
 }
 
 const CHECKS: readonly Check[] = [
@@ -80,7 +86,7 @@ const CHECKS: readonly Check[] = [
   {
     name: "memory",
     title: "Memory",
-    skip: ({ cluster }) => (cluster !== undefined && isRunning(cluster) ? undefined : "no server responds"),
+    skip: needsReports,
     run: checkMemory,
   },
   {
@@ -97,11 +103,12 @@ const BACKUP_CHECK: Check = { name: "backups", title: "Backups", skip: () => und
 /** Judges the facts, without any I/O. */
 export function diagnose(facts: Facts): CheckResult[] {
   const checks = expectsBackups(facts) ? [...CHECKS, BACKUP_CHECK] : CHECKS;
-  return checks.map(({ name, title, skip, run }) => {
+  const results = checks.map(({ name, title, skip, run }) => {
     const skipped = skip(facts);
     // The nodes of a local cluster share a machine, and so some of their findings.
     const distinct = new Map((skipped === undefined ? run(facts) : []).map((finding) => [finding.message, finding]));
     const findings = [...distinct.values()].toSorted((a, b) => a.severity.localeCompare(b.severity));
     return { name, title, skipped, findings };
   });
+  return [...results, ...uncheckedParts(facts)];
 }

@@ -4,7 +4,7 @@ import type { CheckResult, Finding, Severity } from "../finding.ts";
 import { backupAgeLines } from "../health/backup-age.ts";
 import { buildLines, serviceBuilds } from "../health/builds.ts";
 import { isRunning, isUp } from "../health/facts.ts";
-import { counted } from "../../lib/text/wording.ts";
+import { counted, lineIf } from "../../lib/text/wording.ts";
 
 const WIDTH = 100;
 const MARGIN = " ".repeat(9);
@@ -15,9 +15,13 @@ export function reportLines(facts: Facts, checks: readonly CheckResult[]): strin
   const labelled = (label: string, text: string): string => label.padEnd(MARGIN.length) + text;
   const lines = servicesOf(facts).map(({ file }, index) => labelled(index === 0 ? "Files" : "", file));
   if (facts.cluster !== undefined && isRunning(facts.cluster)) {
-    const { members, brokers, topics } = facts.cluster;
+    const { members, uncheckedMembers = [], brokers, topics } = facts.cluster;
     const parts = [
-      `${members.filter(({ state }) => state.kind === "serving").length} of ${counted(members.length, "member")} serving`,
+      ...lineIf(
+        members.length > 0,
+        `${members.filter(({ state }) => state.kind === "serving").length} of ${counted(members.length, "member")} serving`,
+      ),
+      ...lineIf(uncheckedMembers.length > 0, `${counted(uncheckedMembers.length, "member")} not checked`),
       `${brokers.filter(isUp).length} of ${counted(brokers.length, "broker")} up`,
       ...(topics === undefined ? [] : [counted(topics.length, "topic")]),
     ];

@@ -11,6 +11,8 @@ import type { Quorum } from "./quorum.ts";
 /** What a survey finds, as plain data. */
 export interface ClusterFacts {
   readonly members: readonly MemberFacts[];
+  /** These are not in `members`, and have no bearing on the cluster's health. */
+  readonly uncheckedMembers?: readonly UncheckedMember[];
   /** The running ensemble's server lines, or else those of the node's file. */
   readonly ensemble: readonly PeerFacts[];
   /** Kafka's znodes; undefined if there was no session. */
@@ -98,6 +100,10 @@ export interface MemberFacts {
   readonly id: number | undefined;
   readonly address: Address;
   readonly state: MemberState;
+}
+
+export interface UncheckedMember extends Omit<MemberFacts, "state"> {
+  readonly reason: string;
 }
 
 export interface PeerFacts extends ServerLine {

@@ -22,6 +22,7 @@ import {
 import { QUORUM_REQUEST, quorumOf } from "./quorum.ts";
 import { takeSnapshot } from "./snapshot.ts";
 import { unservedPartitions } from "./survey-unserved.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 
 /** Opens a connection and closes it again. Never rejects. */
 export async function probePort(host: Host, at: Address, timeoutMs: number): Promise<PortFacts> {
@@ -133,7 +134,8 @@ export class BrokerProbes {
       return client
         .send(nodeId, describeQuorum, () => QUORUM_REQUEST)
         .then(
-          ({ response }) => ({ quorum: quorumOf(response) }),
+          ({ response }) =>
+            response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED ? undefined : { quorum: quorumOf(response) },
           // Before Kafka 3.9 the response lacks what is needed.
           (error: unknown) => (errorCode(error) === "ERR_UNSUPPORTED_VERSION" ? undefined : { quorum: undefined }),
         );

@@ -21,6 +21,7 @@ import { findMissingBrokers } from "./survey-missing.ts";
 import { notingCertificates, plaintextPorts } from "./survey-security.ts";
 import { readZnodes, type Znodes } from "./survey-zookeeper.ts";
 import type { ClusterTarget } from "./target.ts";
+import { uncheckedAmong } from "./unchecked-members.ts";
 
 export interface SurveyOptions extends ProbeOptions {
   /** For each connection and each request. */
@@ -96,8 +97,15 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     ),
     Promise.all([...ids].toSorted((a, b) => a - b).map((id) => surveyBroker(id, { probes, probe, metadata, znodes }))),
   ]);
+  const asked = members.map((member) => ({ id: idOf(member.address, servers), ...member }));
+  const uncheckedMembers = uncheckedAmong(asked, {
+    isDiscovered: target.zookeeper === undefined,
+    isBehindLoopback: ofBrokers?.isBehindLoopback === true,
+    lacksTls: ofBrokers?.usesTls === true && security?.tls === undefined,
+  });
   return {
-    members: members.map((member) => ({ id: idOf(member.address, servers), ...member })),
+    members: asked.filter(({ address }) => !uncheckedMembers.some((one) => sameAddress(one.address, address))),
+    uncheckedMembers,
     ensemble,
     registry: znodes && { clusterId: znodes.clusterId },
     bootstrap: bootstrap.map((response) => portOf(response, metadata ?? znodes)),
@@ -138,21 +146,32 @@ function usableAddress({ endpoints }: BrokerRegistration, { security }: BrokerPr
   return endpoints.filter(({ securityProtocol }) => securityProtocol === protocolOf(security)).slice(0, 1);
 }
 
+interface BrokersConnect extends ConnectString {
+  readonly usesTls: boolean;
+  readonly isBehindLoopback: boolean;
+}
+
 /** The longest zookeeper.connect among the brokers. A loopback address in it means that broker's machine. */
 async function brokersConnect(
   probes: BrokerProbes,
   metadata: ClusterMetadata | undefined,
-): Promise<ConnectString | undefined> {
+): Promise<BrokersConnect | undefined> {
   const found = await Promise.all(
-    (metadata?.brokers ?? []).map(async (broker): Promise<ConnectString[]> => {
+    (metadata?.brokers ?? []).map(async (broker): Promise<BrokersConnect[]> => {
       if ((await probes.ask(broker)).error !== undefined) return [];
-      const text = (await probes.configs(broker, broker.nodeId)).find(
-        ({ name }) => name === "zookeeper.connect",
-      )?.value;
+      const configs = await probes.configs(broker, broker.nodeId);
+      const valueOf = (key: string): string => configs.find(({ name }) => name === key)?.value ?? "";
       try {
-        const { servers, chroot } = parseConnectString(text ?? "");
+        const { servers, chroot } = parseConnectString(valueOf("zookeeper.connect"));
         const isRemote = (at: Address): boolean => isLoopback(at.host) && !isLoopback(broker.host);
-        return [{ chroot, servers: servers.map((at) => (isRemote(at) ? { host: broker.host, port: at.port } : at)) }];
+        return [
+          {
+            chroot,
+            servers: servers.map((at) => (isRemote(at) ? { host: broker.host, port: at.port } : at)),
+            usesTls: valueOf("zookeeper.ssl.client.enable") === "true",
+            isBehindLoopback: servers.every(isRemote),
+          },
+        ];
       } catch (error) {
         if (error instanceof OperationalError) return [];
         throw error;

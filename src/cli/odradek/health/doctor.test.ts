@@ -132,3 +132,16 @@ test("the fixes for replication end their findings", async () => {
   expect(await world.settle(admin.topics({ internal: true }))).toMatchObject([{ name: "__consumer_offsets" }]);
   expect(await codes()).toEqual(["plaintext-listener"]);
 });
+
+test("a member behind a firewall is not checked, unless the user has named it", async () => {
+  const brokers = await SimulatedBrokers.start(1);
+  const { run } = commandsOn(brokers);
+  brokers.world.net.partition([brokers.clientNode.name], ["zookeeper"]);
+  for (const command of [status, doctor]) {
+    expect(await run(command, { bootstrap: "kafka1" })).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining("not checked"),
+    });
+    expect(await run(command, { bootstrap: "kafka1", zookeeper: "zookeeper" })).toMatchObject({ code: 1 });
+  }
+});

@@ -18,8 +18,7 @@ import { adminAccess } from "../../../cluster/security.ts";
 import { clusterStatus, type ClusterStatus } from "../../../cluster/status.ts";
 import type { RegistryFacts } from "../../../deploy/schema-registry/health.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
-import { isInternalTopic } from "../../../kafka/protocol/internal-topics.ts";
-import { SCHEMAS_TOPIC } from "../../../schemas/topic.ts";
+import { isOwnTopic } from "../../../admin/own-topics.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { loadNode } from "../../../node/installed/files.ts";
 import { suspensionReminder } from "../../print/retention.ts";
@@ -73,6 +72,14 @@ export async function surveyedStatus(
     problem: "problem" in state ? state.problem : undefined,
     build: state.kind === "serving" ? (state.build ?? null) : undefined,
   }));
+  const unchecked = (cluster.uncheckedMembers ?? []).map(({ id, address, reason }) => ({
+    id: id ?? null,
+    address: formatAddress(address),
+    mode: null,
+    error: reason,
+    checked: false,
+  }));
+  for (const { address, error } of unchecked) io.err(`the member at ${address} was not checked, because ${error}`);
   const controllers = cluster.kraft?.quorum?.voters.map(({ id, address, isInSync }) => ({
     id,
     address: address === undefined ? null : formatAddress(address),
@@ -101,7 +108,7 @@ export async function surveyedStatus(
       JSON.stringify({
         healthy,
         clusterId,
-        members,
+        members: [...members, ...unchecked],
         controllers,
         brokers,
         registries,
@@ -121,6 +128,7 @@ export async function surveyedStatus(
         mode === null ? `down: ${error}` : mode + (problem === undefined ? "" : `, but ${problem.reason}`),
         buildCell(build),
       ]),
+      ...unchecked.map(({ id, address }) => ["zookeeper", String(id ?? MISSING), address, "not checked", MISSING]),
       ...(controllers ?? []).map(({ id, address, mode }) => [
         "controller",
         String(id),
@@ -230,6 +238,5 @@ function usersFirst(names: readonly string[]): string[] {
 }
 
 function isInternalPartition(name: string): boolean {
-  const topic = name.slice(0, name.lastIndexOf("-"));
-  return isInternalTopic(topic) || topic === SCHEMAS_TOPIC;
+  return isOwnTopic(name.slice(0, name.lastIndexOf("-")));
 }
