@@ -168,6 +168,7 @@ test("a lost marker stops read_committed until an operator decides", () =>
     expect(await c.read("a")).toEqual([]);
     const admin = adminOf(c.newClient(), 30_000);
     const [undecided] = await c.run(describeUndecided(admin, { topic: "a", partition: 0 }));
+    await c.run(decideTransaction(admin, undecided, "committed", { dryRun: true }));
     await c.run(decideTransaction(admin, undecided, "aborted"));
     expect(await c.read("a")).toEqual(["later=1"]);
   }));

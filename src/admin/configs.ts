@@ -52,6 +52,7 @@ export async function alterConfigs(
   admin: ClusterAdmin,
   resource: ConfigResource,
   { set, unset }: ConfigEdit,
+  options: { readonly validateOnly?: boolean } = {},
 ): Promise<void> {
   const entries = await configsOf(admin, resource);
   const loggers = resource.type === "broker-logger";
@@ -68,7 +69,7 @@ export async function alterConfigs(
     ...[...set].map(([name, value]) => ({ kind: "set" as const, name, value })),
     ...unset.map((name) => ({ kind: "delete" as const, name })),
   ];
-  throwIfFailed(await admin.alterConfigs(resource, changes));
+  throwIfFailed(await admin.alterConfigs(resource, changes, options));
 }
 
 /** The source of configs that are set on this resource itself, rather than inherited. */

@@ -262,11 +262,7 @@ export interface DeletedOffsets {
 /** Each of `topics` is a topic name, optionally with partitions (`t:0,1`). */
 export async function deleteOffsets(admin: Admin, group: string, topics: readonly string[]): Promise<DeletedOffsets> {
   const { partitions, unknown } = await resolvePartitions(admin, topics);
-  const absent = unknown.map(({ topic, code }): DeletedOffset => ({
-    topic,
-    partition: undefined,
-    error: errorName(code),
-  }));
+  const absent = unknown.map(absentRow);
   try {
     const codes = await admin.groups.deleteOffsets(group, partitions);
     const rows = partitions.map(({ topic, partition }, index): DeletedOffset => ({
@@ -291,17 +287,44 @@ export async function deleteOffsetsOfAnyGroup(
   const result = await deleteOffsets(admin, group, topics);
   const isShare = result.error === "GROUP_ID_NOT_FOUND" && (await isShareGroup(admin, group));
   if (!isShare) return result;
-  const partial = topics.find((topic) => topic.includes(":"));
-  if (partial !== undefined)
-    throw new UsageError(
-      `--topic ${partial}: share group ${group} can only forget a whole topic: leave out the partitions`,
-    );
+  requireWholeTopics(group, topics);
   const names = [...new Set(topics)];
   const outcomes = await admin.shareGroups.deleteOffsets(group, names);
   const rows = result.rows.map((row) =>
     row.partition === undefined ? row : { ...row, error: errorOf(outcomes[names.indexOf(row.topic)]?.code) },
   );
   return { error: rows.find(({ error }) => error !== undefined)?.error, rows };
+}
+
+/** What `deleteOffsetsOfAnyGroup` would return to a user who may delete them. */
+export async function previewOffsetDeletion(
+  admin: Admin,
+  group: string,
+  topics: readonly string[],
+): Promise<DeletedOffsets> {
+  const { partitions, unknown } = await resolvePartitions(admin, topics);
+  const found = await findGroup(admin, group);
+  if (found?.kind === "share") requireWholeTopics(group, topics);
+  const groupError = found?.kind === "consumer" ? undefined : deletionError(found?.state ?? "Dead");
+  const [described] = await describe(admin, [group]);
+  const inUse = new Set(described?.members.flatMap(partitionsOf).map(({ topic }) => topic));
+  const rows = partitions.map((at) => ({
+    ...at,
+    error: inUse.has(at.topic) ? errorName(ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC) : groupError,
+  }));
+  return { error: rows.find(({ error }) => error !== undefined)?.error, rows: [...unknown.map(absentRow), ...rows] };
+}
+
+function absentRow({ topic, code }: { readonly topic: string; readonly code: number }): DeletedOffset {
+  return { topic, partition: undefined, error: errorName(code) };
+}
+
+function requireWholeTopics(shareGroup: string, topics: readonly string[]): void {
+  const partial = topics.find((topic) => topic.includes(":"));
+  if (partial !== undefined)
+    throw new UsageError(
+      `--topic ${partial}: share group ${shareGroup} can only forget a whole topic: leave out the partitions`,
+    );
 }
 
 export type ResetScope =

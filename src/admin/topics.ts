@@ -141,14 +141,25 @@ export async function createTopic(
 export async function addPartitions(
   admin: ClusterAdmin,
   topics: readonly TopicDescription[],
-  { count, assignment }: { readonly count: number; readonly assignment?: readonly (readonly number[])[] | undefined },
+  {
+    count,
+    assignment,
+    validateOnly = false,
+  }: {
+    readonly validateOnly?: boolean;
+    readonly count: number;
+    readonly assignment?: readonly (readonly number[])[] | undefined;
+  },
 ): Promise<ReadonlyMap<string, AdminOutcome>> {
   const outcomes = await Promise.all(
     topics.map(
       async ({ name, partitions }) =>
         [
           name,
-          await admin.createPartitions({ topic: name, count, assignment: assignment?.slice(partitions.length) }),
+          await admin.createPartitions(
+            { topic: name, count, assignment: assignment?.slice(partitions.length) },
+            { validateOnly },
+          ),
         ] as const,
     ),
   );

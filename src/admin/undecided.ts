@@ -53,6 +53,7 @@ export async function decideTransaction(
   admin: Admin,
   at: TopicPartition & { readonly startOffset: number },
   outcome: TransactionOutcome,
+  { dryRun = false }: { readonly dryRun?: boolean | undefined } = {},
 ): Promise<UndecidedDescription> {
   const all = await undecidedIn(admin, at);
   const entry = all.find(({ currentTxnStartOffset }) => currentTxnStartOffset === at.startOffset);
@@ -63,6 +64,7 @@ export async function decideTransaction(
         (all[0] === undefined ? "" : `; the oldest starts at ${all[0].currentTxnStartOffset}`),
     );
   const described = await withRecords(admin, entry);
+  if (dryRun) return described;
   // A marker that changes nothing must not take an offset that another transaction's marker needs.
   const isShared = all.length > 1 && all.every((one) => one === entry || one.producerId !== entry.producerId);
   await admin.transactions.decide(entry, isShared && described.nextMarker === outcome ? "continued" : outcome);

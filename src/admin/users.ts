@@ -27,10 +27,14 @@ export async function setPassword(client: KafkaClient, user: string, given: NewP
 }
 
 /** Connections that the user has open stay so until they must re-authenticate. Throws ERR_NO_USER. */
-export async function deleteUser(client: KafkaClient, user: string): Promise<void> {
+export async function deleteUser(
+  client: KafkaClient,
+  user: string,
+  { dryRun = false }: { readonly dryRun?: boolean | undefined } = {},
+): Promise<void> {
   const { credentials, error } = await existingUser(client, user);
   if (error !== undefined) throw new OperationalError("ERR_USER", `user ${user}: ${error}`);
-  await alterScramUser(client, user, { remove: credentials.map(({ mechanism }) => mechanism) });
+  if (!dryRun) await alterScramUser(client, user, { remove: credentials.map(({ mechanism }) => mechanism) });
 }
 
 async function existingUser(client: KafkaClient, user: string): Promise<ScramUser> {

@@ -12,6 +12,8 @@ import {
 export interface RegistryAddress {
   /** Without credentials. */
   readonly url: string;
+  /** Further instances of the same registry, for when one does not serve. */
+  readonly otherUrls?: readonly string[] | undefined;
   /** The authorities to trust, in PEM. By default Node's own. */
   readonly ca?: string | undefined;
   /** `user:password`, for HTTP Basic authentication. */
@@ -60,6 +62,8 @@ export class RegistryError extends OperationalError {
   }
 }
 
+const CONTEXT_PATH = /\/contexts\/:?\.?([^/:]*):?\/?$/;
+
 /** Asks for references with their context. */
 const QUALIFIED = "referenceFormat=qualified";
 
@@ -96,9 +100,12 @@ export class RegistryClient {
   readonly #address: RegistryAddress;
   readonly #send: HttpSend;
   readonly #timeoutMs: number;
+  /** In the order in which they are tried. One that fails goes to the end. */
+  #urls: readonly string[];
 
   constructor(address: RegistryAddress, send: HttpSend, timeoutMs = 10_000) {
     this.#address = address;
+    this.#urls = [address.url, ...(address.otherUrls ?? [])];
     this.#send = send;
     this.#timeoutMs = timeoutMs;
   }
@@ -111,8 +118,8 @@ export class RegistryClient {
     return (await this.#call("/subjects", listOf<string>("string"))).toSorted();
   }
 
-  versions(subject: string): Promise<number[]> {
-    return this.#call(`${pathOf(subject)}/versions`, listOf<number>("number"));
+  versions(subject: string, includesDeleted = false): Promise<number[]> {
+    return this.#call(`${pathOf(subject)}/versions${includesDeleted ? "?deleted=true" : ""}`, listOf<number>("number"));
   }
 
   /** A version that was deleted softly is found only with `includesDeleted`. */
@@ -136,8 +143,9 @@ export class RegistryClient {
    * `subject` has the schema.
    */
   async byGuid(guid: string, subject?: string): Promise<{ readonly id: number; readonly source: SchemaSource }> {
-    const [, url = this.#address.url, own] = /^(.*)\/contexts\/:?\.?([^/:]*):?\/?$/.exec(this.#address.url) ?? [];
-    const root = new RegistryClient({ ...this.#address, url }, this.#send, this.#timeoutMs);
+    const own = CONTEXT_PATH.exec(this.url)?.[1];
+    const [url = this.url, ...otherUrls] = this.#urls.map((one) => one.replace(CONTEXT_PATH, ""));
+    const root = new RegistryClient({ ...this.#address, url, otherUrls }, this.#send, this.#timeoutMs);
     const uses = await root.#call(`/schemas/guids/${guid}/ids`, (json) =>
       Array.isArray(json)
         ? json.map(fields).map(({ id, context }) => ({ id: Number(id), scope: `:${String(context)}:` }))
@@ -242,7 +250,21 @@ export class RegistryClient {
   }
 
   async #request<T>(method: string, path: string, shape: Shape<T>, body?: object): Promise<T> {
-    const { url, ca, login } = this.#address;
+    const failures: RegistryError[] = [];
+    for (const url of this.#urls) {
+      try {
+        return await this.#requestAt(url, method, path, shape, body);
+      } catch (error) {
+        if (!(error instanceof RegistryError) || !error.isOutage) throw error;
+        failures.push(error);
+        this.#urls = [...this.#urls.filter((other) => other !== url), url];
+      }
+    }
+    throw new RegistryError(failures.at(-1)?.status, failures.map(({ message }) => message).join("; "));
+  }
+
+  async #requestAt<T>(url: string, method: string, path: string, shape: Shape<T>, body?: object): Promise<T> {
+    const { ca, login } = this.#address;
     const response = await this.#send({
       url: url.replace(/\/$/, "") + path,
       method,

@@ -5,6 +5,7 @@ import { formatAddress, parseAddress, type Address } from "../../lib/network/add
 import { OperationalError, toError, UsageError } from "../../lib/error.ts";
 import { hidden, hideSecrets } from "../../lib/text/secrets.ts";
 import type { SecurityOptions } from "./client-security.ts";
+import { placeOf, type Property } from "../../lib/java/properties.ts";
 
 export const DEFAULT_PORT = 9092;
 /** What Kafka's clients skip before a host, such as `PLAINTEXT://`. Source: Utils.java, getHost. */
@@ -34,6 +35,11 @@ export function parseBootstrap(
     if (address === undefined || port === undefined || port === 0 || /[/=]/.test(address.host)) throw invalid(part);
     return { host: address.host, port };
   });
+}
+
+/** Throws ERR_USAGE, naming the property and its line, unless it is a list of brokers. */
+export function checkBrokers(property: Property): void {
+  parseBootstrap(property.value, `${placeOf(property)}: ${property.key}`, { defaultPort: DEFAULT_PORT });
 }
 
 export interface BootstrapOptions extends SecurityOptions {

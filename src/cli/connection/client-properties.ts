@@ -24,6 +24,8 @@ import { FAILOVER_SETTINGS } from "../../lib/network/client-settings.ts";
 import { zookeeperTlsKeys } from "../../zookeeper/client/tls-keys.ts";
 import { readUserFile } from "../options/user-file.ts";
 import { isProfileFile } from "../profiles/store.ts";
+import { joined } from "../../lib/text/printable.ts";
+import { decodeClientFile, withUsualKeys } from "./client-file.ts";
 
 export interface PropertySources {
   readonly disk: Disk;
@@ -46,16 +48,27 @@ export function parsePair(text: string, option: string): Property {
 
 /** Resolves the variables of config providers. Throws ERR_USAGE if the file can't be read, or a ConfigError. */
 export async function readProperties(sources: PropertySources): Promise<Properties> {
-  return resolveVariables(await readLiteralProperties(sources), "the client's configuration", {
+  return resolveVariables(await readUnresolvedProperties(sources), "the client's configuration", {
     readFile: (path) => sources.disk.readFile(path, USER_FILE_BYTES_MAX),
     environment: process.env,
   });
 }
 
+/** A client's properties, with their variables as they are written. */
+export function readUnresolvedProperties(sources: PropertySources): Promise<Properties> {
+  // A profile has librdkafka's keys, but is written in Java's syntax.
+  return readLiteralProperties(sources, (bytes, path) =>
+    withUsualKeys(isProfileFile(path) ? decodeProperties(bytes, path) : decodeClientFile(bytes, path)),
+  );
+}
+
 /** For properties that do not configure this client, whose variables are not its own to resolve. */
-export async function readLiteralProperties({ disk, file, pairs }: PropertySources): Promise<Properties> {
+export async function readLiteralProperties(
+  { disk, file, pairs }: PropertySources,
+  decode = decodeProperties,
+): Promise<Properties> {
   const properties = new Map(
-    file === undefined ? [] : decodeProperties(await readUserFile(disk, file, USER_FILE_BYTES_MAX), file.path),
+    file === undefined ? [] : decode(await readUserFile(disk, file, USER_FILE_BYTES_MAX), file.path),
   );
   for (const text of pairs?.values ?? []) {
     const property = parsePair(text, pairs?.option ?? "");
@@ -124,7 +137,15 @@ export class ClientConfig {
 
   /** Loads the stores that the properties name. */
   security(host: Host): Promise<ClientSecurity> {
-    return clientSecurityOf(host, new Map([...this.#properties].map(([key, { value }]) => [key, value])));
+    return clientSecurityOf(host, new Map([...this.#properties].map(([key, { value }]) => [key, value]))).catch(
+      (error: unknown) => {
+        throw withPlace(error, this.#properties);
+      },
+    );
+  }
+
+  property(key: string): Property | undefined {
+    return this.#properties.get(key);
   }
 
   text(key: string): string | undefined {
@@ -183,8 +204,23 @@ function noEffectNotices(properties: Properties, known: ReadonlySet<string>): st
 export function mistakeNotices(properties: Properties, keys: readonly string[]): string[] {
   return [...properties.values()].flatMap((property) => {
     const mistake = property.line !== undefined && keys.includes(property.key) ? likelyMistake(property) : undefined;
-    return [encodingWarning(property), mistake && note(property, mistake)].filter((notice) => notice !== undefined);
+    return [
+      encodingWarning(property),
+      property.ambiguity && note(property, property.ambiguity),
+      mistake && note(property, mistake),
+    ].filter((notice) => notice !== undefined);
   });
+}
+
+/** Adds the file and line of the first property that the error names. */
+export function withPlace(error: unknown, properties: Properties): unknown {
+  if (!(error instanceof OperationalError)) return error;
+  const named = (error.message.match(/\w+(?:\.\w+)+/g) ?? [])
+    // librdkafka also has sasl.mechanisms.
+    .map((key) => properties.get(key) ?? properties.get(`${key}s`))
+    .find((property) => property !== undefined);
+  if (named?.line === undefined) return error;
+  return new OperationalError(error.code, joined([placeOf(named), error.text], ": "), { cause: error });
 }
 
 function note(property: Property, text: string): string {

@@ -5,6 +5,7 @@ import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { blameNode, ownEnsembleSecurity } from "../../node/installed/credentials.ts";
 import { loadZooKeeperSecurity, type ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ClientConfig, readProperties } from "./client-properties.ts";
+import { REGISTRY_KEYS } from "./client-file.ts";
 
 export const COMMAND_CONFIG_VARIABLE = "ODRADEK_COMMAND_CONFIG";
 
@@ -20,7 +21,10 @@ export async function readCommandConfig(
   path: string,
   used: readonly string[] = [],
 ): Promise<ClientConfig> {
-  return new ClientConfig(await readProperties({ disk, file: { option: "--command-config", path } }), used);
+  return new ClientConfig(await readProperties({ disk, file: { option: "--command-config", path } }), [
+    ...used,
+    ...Object.values(REGISTRY_KEYS),
+  ]);
 }
 
 /** Prints the notices about the file's properties. Throws if the file, or a store that it names, can't be used. */

@@ -9,8 +9,13 @@ import type { RegistryAddress } from "../../schemas/client.ts";
 import { clientPaths } from "../../node/security/client-files.ts";
 import { readUserText } from "../options/user-file.ts";
 import type { Properties } from "../../lib/java/properties.ts";
-import { readProfile, REGISTRY_KEYS, registrySettings } from "../profiles/settings.ts";
+import { readProfile, registryLogin, splitUrls } from "../profiles/settings.ts";
 import type { Profile } from "../profiles/store.ts";
+import { loadTrusted } from "../../host/tls/stores.ts";
+import { authoritySource } from "../../host/tls/authority-source.ts";
+import { Secret } from "../../lib/config/key.ts";
+import { REGISTRY_KEYS } from "./client-file.ts";
+import { readProperties, withPlace } from "./client-properties.ts";
 
 const URL_VARIABLE = "ODRADEK_REGISTRY_URL";
 
@@ -37,20 +42,20 @@ export function registryUrlFile(directory: string): string {
   return `${directory}/registry.url`;
 }
 
-/** The registry that the options name, or else that of the profile or the local cluster that the command uses. */
+/** The registry that the options name, or else that of the profile, client file or local cluster that the command uses. */
 export async function registryOf(options: RegistryOptions, disk: Disk): Promise<RegistryAddress | undefined> {
   const { registry = "", registryCa, commandConfig = "" } = options;
   const ca =
     registryCa === undefined ? undefined : await readUserText(disk, { option: "--registry-ca", path: registryCa });
   const login = process.env["ODRADEK_REGISTRY_LOGIN"] || undefined;
-  if (registry !== "") return { ...parseUrl(registry, "--registry"), ca, ...(login !== undefined && { login }) };
-  if (options.activeProfile !== undefined) {
-    const saved = await registryIn(await readProfile(disk, options.activeProfile), disk);
-    if (saved === undefined) return undefined;
+  if (registry !== "") return { ...parseUrls(registry, "--registry"), ca, ...(login !== undefined && { login }) };
+  const saved = await registryIn(await clientProperties(options, disk), disk);
+  if (saved !== undefined) {
     // If both variables are set, their login belongs to their registry.
     const givenLogin = process.env[URL_VARIABLE] ? undefined : login;
-    return { url: saved.url, ca: ca ?? saved.ca, login: givenLogin ?? saved.login };
+    return { ...saved, ca: ca ?? saved.ca, login: givenLogin ?? saved.login };
   }
+  if (options.activeProfile !== undefined) return undefined;
 
   const directory = absolutePath(options.dir);
   const read = (path: string): Promise<string> => readUserText(disk, { option: "--dir", path });
@@ -68,14 +73,29 @@ export async function registryOf(options: RegistryOptions, disk: Disk): Promise<
   return { ...address, login: `${sasl.username}:${sasl.password}` };
 }
 
-/** The registry that a profile's properties name. */
+async function clientProperties(
+  { activeProfile, commandConfig: path = "" }: RegistryOptions,
+  disk: Disk,
+): Promise<Properties> {
+  if (activeProfile !== undefined) return readProfile(disk, activeProfile);
+  // A pipe can be read only once, and the connection to the brokers needs it.
+  if (path === "" || (await disk.stat(path))?.kind === "other") return new Map();
+  return readProperties({ disk, file: { option: "--command-config", path } });
+}
+
+/** The registry that a client's properties name. */
 export async function registryIn(properties: Properties, disk: Disk): Promise<RegistryAddress | undefined> {
-  const settings = registrySettings(properties);
-  if (settings === undefined) return undefined;
-  const { url, login } = parseUrl(settings.url, "the profile's registry");
-  const ca =
-    settings.caFile && (await readUserText(disk, { option: "the registry's authority", path: settings.caFile }));
-  return { url, ca, login: settings.login ?? login };
+  const text = (key: string): string => properties.get(key)?.value.trim() ?? "";
+  if (text(REGISTRY_KEYS.url) === "") return undefined;
+  try {
+    const address = parseUrls(text(REGISTRY_KEYS.url), REGISTRY_KEYS.url);
+    const [source] = await authoritySource(disk, REGISTRY_KEYS.ca, text(REGISTRY_KEYS.ca));
+    const password = new Secret(text(REGISTRY_KEYS.caPassword));
+    const { trusted } = await loadTrusted(disk, source && { ...source, password });
+    return { ...address, ca: trusted?.join(""), login: registryLogin(properties) ?? address.login };
+  } catch (error) {
+    throw withPlace(error, properties);
+  }
 }
 
 export async function requireRegistry(options: RegistryOptions, disk: Disk): Promise<RegistryAddress> {
@@ -92,11 +112,21 @@ export async function requireRegistry(options: RegistryOptions, disk: Disk): Pro
   );
 }
 
+/** The URLs are instances of one registry, so they share a login. */
+function parseUrls(text: string, origin: string): RegistryAddress {
+  const addresses = splitUrls(text).map((one) => parseUrl(one, origin));
+  const [url = "", ...otherUrls] = addresses.map((one) => one.url);
+  const login = addresses.find((one) => one.login !== undefined)?.login;
+  return { url, login, ...(otherUrls.length > 0 && { otherUrls }) };
+}
+
 function parseUrl(text: string, origin: string): RegistryAddress {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   // The text is not repeated, since it may hold a password.
   if (url === undefined || !/^https?:$/.test(url.protocol) || url.search !== "" || url.hash !== "")
-    throw new UsageError(`${origin}: expected one URL such as http://localhost:8081`);
+    throw new UsageError(
+      `${origin}: expected one URL such as http://localhost:8081, or several with commas between them`,
+    );
   const login =
     url.username === ""
       ? undefined

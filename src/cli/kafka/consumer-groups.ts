@@ -180,6 +180,7 @@ async function actionOf(options: GivenOptions, io: AdminIo): Promise<(admin: Adm
   const scenario = resetScenario(
     (flag) => (options.has(flag) ? (options.one(flag) ?? "") : undefined),
     io.host.clock.wallMs(),
+    io.err,
   );
   const scope = await scopeOf(options, io);
   return async (admin) => reset(admin, await groupsOf(admin), scope, scenario, options, io);

@@ -7,7 +7,7 @@ import { ClientConfig, readProperties } from "../connection/client-properties.ts
 import { waitReporter } from "../connection/wait-reporter.ts";
 import { RecordCounter } from "../perf/record-counter.ts";
 import { metricsTable, MIB, perSecond, Report } from "../perf/report.ts";
-import { dateFormat } from "../print/date-format.ts";
+import { dateFormat, PERF_TEST_PATTERN } from "../print/date-format.ts";
 import { interruptExitCode, type ToolIo } from "../io/tool-io.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { fileOption } from "./options.ts";
@@ -92,7 +92,7 @@ export const consumerPerfTest = streamingScript(SCRIPT, async (options, io) => {
   for (const notice of config.notices) io.err(notice);
   for (const name of ["reporting-interval", "fetch-size"])
     if ((options.number(name) ?? 1) < 1) throw new UsageError(`--${name} must be at least 1`);
-  const timeText = dateFormat(options.one("date-format") ?? "yyyy-MM-dd HH:mm:ss:SSS", "--date-format");
+  const timeText = dateFormat(options.one("date-format") ?? PERF_TEST_PATTERN, "--date-format");
   const via = options.has("bootstrap-server") ? "bootstrap-server" : "broker-list";
   const groupId = options.one("group") ?? `perf-consumer-${host.random.below(GENERATED_GROUPS)}`;
   const clientId = config.text("client.id") ?? `consumer-${groupId}-1`;

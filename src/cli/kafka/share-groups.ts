@@ -190,7 +190,7 @@ async function resetOffsets(admin: Admin, options: GivenOptions, io: AdminIo): P
   const group = options.one("group") ?? "";
   const argumentOf = (flag: string): string | undefined => (options.has(flag) ? (options.one(flag) ?? "") : undefined);
   // With --from-file the offsets come from the plan, and the scenario is ignored.
-  const scenario = resetScenario(argumentOf, io.host.clock.wallMs()) ?? { kind: "to-current" };
+  const scenario = resetScenario(argumentOf, io.host.clock.wallMs(), io.err) ?? { kind: "to-current" };
   const scope = await scopeOf(options, io);
   const reset = await resetGroup(admin, group, scope, scenario, { execute: options.has("execute"), kind: "share" });
   if (reset.active !== undefined) {

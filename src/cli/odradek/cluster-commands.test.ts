@@ -248,7 +248,7 @@ test("deletes groups by pattern only with --regex, and nothing in a dry run", as
   ]);
   expect(await odradek(line)).toEqual([0, "deleted group job-1\ndeleted group job-22\n", "deleted 2 of 2 groups\n"]);
   expect(await odradek(line)).toEqual([1, "", "no group matches job-[0-9]{1,2}\n"]);
-  for (const wrong of ["--regex *", "--regex a)|(.*", "job-333 --offsets --topic t --dry-run"])
+  for (const wrong of ["--regex *", "--regex a)|(.*", "job-333 --offsets --topic t --regex"])
     expect((await odradek(`groups delete ${wrong}`))[0]).toBe("ERR_USAGE");
   expect(await odradek("groups list")).toEqual([0, "job-333\nmy-job-1\n", ""]);
 });

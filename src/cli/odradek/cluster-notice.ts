@@ -21,6 +21,7 @@ interface Options extends BootstrapOptions {
 const DESTRUCTIVE: Readonly<Record<string, readonly string[]>> = {
   "topics delete": [],
   "topics alter": [],
+  "topics trim": [],
   "groups config": ["set", "unset"],
   "groups retry": ["execute"],
   "groups delete": [],

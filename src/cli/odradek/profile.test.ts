@@ -1,6 +1,7 @@
 import fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
+import { rootCertificates } from "node:tls";
 import { Command } from "commander";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { PrintedIo } from "../../../test/support/commands/admin-io.ts";
@@ -12,6 +13,7 @@ import { clusterCommand } from "./cluster-command.ts";
 import { addProfile } from "./profile.ts";
 import { addFileOptions } from "./servers/deploy-commands.ts";
 import { addSubjectOptions } from "./subject.ts";
+import { readCommandConfig } from "../connection/client-security.ts";
 
 const host = realHost({ logLevel: "silent" });
 let home: string;
@@ -210,4 +212,61 @@ test("--user keeps nothing of another user's login", async () => {
   const settings = await saved("al");
   expect(settings["sasl.mechanism"]).toBe("SCRAM-SHA-512");
   expect(JSON.stringify(settings)).not.toContain("admin");
+});
+
+test.each([
+  ["secret \t", "secret"],
+  ["back\\slash", "back\\slash"],
+  ["dom\\user\\new", "dom\\user\\new"],
+  ["end\\", "end\\"],
+  ["a\\=b", "a=b"],
+  ["密码é", "密码é"],
+  ["for\\\\java\\u00e9", "for\\javaé"],
+  ["two\\\n  lines", "twolines"],
+])("the password %j in a file of kcat is %j, with and without a profile", async (written, password) => {
+  const file = write("kcat", `sasl.password=${written}\nmetadata.broker.list=a:1\n`);
+  const printed = await profile(`create k --command-config ${file}`);
+  expect(printed.includes("kcat would keep them")).toBe(written.includes("java"));
+  expect(await saved("k")).toEqual({ "sasl.password": password, "bootstrap.servers": "a:1" });
+  expect((await readCommandConfig(host, file)).property("sasl.password").value).toBe(password);
+  expect(await target(`status --command-config ${file}`)).toMatchObject({ brokers: "a:1" });
+});
+
+test("a file gives its list of registries and its directory of authorities, with and without a profile", async () => {
+  write("0123abcd.0", rootCertificates[0]);
+  write("unlisted.pem", rootCertificates[1]);
+  const file = write(
+    "client",
+    `bootstrap.servers=a:1\nschema.registry.url=https://a:2, https://u:hunter2@b:2/\nschema.registry.ssl.ca.location=${home}`,
+  );
+  await profile(`create two --command-config ${file}`);
+  for (const option of ["--profile two", `--command-config ${file}`]) {
+    const { ca, ...registry } = (await target(`status ${option}`)).registry;
+    expect(registry).toEqual({ url: "https://a:2", otherUrls: ["https://b:2"], login: "u:hunter2" });
+    expect(ca.replace(/\s/g, "")).toBe(rootCertificates[0].replace(/\s/g, ""));
+  }
+  expect(await profile("show two")).toContain("https://a:2,https://[hidden]@b:2/");
+});
+
+test.each([
+  "security.protocol=TLS",
+  "bootstrap.servers=a:x",
+  "ssl.ca.location=missing.pem",
+  "schema.registry.url=a:8081",
+  "sasl.mechanism=NONE",
+])("the error for %s names its line and key", async (line) => {
+  const valid = "bootstrap.servers=a:1 security.protocol=SASL_SSL sasl.mechanism=PLAIN sasl.username=a sasl.password=b";
+  const file = write("client", [...valid.split(" "), line].join("\n"));
+  await expect(profile(`create bad --command-config ${file}`)).rejects.toThrow(`${file}:6: ${line.split("=")[0]}`);
+});
+
+test("what follows a password is not hidden unless it may be a secret", async () => {
+  const file = write("client", "sasl.password=hunter2\nacks=all\nclient.id=me\nssl.ca.location=/run/secret/ca.pem");
+  expect(await profile(`create p --bootstrap a:1 --command-config ${file}`)).toContain(`${file}:2: acks has no effect`);
+  expect(await profile("show p")).toContain("=[hidden]\nacks=all\nclient.id=me\nssl.ca.location=/run/secret/ca.pem\n");
+});
+
+test("delete --dry-run keeps the profile", async () => {
+  expect(await profile("delete dev --dry-run")).toContain("would delete profile dev");
+  expect(await saved("dev")).toEqual({ "bootstrap.servers": "dev:1" });
 });

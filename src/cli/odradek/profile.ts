@@ -5,8 +5,8 @@ import { isOperational, OperationalError, toError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { fittedTable } from "../print/table.ts";
-import { checkSettings, DEFAULT_MECHANISM, newSettings, type ProfileFlags } from "../profiles/create.ts";
-import { BROKERS_KEY, REGISTRY_KEYS, shownSettings } from "../profiles/settings.ts";
+import { DEFAULT_MECHANISM, newSettings, type ProfileFlags } from "../profiles/create.ts";
+import { shownSettings } from "../profiles/settings.ts";
 import {
   chosenProfile,
   currentChoice,
@@ -21,6 +21,8 @@ import {
 } from "../profiles/store.ts";
 import type { RunAdmin } from "./cluster-command.ts";
 import { withDeployer } from "./servers/deploy-commands.ts";
+import { dryRunOption, type DryRunOptions } from "../options/dry-run.ts";
+import { BROKERS_KEY, REGISTRY_KEYS } from "../connection/client-file.ts";
 
 interface CreateOptions extends ProfileFlags {
   readonly file?: string;
@@ -49,8 +51,8 @@ async function create(name: string, options: CreateOptions, io: AdminIo): Promis
     throw new OperationalError("ERR_PROFILE", `profile ${name} already exists: replace it with --force`);
   const cluster =
     file === undefined ? undefined : await withDeployer(({ clientAddresses }) => clientAddresses(disk, file));
-  const settings = await newSettings(io.host, options, cluster);
-  for (const warning of await checkSettings(settings, io.host)) io.err(warning);
+  const { settings, warnings } = await newSettings(io.host, options, cluster);
+  for (const warning of warnings) io.err(warning);
   await saveProfile(disk, profile, settings);
   io.out(`created profile ${name}`);
   if (options.use === true) return use(name, io);
@@ -122,8 +124,13 @@ async function show(name: string | undefined, { json }: PrintOptions, io: AdminI
 }
 
 /** Keeps the selection, so that later commands do not turn to the local cluster unnoticed. */
-async function remove(name: string, io: AdminIo): Promise<number> {
-  await io.host.disk.remove(existingProfile(name).file);
+async function remove(name: string, { dryRun }: DryRunOptions, io: AdminIo): Promise<number> {
+  const { file } = existingProfile(name);
+  if (dryRun === true) {
+    io.out(`would delete profile ${name}, in ${file}`);
+    return ExitCode.ok;
+  }
+  await io.host.disk.remove(file);
   io.out(`deleted profile ${name}`);
   if ((await currentChoice(io.host.disk))?.name === name)
     io.err(`it was selected, so commands fail until you select another, or run: odradek profile use ${NO_PROFILE}`);
@@ -182,5 +189,6 @@ export function addProfile(program: Command, run: RunAdmin): void {
   parent
     .command("delete <name>")
     .description("delete a profile")
-    .action((name: string) => run((io) => remove(name, io)));
+    .addOption(dryRunOption())
+    .action((name: string, options: DryRunOptions) => run((io) => remove(name, options, io)));
 }

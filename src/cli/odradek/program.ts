@@ -46,6 +46,7 @@ import { processIo, withToolIo } from "../io/tool-process.ts";
 import { SESSION_TIMEOUT_MS } from "../zookeeper/arguments.ts";
 import { runShellProcess } from "../zookeeper/terminal.ts";
 import { duration } from "../options/quantities.ts";
+import { addTimeNotices } from "../options/time-notices.ts";
 
 /** Declares the commands of odradek, in the order of its help. */
 
@@ -222,6 +223,7 @@ program.helpCommand("help [command]", "show a command's options and examples");
 addExamples(program);
 addHelpGroups(program);
 addClusterNotices(program, io.err);
+addTimeNotices(program, io.err);
 // Set last, so that subcommands do not inherit them. Names alone leave room for the descriptions.
 program.configureHelp({ subcommandTerm: (command) => command.name() });
 program.configureOutput({

@@ -9,7 +9,7 @@ import { OperationalError, UsageError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { bootstrapOf, type BootstrapOptions } from "../connection/bootstrap.ts";
+import { bootstrapOf, type BootstrapOptions, checkBrokers } from "../connection/bootstrap.ts";
 import {
   COMMAND_CONFIG_VARIABLE,
   ensembleSecurityOf,
@@ -65,7 +65,9 @@ export async function useConfiguredBrokers(command: Command): Promise<void> {
   const naming = ["dir", "bootstrap", "bootstrapServer", "zookeeper", "serverConfig", "zookeeperConfig"];
   if (commandConfig === "" || naming.some((name) => command.getOptionValueSource(name) === "cli")) return;
   const config = await readCommandConfig(realHost({ logLevel: "silent" }), commandConfig);
-  command.setOptionValue("bootstrap", config.text("bootstrap.servers"));
+  const brokers = config.property("bootstrap.servers");
+  if (brokers !== undefined) checkBrokers(brokers);
+  command.setOptionValue("bootstrap", brokers?.value.trim());
 }
 
 /** Adds the security of --command-config, or else of the nodes' own files. Without the latter, a survey still helps. */

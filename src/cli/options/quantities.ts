@@ -1,17 +1,19 @@
 import { InvalidArgumentError } from "commander";
-import { parseDuration } from "../../lib/text/duration.ts";
+import { parsePrintedDuration } from "../../lib/text/duration.ts";
 import { parseTime, parseTimeOrAgo } from "../../lib/text/time.ts";
+import { parseLocalTime } from "./local-time.ts";
 
 /** Parsers for the options of `odradek` that take a duration or a time. */
 
-export const TIME_EXAMPLES = "2026-11-22, 2026-11-22T14:05:00Z or 2026-11-22T22:05+08:00";
+export const TIME_EXAMPLES =
+  "2026-11-22, 2026-11-22T14:05:00Z, 2026-11-22T22:05+08:00 or 1795356300000 (epoch milliseconds)";
 
 /** Node's timers and Kafka's requests hold 31 bits of milliseconds. This leaves room for callers to add a margin. */
 const WAIT_MS_MAX = 24 * 86_400_000;
 
 /** A positive time to wait in milliseconds, which are also the unit of a bare number. */
 export function duration(text: string): number {
-  const ms = parseDuration(/^\d+$/.test(text) ? `${text}ms` : text);
+  const ms = parsePrintedDuration(/^\d+$/.test(text) ? `${text}ms` : text);
   if (ms === undefined || ms < 1)
     throw new InvalidArgumentError(
       "expected a positive integer number of milliseconds, or a duration such as 30s or 5m.",
@@ -21,21 +23,21 @@ export function duration(text: string): number {
 
 /** For a long duration, where a bare number would hardly be meant as milliseconds. */
 export function durationWithUnit(text: string): number {
-  const ms = parseDuration(text);
+  const ms = parsePrintedDuration(text);
   if (ms === undefined || ms < 1) throw new InvalidArgumentError("expected a duration with a unit, such as 3h or 30d.");
   return ms;
 }
 
 /** Milliseconds since the epoch. For a command that must get the same time when it is run again. */
 export function fixedTime(text: string): number {
-  const ms = parseTime(text);
+  const ms = parseTime(text) ?? parseLocalTime(text);
   if (ms === undefined) throw new InvalidArgumentError(`expected a date and time, such as ${TIME_EXAMPLES}.`);
   return ms;
 }
 
 /** Milliseconds since the epoch. It is never negative, because ListOffsets gives such times other meanings. */
 export function timeOrAgo(text: string): number {
-  const ms = parseTimeOrAgo(text, Date.now());
+  const ms = parseTimeOrAgo(text, Date.now()) ?? parseLocalTime(text);
   if (ms === undefined)
     throw new InvalidArgumentError(`expected a date and time, such as ${TIME_EXAMPLES}, or how long ago, such as 10m.`);
   return Math.max(0, ms);

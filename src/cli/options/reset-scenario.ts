@@ -3,6 +3,9 @@ import type { ResetScenario } from "../../admin/reset-plan.ts";
 import { UsageError } from "../../lib/error.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import { parseLong } from "../../lib/text/long-text.ts";
+import { lacksZone, parseTime } from "../../lib/text/time.ts";
+import { parseLocalTime } from "./local-time.ts";
+import { timeNotices } from "./time-notices.ts";
 
 /** The mutually exclusive flags that select a group's new offsets, without dashes. */
 export const SCENARIO_FLAGS = [
@@ -22,6 +25,7 @@ export const SCENARIO_FLAGS = [
 export function resetScenario(
   argument: (flag: (typeof SCENARIO_FLAGS)[number]) => string | undefined,
   nowMs: number,
+  err: (line: string) => void,
 ): ResetScenario | undefined {
   const flag = SCENARIO_FLAGS.find((one) => argument(one) !== undefined);
   const value = flag === undefined ? "" : (argument(flag) ?? "");
@@ -32,14 +36,28 @@ export function resetScenario(
       return { kind: flag, offset: wholeNumber(flag, value) };
     case "shift-by":
       return { kind: flag, by: wholeNumber(flag, value) };
-    case "to-datetime":
-      return { kind: "to-time", time: parseDateTime(value) };
+    case "to-datetime": {
+      const time = scriptTime(value);
+      for (const line of timeNotices({ option: `--${flag}`, text: value, ms: time }, nowMs)) err(line);
+      return { kind: "to-time", time };
+    }
     case "by-duration":
       return { kind: "to-time", time: nowMs - parseDuration(value) };
     case "to-earliest":
     case "to-latest":
     case "to-current":
       return { kind: flag };
+  }
+}
+
+/** Kafka's form comes first. Any other must leave no doubt about its zone. */
+function scriptTime(text: string): number {
+  try {
+    return parseDateTime(text);
+  } catch (error) {
+    const ms = lacksZone(text) ? undefined : (parseTime(text) ?? parseLocalTime(text));
+    if (ms === undefined) throw error;
+    return Math.max(0, ms);
   }
 }
 

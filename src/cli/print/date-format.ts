@@ -1,5 +1,7 @@
 import { UsageError } from "../../lib/error.ts";
 
+export const PERF_TEST_PATTERN = "yyyy-MM-dd HH:mm:ss:SSS";
+
 type Field = (date: Date, width: number) => string;
 
 const padded = (value: number, width: number): string => String(value).padStart(width, "0");

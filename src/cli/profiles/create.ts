@@ -7,13 +7,16 @@ import { absolutePath } from "../../host/real/system.ts";
 import { resolveVariables } from "../../lib/config/providers.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import { clientPaths } from "../../node/security/client-files.ts";
-import { DEFAULT_PORT, parseBootstrap } from "../connection/bootstrap.ts";
+import { checkBrokers } from "../connection/bootstrap.ts";
 import { ClientConfig } from "../connection/client-properties.ts";
 import { registryIn } from "../connection/registry-address.ts";
 import type { ClientAddresses } from "../deploy/client-addresses.ts";
 import { readNewPassword } from "../options/new-password.ts";
 import { importProperties } from "./import.ts";
-import { BROKERS_KEY, BROKERS_LOGIN, REGISTRY_KEYS, SIZE_KEY } from "./settings.ts";
+import { BROKERS_LOGIN, SIZE_KEY } from "./settings.ts";
+import { must } from "../../lib/assert.ts";
+import type { Properties } from "../../lib/java/properties.ts";
+import { BROKERS_KEY, REGISTRY_KEYS } from "../connection/client-file.ts";
 
 export const DEFAULT_MECHANISM = "SCRAM-SHA-512";
 
@@ -36,12 +39,21 @@ export interface ProfileFlags {
 
 type Settings = Map<string, string>;
 
-/** A new profile's settings. Flags override a properties file, which overrides a cluster file. Contacts no server. */
-export async function newSettings(host: Host, flags: ProfileFlags, cluster?: ClientAddresses): Promise<Settings> {
+/**
+ * A new profile's settings, and warnings about them. Flags override a properties file, which overrides a cluster file.
+ * Rejects if they can't be used. Contacts no server.
+ */
+export async function newSettings(
+  host: Host,
+  flags: ProfileFlags,
+  cluster?: ClientAddresses,
+): Promise<{ readonly settings: Settings; readonly warnings: readonly string[] }> {
   const { disk } = host;
+  const imported: Properties =
+    flags.commandConfig === undefined ? new Map() : await importProperties(disk, flags.commandConfig);
   const settings: Settings = new Map([
     ...(cluster === undefined ? [] : await clusterSettings(disk, cluster, flags)),
-    ...(flags.commandConfig === undefined ? [] : await importProperties(disk, flags.commandConfig)),
+    ...settingsOf(imported),
   ]);
   const bootstrap = flags.bootstrap ?? flags.bootstrapServer;
   if (bootstrap !== undefined) settings.set(BROKERS_KEY, bootstrap);
@@ -50,7 +62,11 @@ export async function newSettings(host: Host, flags: ProfileFlags, cluster?: Cli
   applyTls(settings, flags);
   await applyLogin(settings, flags, disk);
   await applyRegistry(settings, flags, disk);
-  return settings;
+  return { settings, warnings: await checkSettings(settings, imported, host) };
+}
+
+function settingsOf(properties: Properties): Settings {
+  return new Map([...properties].map(([key, { value }]) => [key, value]));
 }
 
 async function clusterSettings(
@@ -73,7 +89,7 @@ async function vaultSettings(disk: Disk, vault: string, flags: ProfileFlags): Pr
       "ERR_CONFIG_FILE",
       `${java} does not exist: deploy the cluster first, or copy ${vault} from the machine that deployed it`,
     );
-  const settings = await importProperties(disk, java);
+  const settings = settingsOf(await importProperties(disk, java));
   // The directory may have been copied from another machine.
   for (const [key, value] of settings) if (key.endsWith(".location")) settings.set(key, `${vault}/${basename(value)}`);
   // Someone who gives another login gets none of the administrator's credentials.
@@ -136,21 +152,22 @@ async function applyRegistry(settings: Settings, flags: ProfileFlags, disk: Disk
 }
 
 /** Loads the settings as a command would, and rejects if they can't be used. Returns warnings, such as of unused keys. */
-export async function checkSettings(settings: Settings, host: Host): Promise<readonly string[]> {
+async function checkSettings(settings: Settings, imported: Properties, host: Host): Promise<readonly string[]> {
   const origin = "the new profile";
-  const literal = new Map([...settings].map(([key, value]) => [key, { key, value, origin, line: undefined }]));
+  const literal = new Map(
+    [...settings].map(([key, value]) => {
+      const inFile = imported.get(key);
+      return [key, inFile?.value === value ? inFile : { key, value, origin, line: undefined }];
+    }),
+  );
   const properties = await resolveVariables(literal, origin, {
     readFile: (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX),
     environment: process.env,
   });
   const config = new ClientConfig(properties, [...Object.values(REGISTRY_KEYS), SIZE_KEY]);
-  parseBootstrap(config.text(BROKERS_KEY) ?? "", "the brokers", { defaultPort: DEFAULT_PORT });
+  checkBrokers(must(properties.get(BROKERS_KEY), BROKERS_KEY));
   await config.security(host);
-  const registry = await registryIn(properties, host.disk);
-  if (registry?.ca?.includes("-----BEGIN") === false)
-    throw new UsageError(
-      `${config.text(REGISTRY_KEYS.ca)} is not PEM: give the registry's authority in PEM with --registry-ca`,
-    );
+  await registryIn(properties, host.disk);
   return config.notices;
 }
 

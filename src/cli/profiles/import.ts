@@ -3,38 +3,32 @@ import { dirname } from "node:path";
 import type { Disk } from "../../host/disk.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { mapVariablePaths } from "../../lib/config/providers.ts";
-import type { Property } from "../../lib/java/properties.ts";
-import { readLiteralProperties } from "../connection/client-properties.ts";
-import { BROKERS_KEY, REGISTRY_KEYS } from "./settings.ts";
-
-/** Other clients' names for a profile's keys. */
-const SYNONYMS: ReadonlyMap<string, string> = new Map([
-  ["metadata.broker.list", BROKERS_KEY],
-  ["sasl.mechanisms", "sasl.mechanism"],
-  ["schema.registry.basic.auth.user.info", REGISTRY_KEYS.login],
-  ["schema.registry.basic.auth.credentials.source", REGISTRY_KEYS.loginSource],
-  ["schema.registry.ssl.truststore.location", REGISTRY_KEYS.ca],
-]);
+import type { Properties, Property } from "../../lib/java/properties.ts";
+import { withUsualKeys } from "../connection/client-file.ts";
+import { readUnresolvedProperties } from "../connection/client-properties.ts";
 
 /** Unlike Java, librdkafka does not read its files as ISO 8859-1. */
 const LIBRDKAFKA_LOGIN = new Set(["sasl.username", "sasl.password"]);
 
-/** Reads a file of client properties into settings that work from any directory. */
-export async function importProperties(disk: Disk, path: string): Promise<Map<string, string>> {
-  const properties = await readLiteralProperties({ disk, file: { option: "--command-config", path } });
+/** Reads a file of client properties, and gives them values that work from any directory. */
+export async function importProperties(disk: Disk, path: string): Promise<Properties> {
+  const read = await readUnresolvedProperties({ disk, file: { option: "--command-config", path } });
+  const properties = withUsualKeys(read, new Map([["sasl.mechanisms", "sasl.mechanism"]]));
   // Clients look in the working directory, but a file that came with its certificates has them beside it.
   const locate = (named: string): string => {
     const candidates = [absolutePath(named), absolutePath(dirname(path), named)];
     return candidates.find((one) => existsSync(one)) ?? absolutePath(named);
   };
   const providers = (properties.get("config.providers")?.value ?? "").split(",").map((name) => name.trim());
-  const settings = new Map<string, string>();
-  for (const property of properties.values()) {
-    const key = SYNONYMS.get(property.key) ?? property.key;
-    const isOverridden = key !== property.key && properties.has(key);
-    if (!isOverridden) settings.set(key, portableValue(property, providers, locate));
-  }
-  return settings;
+  return new Map(
+    [...properties].map(([key, property]) => {
+      const { origin, line, ambiguity } = property;
+      return [
+        key,
+        { key, value: portableValue(property, providers, locate), origin, line, ...(ambiguity && { ambiguity }) },
+      ];
+    }),
+  );
 }
 
 function portableValue(property: Property, providers: readonly string[], locate: (path: string) => string): string {

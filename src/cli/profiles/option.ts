@@ -4,8 +4,9 @@ import type { Host } from "../../host/host.ts";
 import { realHost } from "../../host/real/host.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import { COMMAND_CONFIG_VARIABLE, readCommandConfig } from "../connection/client-security.ts";
-import { BROKERS_KEY, readProfile } from "./settings.ts";
+import { readProfile } from "./settings.ts";
 import { chosenProfile, currentChoice, NO_PROFILE, PROFILE_VARIABLE, type ProfileChoice } from "./store.ts";
+import { BROKERS_KEY } from "../connection/client-file.ts";
 
 /** Decides whether a command uses a profile. It takes the address and the login together, or neither. */
 

@@ -1,26 +1,25 @@
 import type { Disk } from "../../host/disk.ts";
 import { parseLoginModule } from "../../lib/java/jaas.ts";
 import { quoteKey, type Properties } from "../../lib/java/properties.ts";
-import { hidden, hideSecrets } from "../../lib/text/secrets.ts";
+import { hidden, hideSecrets, hideAssignedSecrets } from "../../lib/text/secrets.ts";
 import { readLiteralProperties, readProperties } from "../connection/client-properties.ts";
 import type { Profile } from "./store.ts";
+import { REGISTRY_KEYS } from "../connection/client-file.ts";
 
-/** What a profile's properties mean. Those of the registry have the names that Confluent's clients use. */
+/** What a profile's properties mean. */
 
-export const BROKERS_KEY = "bootstrap.servers";
 export const SIZE_KEY = "max.request.size";
-export const REGISTRY_KEYS = {
-  url: "schema.registry.url",
-  ca: "schema.registry.ssl.ca.location",
-  login: "basic.auth.user.info",
-  loginSource: "basic.auth.credentials.source",
-} as const;
 /** The login source that gives the registry the same login as the brokers. */
 export const BROKERS_LOGIN = "SASL_INHERIT";
 
 /** Any other key may hold a secret, under a name that we do not know. */
-const PUBLIC_KEY =
-  /\.(?:servers|protocol|mechanisms?|username|location|type|algorithm|url|source|enable|ms|bytes|size)$/;
+const PUBLIC_ENDINGS = new Set(
+  (
+    "servers protocol protocols mechanism mechanisms username location type algorithm url source enable ms bytes size id " +
+    "acks retries debug level reset commit idempotence lookup rack class providers serializer deserializer partitioner " +
+    "strategy suites verification method scope codec records family request"
+  ).split(" "),
+);
 
 export function readProfile(disk: Disk, { name, file }: Profile): Promise<Properties> {
   return readProperties({ disk, file: { option: `profile ${name}`, path: file } });
@@ -33,31 +32,34 @@ export async function shownSettings(disk: Disk, { name, file }: Profile): Promis
   return new Map(
     [...properties.values()].map((property, index) => [
       quoteKey(property, keys.slice(0, index)),
-      PUBLIC_KEY.test(property.key) ? publicValue(property.key, property.value) : hidden,
+      PUBLIC_ENDINGS.has(property.key.split(".").at(-1) ?? "") ? publicValue(property.key, property.value) : hidden,
     ]),
   );
 }
 
 function publicValue(key: string, value: string): string {
   const isAddress = /\.(?:url|servers)$/.test(key);
-  if (!isAddress) return hideSecrets(value);
-  return hideSecrets(value.replace(/^(\w+:\/\/)?.*@/s, `$1${hidden}@`).replace(/\?.*/s, `?${hidden}`));
+  // A path such as /run/secret/ca.pem is no secret, but a line that was joined to it may have one.
+  if (!isAddress)
+    return key.endsWith(".location") && !/\s|:.*:/.test(value) ? hideAssignedSecrets(value) : hideSecrets(value);
+  const shown = splitUrls(value).map((url) =>
+    url.replace(/^(\w+:\/\/)?.*@/s, `$1${hidden}@`).replace(/\?.*/s, `?${hidden}`),
+  );
+  return hideSecrets(shown.join(","));
 }
 
-export interface RegistrySettings {
-  readonly url: string;
-  readonly caFile: string | undefined;
-  readonly login: string | undefined;
+/** A comma that no URL follows may be part of a password. */
+export function splitUrls(text: string): string[] {
+  return text
+    .trim()
+    .replace(/,$/, "")
+    .split(/\s*,\s*(?=https?:\/\/)/i);
 }
 
-/** Of several URLs, takes the first. */
-export function registrySettings(properties: Properties): RegistrySettings | undefined {
-  const text = (key: string): string | undefined => properties.get(key)?.value.trim() || undefined;
-  const url = text(REGISTRY_KEYS.url)?.split(/\s*,\s*(?=https?:)/)[0];
-  if (url === undefined) return undefined;
-  const inheritsLogin = text(REGISTRY_KEYS.loginSource) === BROKERS_LOGIN;
-  const login = inheritsLogin ? brokersLogin(properties) : properties.get(REGISTRY_KEYS.login)?.value;
-  return { url, caFile: text(REGISTRY_KEYS.ca), login: login || undefined };
+/** `user:password`, unless the properties leave it to the registry's URL. */
+export function registryLogin(properties: Properties): string | undefined {
+  const inheritsLogin = properties.get(REGISTRY_KEYS.loginSource)?.value.trim() === BROKERS_LOGIN;
+  return (inheritsLogin ? brokersLogin(properties) : properties.get(REGISTRY_KEYS.login)?.value) || undefined;
 }
 
 function brokersLogin(properties: Properties): string | undefined {

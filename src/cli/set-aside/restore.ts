@@ -28,6 +28,7 @@ import { OperationalError, toError, UsageError } from "../../lib/error.ts";
 import type { Admin } from "../../admin/admin.ts";
 import { copyProducer } from "../../admin/copy-producer.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
+import type { DryRunOptions } from "../options/dry-run.ts";
 
 const WINDOW_BYTES = 1024 * 1024;
 
@@ -54,6 +55,7 @@ export async function produceEntry(
   disk: Disk,
   entry: SetAsideEntry,
   to: { readonly topic: string; readonly partition: number; readonly timeoutMs: number },
+  { dryRun = false }: DryRunOptions = {},
 ): Promise<Restored> {
   await partitionsIn(admin, to);
   const hidden = await uncommittedTransactions(disk, entry);
@@ -71,6 +73,7 @@ export async function produceEntry(
     const from = isWholeLog(entry) ? entry.startOffset : 0;
     const { records, problem } = readFetched({ ...entry, bytes: Buffer.from(bytes), from, aborted: undefined });
     if (problem !== undefined) counts.corruptBytes += bytes.length;
+    if (dryRun) return void (counts.records += records.length);
     for (const { key, value, headers, timestamp } of records)
       producer.send({ ...to, key, value, headers, ...(timestamp >= 0 && { timestamp }) }).then(
         () => counts.records++,
@@ -143,7 +146,11 @@ async function forEachBatch(
 }
 
 /** Makes a whole log the partition's again, with its offsets, and returns its directory. The broker must be stopped. */
-export async function moveEntryBack(disk: Disk, entry: SetAsideEntry): Promise<string> {
+export async function moveEntryBack(
+  disk: Disk,
+  entry: SetAsideEntry,
+  { dryRun = false }: DryRunOptions = {},
+): Promise<string> {
   const refuse = (why: string): OperationalError =>
     new OperationalError("ERR_SET_ASIDE", `${entry.path} cannot be restored in place: ${why}`);
   if (!isWholeLog(entry) || entry.sizeBytes === 0) throw refuse("it is only the end of a log. Use --topic");
@@ -160,6 +167,7 @@ export async function moveEntryBack(disk: Disk, entry: SetAsideEntry): Promise<s
     const segments = await new SegmentFiles(disk, target).from(0);
     if (segments.some(({ baseOffset, sizeBytes }) => baseOffset > 0 || sizeBytes > 0))
       throw refuse(`${target} has had records since. Use --topic`);
+    if (dryRun) return target;
     const startsPath = `${logDirectory}/${LOG_START_FILE}`;
     const starts = withOffset(await readTextFile(disk, startsPath), startsPath, entry, entry.startOffset);
     const restored = await readTextFile(disk, `${logDirectory}/${RESTORED_FILE}`);

@@ -15,6 +15,8 @@ export interface Property {
   readonly provided?: readonly string[];
   /** The value is meant exactly as it is, for example because it has escapes that nobody types by accident. */
   readonly deliberate?: true;
+  /** How another program would read the value differently, without quoting it. */
+  readonly ambiguity?: string;
   /** Set on a file's first property if the way in which the file was saved hides it from Java. */
   readonly savedWith?: "byte order mark" | WideEncoding;
 }
@@ -31,12 +33,16 @@ export function quoteProperty({ key, value, written = value }: Property): string
   return hideSecrets(`${key}=${written}`);
 }
 
+/** The clients' keys that have no dot, or are often left empty. */
+const CLIENT_KEY = /^(?:acks|retries|debug|partitioner|log_level|(?:ssl|sasl|client|group|interceptor)(?:\.[a-z]+)+)$/;
+
 /**
  * An unrecognized key for a message. `before` are the keys that precede it: a private key or a JAAS entry that is
  * pasted on several lines is read as further properties, so after a secret only a well-formed one is shown.
  */
 export function quoteKey({ key, value }: Property, before: readonly string[]): string {
-  const wellFormed = value !== "" && /^\w[\w-]*(\.[\w-]+)+$/.test(key);
+  const isDotted = /^\w[\w-]*(\.[\w-]+)+$/.test(key);
+  const wellFormed = (isDotted && value !== "") || CLIENT_KEY.test(key);
   return hideSecrets(key, wellFormed ? [] : before);
 }
 
@@ -49,16 +55,19 @@ export function parseProperties(text: string, origin: string): Properties {
   return parse(text, origin, (line) => line);
 }
 
+/** Translates a line of another syntax, as its writer sees it, to Java's. Undefined leaves the line as it is. */
+type Translate = (line: string, next: string) => string | undefined;
+
 /**
  * Parses a properties file that a user wrote. Values are ISO 8859-1, as in Java, because data is stored under the paths
  * and names that follow from this reading. Unlike Java, skips a byte order mark and reads UTF-16.
  */
-export function decodeProperties(bytes: Buffer, origin: string): Properties {
+export function decodeProperties(bytes: Buffer, origin: string, translate?: Translate): Properties {
   const { wide, markBytes } = textLayout(bytes);
   const properties =
     wide === undefined
-      ? parse(bytes.toString("latin1", markBytes), origin, decodeLine)
-      : parse(decodeText(bytes), origin, (line) => line);
+      ? parse(bytes.toString("latin1", markBytes), origin, decodeLine, translate)
+      : parse(decodeText(bytes), origin, (line) => line, translate);
   const [first] = properties.values();
   const savedWith = wide ?? (markBytes > 0 && first?.line === 1 ? "byte order mark" : undefined);
   if (first !== undefined && savedWith !== undefined) properties.set(first.key, { ...first, savedWith });
@@ -68,18 +77,25 @@ export function decodeProperties(bytes: Buffer, origin: string): Properties {
 const WINDOWS_PATH = /(?:^|,)\s*"?[a-z]:\\/i;
 
 /** `asWritten` returns a line as its writer sees it. */
-function parse(text: string, origin: string, asWritten: (line: string) => string): Map<string, Property> {
+function parse(
+  text: string,
+  origin: string,
+  asWritten: (line: string) => string,
+  translate?: Translate,
+): Map<string, Property> {
   const lines = textLines(text);
   const properties = new Map<string, Property>();
   for (let index = 0; index < lines.length; index++) {
     const line = index + 1;
     let logical = withoutIndent(lines[index]);
     if (logical === "" || logical.startsWith("#") || logical.startsWith("!")) continue;
+    const translated = translate?.(asWritten(logical), lines[index + 1] ?? "");
+    logical = translated ?? logical;
     while (/(?<!\\)(?:\\\\)*\\$/.test(logical)) {
       index++;
       logical = logical.slice(0, -1) + withoutIndent(lines[index]);
     }
-    const seen = asWritten(logical);
+    const seen = translated ?? asWritten(logical);
     const plain = (part: string): string => unescape(part, seen, `${origin}:${line}`);
     const [seenKey, seenValue] = splitEntry(seen);
     const key = plain(seenKey);

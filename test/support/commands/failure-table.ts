@@ -119,6 +119,10 @@ export const FAILURES: Readonly<Record<string, Row>> = {
   "topics create": client("new", TOPIC_DENIED, CREATES),
   "topics describe": client("t", TOPIC_HIDDEN, simulated("none", NO_TOPIC)),
   "topics alter": client("t --set retention.ms=-1", TOPIC_HIDDEN, simulated("none --partitions 3", NO_TOPIC)),
+  "topics trim": client("t --before-offset 0 --partition 0", TOPIC_DENIED, [
+    simulated("none --all", NO_TOPIC),
+    simulated("t --all --partition 9", /9.*odradek topics describe/s),
+  ]),
   "topics delete": client("new", TOPIC_HIDDEN, simulated("none", NO_TOPIC)),
   produce: {
     ...client("t", TOPIC_DENIED, simulated("none", NO_TOPIC)),

@@ -15,8 +15,9 @@ import type { AdminIo } from "../../connection/admin-session.ts";
 import { fittedTable } from "../../print/table.ts";
 import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { ExitCode } from "../../io/command-io.ts";
+import { DRY_RUN_NOTE, dryRunOption, isConfirmed, type DryRunOptions } from "../../options/dry-run.ts";
 
-export interface AclsOptions extends ClusterOptions {
+export interface AclsOptions extends ClusterOptions, DryRunOptions {
   readonly topic?: readonly string[];
   readonly group?: readonly string[];
   readonly transactionalId?: readonly string[];
@@ -53,12 +54,13 @@ export async function removeCommand(options: AclsOptions, io: AdminIo): Promise<
   const filters = hasRole(options) ? aclsFor(options) : filtersOf(resources, options);
   const acls = await withCluster(options, io, ({ client }) => {
     const admin = aclsThroughBrokers(client);
-    return options.yes === true ? admin.remove(filters) : listAcls(admin, filters);
+    return isConfirmed(options) ? admin.remove(filters) : listAcls(admin, filters);
   });
   print(acls, options, io);
   if (acls.length === 0) io.err("no ACL matches: see odradek acls list");
+  else if (options.dryRun === true) io.err(DRY_RUN_NOTE);
   else if (options.yes !== true) io.err("nothing was changed: add --yes to remove these ACLs");
-  return acls.length > 0 && options.yes === true ? ExitCode.ok : ExitCode.failed;
+  return acls.length > 0 && (options.dryRun ?? options.yes) === true ? ExitCode.ok : ExitCode.failed;
 }
 
 function hasRole({ producer, consumer, idempotent }: AclsOptions): boolean {
@@ -159,5 +161,6 @@ export function addAcls(program: Command, directory: string, run: RunAdmin): voi
   withRoles("add", "allow or deny operations").action((options: AclsOptions) => run((io) => addCommand(options, io)));
   withRoles("remove", "remove the ACLs that match the options")
     .option("--yes", "remove them (default: only print them)")
+    .addOption(dryRunOption())
     .action((options: AclsOptions) => run((io) => removeCommand(options, io)));
 }

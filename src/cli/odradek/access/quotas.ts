@@ -14,9 +14,10 @@ import type { AdminIo } from "../../connection/admin-session.ts";
 import { fittedTable } from "../../print/table.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { ExitCode } from "../../io/command-io.ts";
-import { parseSize } from "../../../lib/text/size.ts";
+import { parseRate } from "../../../lib/text/size.ts";
+import { DRY_RUN_NOTE, dryRunOption, type DryRunOptions } from "../../options/dry-run.ts";
 
-export interface QuotasOptions extends ClusterOptions {
+export interface QuotasOptions extends ClusterOptions, DryRunOptions {
   readonly user?: string;
   readonly clientId?: string;
   readonly ip?: string;
@@ -55,11 +56,12 @@ export async function removeCommand(keys: readonly string[], options: QuotasOpti
     const { values } = await quotaOf(client, entity);
     const set = Object.entries(values).filter(([key]) => keys.length === 0 || keys.includes(key));
     if (set.length === 0) return [];
-    await alterQuotas(client, entity, new Map(set.map(([key]) => [key, null])));
+    if (options.dryRun !== true) await alterQuotas(client, entity, new Map(set.map(([key]) => [key, null])));
     return [{ entity, values: Object.fromEntries(set) }];
   });
   print(removed, options, io);
   if (removed.length === 0) io.err("no such quota is set: see odradek quotas list");
+  else if (options.dryRun === true) io.err(DRY_RUN_NOTE);
   return removed.length === 0 ? ExitCode.failed : ExitCode.ok;
 }
 
@@ -72,7 +74,7 @@ function parsePair(pair: string): [string, number] {
 function quotaValue(key: string, text: string): number {
   const isSize = key.endsWith("_byte_rate") && /[a-z]$/i.test(text);
   if (!isSize) return parseQuotaValue(key, text);
-  const bytes = parseSize(text);
+  const bytes = parseRate(text);
   if (bytes === undefined) throw new UsageError(`${key}=${text}: expected a number of bytes, such as 1048576 or 10M`);
   return bytes;
 }
@@ -133,7 +135,7 @@ export function addQuotas(program: Command, directory: string, run: RunAdmin): v
   command("set <quota=value...>", "set quotas").action((pairs: string[], options: QuotasOptions) =>
     run((io) => setCommand(pairs, options, io)),
   );
-  command("remove [quota...]", "remove the named quotas, or all").action((keys: string[], options: QuotasOptions) =>
-    run((io) => removeCommand(keys, options, io)),
-  );
+  command("remove [quota...]", "remove the named quotas, or all")
+    .addOption(dryRunOption())
+    .action((keys: string[], options: QuotasOptions) => run((io) => removeCommand(keys, options, io)));
 }

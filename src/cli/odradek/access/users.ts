@@ -8,6 +8,7 @@ import { readNewPassword } from "../../options/new-password.ts";
 import { fittedTable } from "../../print/table.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { ExitCode } from "../../io/command-io.ts";
+import { dryRunOption, type DryRunOptions } from "../../options/dry-run.ts";
 
 export interface PasswordOptions extends ClusterOptions {
   readonly passwordFile?: string;
@@ -44,9 +45,16 @@ export async function passwordCommand(
   return ExitCode.ok;
 }
 
-export async function deleteCommand(user: string, options: ClusterOptions, io: AdminIo): Promise<number> {
-  await withCluster(options, io, ({ client }) => deleteUser(client, user));
-  io.out(options.json === true ? JSON.stringify({ user, deleted: true }) : `deleted user ${user}`);
+export async function deleteCommand(
+  user: string,
+  options: ClusterOptions & DryRunOptions,
+  io: AdminIo,
+): Promise<number> {
+  await withCluster(options, io, ({ client }) => deleteUser(client, user, options));
+  const deleted = options.dryRun !== true;
+  io.out(
+    options.json === true ? JSON.stringify({ user, deleted }) : `${deleted ? "deleted" : "would delete"} user ${user}`,
+  );
   return ExitCode.ok;
 }
 
@@ -80,7 +88,7 @@ export function addUsers(program: Command, directory: string, run: RunAdmin): vo
       )
       .option("--iterations <n>", `cost of hashing the password (default: ${iterations})`, iterationCount)
       .action((user: string, options: PasswordOptions) => run((io) => passwordCommand(action, user, options, io)));
-  clusterCommand(parent, "delete <user>", "delete a user's credentials; its ACLs and quotas stay", directory).action(
-    (user: string, options: ClusterOptions) => run((io) => deleteCommand(user, options, io)),
-  );
+  clusterCommand(parent, "delete <user>", "delete a user's credentials; its ACLs and quotas stay", directory)
+    .addOption(dryRunOption())
+    .action((user: string, options: ClusterOptions) => run((io) => deleteCommand(user, options, io)));
 }

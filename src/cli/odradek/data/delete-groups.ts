@@ -8,6 +8,7 @@ import {
   previewDeletion,
   unlistedPartitions,
   type DeletedGroup,
+  previewOffsetDeletion,
 } from "../../../admin/groups.ts";
 import { must } from "../../../lib/assert.ts";
 import { UsageError } from "../../../lib/error.ts";
@@ -34,7 +35,7 @@ export async function deleteNamedGroups(
 ): Promise<number> {
   const { regex = false, dryRun = false, offsets = false, json = false } = options;
   if (offsets !== (options.topic !== undefined)) throw new UsageError("--offsets and --topic must be used together");
-  if (offsets && (regex || dryRun)) throw new UsageError("--offsets can't be used with --regex or --dry-run");
+  if (offsets && regex) throw new UsageError("--offsets can't be used with --regex");
   if (offsets) return deleteGroupOffsets(names, options, io);
 
   const patterns = regex ? names.map(wholeName) : undefined;
@@ -84,10 +85,17 @@ async function deleteGroupOffsets(
 ): Promise<number> {
   if (others.length > 0) throw new UsageError("--offsets requires exactly one group");
   const { error, rows } = await withCluster(options, io, (admin) =>
-    deleteOffsetsOfAnyGroup(admin, must(group, "group"), options.topic ?? []),
+    (options.dryRun === true ? previewOffsetDeletion : deleteOffsetsOfAnyGroup)(
+      admin,
+      must(group, "group"),
+      options.topic ?? [],
+    ),
   );
   if (options.json === true) io.out(JSON.stringify(rows));
-  else printText(io.out, deletedOffsetRows(rows));
+  else if (options.dryRun !== true) printText(io.out, deletedOffsetRows(rows));
+  else
+    for (const row of rows.filter((one) => one.error === undefined))
+      io.out(`would delete the offset of ${row.topic}-${row.partition}`);
   if (error !== undefined) io.err(`offsets of group ${group} can't be deleted: ${error}`);
   for (const row of rows.filter(({ partition }) => partition === undefined))
     io.err(`offsets in topic ${row.topic} can't be deleted: ${row.error}`);

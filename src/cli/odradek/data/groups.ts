@@ -16,10 +16,13 @@ import { describeGroups, type DescribeGroupsOptions } from "./describe-groups.ts
 import { retryJobs, type RetryJobsOptions } from "./retry-jobs.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { TIME_EXAMPLES } from "../../options/quantities.ts";
-import { parseDuration } from "../../../lib/text/duration.ts";
+import { parsePrintedDuration } from "../../../lib/text/duration.ts";
 import { parseTimeOrAgo } from "../../../lib/text/time.ts";
 import { printAdvice } from "../../io/advice.ts";
 import { counted } from "../../../lib/text/wording.ts";
+import { parseLocalTime } from "../../options/local-time.ts";
+import { timeNotices } from "../../options/time-notices.ts";
+import { DRY_RUN_NOTE, dryRunOption, isConfirmed, type DryRunOptions } from "../../options/dry-run.ts";
 
 export interface ListGroupsOptions extends ClusterOptions {
   readonly state?: boolean;
@@ -50,7 +53,7 @@ export async function listNamedGroups(options: ListGroupsOptions, io: AdminIo): 
   return ExitCode.failed;
 }
 
-export interface ResetGroupOptions extends ClusterOptions {
+export interface ResetGroupOptions extends ClusterOptions, DryRunOptions {
   readonly topic?: readonly string[];
   readonly allTopics?: boolean;
   readonly toOffset?: string;
@@ -67,9 +70,9 @@ export interface ResetGroupOptions extends ClusterOptions {
 
 /** Prints the group's new offsets, and commits them only with --execute. */
 export async function resetNamedGroup(group: string, options: ResetGroupOptions, io: AdminIo): Promise<number> {
-  const scenario = scenarioOf(options, io.host.clock.wallMs());
+  const scenario = scenarioOf(options, io);
   const scope = await scopeOf(options, io);
-  const execute = options.execute === true;
+  const execute = isConfirmed(options);
   const { active, unplanned, rows, warnings } = await withCluster(options, io, (admin) =>
     resetGroup(admin, group, scope, scenario, { execute, kind: options.share === true ? "share" : undefined }),
   );
@@ -91,13 +94,15 @@ export async function resetNamedGroup(group: string, options: ResetGroupOptions,
       printAdvice(io, ["GROUP_ID_NOT_FOUND"]);
       return ExitCode.failed;
     }
-    if (!execute) io.err("dry run: add --execute to commit these offsets");
+    if (options.execute !== true) io.err("dry run: add --execute to commit these offsets");
+    else if (!execute) io.err(DRY_RUN_NOTE);
     return ExitCode.ok;
   }
   return ExitCode.failed;
 }
 
-function scenarioOf(options: ResetGroupOptions, nowMs: number): ResetScenario {
+function scenarioOf(options: ResetGroupOptions, { host, err }: AdminIo): ResetScenario {
+  const nowMs = host.clock.wallMs();
   const byFlag: Readonly<Record<(typeof SCENARIO_FLAGS)[number], string | boolean | undefined>> = {
     "to-offset": options.toOffset,
     "shift-by": options.shiftBy,
@@ -115,16 +120,20 @@ function scenarioOf(options: ResetGroupOptions, nowMs: number): ResetScenario {
     throw new UsageError(`exactly one of --${[...SCENARIO_FLAGS, "from-file"].join(", --")} is required`);
   // ListOffsets gives negative times other meanings: -1 is the log's end.
   const toTime = (ms: number): ResetScenario => ({ kind: "to-time", time: Math.max(0, ms) });
-  if (options.toDatetime !== undefined) return toTime(resetTime(options.toDatetime, nowMs));
+  if (options.toDatetime !== undefined) {
+    const ms = resetTime(options.toDatetime, nowMs);
+    for (const line of timeNotices({ option: "--to-datetime", text: options.toDatetime, ms }, nowMs)) err(line);
+    return toTime(ms);
+  }
   if (options.byDuration !== undefined) return toTime(nowMs - resetDuration(options.byDuration));
   // With --from-file the offsets come from the plan, and the scenario is ignored.
-  return resetScenario((flag) => byFlag[flag]?.toString(), nowMs) ?? { kind: "to-current" };
+  return resetScenario((flag) => byFlag[flag]?.toString(), nowMs, err) ?? { kind: "to-current" };
 }
 
 function resetTime(text: string, nowMs: number): number {
   // As in Kafka's script and in earlier releases, "14:05:00.5" has 5 milliseconds in this option.
   const padded = text.replace(/(?<=:\d+\.)\d+/, (digits) => digits.padStart(3, "0"));
-  const ms = parseTimeOrAgo(padded, nowMs);
+  const ms = parseTimeOrAgo(padded, nowMs) ?? parseLocalTime(text);
   if (ms !== undefined) return ms;
   throw new UsageError(
     `--to-datetime: "${text}" is not a date and time: expected year-month-day, as in ${TIME_EXAMPLES}`,
@@ -132,7 +141,7 @@ function resetTime(text: string, nowMs: number): number {
 }
 
 function resetDuration(text: string): number {
-  const ms = parseDuration(text);
+  const ms = parsePrintedDuration(text);
   if (ms !== undefined) return ms;
   throw new UsageError(`--by-duration: "${text}" is not a duration: expected a form such as 10m, 1h30m, 7d or PT1H30M`);
 }
@@ -182,6 +191,7 @@ export function addGroups(program: Command, directory: string, run: RunAdmin): v
     .action((name: string, options: ConfigureGroupOptions) => run((io) => configureGroup(name, options, io)));
   clusterCommand(groups, "retry <group>", "queue the jobs in a share group's dead-letter topic again", directory)
     .option("--execute", "write the jobs to their topics (default: only list them)")
+    .addOption(dryRunOption())
     .action((name: string, options: RetryJobsOptions) => run((io) => retryJobs(name, options, io)));
   clusterCommand(groups, "reset <group>", "reset the offsets of a group that has no active members", directory)
     .option("--topic <topic>", "reset this topic, or only some partitions (topic:0,1); repeatable", collect)
@@ -199,10 +209,11 @@ export function addGroups(program: Command, directory: string, run: RunAdmin): v
     .option("--from-file <file>", "reset to the offsets in a CSV file with lines of topic,partition,offset")
     .option("--share", "if the group does not exist, create it as a share group")
     .option("--execute", "commit the new offsets (default: only print them)")
+    .addOption(dryRunOption())
     .action((name: string, options: ResetGroupOptions) => run((io) => resetNamedGroup(name, options, io)));
   clusterCommand(groups, "delete <group...>", "delete groups that have no active members", directory)
     .option("--regex", "treat each name as a regular expression that must match the whole group name")
-    .option("--dry-run", "only print what would be deleted")
+    .addOption(dryRunOption())
     .option("--offsets", "delete only the group's committed offsets for --topic")
     .option("--topic <topic>", "with --offsets: a topic, or only some partitions (topic:0,1); repeatable", collect)
     .action((names: readonly string[], options: DeleteGroupsOptions) =>

@@ -75,6 +75,7 @@ test.each([true, false])(
     ]);
     expect(await take()).toEqual(JOBS);
     await fail(JOBS.slice(0, 1));
+    expect(await output(`${RETRY} --dry-run`)).toContain("would queue 1 job");
     expect(JSON.parse(await output(`${RETRY} --json`))).toMatchObject({ jobs: 1, withoutHeaders: 0, skipped: 0 });
     expect(await take()).toEqual(JOBS.slice(0, 1));
   },

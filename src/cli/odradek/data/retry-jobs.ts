@@ -4,14 +4,16 @@ import { counted } from "../../../lib/text/wording.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { withCluster, type ClusterOptions } from "../cluster-command.ts";
+import { isConfirmed, type DryRunOptions } from "../../options/dry-run.ts";
 
-export interface RetryJobsOptions extends ClusterOptions {
+export interface RetryJobsOptions extends ClusterOptions, DryRunOptions {
   readonly execute?: boolean;
 }
 
 /** Exits with 1 if a job was skipped. */
 export async function retryJobs(group: string, options: RetryJobsOptions, io: AdminIo): Promise<number> {
-  const { execute = false, json = false, timeout: timeoutMs } = options;
+  const { json = false, timeout: timeoutMs } = options;
+  const execute = isConfirmed(options);
   const verb = execute ? "queued" : "would queue";
   const counts = { original: 0, copy: 0, skipped: 0 };
   const onJob = (job: RecordPlace, outcome: RetryOutcome): void => {
@@ -31,6 +33,6 @@ export async function retryJobs(group: string, options: RetryJobsOptions, io: Ad
   const jobs = original + copy;
   if (json) io.out(JSON.stringify({ group, executed: execute, jobs, withoutHeaders: copy, skipped }));
   else io.out(`${verb} ${counted(jobs, "job")} again`);
-  if (!execute && jobs > 0) io.err("dry run: add --execute to queue these jobs");
+  if (options.execute !== true && jobs > 0) io.err("dry run: add --execute to queue these jobs");
   return skipped > 0 ? ExitCode.failed : ExitCode.ok;
 }

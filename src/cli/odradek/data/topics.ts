@@ -32,7 +32,11 @@ import {
   type RunAdmin,
 } from "../cluster-command.ts";
 import { ExitCode } from "../../io/command-io.ts";
-import { addMoveOptions, reachGoal, type MoveOptions } from "../maintenance/moves.ts";
+import { addMoveOptions, reachGoal, type MoveOptions, previewGoal } from "../maintenance/moves.ts";
+import { dryRunOption, type DryRunOptions } from "../../options/dry-run.ts";
+import { must } from "../../../lib/assert.ts";
+import { ownTopicsAmong } from "../../../admin/own-topics.ts";
+import { addTrim } from "./trim-topic.ts";
 
 export interface ListTopicsOptions extends ClusterOptions {
   readonly internal?: boolean;
@@ -171,7 +175,7 @@ export async function createNamedTopic(name: string, options: CreateTopicOptions
   return ExitCode.ok;
 }
 
-export interface DeleteTopicsOptions extends ClusterOptions {
+export interface DeleteTopicsOptions extends ClusterOptions, DryRunOptions {
   readonly ifExists?: boolean;
   readonly regex?: boolean;
 }
@@ -182,21 +186,34 @@ export async function deleteTopics(
   options: DeleteTopicsOptions,
   io: AdminIo,
 ): Promise<number> {
+  const { dryRun = false } = options;
   const patterns = options.regex === true ? names.map((text) => topicPattern(text, "the pattern")) : undefined;
-  return withCluster(options, io, async ({ cluster, client }) => {
-    const found = await selectTopics(cluster, {
+  return withCluster(options, io, async (admin) => {
+    const { cluster, client } = admin;
+    const matching = await selectTopics(cluster, {
       matches: patterns === undefined ? named(names) : (name) => patterns.some((pattern) => pattern.test(name)),
       internal: true,
     });
-    const outcomes = found.length === 0 ? new Map() : await cluster.deleteTopics(found.map(({ name }) => name));
-    const results = [...outcomes]
-      .map(([name, outcome]) => ({ name, error: outcome.code === 0 ? undefined : outcomeText(outcome) }))
+    const spared = patterns === undefined ? new Set<string>() : await ownTopicsAmong(admin, matching);
+    for (const name of spared)
+      io.err(`kept topic ${name}, which belongs to the cluster or a schema registry: a pattern never deletes it`);
+    const found = matching.filter(({ name }) => !spared.has(name));
+    const outcomes =
+      dryRun || found.length === 0 ? undefined : await cluster.deleteTopics(found.map(({ name }) => name));
+    const results = found
+      .map(({ name }) => {
+        const outcome = outcomes && must(outcomes.get(name), `the result for topic ${name}`);
+        return {
+          name,
+          error: outcome === undefined || outcome.code === ErrorCode.NONE ? undefined : outcomeText(outcome),
+        };
+      })
       .toSorted((a, b) => (a.name < b.name ? -1 : 1));
     if (options.json === true) io.out(JSON.stringify(results));
     for (const { name, error } of results) {
       if (error !== undefined) io.err(`topic ${name} can't be deleted: ${error}`);
-      else if (options.json !== true) io.out(`deleted topic ${name}`);
-      if (error === undefined && name === SCHEMAS_TOPIC)
+      else if (options.json !== true) io.out(`${dryRun ? "would delete" : "deleted"} topic ${name}`);
+      if (!dryRun && error === undefined && name === SCHEMAS_TOPIC)
         io.err(
           `warning: ${name} held the schema registry's schemas. Restore it before anything is registered: a registry ` +
             "that starts without it gives the same ids to other schemas, and existing records are then decoded wrongly",
@@ -213,7 +230,7 @@ export async function deleteTopics(
   });
 }
 
-export interface AlterTopicOptions extends MoveOptions {
+export interface AlterTopicOptions extends MoveOptions, DryRunOptions {
   readonly replicationFactor?: number;
   readonly partitions?: number;
   readonly set?: readonly string[];
@@ -222,7 +239,7 @@ export interface AlterTopicOptions extends MoveOptions {
 
 /** Changes the configs first, then the replication factor, then adds partitions. */
 export async function alterTopic(name: string, options: AlterTopicOptions, io: AdminIo): Promise<number> {
-  const { partitions: count, replicationFactor: factor, unset = [] } = options;
+  const { partitions: count, replicationFactor: factor, unset = [], dryRun = false } = options;
   const set = parseTopicConfigs(options.set ?? [], "--set");
   if (count === undefined && factor === undefined && set.size === 0 && unset.length === 0)
     throw new UsageError("nothing to change: specify --partitions, --replication-factor, --set or --unset");
@@ -232,9 +249,10 @@ export async function alterTopic(name: string, options: AlterTopicOptions, io: A
     const { cluster } = admin;
     const found = await selectTopics(cluster, { matches: named([name]), internal: true });
     if (reportAbsent(await absentTopics(admin.client, [name], found), io)) return ExitCode.failed;
-    if (set.size > 0 || unset.length > 0) await alterConfigs(cluster, { type: "topic", name }, { set, unset });
+    if (set.size > 0 || unset.length > 0)
+      await alterConfigs(cluster, { type: "topic", name }, { set, unset }, { validateOnly: dryRun });
     if (factor !== undefined) {
-      await reachGoal(admin, { kind: "replication-factor", topic: name, factor }, options, io);
+      await (dryRun ? previewGoal : reachGoal)(admin, { kind: "replication-factor", topic: name, factor }, options, io);
       const minIsr = (await describeTopics(cluster, found))[0]?.minIsr ?? 1;
       if (minIsr > factor)
         io.err(
@@ -243,7 +261,8 @@ export async function alterTopic(name: string, options: AlterTopicOptions, io: A
         );
     }
     if (count !== undefined)
-      for (const outcome of (await addPartitions(cluster, found, { count })).values()) throwIfFailed(outcome);
+      for (const outcome of (await addPartitions(cluster, found, { count, validateOnly: dryRun })).values())
+        throwIfFailed(outcome);
     if (options.json === true)
       io.out(
         JSON.stringify({
@@ -254,7 +273,7 @@ export async function alterTopic(name: string, options: AlterTopicOptions, io: A
           unset,
         }),
       );
-    else io.out(`changed topic ${name}`);
+    else io.out(`${dryRun ? "would change" : "changed"} topic ${name}`);
     return ExitCode.ok;
   });
 }
@@ -301,8 +320,7 @@ function none(patterns: readonly string[], found: readonly TopicDescription[], {
 }
 
 export function addTopics(program: Command, directory: string, run: RunAdmin): void {
-  const topics = program.command("topics").description("list, create, describe, delete or alter topics");
-  topics.addHelpText("after", "\nTo delete the records before an offset, use kafka-delete-records.sh.");
+  const topics = program.command("topics").description("list, create, describe, alter, trim or delete topics");
   clusterCommand(topics, "list", "list topics", directory)
     .option("--internal", "include internal topics")
     .action((options: ListTopicsOptions) => run((io) => listTopics(options, io)));
@@ -330,6 +348,7 @@ export function addTopics(program: Command, directory: string, run: RunAdmin): v
   clusterCommand(topics, "delete <name...>", "delete topics", directory)
     .option("--if-exists", "do not fail if a topic does not exist")
     .option("--regex", "treat each name as a regular expression that must match the whole topic name")
+    .addOption(dryRunOption())
     .action((names: readonly string[], options: DeleteTopicsOptions) => run((io) => deleteTopics(names, options, io)));
   addMoveOptions(clusterCommand(topics, "alter <name>", "add partitions, or change replicas or configs", directory))
     .option("-p, --partitions <n>", "new total number of partitions", positive)
@@ -340,5 +359,7 @@ export function addTopics(program: Command, directory: string, run: RunAdmin): v
     )
     .option("--set <name=value>", "set a topic config; repeatable", collect)
     .option("--unset <name>", "reset a topic config to its default; repeatable", collect)
+    .addOption(dryRunOption())
     .action((name: string, options: AlterTopicOptions) => run((io) => alterTopic(name, options, io)));
+  addTrim(topics, directory, run);
 }

@@ -65,6 +65,7 @@ test("shows who holds back the last stable offset, and aborts through the coordi
     out: [expect.stringMatching(/^would fence/), "would have its coordinator abort its transaction in t-0, u-0"],
     err: expect.stringContaining("--yes"),
   });
+  expect((await run((io) => abortCommand("x", { ...OPTIONS, yes: true, dryRun: true }, io))).code).toBe(0);
   expect(cluster.state()).toBe("Ongoing");
   expect((await run((io) => abortCommand(undefined, { ...AT, startOffset: 0, yes: true }, io))).code).toBe(0);
   expect(await cluster.end(producer, true)).toBe("PRODUCER_FENCED");

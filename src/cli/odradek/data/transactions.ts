@@ -26,8 +26,9 @@ import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from 
 import { wholeNumber } from "./consume.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { printAdvice } from "../../io/advice.ts";
+import { dryRunOption, isConfirmed, type DryRunOptions } from "../../options/dry-run.ts";
 
-export interface TransactionsOptions extends ClusterOptions {
+export interface TransactionsOptions extends ClusterOptions, DryRunOptions {
   readonly open?: boolean;
   readonly topic?: string;
   readonly partition?: number;
@@ -99,13 +100,15 @@ export async function findHangingCommand(options: TransactionsOptions, io: Admin
 /** Prints the steps, and takes them only with --yes. Without it, exits with 1, because nothing was aborted. */
 export async function abortCommand(id: string | undefined, options: TransactionsOptions, io: AdminIo): Promise<number> {
   const target = targetOf(id, options);
-  const { json = false, yes = false } = options;
+  const { json = false } = options;
+  const yes = isConfirmed(options);
   return withCluster(options, io, async (admin) => {
     const plan = await planAbort(admin, target);
     if (!json) for (const line of abortPlanLines(plan)) io.out(`${yes ? "will" : "would"} ${line}`);
     if (yes) await abortTransaction(admin, plan);
     if (json) io.out(exactJson({ executed: yes, ...plan }));
     else if (yes) io.out("aborted the transaction");
+    if (options.dryRun === true) return ExitCode.ok;
     if (!yes) io.err("nothing was changed: add --yes to abort the transaction");
     return yes ? ExitCode.ok : ExitCode.failed;
   });
@@ -119,9 +122,9 @@ export async function decideCommand(options: TransactionsOptions, io: AdminIo): 
     throw new UsageError("give both --start-offset and --outcome, or neither to list the undecided transactions");
   if (startOffset !== undefined && outcome !== undefined) {
     const at = { topic, partition, startOffset };
-    const decided = await withCluster(options, io, (admin) => decideTransaction(admin, at, outcome));
+    const decided = await withCluster(options, io, (admin) => decideTransaction(admin, at, outcome, options));
     print([{ ...decided, outcome }], undecidedLines, options, io);
-    if (!json) io.out(`decided: ${outcome}`);
+    if (!json) io.out(`${options.dryRun === true ? "would decide" : "decided"}: ${outcome}`);
     return ExitCode.ok;
   }
   const undecided = await withCluster(options, io, (admin) => describeUndecided(admin, { topic, partition }));
@@ -166,6 +169,7 @@ export function addTransactions(program: Command, directory: string, run: RunAdm
     .option("--partition <n>", "the transaction's partition", wholeNumber)
     .option("--start-offset <n>", "the offset at which the transaction starts", wholeNumber)
     .option("--yes", "abort it (default: only print what would be done)")
+    .addOption(dryRunOption())
     .action((id: string | undefined, options: TransactionsOptions) => run((io) => abortCommand(id, options, io)));
   clusterCommand(
     parent,
@@ -177,5 +181,6 @@ export function addTransactions(program: Command, directory: string, run: RunAdm
     .option("--partition <n>", "the damaged partition", wholeNumber)
     .option("--start-offset <n>", "the offset at which the transaction starts", wholeNumber)
     .addOption(new Option("--outcome <outcome>", "its outcome (default: only show the records)").choices(OUTCOMES))
+    .addOption(dryRunOption())
     .action((options: TransactionsOptions) => run((io) => decideCommand(options, io)));
 }

@@ -12,6 +12,7 @@ import type { RunAdmin } from "../cluster-command.ts";
 import { withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
 import { clusterOf, transferCommand } from "./transfer-command.ts";
+import { previewPruning } from "../../backup/preview-pruning.ts";
 
 /** The options with which the command only reads the directory. */
 const READ_ONLY = ["check", "versions", "list"];
@@ -28,6 +29,9 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
       new Option("--keep <duration>", "prune records this long after the cluster deleted them, such as 30d")
         .argParser(durationWithUnit)
         .conflicts(READ_ONLY),
+    )
+    .addOption(
+      new Option("--dry-run", "only print what --keep would prune").conflicts([...WITHOUT_A_RUN, "stopMonitoring"]),
     )
     .addOption(
       new Option("--whole-transactions", "delay transactions for a moment, so that none is copied in part").conflicts([
@@ -87,6 +91,7 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
         const options = subjectOptions<BackupArguments>(command, installationDirectory());
         if (options.stopMonitoring === true) return runStopMonitoring(path, options, io);
         if (path === undefined) throw new UsageError("missing required argument 'directory'");
+        if (options.dryRun === true) return previewPruning(path, options, io);
         const { file } = options;
         const usesRclone = options.remote !== undefined || options.download !== undefined;
         if (options.rcloneConfig !== undefined && !usesRclone)

@@ -3,12 +3,13 @@ import type { Admin } from "../../../admin/admin.ts";
 import { Mover, type Progress } from "../../../admin/rebalance/execute.ts";
 import type { Goal } from "../../../admin/rebalance/plan.ts";
 import { moveToGoal, THROTTLE_DEFAULT, THROTTLE_MIN, type Executed } from "../../../admin/rebalance/reach.ts";
-import { parseSize } from "../../../lib/text/size.ts";
+import { parseRate } from "../../../lib/text/size.ts";
 import { counted, sizeText } from "../../../lib/text/wording.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { planLines } from "../../print/plan.ts";
 import type { ClusterOptions } from "../cluster-command.ts";
 import { ProgressBar } from "../progress-bar.ts";
+import { planFor } from "../../../admin/rebalance/survey.ts";
 
 /** What `rebalance` and `topics alter --replication-factor` share. */
 
@@ -26,7 +27,7 @@ export function addMoveOptions(command: Command): Command {
 }
 
 export function rate(text: string): number {
-  const value = parseSize(text);
+  const value = parseRate(text);
   if (value === undefined || value < THROTTLE_MIN)
     throw new InvalidArgumentError("expected bytes per second, at least 1K and below 2^53, such as 500K, 50M or 1G.");
   return value;
@@ -57,6 +58,14 @@ export async function withMover<T>(
   } finally {
     progress.stop();
   }
+}
+
+/** Prints the plan that `reachGoal` would carry out. */
+export function previewGoal(admin: Admin, goal: Goal, options: MoveOptions, io: AdminIo): Promise<void> {
+  return withMover(admin, options, io, async (mover, say) => {
+    const plan = planFor(await mover.survey(), goal, { ignoreRacks: options.ignoreRacks === true });
+    for (const line of planLines(plan)) say(line);
+  });
 }
 
 /** Waits for the moves in progress, then plans and carries out what remains. */

@@ -53,6 +53,7 @@ test("a second run finishes or cancels what a killed one began, and removes only
 
   await interrupt();
   expect((await odradek("rebalance --drain 1")).stdout).toMatch(/^1 move in progress.*Nothing to move/s);
+  expect((await odradek("rebalance --cancel --dry-run")).stdout).toBe("Would cancel 1 move.\n");
   expect(await odradek("rebalance --cancel")).toEqual({ code: 0, stdout: "Cancelled 1 move.\n", stderr: "" });
   expect(await throttles()).toEqual(before);
   expect((await partitions())[0]?.replicas.toSorted((a, b) => a - b)).toEqual([1, 2]);

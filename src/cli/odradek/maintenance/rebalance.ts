@@ -8,8 +8,9 @@ import { planLines } from "../../print/plan.ts";
 import { clusterCommand, withCluster, type RunAdmin } from "../cluster-command.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { addMoveOptions, reachGoal, withMover, type MoveOptions } from "./moves.ts";
+import { dryRunOption, isConfirmed, type DryRunOptions } from "../../options/dry-run.ts";
 
-export interface RebalanceOptions extends MoveOptions {
+export interface RebalanceOptions extends MoveOptions, DryRunOptions {
   readonly execute?: boolean;
   readonly cancel?: boolean;
   readonly drain?: readonly number[];
@@ -21,7 +22,7 @@ export function rebalance(options: RebalanceOptions, io: AdminIo): Promise<numbe
   const goal: Goal = options.drain === undefined ? { kind: "balance" } : { kind: "drain", brokers: options.drain };
   return withCluster(options, io, async (admin) => {
     if (options.cancel === true) await cancel(admin, options, io);
-    else await (options.execute === true ? execute : preview)(admin, goal, options, io);
+    else await (isConfirmed(options) ? execute : preview)(admin, goal, options, io);
     return ExitCode.ok;
   });
 }
@@ -34,7 +35,12 @@ async function preview(admin: Admin, goal: Goal, options: RebalanceOptions, io: 
   if (options.json === true) return io.out(JSON.stringify({ executed: false, ...plan, inProgress: moving }));
   if (moving.length > 0) io.out(`${counted(moving.length, "move")} in progress. This is the plan for afterwards:`);
   for (const line of planLines(plan)) io.out(line);
-  if (plan.moves.length + moving.length > 0) io.out("Add --execute to carry this out.");
+  if (plan.moves.length + moving.length > 0)
+    io.out(
+      options.dryRun === true
+        ? "Use --execute without --dry-run to carry this out."
+        : "Add --execute to carry this out.",
+    );
 }
 
 async function execute(admin: Admin, goal: Goal, options: RebalanceOptions, io: AdminIo): Promise<void> {
@@ -47,10 +53,18 @@ async function execute(admin: Admin, goal: Goal, options: RebalanceOptions, io: 
 }
 
 async function cancel(admin: Admin, options: RebalanceOptions, io: AdminIo): Promise<void> {
-  const moves = await withMover(admin, options, io, (mover) => mover.cancel());
+  const { dryRun = false } = options;
+  const moves = await withMover(admin, options, io, async (mover) =>
+    dryRun ? (await mover.survey()).moving : mover.cancel(),
+  );
   const cancelled = moves.map(({ topic, partition }) => ({ topic, partition }));
   if (options.json === true) io.out(JSON.stringify({ cancelled }));
-  else io.out(moves.length === 0 ? "No move is in progress." : `Cancelled ${counted(moves.length, "move")}.`);
+  else
+    io.out(
+      moves.length === 0
+        ? "No move is in progress."
+        : `${dryRun ? "Would cancel" : "Cancelled"} ${counted(moves.length, "move")}.`,
+    );
 }
 
 /** No error, because a dead broker is unknown once it has been drained. */
@@ -72,6 +86,7 @@ export function addRebalance(program: Command, directory: string, run: RunAdmin)
   addMoveOptions(clusterCommand(program, "rebalance", description, directory))
     .option("--drain <broker,...>", "move all replicas off these brokers, and no others", brokerIds)
     .option("--execute", "carry out the plan, after any moves in progress")
+    .addOption(dryRunOption())
     .addOption(
       new Option("--cancel", "cancel all moves in progress").conflicts(["execute", "drain", "throttle", "ignoreRacks"]),
     )

@@ -6,6 +6,7 @@ import { type RunAdmin } from "../cluster-command.ts";
 import { addFileOptions, WAIT_MS, withDeployer } from "../servers/deploy-commands.ts";
 import { filesOf, subjectOf, subjectOptions, type SubjectOptions } from "../subject.ts";
 import { duration, fixedTime } from "../../options/quantities.ts";
+import { dryRunAsPlan } from "../../options/dry-run.ts";
 
 type Options = SubjectOptions & OnServerOptions & Omit<PlanOptions, "file"> & { readonly file?: string };
 
@@ -25,7 +26,7 @@ export function addRecover(program: Command, directory: string, run: RunAdmin): 
     .option("--until <time>", "use the backup's configs, users, ACLs and quotas as they were at this time", fixedTime)
     .option("--cluster-id <id>", "the cluster to keep, if the disks have records of two")
     .option("--plan", "only print the plan")
-    .addOption(new Option("--dry-run", "same as --plan").implies({ plan: true }))
+    .addOption(dryRunAsPlan())
     .option("-y, --yes", "do not ask")
     .option("--json", "print one JSON object, and the text on the standard error")
     .option("--dir <directory>", "a local cluster, or a node's directory; by default also this installation", directory)

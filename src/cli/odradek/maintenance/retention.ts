@@ -1,7 +1,8 @@
-import { Option, type Command } from "commander";
+import type { Command } from "commander";
 import { confirmRetention, type ConfirmOptions } from "../../recover/confirm-retention.ts";
 import { clusterCommand, withCluster, type ClusterOptions, type RunAdmin } from "../cluster-command.ts";
 import { addFileOptions, withDeployer } from "../servers/deploy-commands.ts";
+import { dryRunAsPlan } from "../../options/dry-run.ts";
 
 type Options = ClusterOptions & ConfirmOptions & { readonly file?: string };
 
@@ -10,7 +11,7 @@ export function addRetention(program: Command, directory: string, run: RunAdmin)
   const description = "resume retention and compaction; shows what they will delete, and asks";
   addFileOptions(clusterCommand(retention, "confirm [topic...]", description, directory))
     .option("--plan", "only print the plan")
-    .addOption(new Option("--dry-run", "same as --plan").implies({ plan: true }))
+    .addOption(dryRunAsPlan())
     .option("-y, --yes", "do not ask")
     .action((names: readonly string[], { file, ...options }: Options) =>
       run((io) =>

@@ -67,6 +67,7 @@ test("lists an entry, writes its committed records to a topic, and removes it on
   );
   await expect(run(`remove ${path}`)).rejects.toThrow("--yes");
   await expect(run(`remove ${logDirectory}/t-0 --yes`)).rejects.toThrow("holds no records that a broker has set aside");
+  expect(await run(`remove ${path} --yes --dry-run`)).toMatch(/^Would remove/);
   await run(`remove ${path} --yes`);
   expect(await run(`list --log-dir ${logDirectory} --json`)).toBe("[]\n");
 });
@@ -75,6 +76,7 @@ test("moves a whole log back with its start offset while its broker is stopped",
   const { brokers, world, node, logOf, path, run, cluster } = await setUp("recreated", 1);
   await expect(run(`restore ${path} --in-place ${cluster}`)).rejects.toThrow("its broker is running");
   await brokers.stop(1);
+  expect(await run(`restore ${path} --in-place --dry-run ${cluster}`)).toMatch(/^Would move/);
   await run(`restore ${path} --in-place ${cluster}`);
   node.kill();
   await brokers.start(1);

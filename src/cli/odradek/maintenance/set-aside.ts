@@ -13,13 +13,14 @@ import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmi
 import { ExitCode } from "../../io/command-io.ts";
 import { filesOf, subjectOf, subjectOptions, type SubjectOptions } from "../subject.ts";
 import { NO_PROFILE } from "../../profiles/store.ts";
+import { dryRunOption, type DryRunOptions } from "../../options/dry-run.ts";
 
 interface ListOptions extends SubjectOptions {
   readonly logDir?: readonly string[];
   readonly json?: boolean;
 }
 
-interface RestoreOptions extends ClusterOptions {
+interface RestoreOptions extends ClusterOptions, DryRunOptions {
   readonly topic?: string;
   readonly partition?: number;
   readonly inPlace?: boolean;
@@ -63,36 +64,45 @@ async function logDirectories(options: ListOptions, { host }: AdminIo): Promise<
 }
 
 async function restore(path: string, options: RestoreOptions, io: AdminIo): Promise<number> {
-  const { topic, inPlace = false } = options;
+  const { topic, inPlace = false, dryRun = false } = options;
   if ((topic !== undefined) === inPlace)
     throw new UsageError("give either --topic, to write the records to a topic, or --in-place");
   const entry = await entryAt(io.host.disk, absolutePath(path));
   if (topic === undefined) {
-    const directory = await moveEntryBack(io.host.disk, entry);
-    io.out(options.json === true ? JSON.stringify({ directory }) : `Moved the log back to ${directory}.`);
+    const directory = await moveEntryBack(io.host.disk, entry, { dryRun });
+    io.out(
+      options.json === true
+        ? JSON.stringify({ directory })
+        : `${dryRun ? "Would move" : "Moved"} the log back to ${directory}.`,
+    );
     return ExitCode.ok;
   }
   const to = { topic, partition: options.partition ?? entry.partition, timeoutMs: options.timeout };
-  const restored = await withCluster(options, io, (admin) => produceEntry(admin, io.host.disk, entry, to));
+  const restored = await withCluster(options, io, (admin) => produceEntry(admin, io.host.disk, entry, to, { dryRun }));
   if (options.json === true) io.out(JSON.stringify(restored));
   else {
-    io.out(`Wrote ${counted(restored.records, "record")} to ${partitionName(topic, to.partition)}.`);
+    io.out(
+      `${dryRun ? "Would write" : "Wrote"} ${counted(restored.records, "record")} to ${partitionName(topic, to.partition)}.`,
+    );
     if (restored.uncommitted > 0)
       io.out(`Left out ${counted(restored.uncommitted, "record")} of aborted or unfinished transactions.`);
     if (restored.corruptBytes > 0) io.out(`Left out ${counted(restored.corruptBytes, "corrupt byte")}.`);
-    io.out(`The files are kept until you run: odradek set-aside remove ${entry.path} --yes`);
+    if (!dryRun) io.out(`The files are kept until you run: odradek set-aside remove ${entry.path} --yes`);
   }
   return restored.corruptBytes > 0 ? ExitCode.failed : ExitCode.ok;
 }
 
-async function remove(paths: readonly string[], options: { yes?: boolean }, io: AdminIo): Promise<number> {
+async function remove(
+  paths: readonly string[],
+  { yes = false, dryRun = false }: DryRunOptions & { yes?: boolean },
+  io: AdminIo,
+): Promise<number> {
   const entries: SetAsideEntry[] = [];
   for (const path of paths) entries.push(await entryAt(io.host.disk, absolutePath(path)));
-  if (options.yes !== true)
-    throw new UsageError("this may delete the last copy of these records. Add --yes to confirm");
+  if (!yes && !dryRun) throw new UsageError("this may delete the last copy of these records. Add --yes to confirm");
   for (const { path, sizeBytes, topic, partition } of entries) {
-    await io.host.disk.removeDirectory(path);
-    io.out(`Removed ${sizeText(sizeBytes)} of ${partitionName(topic, partition)}.`);
+    if (!dryRun) await io.host.disk.removeDirectory(path);
+    io.out(`${dryRun ? "Would remove" : "Removed"} ${sizeText(sizeBytes)} of ${partitionName(topic, partition)}.`);
   }
   return ExitCode.ok;
 }
@@ -120,10 +130,12 @@ export function addSetAside(program: Command, directory: string, run: RunAdmin):
     .option("--topic <topic>", "write the records to this topic, at new offsets")
     .option("--partition <number>", "the partition to write to (default: the one that they came from)", partitionNumber)
     .option("--in-place", "make the log the empty partition's again; its brokers must be stopped")
+    .addOption(dryRunOption())
     .action((path: string, options: RestoreOptions) => run((io) => restore(path, options, io)));
   parent
     .command("remove <path...>")
     .description("delete the records for good")
     .option("--yes", "confirm the deletion")
+    .addOption(dryRunOption())
     .action((paths: string[], options: { yes?: boolean }) => run((io) => remove(paths, options, io)));
 }

@@ -18,8 +18,10 @@ import { fittedTable } from "../../print/table.ts";
 import type { RunAdmin } from "../cluster-command.ts";
 import { duration } from "../../options/quantities.ts";
 import { addProfileOption } from "../../profiles/option.ts";
+import { dryRunOption, type DryRunOptions } from "../../options/dry-run.ts";
+import { useConfiguredBrokers } from "../subject.ts";
 
-interface SchemasOptions extends RegistryOptions {
+interface SchemasOptions extends RegistryOptions, DryRunOptions {
   readonly timeout: number;
   readonly json?: boolean;
   readonly type?: string;
@@ -98,19 +100,34 @@ const register: Action = async (client, [subject = "", file = ""], options, io) 
 };
 
 const remove: Action = async (client, [subject = "", versionText], options, io) => {
-  const { permanent = false } = options;
+  const { permanent = false, dryRun = false } = options;
   const version = versionText === undefined ? undefined : parseVersion(versionText);
   nameRegistry(client, options, io);
-  const deletion =
-    version === undefined
-      ? client.deleteSubject(subject, { permanent })
-      : client.deleteVersion(subject, version, { permanent });
-  const versions = [await deletion.catch(rethrowWithFlag)].flat();
+  const versions = await (dryRun ? versionsToDelete : deleteVersions)(client, { subject, version, permanent }).catch(
+    rethrowWithFlag,
+  );
   const what = `${versions.length === 1 ? "version" : "versions"} ${versions.join(", ")} of ${subject}`;
   if (options.json === true) io.out(JSON.stringify({ subject, versions, permanent }));
+  else if (dryRun) io.out(`would ${permanent ? "permanently delete" : "soft-delete"} ${what}`);
   else io.out(`${permanent ? "permanently deleted" : "soft-deleted"} ${what}`);
   return ExitCode.ok;
 };
+
+interface Deletion {
+  readonly subject: string;
+  readonly version: number | "latest" | undefined;
+  readonly permanent: boolean;
+}
+
+async function deleteVersions(client: RegistryClient, { subject, version, permanent }: Deletion): Promise<number[]> {
+  if (version === undefined) return client.deleteSubject(subject, { permanent });
+  return [await client.deleteVersion(subject, version, { permanent })];
+}
+
+async function versionsToDelete(client: RegistryClient, { subject, version, permanent }: Deletion): Promise<number[]> {
+  if (version === undefined) return client.versions(subject, permanent);
+  return [(await client.version(subject, version, permanent && version !== "latest")).version];
+}
 
 /** The registry's advice names a parameter of its API. */
 function rethrowWithFlag(error: unknown): never {
@@ -199,6 +216,8 @@ export function addSchemas(program: Command, directory: string, run: RunAdmin): 
       addProfileOption(parent.command(usage).description(description), "registry"),
     )
       .option("--dir <directory>", "a local cluster", directory)
+      .option("--command-config <file>", "client properties that have schema.registry.url")
+      .hook("preAction", useConfiguredBrokers)
       .option("--timeout <duration>", "how long to wait for each response", duration, 30_000)
       .option("--json", "print JSON");
     if (action === check || action === register)
@@ -208,7 +227,10 @@ export function addSchemas(program: Command, directory: string, run: RunAdmin): 
         )
         .option("--reference <name=subject:version>", "a schema that this one uses; repeatable", addReference);
     if (action === register) command.option("--normalize", "register the normalized form");
-    if (action === remove) command.option("--permanent", "delete for good; records that use it may become unreadable");
+    if (action === remove)
+      command
+        .option("--permanent", "delete for good; records that use it may become unreadable")
+        .addOption(dryRunOption());
     if (action === compatibility)
       command
         .addOption(new Option("--set <level>", "set the level").choices(COMPATIBILITY_LEVELS).argParser(parseLevel))

@@ -10,6 +10,7 @@ import { collect, type RunAdmin } from "../cluster-command.ts";
 import type { InitOptions } from "./init.ts";
 import { addMoveOptions } from "../maintenance/moves.ts";
 import { duration } from "../../options/quantities.ts";
+import { dryRunAsPlan } from "../../options/dry-run.ts";
 
 const CLUSTER_FILE = "cluster.yaml";
 export const WAIT_MS = 300_000;
@@ -64,6 +65,7 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
       .option("--skip <node>", "leave out a node that is down; may be repeated", collect)
       .option("--allow-downtime", "accept an outage: with --skip, or in a swap with Apache Kafka 2.8 to 3.9")
       .option("--plan", "only check the servers and print the plan")
+      .addOption(dryRunAsPlan())
       .option(
         "--timeout <duration>",
         "how long to wait for a node, or for the cluster to be healthy",
@@ -102,6 +104,7 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
     );
   addSudoOption(command("destroy", "stop the servers' cluster and remove its programs; keeps the data unless told"))
     .option("--plan", "only print what would be removed")
+    .addOption(dryRunAsPlan())
     .option("--data", "also delete the data and the settings")
     .option("-y, --yes", "do not ask")
     .option("--json", "print one JSON object")

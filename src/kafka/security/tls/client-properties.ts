@@ -5,6 +5,7 @@ import { Secret } from "../../../lib/config/key.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { fileSource, loadCredentials, pemSource, verifiesHostName, type SslSettings } from "./ssl-settings.ts";
 import { checkedSslKeys, isTypeOfAbsentStore, unsupportedSslValue } from "./supported-values.ts";
+import { authoritySource } from "../../../host/tls/authority-source.ts";
 
 /** librdkafka's names for a client's files and PEM texts. Its other names are the same as Java's. */
 const LIBRDKAFKA_KEY_FILES = ["ssl.key.location", "ssl.certificate.location"];
@@ -41,9 +42,8 @@ export async function clientTlsOf(
 ): Promise<{ readonly credentials: TlsCredentials; readonly verifiesHostName: boolean }> {
   const text = (key: string): string | undefined => {
     const value = properties.get(key)?.trim();
-    // librdkafka's words for no host name verification, and for the default authorities.
-    if (key === "ssl.endpoint.identification.algorithm" && value === "none") return "";
-    return key === "ssl.ca.location" && value === "probe" ? undefined : value;
+    // librdkafka's word for no host name verification.
+    return key === "ssl.endpoint.identification.algorithm" && value?.toLowerCase() === "none" ? "" : value;
   };
   const list = (key: string): string[] =>
     (text(key) ?? "")
@@ -77,7 +77,7 @@ export async function clientTlsOf(
       ...LIBRDKAFKA_KEY_TEXTS.flatMap((key) => pemSource(key, secret(key))),
     ],
     trustStore: [
-      ...fileSource("ssl.ca.location", text("ssl.ca.location")),
+      ...(await authoritySource(host.disk, "ssl.ca.location", text("ssl.ca.location"))),
       ...pemSource("ssl.ca.pem", secret("ssl.ca.pem")),
     ],
   });
@@ -85,7 +85,7 @@ export async function clientTlsOf(
 }
 
 function problemOf(key: string, value: string): string | undefined {
-  if (key === "enable.ssl.certificate.verification" && value.toLowerCase() !== "true")
+  if (key === "enable.ssl.certificate.verification" && !/^(true|t|1)$/i.test(value))
     return "certificates are always verified: name the broker's authority in ssl.ca.location instead";
   if (key === ALLOW_WEAK && !/^(true|false)$/i.test(value)) return "expected true or false";
   return REFUSED.includes(key) && value !== "" ? "not supported: remove it" : unsupportedSslValue(key, value);
