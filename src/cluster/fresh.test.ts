@@ -77,7 +77,9 @@ async function refusal(directory: string): Promise<string> {
 
 test("removes and lists a node's data, meta.properties last; config, myid and node.log stay", async () => {
   const directory = await usedNode();
+  const planned = await freshen(directory, { dryRun: true });
   const removed = await freshen(directory);
+  expect(planned.toSorted()).toEqual(removed.toSorted());
   expect(dataBelow(directory)).toEqual([
     "config/server.properties",
     "config/zookeeper.properties",

@@ -13,7 +13,7 @@ import { decodeProperties, placeOf, quoteProperty, type Properties, type Propert
  * Throws ERR_FRESH, before removing anything, if it is not a node directory, if its files name directories outside it
  * (a copy whose paths still lead to the original), or if a process is using it.
  */
-export async function freshen(nodeDirectory: string): Promise<string[]> {
+export async function freshen(nodeDirectory: string, { dryRun = false } = {}): Promise<string[]> {
   const directory = await realPath(nodeDirectory).catch((error: unknown) => {
     throw new OperationalError("ERR_FRESH", `${nodeDirectory} cannot be read: ${plainMessage(toError(error))}`, {
       cause: error,
@@ -48,8 +48,8 @@ export async function freshen(nodeDirectory: string): Promise<string[]> {
   const locks = await lockAll([...logs, ...data]);
   try {
     const removed: string[] = [];
-    for (const path of data) pushAll(removed, await removeFrom(path, (name) => name === "version-2"));
-    for (const path of logs) pushAll(removed, await removeFrom(path, (name) => name !== LOCK_FILE));
+    for (const path of data) pushAll(removed, await removeFrom(path, (name) => name === "version-2", dryRun));
+    for (const path of logs) pushAll(removed, await removeFrom(path, (name) => name !== LOCK_FILE, dryRun));
     return removed;
   } finally {
     for (const lock of locks) await lock.release();
@@ -130,10 +130,11 @@ async function lockAll(directories: readonly string[]): Promise<FileLock[]> {
 }
 
 /** Removes meta.properties last, so that after an interruption the node is still refused and this can be repeated. */
-async function removeFrom(directory: string, goes: (name: string) => boolean): Promise<string[]> {
+async function removeFrom(directory: string, goes: (name: string) => boolean, dryRun: boolean): Promise<string[]> {
   const entries = (await realDisk.readDirectory(directory))
     .filter(({ name }) => goes(name))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  if (dryRun) return entries.map(({ name }) => `${directory}/${name}`);
   const last = (name: string): number => Number(name === META_PROPERTIES_FILE);
   const removed: string[] = [];
   for (const { name } of entries.toSorted((a, b) => last(a.name) - last(b.name))) {

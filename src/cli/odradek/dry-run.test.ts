@@ -22,7 +22,7 @@ test("--dry-run sets --plan wherever that exists", () => {
   for (const [name, { options }] of planning)
     expect(
       options.find(({ long }) => long === "--dry-run"),
-      name,
+      `odradek ${name}`,
     ).toMatchObject({ implied: { plan: true } });
 });
 
@@ -72,11 +72,11 @@ test("a dry run succeeds and changes nothing, and the same line without it does"
     ["quotas remove --user ann", "producer_byte_rate"],
   ] as const) {
     const before = await state();
-    expect(await succeed(`${line} --dry-run`), line).toMatch(preview);
-    expect(await state(), line).toEqual(before);
+    expect(await succeed(`${line} --dry-run`), `odradek ${line}`).toMatch(preview);
+    expect(await state(), `odradek ${line}`).toEqual(before);
     await succeed(line);
     await world.run({ forMs: 1000 });
-    expect(await state(), line).not.toEqual(before);
+    expect(await state(), `odradek ${line}`).not.toEqual(before);
   }
 });
 

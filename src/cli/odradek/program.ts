@@ -47,6 +47,7 @@ import { SESSION_TIMEOUT_MS } from "../zookeeper/arguments.ts";
 import { runShellProcess } from "../zookeeper/terminal.ts";
 import { duration } from "../options/quantities.ts";
 import { addTimeNotices } from "../options/time-notices.ts";
+import { dryRunOption } from "../options/dry-run.ts";
 
 /** Declares the commands of odradek, in the order of its help. */
 
@@ -149,6 +150,7 @@ program
   .command("fresh <node-directory>")
   .description("reset a copied node directory: delete its data, keep its config and myid")
   .option("--yes", "confirm the deletion")
+  .addOption(dryRunOption())
   .action((directory: string, options: { yes?: boolean }) => setExitCode(fresh(directory, options, io)));
 
 program.commandsGroup("Choose a cluster:");

@@ -41,14 +41,18 @@ test.each([
       ms,
       () => {},
     );
-    expect([fixedTime(text), timeOrAgo(text), ofScript], text).toEqual([ms, ms, { kind: "to-time", time: ms }]);
+    expect([fixedTime(text), timeOrAgo(text), ofScript], `time ${text}`).toEqual([
+      ms,
+      ms,
+      { kind: "to-time", time: ms },
+    ]);
   }
 });
 
 test("a time that could mean several instants is refused", () => {
   vi.stubEnv("TZ", "Europe/Berlin");
   for (const text of ["Thu Dec 03 21:30:05 CST 2026", "1796304605", "202612031330", "2026-02-30 10:00:00:000"])
-    expect(() => timeOrAgo(text), text).toThrow("expected a date and time");
+    expect(() => timeOrAgo(text), `time ${text}`).toThrow("expected a date and time");
 });
 
 test("only groups reset reads a time without the shared parsers", () => {

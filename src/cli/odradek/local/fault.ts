@@ -4,6 +4,7 @@ import { ExitCode } from "../../io/command-io.ts";
 import { positive, type RunAdmin } from "../cluster-command.ts";
 import type { FaultTarget } from "./fault-client.ts";
 import { duration } from "../../options/quantities.ts";
+import { dryRunOption } from "../../options/dry-run.ts";
 
 interface FaultOptions extends FaultTarget {
   readonly json?: boolean;
@@ -92,9 +93,15 @@ export function addFault(program: Command, directory: string, run: RunAdmin): vo
     .action((options: FaultOptions & { timeout: number }) =>
       call(options, `GET /healthy?timeoutMs=${options.timeout}`, () => ["the cluster is healthy"]),
     );
-  command("reset", "end all faults, start all nodes, and DELETE all topics, groups and transactions").action(
-    (options: FaultOptions) => call(options, "POST /reset", () => ["the cluster is reset"]),
-  );
+  command("reset", "end all faults, start all nodes, and DELETE all topics, groups and transactions")
+    .addOption(dryRunOption())
+    .action((options: FaultOptions & { dryRun?: boolean }) =>
+      options.dryRun === true
+        ? call(options, "GET", () => [
+            "would end all faults, start all nodes, and delete all topics, groups and transactions",
+          ])
+        : call(options, "POST /reset", () => ["the cluster is reset"]),
+    );
 }
 
 function injectionLine({ id, api, count, ...rest }: InjectionReport): string {
