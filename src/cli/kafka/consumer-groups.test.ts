@@ -213,8 +213,14 @@ test("each scenario prints the new offsets, and commits them only with --execute
     "0",
     "New offset (-6) is lower than earliest offset for topic partition t-0. Value will be set to 0\n",
   ]);
-  expect(await planned("--to-datetime", "2026-11-22T12:00:01.500")).toEqual(["2", ""]);
-  expect(await planned("--to-datetime", "2027-11-22T12:00:01.500")).toEqual(["7", ""]);
+  expect(await planned("--to-datetime", "2026-11-22T12:00:01.500")).toEqual([
+    "2",
+    expect.stringContaining("in the future"),
+  ]);
+  expect(await planned("--to-datetime", "2027-11-22T12:00:01.500")).toEqual([
+    "7",
+    expect.stringContaining("in the future"),
+  ]);
   expect(await planned("--by-duration", "P36500D")).toEqual(["0", ""]);
   expect((await reset("--topic", "t:1", "--shift-by", "1")).code).toBe(1);
   expect(await reset("--topic", "nosuch", "--to-latest", "--dry-run")).toMatchObject({

@@ -55,6 +55,7 @@ test("a dry run succeeds and changes nothing, and the same line without it does"
     for (const view of VIEWS) views.push((await odradek(`${view} --json`)).stdout);
     return views;
   };
+  let current = await state();
   for (const [line, preview] of [
     ["topics delete old", "would delete topic old"],
     ["backup BACKUP --keep 1s", "Would prune nothing"],
@@ -71,12 +72,13 @@ test("a dry run succeeds and changes nothing, and the same line without it does"
     ["acls remove --principal ann --yes", "User:ann"],
     ["quotas remove --user ann", "producer_byte_rate"],
   ] as const) {
-    const before = await state();
+    const before = current;
     expect(await succeed(`${line} --dry-run`), `odradek ${line}`).toMatch(preview);
     expect(await state(), `odradek ${line}`).toEqual(before);
     await succeed(line);
     await world.run({ forMs: 1000 });
-    expect(await state(), `odradek ${line}`).not.toEqual(before);
+    current = await state();
+    expect(current, `odradek ${line}`).not.toEqual(before);
   }
 });
 
