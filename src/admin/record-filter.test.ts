@@ -42,6 +42,23 @@ describe("record filters", () => {
     expect(applyFilters(parseFilters([yes, no]), RECORD)).toBe(false);
   });
 
+  it.each([
+    ["value.at=2026-12-31 21:30:05.5 +08:00", 'value.at="2026-12-31T13:30:05.5Z"'],
+    ["value.at=1798723805500", "value.at>1798723805500"],
+    ["value.ms=2026-12-31T13:30:05.5Z", "value.ms<2026-12-31"],
+    ["value.fine>2026-12-31T13:30:05Z", "value.fine=2026-12-31T13:30:05Z"],
+    ["value.version=1.10", "value.version=1.1"],
+  ])("compares times by value, and other strings as text: %s, but not %s", (yes, no) => {
+    const fields = {
+      at: "2026-12-31T13:30:05.500Z",
+      ms: 1798723805500,
+      fine: "2026-12-31T13:30:05.000001Z",
+      version: "1.10",
+    };
+    const record = { ...RECORD, value: Buffer.from(JSON.stringify(fields)) };
+    expect([yes, no].map((filter) => applyFilters(parseFilters([filter]), record))).toEqual([true, false]);
+  });
+
   it("finds no fields in a value that is not JSON", () => {
     for (const value of [null, Buffer.from("[INFO] started"), Buffer.of(0xff), Buffer.from("[".repeat(100_000))])
       expect(applyFilters(parseFilters(["value.a=null"]), { ...RECORD, value })).toBe(true);

@@ -1,11 +1,12 @@
-import { parse } from "lossless-json";
+import { isNumber, LosslessNumber, parse } from "lossless-json";
 import type { ConsumedRecord } from "../kafka/client/fetch/fetched-batches.ts";
 import { toError, UsageError } from "../lib/error.ts";
 import { compareDecimals, parseDecimal, type Decimal } from "../schemas/decimal.ts";
 import { digitsOf, isObject, own, parseJson, printJson, type Json } from "../schemas/exact-json.ts";
-import { namesSchema, type RecordDecoder } from "../schemas/record-decoder.ts";
+import { isPlainText, namesSchema, type Decoder } from "../schemas/record-decoder.ts";
+import { asDate, exactTime } from "../schemas/times.ts";
 
-/** Conditions on records, such as `value.items[0].price>=10`. The manual has the rules: reference/cli.md#filters. */
+/** Conditions on records, such as `value.items[0].price>=10`. The manual has the rules: reference/records.md#filters. */
 
 const FILTERS_MAX = 20;
 const FILTER_LENGTH_MAX = 1000;
@@ -27,6 +28,8 @@ export interface RecordFilter {
   readonly text: string;
   /** The operand as a number, if it is one. */
   readonly number: Decimal | undefined;
+  /** The operand in seconds since the epoch, if it is a time. */
+  readonly time: Decimal | undefined;
   /** Whether the operand is `null`, without quotes. */
   readonly isNull: boolean;
 }
@@ -64,9 +67,12 @@ function parseFilter(source: string): RecordFilter {
     );
   const text = operand.startsWith('"') ? unquote(operand, fail) : operand;
   const number = parseDecimal(text);
-  const needsNumber = /[<>]/.test(operator);
-  if (needsNumber && number === undefined) throw fail(`expected a number after ${operator}`);
-  return { target, operator, text, number, isNull: operand === "null" };
+  const isOrdering = /[<>]/.test(operator);
+  const isLiteral = operator.endsWith("~") || (operand.startsWith('"') && !isOrdering);
+  const time = isLiteral ? undefined : exactTime(text);
+  if (isOrdering && (number ?? time) === undefined)
+    throw fail(`expected a number after ${operator}, or a time such as 2026-11-22T14:05Z`);
+  return { target, operator, text, number, time, isNull: operand === "null" };
 }
 
 function parseTarget(source: string, fail: Fail): { target: Target; rest: string } {
@@ -97,10 +103,10 @@ type Found = Buffer | Json;
 type Verdict = boolean | { readonly problem: string };
 
 type FilteredRecord = Pick<ConsumedRecord, "key" | "value" | "headers">;
-type Decoder = Pick<RecordDecoder, "get"> | undefined;
+type Results = Pick<Decoder, "get"> | undefined;
 
 /** One filter that does not match settles the verdict. With a decoder, the record must have been through its `decode`. */
-export function applyFilters(filters: readonly RecordFilter[], record: FilteredRecord, decoder?: Decoder): Verdict {
+export function applyFilters(filters: readonly RecordFilter[], record: FilteredRecord, decoder?: Results): Verdict {
   const judge = new RecordJudge(record, decoder);
   let verdict: Verdict = true;
   for (const filter of filters) {
@@ -114,10 +120,10 @@ export function applyFilters(filters: readonly RecordFilter[], record: FilteredR
 /** Applies filters to one record, and parses its key and value only once. */
 class RecordJudge {
   readonly #record: FilteredRecord;
-  readonly #decoder: Decoder;
+  readonly #decoder: Results;
   readonly #documents: { key?: Json; value?: Json } = {};
 
-  constructor(record: FilteredRecord, decoder: Decoder) {
+  constructor(record: FilteredRecord, decoder: Results) {
     this.#record = record;
     this.#decoder = decoder;
   }
@@ -134,12 +140,16 @@ class RecordJudge {
     const bytes = this.#record[part];
     if (bytes === null) return holds(filter, [null]);
     const decoded = this.#decoder?.get(bytes);
-    if (decoded !== undefined && "json" in decoded) return this.#applyToJson(filter, target, decoded.json);
+    const isText = isPlainText(decoded);
+    if (!isText && decoded !== undefined && "json" in decoded)
+      return this.#applyToJson(filter, target, decoded.json, decoded.logicalTypes?.[["", ...path].join("/")]);
 
     const isWhole = path.length === 0;
-    if (namesSchema(this.#record, part)) {
+    const isUndecoded = !isText && (decoded !== undefined || namesSchema(this.#record, part));
+    if (isUndecoded) {
       if (isWhole && isSettledByBytes(filter, bytes)) return holds(filter, [bytes]);
-      return { problem: decoded?.problem ?? `the ${part} seems to have a schema. Name the registry with --registry` };
+      if (decoded !== undefined && "problem" in decoded) return { problem: decoded.problem };
+      return { problem: `the ${part} seems to have a schema. Name the registry with --registry, or choose its format` };
     }
     if (isWhole) return holds(filter, [bytes]);
     // This also removes a byte order mark.
@@ -147,16 +157,22 @@ class RecordJudge {
     return mayHaveField(text, target) ? this.#applyToJson(filter, target, text) : holds(filter, [null]);
   }
 
-  #applyToJson(filter: RecordFilter, { part, path }: DataTarget, text: string): Verdict {
+  #applyToJson(filter: RecordFilter, { part, path }: DataTarget, text: string, logicalType?: string): Verdict {
     try {
       // As in JSON.parse, the last of a repeated key counts.
       this.#documents[part] ??= parse(text, null, { onDuplicateKey: ({ newValue }) => newValue }) as Json;
-      return holds(filter, [path.reduce(child, this.#documents[part])]);
+      return holds(filter, [comparable(path.reduce(child, this.#documents[part]), logicalType, filter)]);
     } catch (error) {
       if (error instanceof RangeError) return { problem: `the ${part} is nested too deeply` };
       return { problem: `the ${part} looks like JSON, but cannot be read: ${toError(error).message.slice(0, 200)}` };
     }
   }
+}
+
+/** Only the schema tells a decimal from a text such as "1.10", and gives a timestamp its unit. */
+function comparable(value: Json, logicalType: string | undefined, { number, time }: RecordFilter): Json {
+  if (logicalType === "decimal" && typeof value === "string" && isNumber(value)) return new LosslessNumber(value);
+  return number === undefined && time !== undefined ? asDate(value, logicalType) : value;
 }
 
 /** Data that is not decoded still shows that it is no tombstone, and that it contains a text. */
@@ -200,18 +216,27 @@ function holds(filter: RecordFilter, candidates: readonly Found[]): boolean {
 function equals(found: Found, filter: RecordFilter): boolean {
   if (filter.isNull) return found === null;
   if (found === null) return false;
-  const isNumber = !Buffer.isBuffer(found) && digitsOf(found) !== undefined;
-  return isNumber ? compare(found, filter) === 0 : textOf(found) === filter.text;
+  const isJsonNumber = !Buffer.isBuffer(found) && digitsOf(found) !== undefined;
+  if (isJsonNumber) return compare(found, filter) === 0;
+  const text = textOf(found);
+  const areBothDigits = filter.number !== undefined && parseDecimal(text) !== undefined;
+  return text === filter.text || (!areBothDigits && compareTimes(text, filter) === 0);
 }
 
 function contains(found: Found, { text }: RecordFilter): boolean {
   return found !== null && textOf(found).includes(text);
 }
 
-/** NaN unless both are numbers. Digits in a string count, since Protobuf's JSON writes 64-bit integers that way. */
-function compare(found: Found, { number }: RecordFilter): number {
-  const actual = parseDecimal(textOf(found));
-  return actual === undefined || number === undefined ? NaN : compareDecimals(actual, number);
+/** NaN unless both are numbers or both are times. Digits in a string count as a number. */
+function compare(found: Found, filter: RecordFilter): number {
+  const text = textOf(found);
+  const [actual, wanted] = [parseDecimal(text), filter.number];
+  return actual === undefined || wanted === undefined ? compareTimes(text, filter) : compareDecimals(actual, wanted);
+}
+
+function compareTimes(text: string, { time }: RecordFilter): number {
+  const actual = time && exactTime(text);
+  return actual === undefined || time === undefined ? NaN : compareDecimals(actual, time);
 }
 
 function textOf(found: Found): string {

@@ -138,6 +138,13 @@ export class RegistryClient {
     return (await expected?.catch(ignoreNotFound)) ?? this.#call(path, SCHEMA);
   }
 
+  /** The subjects that have or had this id, in the context that `byId` would choose. */
+  async subjectsOf(id: number, subject: string): Promise<string[]> {
+    const [path, names] = [`/schemas/ids/${id}/subjects?deleted=true`, listOf<string>("string")];
+    const expected = await this.#call(`${path}&subject=${encodeURIComponent(subject)}`, names).catch(ignoreNotFound);
+    return expected ?? this.#call(path, names);
+  }
+
   /**
    * Contexts may share a GUID although their references differ. The URL's context comes first, and then the one where
    * `subject` has the schema.

@@ -1,6 +1,7 @@
 import type {
   CompatibilityLevel,
   CompatibilityPolicy,
+  DecodeNotes,
   SchemaFormat,
   SchemaSource,
   Strictness,
@@ -21,6 +22,8 @@ export interface Identity {
 /** The outcome for one record, which does not affect the others of its job. */
 export type Converted<T> = { readonly value: T } | { readonly problem: string };
 
+export type DecodeResult = Converted<string> & { readonly notes?: DecodeNotes };
+
 /** What a `SchemaWorker` asks of its thread. */
 export interface SchemaJobs {
   parse(input: { source: SchemaSource; strictness: Strictness }): Forms;
@@ -33,7 +36,9 @@ export interface SchemaJobs {
     earlier: readonly VersionedSource[];
     policy: CompatibilityPolicy | undefined;
   }): string[];
-  decode(input: { source: SchemaSource; payloads: readonly Buffer[] }): Converted<string>[];
+  decode(input: { source: SchemaSource; payloads: readonly Buffer[]; message: string | undefined }): DecodeResult[];
+  example(input: { source: SchemaSource; message: string | undefined }): string;
+  imports(input: { text: string }): string[];
   encode(input: {
     source: SchemaSource;
     lines: readonly string[];

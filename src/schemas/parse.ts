@@ -1,6 +1,8 @@
 import { sizeText } from "../lib/text/wording.ts";
 import { AvroSchema } from "./avro/schema.ts";
 import { JsonSchema } from "./json/schema.ts";
+import { BUILT_IN, WELL_KNOWN } from "./protobuf/built-in.ts";
+import { readText } from "./protobuf/read-text.ts";
 import { ProtobufSchema } from "./protobuf/schema.ts";
 import {
   invalidSchema,
@@ -30,4 +32,8 @@ export function parseSchema(source: SchemaSource, strictness: Strictness = "stri
   if (text.trim() === "") throw invalidSchema("", "the schema is empty");
   const dependencies = source.dependencies.map((one) => ({ ...one, text: plainText(one.text) }));
   return new FORMATS[source.type]({ ...source, text, dependencies }, strictness);
+}
+
+export function protoImports(text: string): string[] {
+  return readText(plainText(text)).dependency.filter((path) => !WELL_KNOWN.has(path) && !BUILT_IN.has(path));
 }

@@ -1,12 +1,11 @@
 import type { Clock } from "../host/clock.ts";
 import { OperationalError } from "../lib/error.ts";
 import { RegistryError, type RegistryClient } from "./client.ts";
-import type { SchemaSource, SchemaType } from "./types.ts";
+import { SchemaGuesses } from "./schema-guesses.ts";
+import { HEADER_BYTES, type DecodeNotes, type SchemaSource, type SchemaType } from "./types.ts";
 import type { SchemaWorker } from "./worker.ts";
 
-/** Confluent's wire format: a zero byte, the schema's id in four bytes, and the data. */
-const HEADER_BYTES = 5;
-/** In a record header, the id may instead be a byte of 1 and a GUID. The data then has no prefix. */
+/** In a record header, a schema id may also be a byte of 1 and a GUID. The data then has no prefix. */
 const GUID_BYTES = 17;
 const JOB_RECORDS_MAX = 500;
 const JOB_BYTES_MAX = 256 * 1024;
@@ -15,12 +14,29 @@ const SCHEMAS_KEPT = 1000;
 const UNKNOWN_IDS_MAX = 50;
 const FAILURE_KEPT_MS = 5000;
 
-export type Decoded =
-  | { readonly schemaId: number; readonly schemaType: SchemaType; readonly json: string }
-  /** The id is a GUID if the registry did not give the number for it. */
-  | { readonly schemaId: number | string; readonly problem: string };
+interface Content extends Readonly<DecodeNotes> {
+  readonly json: string;
+  /** What to show instead of a JSON string, for a plain format. */
+  readonly text?: string;
+}
 
-interface DecodableRecord {
+/** It has a `format` if the user chose one, and a `schemaId` if the data named one. */
+export type Decoded =
+  /** `isGuess`: the schema is not one of the topic's. */
+  | (Content & { readonly schemaId: number; readonly schemaType: SchemaType; readonly isGuess?: true })
+  /** The id is a GUID if the registry did not give the number for it. */
+  | { readonly schemaId: number | string; readonly problem: string }
+  | (Content & { readonly format: string })
+  | { readonly format: string; readonly problem: string };
+
+export type Decoder = Pick<RecordDecoder, "decode" | "get" | "awaitsRegistry">;
+
+/** Whether the user chose to take the bytes as they are. */
+export function isPlainText(decoded: Decoded | undefined): boolean {
+  return decoded !== undefined && "format" in decoded && decoded.format === "text";
+}
+
+export interface DecodableRecord {
   readonly topic?: string;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
@@ -57,6 +73,7 @@ export class RecordDecoder {
   readonly #client: RegistryClient;
   readonly #worker: SchemaWorker;
   readonly #clock: Clock;
+  readonly #guesses: SchemaGuesses;
   readonly #sources = new Map<string, { schemaId: number; source: SchemaSource }>();
   /** Both are by the key of a group. Under "" is a failure of the registry as a whole. */
   readonly #failures = new Map<string, Failure & { untilMs: number }>();
@@ -67,6 +84,7 @@ export class RecordDecoder {
     this.#client = client;
     this.#worker = worker;
     this.#clock = clock;
+    this.#guesses = new SchemaGuesses(client, clock);
   }
 
   /** The result for a key or value that has been through `decode`. Undefined if it names no schema. */
@@ -130,6 +148,9 @@ export class RecordDecoder {
     try {
       const { schemaId, source } = known ?? (await this.#fetch(group));
       remember(this.#sources, key, { schemaId, source });
+      const { id, subject } = group;
+      const isGuess = typeof id === "number" && subject !== undefined && (await this.#guesses.isGuess(id, subject));
+      const schema = { schemaId, schemaType: source.type, ...(isGuess && { isGuess }) };
       for (const job of jobsOf(group.items)) {
         const results = await this.#worker.decode(
           source,
@@ -139,7 +160,7 @@ export class RecordDecoder {
           const result = results[index] ?? { problem: "not decoded" };
           this.#results.set(
             bytes,
-            "value" in result ? { schemaId, schemaType: source.type, json: result.value } : { schemaId, ...result },
+            "value" in result ? { ...schema, json: result.value, ...result.notes } : { schemaId, ...result },
           );
         }
       }
@@ -190,7 +211,7 @@ function remember<T>(map: Map<string, T>, key: string, value: T): void {
 }
 
 /** Small enough for the worker's time limit. */
-function* jobsOf(all: readonly Item[]): Generator<Item[]> {
+export function* jobsOf(all: readonly Item[]): Generator<Item[]> {
   let job: Item[] = [];
   let size = 0;
   for (const item of all) {

@@ -3,8 +3,8 @@ import type { ThreadProgram } from "../host/threads.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import type { Converted, SchemaJobs } from "./jobs.ts";
 import { levelReasons } from "./levels.ts";
-import { parseSchema } from "./parse.ts";
-import type { ParsedSchema, SchemaSource } from "./types.ts";
+import { parseSchema, protoImports } from "./parse.ts";
+import type { DecodeNotes, ParsedSchema, SchemaSource } from "./types.ts";
 
 const CACHED_CHARACTERS_MAX = 2 * 1024 ** 2;
 const cache = new Map<string, ParsedSchema>();
@@ -60,9 +60,15 @@ const JOBS: SchemaJobs = {
   formatted: ({ source, format }) => cached(source).formatted(format),
   fieldNames: ({ source }) => cached(source).fieldNames(),
   check: ({ level, candidate, earlier, policy }) => levelReasons(level, candidate, earlier, policy),
-  decode({ source, payloads }) {
+  example: ({ source, message }) => cached(source).example(message),
+  imports: ({ text }) => protoImports(text),
+  decode({ source, payloads, message }) {
     const schema = cached(source);
-    return payloads.map((payload) => convert(() => schema.decode(payload)));
+    return payloads.map((payload) => {
+      const notes: DecodeNotes = {};
+      const result = convert(() => schema.decode(payload, { message, notes }));
+      return "value" in result && Object.keys(notes).length > 0 ? { ...result, notes } : result;
+    });
   },
   encode({ source, lines, message }) {
     const schema = cached(source);

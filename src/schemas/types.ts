@@ -31,6 +31,8 @@ export const SCHEMA_LIMITS = {
   /** In one message. */
   protobufFields: 3000,
   reasons: 50,
+  /** After this many values, an example leaves nested ones out. */
+  exampleValues: 1000,
 } as const;
 
 export interface SchemaReference {
@@ -57,6 +59,8 @@ export interface SchemaSource {
   readonly dependencies: readonly SchemaDependency[];
   /** The writer's message indexes do not count map entries, as with Java's `normalize.schemas=true`. */
   readonly skipsMapEntries?: boolean;
+  /** It is a user's file. Data is then written without Confluent's prefix, and read with or without it. */
+  readonly isLocal?: boolean;
 }
 
 /**
@@ -83,6 +87,24 @@ export interface VersionedSource {
   readonly source: SchemaSource;
 }
 
+/** Confluent's wire format starts with a zero byte and the schema's id in four bytes. */
+export const HEADER_BYTES = 5;
+
+/** What a record's JSON does not show. */
+export interface DecodeNotes {
+  /** By a path such as `/items/0/price`: `decimal` for a number in a string, or the type of an Avro date or timestamp. */
+  logicalTypes?: Record<string, string>;
+  /** The Protobuf message, unless it is the file's first. */
+  message?: string;
+}
+
+export interface DecodeOptions {
+  /** The Protobuf message of a local schema's data. */
+  readonly message?: string | undefined;
+  /** Filled in by the decoder. */
+  readonly notes?: DecodeNotes;
+}
+
 /** What each format implements. All of it may run long or run generated code, so it belongs in a `SchemaWorker`. */
 export interface ParsedSchema {
   /** The text to store. It does not depend on the layout of the original. */
@@ -97,9 +119,11 @@ export interface ParsedSchema {
   /** Why this schema cannot read all data of `writer`, which has the same format. Empty if it can. */
   reasons(writer: this, policy?: CompatibilityPolicy): Incompatibility[];
   /** The JSON text of a record's bytes after the schema id. Throws ERR_SCHEMA_DATA. */
-  decode(payload: Buffer): string;
+  decode(payload: Buffer, options?: DecodeOptions): string;
   /** The inverse of `decode`. `message` names a Protobuf message, by default the file's first. */
   encode(json: string, message?: string): Buffer;
+  /** JSON for a user to start from. */
+  example(message?: string): string;
 }
 
 export interface Incompatibility {

@@ -1,6 +1,6 @@
 import type { BoundedThread, ThreadLimits } from "../host/threads.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
-import type { Converted, Forms, Identity, SchemaJobs } from "./jobs.ts";
+import type { Converted, DecodeResult, Forms, Identity, SchemaJobs } from "./jobs.ts";
 import {
   invalidSchema,
   type CompatibilityLevel,
@@ -57,8 +57,17 @@ export class SchemaWorker {
     });
   }
 
-  decode(source: SchemaSource, payloads: readonly Buffer[]): Promise<Converted<string>[]> {
-    return this.#run("decode", { source, payloads });
+  example(source: SchemaSource, message?: string): Promise<string> {
+    return this.#run("example", { source, message });
+  }
+
+  /** The imports of a .proto file, apart from the built-in ones. */
+  imports(text: string): Promise<string[]> {
+    return this.#run("imports", { text });
+  }
+
+  decode(source: SchemaSource, payloads: readonly Buffer[], message?: string): Promise<DecodeResult[]> {
+    return this.#run("decode", { source, payloads, message });
   }
 
   encode(source: SchemaSource, lines: readonly string[], message?: string): Promise<Converted<Uint8Array>[]> {

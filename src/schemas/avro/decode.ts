@@ -3,16 +3,19 @@ import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { counted } from "../../lib/text/wording.ts";
 import { DECIMAL_DIGITS_MAX, decimalText, shortestFloat } from "../decimal.ts";
 import { jsonNumber, type Json } from "../exact-json.ts";
-import { invalidData, SCHEMA_LIMITS } from "../types.ts";
+import { invalidData, SCHEMA_LIMITS, type DecodeNotes } from "../types.ts";
 import { typeName, type AvroType } from "./model.ts";
-import { decimalOf, isTagged } from "./values.ts";
+import { decimalOf, isTagged, timeTypeOf } from "./values.ts";
 
 /** Avro's numbers are Protobuf's sint64, float and double, whose reader keeps all 64 bits. */
-export function decodeAvro(root: AvroType, payload: Buffer): Json {
+export function decodeAvro(root: AvroType, payload: Buffer, notes: DecodeNotes = {}): Json {
   // Confluent's serializers write a schema of plain bytes without the length.
   if (root.kind === "bytes" && decimalOf(root) === undefined) return payload.toString("base64");
   const reader = new BinaryReader(payload);
   const path: string[] = [];
+  /** Unlike `path`, it has the names of union branches. */
+  const jsonPath: string[] = [];
+  let logicalTypes: Record<string, string> | undefined;
   let values = 0;
   const fail = (problem: string): Error => invalidData(path.map((step) => `/${step}`).join(""), problem);
 
@@ -57,9 +60,20 @@ export function decodeAvro(root: AvroType, payload: Buffer): Json {
     if (path.length >= SCHEMA_LIMITS.depth / 2)
       throw invalidData("", `the record is nested more than ${SCHEMA_LIMITS.depth / 2} levels deep`);
     path.push(step);
-    const value = read(type);
+    const value = readAt(step, type);
     path.pop();
     return value;
+  }
+
+  function readAt(step: string, type: AvroType): Json {
+    jsonPath.push(step);
+    const value = read(type);
+    jsonPath.pop();
+    return value;
+  }
+
+  function note(logicalType: string | undefined): void {
+    if (logicalType !== undefined) (logicalTypes ??= {})[["", ...jsonPath].join("/")] = logicalType;
   }
 
   function read(type: AvroType): Json {
@@ -71,6 +85,7 @@ export function decodeAvro(root: AvroType, payload: Buffer): Json {
         return take(1)[0] !== 0;
       case "int":
       case "long":
+        note(timeTypeOf(type));
         return jsonNumber(long());
       case "float":
         return floating(shortestFloat(take(4).readFloatLE()));
@@ -84,6 +99,7 @@ export function decodeAvro(root: AvroType, payload: Buffer): Json {
         const decimal = decimalOf(type);
         if (decimal === undefined) return bytes.toString("base64");
         if (bytes.length > DECIMAL_DIGITS_MAX) throw fail(`a decimal of ${bytes.length} bytes is too long`);
+        note("decimal");
         return decimalText(bytes, decimal.scale);
       }
       case "enum":
@@ -101,7 +117,9 @@ export function decodeAvro(root: AvroType, payload: Buffer): Json {
         return Object.fromEntries(type.fields.map((field) => [field.name, child(field.name, field.type)]));
       case "union": {
         const branch = choose(type.branches, "union branch");
-        return branch.kind !== "null" && isTagged(type) ? { [typeName(branch)]: read(branch) } : read(branch);
+        return branch.kind !== "null" && isTagged(type)
+          ? { [typeName(branch)]: readAt(typeName(branch), branch) }
+          : read(branch);
       }
     }
   }
@@ -109,6 +127,7 @@ export function decodeAvro(root: AvroType, payload: Buffer): Json {
   const value = read(root);
   if (reader.pos < payload.length)
     throw fail(`the value is followed by ${counted(payload.length - reader.pos, "byte")}`);
+  if (logicalTypes !== undefined) notes.logicalTypes = logicalTypes;
   return value;
 }
 

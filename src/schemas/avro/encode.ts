@@ -3,10 +3,11 @@ import { OperationalError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { nearestFloat, parseDecimal, rescale, twosComplement, wholeNumber } from "../decimal.ts";
 import { digitsOf, excerpt, isObject, own, type Json } from "../exact-json.ts";
+import { exampleTime, storedTime } from "../times.ts";
 import { invalidData, SCHEMA_LIMITS } from "../types.ts";
 import { defaultOf, defaultProblem } from "./defaults.ts";
 import { typeName, type AvroOf, type AvroType } from "./model.ts";
-import { decimalOf } from "./values.ts";
+import { decimalOf, timeTypeOf } from "./values.ts";
 
 interface Place {
   readonly path: string;
@@ -22,7 +23,8 @@ interface Place {
 /** No further field is checked once the message is this long. */
 const PROBLEMS_LENGTH_MAX = 1000;
 const MAP_KEY: AvroType = { kind: "string", json: {} };
-const ROUNDING = { double: 1, float: 2 } as const;
+/** A string becomes a time only if no other branch of its union takes it. */
+const ROUNDING = { double: 1, float: 2, time: 3 } as const;
 
 export function encodeAvro(root: AvroType, value: Json): Buffer {
   const top = { path: "", depth: 0, isDefault: false, isTrial: false, loss: { worst: 0 } };
@@ -61,7 +63,7 @@ function write(writer: BinaryWriter, type: AvroType, value: Json, at: Place): Bi
     case "int":
     case "long": {
       const bits = type.kind === "int" ? 32 : 64;
-      const whole = wholeNumber(digitsOf(value) ?? "");
+      const whole = integerOf(type, value, at);
       if (whole === undefined || BigInt.asIntN(bits, whole) !== whole)
         throw mismatch(at, `a whole number of ${bits} bits`, value);
       return writer.sint64(whole);
@@ -107,6 +109,16 @@ function write(writer: BinaryWriter, type: AvroType, value: Json, at: Place): Bi
     case "union":
       return writeUnion(writer, type, value, at);
   }
+}
+
+function integerOf(type: AvroType, value: Json, at: Place): bigint | undefined {
+  const timeType = at.isDefault ? undefined : timeTypeOf(type);
+  if (timeType === undefined || typeof value !== "string") return wholeNumber(digitsOf(value) ?? "");
+  const stored = storedTime(timeType, value);
+  if (stored === undefined)
+    throw mismatch(at, `a whole number or a ${timeType} such as "${exampleTime(timeType)}"`, value);
+  at.loss.worst = ROUNDING.time;
+  return stored;
 }
 
 function writeRecord(writer: BinaryWriter, type: AvroOf<"record">, value: Json, at: Place): BinaryWriter {

@@ -1,9 +1,12 @@
 import stripJsonComments from "strip-json-comments";
+import { isOperational } from "../../lib/error.ts";
 import { parseJson, printJson, type Json } from "../exact-json.ts";
 import {
+  HEADER_BYTES,
   inDependency,
   invalidData,
   invalidSchema,
+  type DecodeOptions,
   type IdentityOptions,
   type Incompatibility,
   type ParsedSchema,
@@ -14,6 +17,7 @@ import {
 import { avroReasons } from "./compatibility.ts";
 import { decodeAvro } from "./decode.ts";
 import { encodeAvro } from "./encode.ts";
+import { avroExample } from "./example.ts";
 import { linkSchema } from "./link.ts";
 import type { AvroType, NamedType } from "./model.ts";
 import { printAvro } from "./print.ts";
@@ -23,8 +27,10 @@ export class AvroSchema implements ParsedSchema {
   readonly #root: AvroType;
   readonly #referenced: ReadonlySet<NamedType>;
   readonly #isAmbiguous: boolean;
+  readonly #isLocal: boolean;
 
-  constructor({ text, dependencies }: SchemaSource, strictness: Strictness) {
+  constructor({ text, dependencies, isLocal = false }: SchemaSource, strictness: Strictness) {
+    this.#isLocal = isLocal;
     const names = new Map<string, NamedType>();
     for (const dependency of dependencies)
       inDependency(dependency, () => linkSchema(readSchema(dependency.text), names));
@@ -60,8 +66,19 @@ export class AvroSchema implements ParsedSchema {
     return avroReasons(this.#root, writer.#root);
   }
 
-  decode(payload: Buffer): string {
-    return printJson(decodeAvro(this.#root, payload));
+  decode(payload: Buffer, { notes }: DecodeOptions = {}): string {
+    try {
+      return printJson(decodeAvro(this.#root, payload, notes));
+    } catch (error) {
+      // Avro data may itself start with a zero, so the prefix is tried second.
+      const mayHavePrefix = this.#isLocal && payload[0] === 0 && payload.length >= HEADER_BYTES;
+      if (!mayHavePrefix || !isOperational(error)) throw error;
+      return printJson(decodeAvro(this.#root, payload.subarray(HEADER_BYTES), notes));
+    }
+  }
+
+  example(): string {
+    return printJson(avroExample(this.#root));
   }
 
   encode(json: string): Buffer {

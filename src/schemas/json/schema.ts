@@ -14,6 +14,7 @@ import {
 } from "../types.ts";
 import { jsonSchemaReasons } from "./compatibility.ts";
 import { compileJsonSchema } from "./compile.ts";
+import { jsonExample } from "./example.ts";
 import { accepts, violations, type Node } from "./node.ts";
 import { isFaithful, standInsFor, type Literal } from "./numbers.ts";
 
@@ -85,6 +86,10 @@ export class JsonSchema implements ParsedSchema {
     const value = plainJson(json, Number);
     if (withPatterns(() => accepts(this.#root(), value))) return Buffer.from(printJson(json));
     throw invalidData("", withPatterns(() => problemsOf(this.#root(), value)).join("; "));
+  }
+
+  example(): string {
+    return JSON.stringify(jsonExample(this.#root()));
   }
 
   #root(): Node {

@@ -1,9 +1,11 @@
 import {
   fromBinary,
   fromJson,
+  ScalarType,
   toBinary,
   toJson,
   type DescFile,
+  type DescMessage,
   type JsonValue,
   type Registry,
 } from "@bufbuild/protobuf";
@@ -12,38 +14,74 @@ import type { DescriptorProto } from "@bufbuild/protobuf/wkt";
 import { OperationalError, toError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { parseJson, plainJson, type Json } from "../exact-json.ts";
-import { invalidData, invalidSchema } from "../types.ts";
+import { HEADER_BYTES, invalidData, invalidSchema, type DecodeOptions } from "../types.ts";
 import { repackUnknown } from "./any.ts";
 import { join } from "./descriptors.ts";
 import { mapValues, readable, writable } from "./values.ts";
 
-/** A payload starts with the path to its message in the file: a count and that many indexes, or 0 for the first. */
-export function decodeProtobuf(schema: DescFile, registry: Registry, payload: Buffer): string {
-  const file = indexedFile(schema);
+type Options = DecodeOptions & { readonly isLocal: boolean };
+
+/** The numbers that Protobuf's JSON writes as strings. */
+const QUOTED_NUMBERS = new Set<unknown>([
+  "decimal",
+  ScalarType.INT64,
+  ScalarType.UINT64,
+  ScalarType.SINT64,
+  ScalarType.FIXED64,
+  ScalarType.SFIXED64,
+]);
+
+export function decodeProtobuf(schema: DescFile, registry: Registry, payload: Buffer, options: Options): string {
+  const { isLocal, notes = {} } = options;
   return asDataError(() => {
     const reader = new BinaryReader(payload);
-    const count = reader.sint32();
-    if (count < 0 || count > 100) throw invalidData("", "the record does not start with message indexes");
-    const indexes = count === 0 ? [0] : Array.from({ length: count }, () => reader.sint32());
-    let name = file.proto.package;
-    let level = file.proto.messageType;
-    for (const index of indexes) {
-      name = join(name, level[index]?.name ?? "?");
-      level = level[index]?.nestedType ?? [];
-    }
-    const type = registry.getMessage(name);
-    if (type === undefined) throw invalidData("", `the schema has no message at index ${indexes.join(".")}`);
+    // No message starts with a zero byte.
+    const hasPrefix = isLocal && payload[0] === 0;
+    if (hasPrefix) reader.pos = HEADER_BYTES;
+    const indexes = hasPrefix || !isLocal ? readIndexes(reader) : [0];
+    const type =
+      options.message === undefined
+        ? messageAt(schema, registry, indexes)
+        : messageNamed(schema, registry, options.message).type;
+    if (indexes.join() !== "0") notes.message = type.typeName;
     const message = fromBinary(type, payload.subarray(reader.pos));
     const json = toJson(type, message, {
       registry: repackUnknown(type, message, registry),
       useProtoFieldName: true,
       alwaysEmitImplicit: true,
     });
-    return JSON.stringify(mapValues(registry, type, json, readable));
+    const shown = mapValues(registry, type, json, (kind, value, path) => {
+      if (QUOTED_NUMBERS.has(kind)) (notes.logicalTypes ??= {})[path] = "decimal";
+      return readable(kind, value);
+    });
+    return JSON.stringify(shown);
   });
 }
 
-export function encodeProtobuf(schema: DescFile, registry: Registry, text: string, name: string | undefined): Buffer {
+/** The path to a message in its file: a count and that many indexes, or 0 for the first. */
+function readIndexes(reader: BinaryReader): number[] {
+  const count = reader.sint32();
+  if (count < 0 || count > 100) throw invalidData("", "the record does not start with message indexes");
+  return count === 0 ? [0] : Array.from({ length: count }, () => reader.sint32());
+}
+
+function messageAt(schema: DescFile, registry: Registry, indexes: readonly number[]): DescMessage {
+  let { package: name, messageType: level } = indexedFile(schema).proto;
+  for (const index of indexes) {
+    name = join(name, level[index]?.name ?? "?");
+    level = level[index]?.nestedType ?? [];
+  }
+  const type = registry.getMessage(name);
+  if (type === undefined) throw invalidData("", `the schema has no message at index ${indexes.join(".")}`);
+  return type;
+}
+
+/** Without a name, the file's first message. */
+export function messageNamed(
+  schema: DescFile,
+  registry: Registry,
+  name: string | undefined,
+): { type: DescMessage; indexes: number[] } {
   const file = indexedFile(schema);
   const paths = messagePaths(file.proto.messageType, file.proto.package, []);
   const found = paths.find((one) => name === undefined || [name, join(file.proto.package, name)].includes(one.name));
@@ -53,13 +91,18 @@ export function encodeProtobuf(schema: DescFile, registry: Registry, text: strin
       "",
       `the schema has no message ${name ?? "at all"}. It has: ${someOf(paths.map((one) => one.name)) || "none"}`,
     );
+  return { type, indexes: found.indexes };
+}
+
+export function encodeProtobuf(schema: DescFile, registry: Registry, text: string, options: Options): Buffer {
+  const { type, indexes } = messageNamed(schema, registry, options.message);
   return asDataError(() => {
     const exact = mapValues(registry, type, parseJson(text, invalidData), writable) as Json;
     // The numbers that are left are where none belongs, and `fromJson` refuses them.
     const json = plainJson(exact, Number);
     const writer = new BinaryWriter();
-    for (const number of found.indexes.join() === "0" ? [0] : [found.indexes.length, ...found.indexes])
-      writer.sint32(number);
+    const prefix = indexes.join() === "0" ? [0] : [indexes.length, ...indexes];
+    if (!options.isLocal) for (const number of prefix) writer.sint32(number);
     return Buffer.from(writer.raw(toBinary(type, fromJson(type, json as JsonValue, { registry }))).finish());
   });
 }

@@ -2,6 +2,7 @@ import { clone, toBinary, type DescFile, type FileRegistry } from "@bufbuild/pro
 import { FileDescriptorProtoSchema, type FileDescriptorProto } from "@bufbuild/protobuf/wkt";
 import { must } from "../../lib/assert.ts";
 import type {
+  DecodeOptions,
   IdentityOptions,
   Incompatibility,
   ParsedSchema,
@@ -11,21 +12,24 @@ import type {
 } from "../types.ts";
 import { protobufReasons } from "./compatibility.ts";
 import { FILE_NAME } from "./descriptors.ts";
+import { protobufExample } from "./example.ts";
 import { respelled, withoutCustomOptions, withoutExtensions } from "./identity.ts";
 import { keepImports, Linker, type ProtoFile } from "./link.ts";
 import { withPlaceholders } from "./map-entries.ts";
 import { interpretOptions } from "./options.ts";
 import { printProto } from "./print.ts";
-import { decodeProtobuf, encodeProtobuf } from "./records.ts";
+import { decodeProtobuf, encodeProtobuf, messageNamed } from "./records.ts";
 
 export class ProtobufSchema implements ParsedSchema {
   readonly #proto: ProtoFile;
   readonly #registry: FileRegistry;
   readonly #file: DescFile;
+  readonly #isLocal: boolean;
   /** By whether it is normalized. */
   readonly #respelled = new Map<boolean, FileDescriptorProto>();
 
-  constructor({ text, dependencies, skipsMapEntries }: SchemaSource, strictness: Strictness) {
+  constructor({ text, dependencies, skipsMapEntries, isLocal = false }: SchemaSource, strictness: Strictness) {
+    this.#isLocal = isLocal;
     const linker = new Linker(dependencies);
     this.#proto = linker.read(FILE_NAME, text, strictness, skipsMapEntries);
     this.#registry = linker.registry(this.#proto.linked);
@@ -66,11 +70,15 @@ export class ProtobufSchema implements ParsedSchema {
     return protobufReasons(this.#file, writer.#file);
   }
 
-  decode(payload: Buffer): string {
-    return decodeProtobuf(this.#file, this.#registry, payload);
+  decode(payload: Buffer, options: DecodeOptions = {}): string {
+    return decodeProtobuf(this.#file, this.#registry, payload, { ...options, isLocal: this.#isLocal });
   }
 
   encode(json: string, message?: string): Buffer {
-    return encodeProtobuf(this.#file, this.#registry, json, message);
+    return encodeProtobuf(this.#file, this.#registry, json, { message, isLocal: this.#isLocal });
+  }
+
+  example(message?: string): string {
+    return JSON.stringify(protobufExample(messageNamed(this.#file, this.#registry, message).type));
   }
 }

@@ -1,0 +1,80 @@
+import { must } from "../lib/assert.ts";
+import { printJson } from "./exact-json.ts";
+import { PARTS, type Part, type PlainFormat } from "./format-names.ts";
+import type { Converted } from "./jobs.ts";
+import { decodePlain, encodePlain } from "./plain-formats.ts";
+import { jobsOf, type DecodableRecord, type Decoded, type Decoder } from "./record-decoder.ts";
+import type { SchemaFile } from "./schema-file.ts";
+
+/** The format that a user chooses for keys or values, in `consume`, `produce` and the console. */
+export type DataFormat = PlainFormat | SchemaFile;
+
+/** A part without a format is decoded if it names a schema of the registry. */
+export type Formats = Readonly<Record<Part, DataFormat | undefined>>;
+
+export function formatName(format: DataFormat): string {
+  return typeof format === "string" ? format : format.name;
+}
+
+export async function encodeAs(format: DataFormat, text: string): Promise<Converted<Buffer>> {
+  if (typeof format === "string") return encodePlain(format, text);
+  const [result] = await format.worker.encode(format.source, [text], format.message);
+  const encoded = must(result, "result");
+  return "value" in encoded ? { value: Buffer.from(encoded.value) } : encoded;
+}
+
+/** Undefined if there is nothing to decode with. */
+export function decoderFor(formats: Formats, registry: Decoder | undefined): Decoder | undefined {
+  return (formats.key ?? formats.value) === undefined ? registry : new FormatDecoder(formats, registry);
+}
+
+class FormatDecoder implements Decoder {
+  readonly #formats: Formats;
+  readonly #registry: Decoder | undefined;
+  readonly #results = new WeakMap<Buffer, Decoded>();
+
+  constructor(formats: Formats, registry: Decoder | undefined) {
+    this.#formats = formats;
+    this.#registry = registry;
+  }
+
+  get(bytes: Buffer | null): Decoded | undefined {
+    return bytes === null ? undefined : (this.#results.get(bytes) ?? this.#registry?.get(bytes));
+  }
+
+  awaitsRegistry(bytes: Buffer): boolean {
+    return this.#registry?.awaitsRegistry(bytes) ?? false;
+  }
+
+  async decode(records: readonly DecodableRecord[]): Promise<void> {
+    for (const part of PARTS) {
+      const format = this.#formats[part];
+      if (format === undefined) {
+        await this.#registry?.decode(
+          records.map((record) => ({ ...record, key: null, value: null, [part]: record[part] })),
+        );
+        continue;
+      }
+      const pending = records.flatMap((record) => record[part] ?? []).filter((bytes) => !this.#results.has(bytes));
+      if (typeof format !== "string") await this.#decodeWithFile(format, pending);
+      else for (const bytes of pending) this.#results.set(bytes, plainResult(format, bytes));
+    }
+  }
+
+  async #decodeWithFile({ name: format, source, message, worker }: SchemaFile, all: readonly Buffer[]): Promise<void> {
+    for (const job of jobsOf(all.map((bytes) => ({ bytes, payload: bytes })))) {
+      const payloads = job.map(({ payload }) => payload);
+      for (const [index, result] of (await worker.decode(source, payloads, message)).entries()) {
+        const outcome = "value" in result ? { json: result.value, ...result.notes } : result;
+        this.#results.set(must(payloads[index], "payload"), { format, ...outcome });
+      }
+    }
+  }
+}
+
+function plainResult(format: PlainFormat, bytes: Buffer): Decoded {
+  const result = decodePlain(format, bytes);
+  if ("problem" in result) return { format, ...result };
+  const { value } = result;
+  return { format, json: printJson(value), ...(typeof value === "string" && { text: value }) };
+}
