@@ -10,7 +10,7 @@ import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import { errorReporter, waitForCluster } from "../connection/bootstrap.ts";
 import { waitReporter } from "../connection/wait-reporter.ts";
 import { unlessAborted, untilAborted, type ToolIo } from "../io/tool-io.ts";
-import { IdleCheck } from "./idle-check.ts";
+import { IdleCheck, STALL_MS_MAX } from "./idle-check.ts";
 import { lastRecords } from "./last-records.ts";
 import { selectedRanges, type Selection } from "./offset-ranges.ts";
 import { Printer, type PrintEnd, type PrintRules } from "./printer.ts";
@@ -41,6 +41,8 @@ export interface ConsumeOutcome {
 const POLL_MS = 10_000;
 /** How soon a consumer that needed more time than `idleMs` is checked again. */
 const RECHECK_MS = 250;
+/** A new group's first rebalance takes 3 s by default, which needs no explanation. */
+const USUAL_JOIN_MS = 4000;
 /** Time limit for the final commit and for leaving the group. */
 const CLOSE_MS_MAX = 5000;
 
@@ -59,8 +61,10 @@ class ConsumeRun {
   readonly #printer: Printer;
   readonly #idleCheck: IdleCheck | undefined;
   readonly #lookupOptions: { readonly readCommitted: boolean; readonly retryTimeoutMs: number };
+  readonly #startedMs: number;
   #consumer: Consumer | undefined;
   #isClosed = false;
+  #hasReportedRebalance = false;
 
   constructor(request: ConsumeRequest, io: ToolIo) {
     const { bootstrap, security, clientId, requestTimeoutMs, selection, idleMs } = request;
@@ -73,6 +77,7 @@ class ConsumeRun {
     };
     this.#request = request;
     this.#io = io;
+    this.#startedMs = host.clock.monotonicMs();
     this.#client = new KafkaClient({
       host,
       bootstrap,
@@ -161,10 +166,22 @@ class ConsumeRun {
           this.#idleCheck === undefined || (await unlessAborted(this.#idleCheck.isQuiet(consumer), interrupt));
         if (isQuiet === undefined) return "interrupt";
         if (isQuiet) return this.#endQuietly(consumer);
+        if (!consumer.isAssigned) this.#reportRebalance();
         waitMs = RECHECK_MS;
       }
     }
     return "end";
+  }
+
+  #reportRebalance(): void {
+    const { source } = this.#request.consumer;
+    const waitedMs = this.#io.host.clock.monotonicMs() - this.#startedMs;
+    if (source.kind !== "group" || this.#hasReportedRebalance || waitedMs < USUAL_JOIN_MS) return;
+    this.#hasReportedRebalance = true;
+    this.#io.err(
+      `waiting up to ${STALL_MS_MAX / 1000} s beyond --timeout for a rebalance of group ${source.groupId}, because there may be records. ` +
+        "A member that was killed holds it up until its session times out",
+    );
   }
 
   /** There is nothing more to read. That is a failure if the partitions had more when the command began. */

@@ -8,7 +8,7 @@ import { offsetsAt, selectedPartitions, type Selection } from "./offset-ranges.t
 
 const ANSWER_MS_MAX = 10_000;
 /** Longer than the 45 s for which a group waits, by default, for a member that was killed. */
-const STALL_MS_MAX = 60_000;
+export const STALL_MS_MAX = 60_000;
 /** An operation that keeps failing is retried more often than this. */
 const FAILURE_CURRENT_MS = 1000;
 

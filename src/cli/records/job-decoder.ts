@@ -5,16 +5,15 @@ import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { ShareGroupAdmin } from "../../kafka/client/admin/share-group-admin.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { ignoreNotFound, type RegistryClient } from "../../schemas/client.ts";
-import type { RecordDecoder } from "../../schemas/record-decoder.ts";
+import type { Decoder } from "../../schemas/record-decoder.ts";
 import type { ToolIo } from "../io/tool-io.ts";
+import { LONG_BYTES } from "./schema-warnings.ts";
 
 const RETRY_MS = 1000;
-/** A Java Long usually begins with a zero byte, as a record with a schema does. */
-const LONG_BYTES = 8;
 
 export interface JobDecoderOptions {
-  readonly registry: RegistryClient;
-  readonly decoder: RecordDecoder;
+  readonly registry: RegistryClient | undefined;
+  readonly decoder: Decoder;
   /** The parts that are printed. */
   readonly parts: readonly ("key" | "value")[];
   /** How long to wait for the registry; may be Infinity. */
@@ -36,8 +35,8 @@ export class JobDecoder {
 
   /** Waits while the group's next jobs need a registry that is down. Jobs without a schema do not. */
   async awaitRegistry(client: KafkaClient, groupId: string, topics: readonly string[]): Promise<void> {
-    const probe = this.#options.registry.byId(1).catch(ignoreNotFound);
-    if (await probe.then(() => true, ignoreOperational)) return;
+    const probe = this.#options.registry?.byId(1).catch(ignoreNotFound);
+    if (probe === undefined || (await probe.then(() => true, ignoreOperational))) return;
     // The consumer reports what is wrong with the group or its partitions.
     const starts = (await new ShareGroupAdmin(client).offsetsOrErrors(groupId).catch(ignoreOperational)) ?? [];
     for (const { topic, partition, startOffset: offset } of starts) {
@@ -65,17 +64,18 @@ export class JobDecoder {
     }
   }
 
-  /** Throws ERR_FORMAT if a printed part names a schema and was not decoded. */
+  /** Throws ERR_FORMAT if a printed part has a schema or a format, and was not decoded. */
   requireDecoded(record: ConsumedRecord): void {
     for (const part of this.#options.parts) {
       const bytes = record[part];
-      const mayBeNumber = bytes?.length === LONG_BYTES && !this.#options.decoder.awaitsRegistry(bytes);
+      const hasFormat = "format" in (this.#options.decoder.get(bytes) ?? {});
+      const mayBeNumber = !hasFormat && bytes?.length === LONG_BYTES && !this.#options.decoder.awaitsRegistry(bytes);
       const problem = this.#problemOf(bytes);
       if (problem !== undefined && !mayBeNumber)
         throw new OperationalError(
           "ERR_FORMAT",
           `the job at ${placeText(record)} was not accepted, because its ${part} cannot be decoded (${problem}). ` +
-            "Check --registry, or take the job as it is with --raw",
+            `Check ${hasFormat ? `--${part}-format` : "--registry"}, or take the job as it is with --raw`,
         );
     }
   }

@@ -75,8 +75,13 @@ export async function produce(request: ProduceRequest, io: ToolIo): Promise<Prod
     const settings = { ...options, onRetriableError: errorReporter(host, err) };
     const tally = new SendTally(request.topic, io);
     if (transaction === undefined) {
-      const producer = new Producer(client, settings);
-      const ended = await sendLines(producer, request, tally, io);
+      // A pipe that has worked, as from `tail -F`, must outlast an outage.
+      let hasInputEnded = false;
+      const mayGiveUp = (): boolean => tally.acknowledged === 0 || hasInputEnded || interrupt.aborted;
+      const producer = new Producer(client, { ...settings, mayGiveUp });
+      const input = request.sync ? readAhead(io.input, () => (hasInputEnded = true)) : io.input;
+      const ended = await sendLines(producer, request, tally, { ...io, input });
+      hasInputEnded = true;
       await producer.close();
       tally.summarize();
       return {
@@ -157,7 +162,10 @@ async function sendLines(
     const toSend: RecordToSend = { topic, ...record };
     tally.sent++;
     const sent = producer.send(toSend).then(
-      () => true,
+      () => {
+        tally.acknowledged++;
+        return true;
+      },
       (error: unknown) => fail(record, number, error),
     );
     if (sync && (await sent) !== true) return "failure";
@@ -166,6 +174,17 @@ async function sendLines(
   }
   if (givenUp.signal.aborted) err("gave up: the rest of the input was not sent");
   return "input";
+}
+
+/** Reads one chunk ahead, to notice the input's end while the caller waits for an acknowledgement. */
+async function* readAhead(input: AsyncIterable<Buffer>, onEnd: () => void): AsyncGenerator<Buffer> {
+  const chunks = input[Symbol.asyncIterator]();
+  for (let current = await chunks.next(); current.done !== true;) {
+    const next = chunks.next();
+    next.then(({ done }) => (done === true ? onEnd() : undefined), onEnd);
+    yield current.value;
+    current = await next;
+  }
 }
 
 function isBlank(line: Buffer, { nullMarker }: LineRules): boolean {

@@ -4,7 +4,7 @@ import { toLong, type Long } from "../../lib/bytes/long.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { printable } from "../../lib/text/printable.ts";
 import { digitsOf, excerpt, isObject, parseJson, printJson, type Json } from "../../schemas/exact-json.ts";
-import type { RecordDecoder } from "../../schemas/record-decoder.ts";
+import { isPlainText, type Decoder } from "../../schemas/record-decoder.ts";
 import type { LineRecord } from "./record-line.ts";
 
 /** A record as one line of JSON, which `consume --json` prints and `produce --json` reads. */
@@ -17,18 +17,20 @@ function jsonBytes(bytes: Buffer | null): string | null | { readonly base64: str
 }
 
 /** The JSON text of a key or value. Decoded JSON is put in as it is, so that its numbers keep their digits. */
-export function jsonPart(bytes: Buffer | null, decoder: RecordDecoder | undefined): string {
+export function jsonPart(bytes: Buffer | null, decoder: Decoder | undefined): string {
   const decoded = decoder?.get(bytes);
-  if (decoded === undefined) return JSON.stringify(jsonBytes(bytes));
-  const { schemaId } = decoded;
-  if ("json" in decoded) return `{"schemaId":${schemaId},"json":${printable(decoded.json)}}`;
-  const named = typeof schemaId === "string" ? { schemaGuid: schemaId } : { schemaId };
+  if (decoded === undefined || isPlainText(decoded)) return JSON.stringify(jsonBytes(bytes));
+  const named =
+    "format" in decoded
+      ? { format: decoded.format }
+      : { [typeof decoded.schemaId === "string" ? "schemaGuid" : "schemaId"]: decoded.schemaId };
+  if ("json" in decoded) return printable(`${JSON.stringify(named).slice(0, -1)},"json":${decoded.json}}`);
   return printable(JSON.stringify({ base64: bytes?.toString("base64"), ...named, error: decoded.problem }));
 }
 
 export function jsonLine(
   { topic, partition, offset, deliveryCount, timestamp, timestampType, key, value, headers }: ConsumedRecord,
-  decoder: RecordDecoder | undefined,
+  decoder: Decoder | undefined,
 ): Buffer {
   const place = JSON.stringify({ topic, partition, offset, deliveryCount });
   const content = [
@@ -64,19 +66,24 @@ export function parseJsonLine(
   const partOf = (name: "key" | "value"): Buffer | null => {
     const part = fields[name] ?? null;
     const decoded = isObject(part) ? part["json"] : undefined;
+    const hasFormat = isObject(part) && "format" in part;
+    if (hasFormat && decoded === undefined && encoded[name])
+      throw fail(`the ${name} did not fit its format. To copy its bytes, use consume --raw, and no format here`);
     if (decoded === undefined) return bytesOf(part, `the ${name}`, fail);
     if (encoded[name]) return Buffer.from(printJson(decoded));
-    const option = name === "key" ? "--key-subject" : "--subject";
+    const subjectOption = name === "key" ? "--key-subject" : "--subject";
+    const option = hasFormat ? `--${name}-format` : subjectOption;
     throw fail(`the ${name} was decoded. Add --raw to consume to copy its bytes, or ${option} here to encode it again`);
   };
   const { headers, timestamp, partition } = fields;
+  const hasNoTimestamp = timestamp === null || digitsOf(timestamp) === String(NO_TIMESTAMP);
   return {
     key: partOf("key"),
     value: partOf("value"),
     headers: headersOf(headers ?? [], fail),
     ...(partition !== undefined && { partition: Number(longOf(partition, "the partition", fail)) }),
     ...(timestamp !== undefined && {
-      timestamp: timestamp === null ? NO_TIMESTAMP : longOf(timestamp, "the timestamp", fail),
+      timestamp: hasNoTimestamp ? NO_TIMESTAMP : longOf(timestamp, "the timestamp", fail),
     }),
   };
 }

@@ -2,14 +2,14 @@ import { partitionName } from "../../admin/partitions.ts";
 import { applyFilters, type RecordFilter } from "../../admin/record-filter.ts";
 import type { ConsumedRecord } from "../../kafka/client/consumer/consumer.ts";
 import { OperationalError } from "../../lib/error.ts";
-import type { RecordDecoder } from "../../schemas/record-decoder.ts";
+import type { Decoder } from "../../schemas/record-decoder.ts";
 
 export interface SearchRules {
   readonly filters: readonly RecordFilter[];
   /** Timestamps need not be in order, so a range of times is not a range of offsets. */
   readonly since: number | undefined;
   readonly until: number | undefined;
-  readonly decoder: RecordDecoder | undefined;
+  readonly decoder: Decoder | undefined;
   /** What to do if the filters cannot tell whether a record matches. */
   readonly onProblem: "report" | "stop";
 }

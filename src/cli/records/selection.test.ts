@@ -1,91 +1,15 @@
-import { Command } from "commander";
 import { expect, test } from "vitest";
+import { recordCommands as setUp } from "../../../test/support/commands/record-commands.ts";
 import { PrintedToolIo } from "../../../test/support/commands/tool-io.ts";
-import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { sleep } from "../../host/wait.ts";
 import { ClusterAdmin } from "../../kafka/client/admin/cluster-admin.ts";
 import { Consumer } from "../../kafka/client/consumer/consumer.ts";
 import { fetchOnce } from "../../kafka/client/fetch/fetch-once.ts";
-import { fetchOffsets } from "../../kafka/client/group-offsets.ts";
 import { buildProduce } from "../../kafka/client/producer/produce-request.ts";
 import { produce } from "../../kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../../kafka/records/build.ts";
 import { OutputError } from "../io/output.ts";
 import { consoleConsumer } from "../kafka/console-consumer.ts";
-import { addConsume } from "../odradek/data/consume.ts";
-import { addProduce } from "../odradek/data/produce.ts";
-
-const SETTINGS = [
-  "transaction.state.log.replication.factor=1",
-  "transaction.state.log.min.isr=1",
-  "transaction.state.log.num.partitions=1",
-  "log.retention.ms=-1",
-];
-
-async function setUp(count = 1, settings = []) {
-  const brokers = await SimulatedBrokers.start(count, [...SETTINGS, ...settings]);
-  const { world } = brokers;
-  const { host } = brokers.clientNode;
-  const client = brokers.client();
-
-  /** `beforeWrite` gets the bytes to be printed, and the run. Its `received` counts all bytes from the brokers. */
-  const start = (line, { input = "", beforeWrite } = {}) => {
-    const run = { code: 2, received: 0 };
-    const connect = async (options) => {
-      const connection = await host.net.connect(options);
-      const begin = connection.start.bind(connection);
-      connection.start = (handlers) => {
-        const data = (bytes) => {
-          run.received += bytes.length;
-          return handlers.data(bytes);
-        };
-        begin({ ...handlers, data });
-      };
-      return connection;
-    };
-    const io = new PrintedToolIo({ ...host, net: { connect } });
-    const { write } = io.output;
-    io.output.write = async (bytes) => {
-      await beforeWrite?.(bytes, run);
-      return write(bytes);
-    };
-    io.input = (async function* () {
-      yield Buffer.from(input, "latin1");
-    })();
-    const program = new Command().exitOverride().configureOutput({ writeErr: () => undefined });
-    for (const add of [addConsume, addProduce])
-      add(program, "/nowhere", async (command) => void (run.code = await command(io)));
-    return program
-      .parseAsync(`${line} --bootstrap kafka1`.split(" "), { from: "user" })
-      .catch((error) => io.err(error.message))
-      .then(() => ({ ...run, stdout: io.stdout, stderr: io.stderr }));
-  };
-  const odradek = (line, streams) => world.settle(start(line, streams));
-  const lines = async (line, streams) => {
-    const result = await odradek(line, streams);
-    expect([result.code, result.stderr]).toEqual([0, expect.stringMatching(/^(no records received.*\n)?$/)]);
-    return result.stdout.split("\n").slice(0, -1);
-  };
-  return {
-    brokers,
-    world,
-    host,
-    start,
-    odradek,
-    lines,
-    put: (topic, records) =>
-      lines(`produce ${topic} --json`, { input: records.map((one) => JSON.stringify(one)).join("\n") }),
-    create: async (name, partitions, configs = {}) => {
-      const topic = { name, partitions, replicationFactor: 1, configs: new Map(Object.entries(configs)) };
-      await world.settle(new ClusterAdmin(client).createTopic(topic));
-      await world.run({ forMs: 500 });
-    },
-    committed: async (group) => {
-      const offsets = await world.settle(fetchOffsets(client, group, null));
-      return offsets.toSorted((a, b) => a.partition - b.partition).map(({ offset }) => offset);
-    },
-  };
-}
 
 const numbers = (from, to) => Array.from({ length: to - from }, (_, index) => String(from + index));
 const sorted = (values) => values.toSorted((a, b) => a - b);

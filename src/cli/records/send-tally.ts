@@ -12,6 +12,7 @@ export class SendTally {
   readonly #countByCode = new Map<string, number>();
   #firstFailedLine = Infinity;
   sent = 0;
+  acknowledged = 0;
   failed = 0;
 
   constructor(topic: string, io: ToolIo) {

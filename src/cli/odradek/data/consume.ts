@@ -2,8 +2,10 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import { parseFilters, type RecordFilter } from "../../../admin/record-filter.ts";
 import type { ConsumedRecord, ConsumerSource } from "../../../kafka/client/consumer/consumer.ts";
 import { UsageError } from "../../../lib/error.ts";
-import { printable } from "../../../lib/text/printable.ts";
-import type { RecordDecoder } from "../../../schemas/record-decoder.ts";
+import { decoderFor } from "../../../schemas/data-formats.ts";
+import { PARTS, type Part } from "../../../schemas/format-names.ts";
+import type { RegistryAddress } from "../../../schemas/client.ts";
+import type { Decoder } from "../../../schemas/record-decoder.ts";
 import { bootstrapOf, type BootstrapOptions } from "../../connection/bootstrap.ts";
 import { securityOf } from "../../connection/client-security.ts";
 import { addRegistryAddressOptions, registryOf, type RegistryOptions } from "../../connection/registry-address.ts";
@@ -11,10 +13,11 @@ import { JobDecoder } from "../../records/job-decoder.ts";
 import { recordDecoder, registryClient } from "../../records/schema-records.ts";
 import { consume, type ConsumeOutcome, type ConsumeRequest } from "../../records/consume.ts";
 import type { Selection } from "../../records/offset-ranges.ts";
-import { jsonLine, jsonPart } from "../../records/record-json.ts";
+import { addFormatOptions, formatsOf, type FormatOptions } from "../../records/format-options.ts";
+import { FIELDS, formatter, printedParts, type Field, type OutputOptions } from "../../records/output-format.ts";
+import { withFormatWarnings } from "../../records/schema-warnings.ts";
 import { RecordSearch } from "../../records/record-search.ts";
 import { consumeShared } from "../../records/share-consume.ts";
-import { DEFAULT_FORMAT, formatRecord, type RecordFormat } from "../../print/records.ts";
 import { interruptExitCode, type ToolIo, type ToolRun } from "../../io/tool-io.ts";
 import { addBootstrapOptions } from "../bootstrap-options.ts";
 import { ExitCode } from "../../io/command-io.ts";
@@ -22,7 +25,8 @@ import { duration, timeOrAgo } from "../../options/quantities.ts";
 import { collect, positive } from "../cluster-command.ts";
 import { printAdvice } from "../../io/advice.ts";
 
-export interface ConsumeOptions extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa"> {
+export interface ConsumeOptions
+  extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa">, FormatOptions, OutputOptions {
   readonly raw?: boolean;
   readonly group?: string;
   readonly shareGroup?: string;
@@ -38,13 +42,7 @@ export interface ConsumeOptions extends BootstrapOptions, Pick<RegistryOptions, 
   readonly isolation?: "read_uncommitted" | "read_committed";
   readonly max?: number;
   readonly timeout?: number;
-  readonly print: readonly Field[];
-  readonly separator: string;
-  readonly json?: boolean;
 }
-
-const FIELDS = ["timestamp", "partition", "offset", "delivery", "headers", "key", "value"] as const;
-export type Field = (typeof FIELDS)[number];
 
 /**
  * Prints records as they arrive. Without a group it reads all partitions and leaves no state in the cluster. Exits with
@@ -56,9 +54,9 @@ export async function consumeCommand(topics: readonly string[], options: Consume
   const selection = selectionOf(topics, options);
   const { raw = false, filter = [] } = options;
   const filters = parseFilters(filter);
-  const needsDecoder = !raw || filters.some(({ target }) => target.part !== "header");
-  const registry = needsDecoder ? await registryOf(options, io.host.disk) : undefined;
-  const decoder = registry && recordDecoder(registry, io.host);
+  const printed = raw ? [] : printedParts(options);
+  const parts = PARTS.filter((part) => printed.includes(part) || filters.some(({ target }) => target.part === part));
+  const { decoder } = await decodingOf(options, parts, io);
   const printDecoder = raw ? undefined : decoder;
   const search = searchOf(options, filters, decoder);
   const isInTimeRange = (record: ConsumedRecord): boolean => search?.isInTimeRange(record) ?? true;
@@ -97,9 +95,8 @@ async function consumeQueue(
   io: ToolIo,
 ): Promise<number> {
   checkQueueOptions(groupId, options);
-  const registry = options.raw === true ? undefined : await registryOf(options, io.host.disk);
-  const decoder = registry && recordDecoder(registry, io.host);
-  const parts = (["key", "value"] as const).filter((part) => options.json === true || options.print.includes(part));
+  const parts = options.raw === true ? [] : printedParts(options);
+  const { registry, decoder } = await decodingOf(options, parts, io);
   const waitMs = options.timeout ?? Infinity;
   const outcome = await consumeShared(
     {
@@ -109,13 +106,28 @@ async function consumeQueue(
       fromBeginning: options.fromBeginning === true,
       recordsMax: options.max ?? Infinity,
       idleMs: options.timeout,
-      jobDecoder: decoder && new JobDecoder({ registry: registryClient(registry), decoder, parts, waitMs }, io),
+      jobDecoder:
+        decoder && new JobDecoder({ registry: registry && registryClient(registry), decoder, parts, waitMs }, io),
       format: formatter(options, decoder),
       skipErrors: false,
     },
     io,
   );
   return reportEnd(outcome, undefined, io);
+}
+
+/** `parts` are those that are printed or filtered in their decoded form. */
+async function decodingOf(
+  options: ConsumeOptions,
+  parts: readonly Part[],
+  { host, err }: ToolIo,
+): Promise<{ registry?: RegistryAddress | undefined; decoder?: Decoder | undefined }> {
+  const formats = await formatsOf(options, host.disk);
+  if (parts.length === 0) return {};
+  const needsRegistry = parts.some((part) => formats[part] === undefined);
+  const registry = needsRegistry ? await registryOf(options, host.disk) : undefined;
+  const decoder = decoderFor(formats, registry && recordDecoder(registry, host));
+  return { registry, decoder: decoder && withFormatWarnings(decoder, parts, err) };
 }
 
 function checkQueueOptions(groupId: string, options: ConsumeOptions): void {
@@ -185,7 +197,7 @@ function selectionOf(topics: readonly string[], options: ConsumeOptions): Select
 function searchOf(
   { since, until, group }: ConsumeOptions,
   filters: readonly RecordFilter[],
-  decoder: RecordDecoder | undefined,
+  decoder: Decoder | undefined,
 ): RecordSearch | undefined {
   const hasTimeRange = (since ?? until) !== undefined;
   if (filters.length === 0 && !hasTimeRange) return undefined;
@@ -220,26 +232,6 @@ function sourceOf(
   };
 }
 
-function formatter(
-  { print, separator, json = false }: ConsumeOptions,
-  decoder: RecordDecoder | undefined,
-): (record: ConsumedRecord) => Buffer {
-  if (json) return (record) => jsonLine(record, decoder);
-  const show = (bytes: Buffer): Buffer => {
-    const decoded = decoder?.get(bytes);
-    if (decoded === undefined) return bytes;
-    return Buffer.from("json" in decoded ? printable(decoded.json) : jsonPart(bytes, decoder));
-  };
-  const format: RecordFormat = {
-    ...DEFAULT_FORMAT,
-    ...Object.fromEntries(FIELDS.map((field) => [field, print.includes(field)])),
-    keySeparator: Buffer.from(separator),
-    showKey: show,
-    showValue: show,
-  };
-  return (record) => formatRecord(record, format);
-}
-
 export function wholeNumber(text: string): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value))
@@ -263,21 +255,26 @@ function fields(text: string): Field[] {
   });
 }
 
-const FILTER_HELP = `
+const SYNTAX_HELP = `
 Filters:
   key=alice                 the whole key; also value=TEXT and header.NAME=TEXT
   'value~timeout'           contains this text; != and !~ are the opposites
   value.user.name=Ann       a field of a JSON, Avro or Protobuf value or key
-  'value.items[0].qty>=10'  compares numbers; also <, <= and >
-  value=null                null or missing`;
+  'value.items[0].qty>=10'  compares numbers or times; also <, <= and >
+  value=null                null or missing
+
+Template, as in kcat:
+  %k key   %s value   %K %S their sizes   %R the value's size in 4 bytes
+  %t topic   %p partition   %o offset   %T timestamp   %h headers
+  %% a percent sign   \\n \\r \\t \\xNN other bytes`;
 
 /** `run` provides the command's streams and exits the process with its exit code. */
 export function addConsume(program: Command, directory: string, run: (command: ToolRun) => Promise<void>): void {
   const command = program
     .command("consume <topics...>")
     .description("print new records until Ctrl-C, or the last ones, or a range");
-  addRegistryAddressOptions(addBootstrapOptions(command, directory))
-    .option("--raw", "print records without decoding them; filters still use the schema registry")
+  addFormatOptions(addRegistryAddressOptions(addBootstrapOptions(command, directory)))
+    .option("--raw", "print records without decoding them; filters still see them decoded")
     .option("-g, --group <id>", "join this consumer group, and commit what was printed or filtered out")
     .option("--share-group <id>", "take records from this share group's queue, and accept each once it is printed")
     .option("--from-beginning", "start at the earliest offset, unless the group already has a position")
@@ -310,12 +307,19 @@ export function addConsume(program: Command, directory: string, run: (command: T
     .option("-n, --max <n>", "exit after printing this many records", wholeNumber)
     .option(
       "--timeout <duration>",
-      "exit if no record arrives for this long; fail if the topic cannot be read",
+      "exit if no record arrives for this long; fail if the topic cannot be read. A group waits up to 60 s longer for a rebalance",
       duration,
     )
     .option("--print <fields>", `comma-separated fields to print: ${FIELDS.join(",")}`, fields, ["value"] as Field[])
     .option("--separator <text>", "separator between printed fields", "\t")
     .option("--json", "print one JSON object per record, which produce --json can read")
-    .addHelpText("after", FILTER_HELP)
+    .addOption(
+      new Option("-f, --template <text>", "print each record like this, as in '%k: %s\\n' (see below)").conflicts([
+        "print",
+        "separator",
+        "json",
+      ]),
+    )
+    .addHelpText("after", SYNTAX_HELP)
     .action((topics: string[], options: ConsumeOptions) => run((io) => consumeCommand(topics, options, io)));
 }

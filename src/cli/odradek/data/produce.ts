@@ -1,9 +1,18 @@
 import { Option, type Command } from "commander";
-import { UsageError } from "../../../lib/error.ts";
+import { ignoreOperational, UsageError } from "../../../lib/error.ts";
+import type { Formats } from "../../../schemas/data-formats.ts";
+import { PARTS, type Part } from "../../../schemas/format-names.ts";
 import { bootstrapOf, type BootstrapOptions } from "../../connection/bootstrap.ts";
 import { readCommandConfig, securityOf } from "../../connection/client-security.ts";
-import { addRegistryAddressOptions, requireRegistry, type RegistryOptions } from "../../connection/registry-address.ts";
+import {
+  addRegistryAddressOptions,
+  registryOf,
+  requireRegistry,
+  type RegistryOptions,
+} from "../../connection/registry-address.ts";
 import { lineEncoder, type Subjects } from "../../records/schema-records.ts";
+import { addFormatOptions, formatsOf, type FormatOptions } from "../../records/format-options.ts";
+import { plainDataWarner } from "../../records/schema-warnings.ts";
 import { duration } from "../../options/quantities.ts";
 import { collect, positive } from "../cluster-command.ts";
 import { wholeNumber } from "./consume.ts";
@@ -16,7 +25,8 @@ import { ExitCode } from "../../io/command-io.ts";
 import { SIZE_KEY } from "../../profiles/settings.ts";
 import { printAdvice } from "../../io/advice.ts";
 
-export interface ProduceOptions extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa">, Subjects {
+export interface ProduceOptions
+  extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa">, Subjects, FormatOptions {
   readonly timeout: number;
   readonly json?: boolean;
   readonly partition?: number;
@@ -41,8 +51,15 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
   const rules = lineRules(options);
   const acks = ACKS[options.acks] ?? -1;
   const transaction = transactionOf(options);
-  const parse = parserOf(rules, options);
-  const encode = await encoderOf(topic, options, io);
+  const formats = await formatsOf(options, io.host.disk);
+  const encoded = encodedParts(options, formats);
+  const parse = parserOf({ ...rules, acceptsPrintedHeaders: true }, options, encoded);
+  const encode = encoded.key || encoded.value ? await encoderOf(topic, options, formats, io) : undefined;
+  const plainParts = PARTS.filter((part) => !encoded[part] && formats[part] === undefined);
+  const registry = await registryOf(options, io.host.disk).catch(ignoreOperational);
+  const warn = registry && (await plainDataWarner(registry, topic, plainParts, io.err));
+  // In text and hex, a blank line is an empty value.
+  const hasTypedValues = encoded.value && formats.value !== "hex";
   const {
     ended,
     failed,
@@ -55,9 +72,13 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
       clientId: "odradek-produce",
       topic,
       rules,
-      parse,
+      parse: (line, number) => {
+        const record = parse(line, number);
+        warn?.(record);
+        return record;
+      },
       encode,
-      isText: options.json === true || encode !== undefined,
+      isText: options.json === true || hasTypedValues || options.keySubject !== undefined,
       sync,
       transaction,
       producer: {
@@ -93,10 +114,13 @@ async function recordBytesMaxOf({ commandConfig = "", acks }: ProduceOptions, { 
   return config?.number(SIZE_KEY) ?? (acks === "0" ? UNACKNOWLEDGED_BYTES_MAX : RECORD_BYTES_MAX);
 }
 
-function parserOf(rules: LineRules, options: ProduceOptions): (line: Buffer, number: number) => LineRecord {
+function parserOf(
+  rules: LineRules,
+  options: ProduceOptions,
+  encoded: Record<Part, boolean>,
+): (line: Buffer, number: number) => LineRecord {
   const { json = false, repartition = false, partition, key, header = [] } = options;
   if (repartition && !json) throw new UsageError("--repartition requires --json");
-  const encoded = { key: options.keySubject !== undefined, value: options.subject !== undefined };
   const fixedKey = key === undefined ? undefined : Buffer.from(key);
   const addedHeaders = header.map(parseHeader);
   return (line, number) => {
@@ -116,15 +140,32 @@ function parseHeader(text: string): LineRecord["headers"][number] {
   return { key: text.slice(0, at), value: Buffer.from(text.slice(at + 1)) };
 }
 
-async function encoderOf(topic: string, options: ProduceOptions, { host }: ToolIo): Promise<ProduceRequest["encode"]> {
+/** Which parts are converted before they are sent. Throws ERR_USAGE for options that do not go together. */
+function encodedParts(options: ProduceOptions, formats: Formats): Record<Part, boolean> {
   const { subject, keySubject, schemaVersion, message, keySeparator, key, json } = options;
   if (subject === undefined && (schemaVersion ?? message) !== undefined)
     throw new UsageError("--schema-version and --message require --subject");
   const hasKeys = [keySeparator, key, json].some((option) => option !== undefined);
   if (keySubject !== undefined && !hasKeys)
     throw new UsageError("--key-subject requires --key-separator, --key or --json");
-  if ((subject ?? keySubject) === undefined) return undefined;
-  return lineEncoder(await requireRegistry(options, host.disk), topic, options);
+  if (formats.key !== undefined && !hasKeys)
+    throw new UsageError("--key-format requires --key-separator, --key or --json");
+  const isEncoded = (part: Part, option: string, name: string | undefined): boolean => {
+    if (formats[part] === undefined) return name !== undefined;
+    if (name !== undefined) throw new UsageError(`${option} can't be used with --${part}-format: give one of them`);
+    return formats[part] !== "text";
+  };
+  return { key: isEncoded("key", "--key-subject", keySubject), value: isEncoded("value", "--subject", subject) };
+}
+
+async function encoderOf(
+  topic: string,
+  options: ProduceOptions,
+  formats: Formats,
+  { host }: ToolIo,
+): Promise<ProduceRequest["encode"]> {
+  const hasSubject = (options.subject ?? options.keySubject) !== undefined;
+  return lineEncoder(hasSubject ? await requireRegistry(options, host.disk) : undefined, topic, options, formats);
 }
 
 function transactionOf({ transactionalId, transactionTimeout, acks }: ProduceOptions): ProduceRequest["transaction"] {
@@ -169,7 +210,7 @@ const ID_BYTES_MAX = 0x7fff;
 /** `run` provides the command's streams and exits the process with its exit code. */
 export function addProduce(program: Command, directory: string, run: (command: ToolRun) => Promise<void>): void {
   const command = program.command("produce <topic>").description("send each line of standard input as a record");
-  addRegistryAddressOptions(addBootstrapOptions(command, directory))
+  addFormatOptions(addRegistryAddressOptions(addBootstrapOptions(command, directory)))
     .option("-p, --partition <n>", "write to this partition (default: chosen by the key)", wholeNumber)
     .addOption(new Option("-k, --key <text>", "the key of every record").conflicts("keySeparator"))
     .option("-H, --header <name:value>", "add this header to every record; repeatable", collect)
@@ -184,7 +225,12 @@ export function addProduce(program: Command, directory: string, run: (command: T
     .option("--schema-version <n>", "the version of --subject (default: the latest)", positive)
     .option("--message <name>", "the Protobuf message of --subject (default: the first)")
     .option("--key-subject <subject>", "each key is JSON, to be encoded with this subject's latest schema")
-    .option("--timeout <duration>", "how long to wait for the cluster", duration, 30_000)
+    .option(
+      "--timeout <duration>",
+      "how long to wait for the cluster before the first record is acknowledged, and after the input has ended",
+      duration,
+      30_000,
+    )
     .option("--key-separator <text>", "split each line into key and value at the first occurrence of this text")
     .option("--headers", "each line starts with headers (a:1,b:2) followed by a tab")
     .option("--null <text>", "text that represents a null key, value (a tombstone) or header value, or no headers")

@@ -40,6 +40,8 @@ export interface ProducerOptions {
    * no other batch is retried. Such waits are reported to the client's `onWait`, instead of `onRetriableError`.
    */
   readonly giveUpAfterMs?: number;
+  /** While this returns false, `giveUpAfterMs` does not run. */
+  readonly mayGiveUp?: () => boolean;
   readonly retryBackoffMs: number;
   readonly requestTimeoutMs: number;
   /** How long to wait for a topic to become available. */
@@ -425,6 +427,7 @@ export class Producer {
     const client = this.#client;
     let uncertain = false;
     let failingSinceMs: number | undefined;
+    let giveUpAtMs: number | undefined;
     for (let attempt = 0; ; attempt++) {
       let error: Error;
       try {
@@ -455,10 +458,12 @@ export class Producer {
         return this.#failBatch(queue, batch, error, uncertain);
       const nowMs = client.host.clock.monotonicMs();
       failingSinceMs ??= nowMs;
-      const isOutOfTime = nowMs + retryBackoffMs - failingSinceMs >= (giveUpAfterMs ?? Infinity);
+      const limitMs = this.#options.mayGiveUp?.() === false ? undefined : giveUpAfterMs;
+      giveUpAtMs = limitMs === undefined ? undefined : (giveUpAtMs ?? nowMs + limitMs);
+      const isOutOfTime = nowMs + retryBackoffMs >= (giveUpAtMs ?? Infinity);
       if (isOutOfTime || this.#hasGivenUp) return this.#giveUp(queue, batch, error, uncertain);
       if (giveUpAfterMs === undefined) onRetriableError?.(error);
-      else client.reportWait(error, failingSinceMs, giveUpAfterMs);
+      else client.reportWait(error, failingSinceMs, limitMs);
     }
   }
 

@@ -1,0 +1,57 @@
+import { basename, dirname, join, resolve } from "node:path";
+import type { Command } from "commander";
+import type { Disk } from "../../host/disk.ts";
+import { boundedThread } from "../../host/real/threads.ts";
+import { errorCode, ignoreOperational, toError, UsageError } from "../../lib/error.ts";
+import type { DataFormat, Formats } from "../../schemas/data-formats.ts";
+import { isPlainFormat, PLAIN_FORMATS } from "../../schemas/format-names.ts";
+import { openSchemaFile } from "../../schemas/schema-file.ts";
+import { SchemaWorker } from "../../schemas/worker.ts";
+import { readUserText } from "../options/user-file.ts";
+
+export interface FormatOptions {
+  readonly keyFormat?: string;
+  readonly valueFormat?: string;
+}
+
+const CHOICES = `${PLAIN_FORMATS.join(", ")}, FILE.avsc or FILE.proto[:MESSAGE]`;
+const ALIASES = new Map([
+  ["int", "integer"],
+  ["string", "text"],
+]);
+
+export function addFormatOptions(command: Command): Command {
+  return command
+    .option("--value-format <format>", `how values are stored: ${CHOICES}`)
+    .option("--key-format <format>", "how keys are stored, like --value-format");
+}
+
+/** Throws ERR_USAGE. */
+export async function formatsOf({ keyFormat, valueFormat }: FormatOptions, disk: Disk): Promise<Formats> {
+  return {
+    key: await formatOf("--key-format", keyFormat, disk),
+    value: await formatOf("--value-format", valueFormat, disk),
+  };
+}
+
+async function formatOf(option: string, given: string | undefined, disk: Disk): Promise<DataFormat | undefined> {
+  if (given === undefined) return undefined;
+  const name = ALIASES.get(given.toLowerCase()) ?? given.toLowerCase();
+  if (isPlainFormat(name)) return name;
+  const [, path, message] = /^(.+\.(?:proto|avsc))(?::([\w.]+))?$/is.exec(given) ?? [];
+  if (path === undefined) throw new UsageError(`${option} ${given}: expected ${CHOICES}`);
+
+  /** An import is relative to the root of a source tree, which is the file's directory or one above it. */
+  const readImport = async (imported: string): Promise<string | undefined> => {
+    for (let directory = dirname(resolve(path)); ; directory = dirname(directory)) {
+      const found = await readUserText(disk, { option, path: join(directory, imported) }).catch(ignoreOperational);
+      if (found !== undefined || directory === dirname(directory)) return found;
+    }
+  };
+  const text = await readUserText(disk, { option, path });
+  try {
+    return await openSchemaFile({ name: basename(path), text, message, readImport }, new SchemaWorker(boundedThread));
+  } catch (error) {
+    throw errorCode(error) === "ERR_SCHEMA" ? new UsageError(`${option}: ${toError(error).message}`) : error;
+  }
+}

@@ -1,0 +1,65 @@
+import { sendHttp } from "../../host/real/http/http-request.ts";
+import { ignoreOperational } from "../../lib/error.ts";
+import { RegistryClient, type RegistryAddress } from "../../schemas/client.ts";
+import type { Part } from "../../schemas/format-names.ts";
+import { namesSchema, type Decoded, type Decoder } from "../../schemas/record-decoder.ts";
+import type { ToolIo } from "../io/tool-io.ts";
+import type { LineRecord } from "./record-line.ts";
+
+/** `produce` works without the registry, so it does not wait long for one. */
+const LOOKUP_MS_MAX = 2000;
+/** A Java Long usually begins with a zero byte, as a record with a schema does. */
+export const LONG_BYTES = 8;
+
+/** Returns a function that warns, once for each of `parts`, of data that lacks the schema which the topic has. */
+export async function plainDataWarner(
+  registry: RegistryAddress,
+  topic: string,
+  parts: readonly Part[],
+  err: ToolIo["err"],
+): Promise<(record: LineRecord) => void> {
+  const client = new RegistryClient(registry, sendHttp, LOOKUP_MS_MAX);
+  const versions = await Promise.all(parts.map((part) => client.versions(`${topic}-${part}`).catch(ignoreOperational)));
+  const unwarned = new Set(parts.filter((_, index) => versions[index] !== undefined));
+  return (record) => {
+    for (const part of unwarned) {
+      if (record[part] === null || namesSchema(record, part)) continue;
+      unwarned.delete(part);
+      const option = part === "key" ? "--key-subject" : "--subject";
+      err(
+        `warning: ${topic} has a schema for its ${part}s, and its consumers may fail on plain text. ` +
+          `Encode them with ${option} ${topic}-${part}, or add --${part}-format text if you mean it`,
+      );
+    }
+  };
+}
+
+/** Warns, once for each topic and each of `parts`, of data that seems to be read in the wrong format. */
+export function withFormatWarnings(decoder: Decoder, parts: readonly Part[], err: ToolIo["err"]): Decoder {
+  const warned = new Set<string>();
+  return {
+    get: (bytes) => decoder.get(bytes),
+    awaitsRegistry: (bytes) => decoder.awaitsRegistry(bytes),
+    async decode(records) {
+      await decoder.decode(records);
+      for (const record of records)
+        for (const part of parts) {
+          const doubt = doubtAbout(decoder.get(record[part]), record[part], part);
+          if (doubt === undefined || warned.has(`${record.topic}-${part}`)) continue;
+          warned.add(`${record.topic}-${part}`);
+          err(`warning: a ${part} of ${record.topic} ${doubt}`);
+        }
+    },
+  };
+}
+
+function doubtAbout(decoded: Decoded | undefined, bytes: Buffer | null, part: Part): string | undefined {
+  if (decoded === undefined) return undefined;
+  if ("format" in decoded)
+    return "problem" in decoded ? `does not fit --${part}-format: ${decoded.problem}` : undefined;
+  const ifLong = bytes?.length === LONG_BYTES ? `If it is a Java Long, add --${part}-format long` : undefined;
+  if ("problem" in decoded) return ifLong && `cannot be decoded with a schema. ${ifLong}`;
+  if (decoded.isGuess !== true) return undefined;
+  const advice = ifLong ?? `If it looks wrong, add --${part}-format or --raw`;
+  return `is decoded by a guess: schema ${decoded.schemaId} is not registered for this topic's ${part}s. ${advice}`;
+}
