@@ -27,6 +27,8 @@ export async function openPage(browser: Browser, url: string, locale = "en-US"):
   const context = await browser.newContext({
     baseURL: url,
     locale,
+    // In UTC, a time that has lost its zone would still be right.
+    timezoneId: "Asia/Shanghai",
     viewport: { width: 1366, height: 768 },
     reducedMotion: "reduce",
   });

@@ -1,16 +1,19 @@
 import { must } from "../../lib/assert.ts";
-import { ignoreNotFound, type RegistryClient, type SubjectVersion } from "../../schemas/client.ts";
+import { ignoreOperational } from "../../lib/error.ts";
+import { ignoreNotFound, type SubjectVersion } from "../../schemas/client.ts";
+import { encodeAs } from "../../schemas/data-formats.ts";
+import type { Part } from "../../schemas/format-names.ts";
 import type { Converted } from "../../schemas/jobs.ts";
 import { framed } from "../../schemas/record-decoder.ts";
 import { writerSource } from "../../schemas/writer-source.ts";
 import type { ConsoleContext } from "../server/context.ts";
 import { FieldsError } from "../server/errors.ts";
+import { formatNamed } from "./chosen-formats.ts";
 import { registryClient, schemaWorker } from "./schemas.ts";
 
 /** Turns what a user enters as a record's key and value into bytes. */
 
-export type Part = "key" | "value";
-type RawData = string | { readonly base64: string } | null;
+export type RawData = string | { readonly base64: string } | null;
 
 interface JsonData {
   /** JSON as text, so that large numbers keep their digits. */
@@ -20,15 +23,22 @@ interface JsonData {
   readonly message?: string | undefined;
 }
 
-export type EnteredData = RawData | JsonData;
+export type EnteredData = RawData | JsonData | { readonly text: string; readonly format: string };
+
+export interface TopicSchema extends SubjectVersion {
+  /** JSON to start from. Undefined if the schema cannot be read. */
+  readonly example: string | undefined;
+}
 
 /** The latest schemas of a topic. Null means that the registry has no such subject; any other failure rejects. */
-export async function topicSchemas(
-  client: RegistryClient,
-  topic: string,
-): Promise<Record<Part, SubjectVersion | null>> {
-  const latest = async (part: Part): Promise<SubjectVersion | null> =>
-    (await client.version(`${topic}-${part}`, "latest").catch(ignoreNotFound)) ?? null;
+export async function topicSchemas(context: ConsoleContext, topic: string): Promise<Record<Part, TopicSchema | null>> {
+  const client = registryClient(context);
+  const latest = async (part: Part): Promise<TopicSchema | null> => {
+    const schema = await client.version(`${topic}-${part}`, "latest").catch(ignoreNotFound);
+    if (schema === undefined) return null;
+    const example = client.sourceOf(schema).then((source) => context.shared(schemaWorker).example(source));
+    return { ...schema, example: await example.catch(ignoreOperational) };
+  };
   const [key, value] = await Promise.all([latest("key"), latest("value")]);
   // A wrong URL also gives 404, but only a registry lists subjects.
   if (key === null && value === null) await client.subjects();
@@ -55,17 +65,14 @@ export async function encodeParts(
   });
 }
 
-function isJson(data: EnteredData): data is JsonData {
-  return data instanceof Object && "json" in data;
-}
-
 async function encodePart(
   context: ConsoleContext,
   topic: string,
   part: Part,
   data: EnteredData,
 ): Promise<Converted<Buffer | null>> {
-  if (!isJson(data)) return { value: rawBytes(data) };
+  if (data === null || typeof data === "string" || "base64" in data) return { value: rawBytes(data) };
+  if ("format" in data) return encodeAs(formatNamed(context, data.format), data.text);
   const client = registryClient(context);
   const schema = await client.version(`${topic}-${part}`, data.version ?? "latest");
   const source = await writerSource(client, schema, topic, part);

@@ -2,12 +2,22 @@ import { isUtf8 } from "node:buffer";
 import { formatCsv, spreadsheetText } from "../../admin/csv.ts";
 import { originOf, type Origin } from "../../admin/dead-letters/origin.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
+import { must } from "../../lib/assert.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import { printable } from "../../lib/text/printable.ts";
-import type { RecordDecoder } from "../../schemas/record-decoder.ts";
+import { isPlainText, type Decoded, type Decoder } from "../../schemas/record-decoder.ts";
+import { withDates } from "../../schemas/times.ts";
 import type { SchemaType } from "../../schemas/types.ts";
 
 /** Records as JSON values and as files. */
+
+interface Content {
+  readonly json: Payload;
+  /** If it differs from `json`: with Avro's dates and timestamps in ISO form, or a plain format's string without quotes. */
+  readonly display?: Payload;
+  /** The Protobuf message, unless it is the schema's first. */
+  readonly message?: string;
+}
 
 export interface Payload {
   /** The whole size, which `data` may fall short of. */
@@ -17,9 +27,11 @@ export interface Payload {
   readonly truncated: boolean;
   /** For data that names a schema: its JSON, or why there is none. */
   readonly schema?:
-    | { readonly id: number; readonly type: SchemaType; readonly json: Payload }
+    | (Content & { readonly id: number; readonly type: SchemaType; readonly isGuess?: true })
     /** The id is a GUID if the registry does not know it. */
     | { readonly id: number | string; readonly problem: string };
+  /** Instead of `schema`, if a format was chosen. */
+  readonly format?: { readonly name: string } & (Content | { readonly problem: string });
 }
 
 export interface RecordView {
@@ -29,7 +41,7 @@ export interface RecordView {
   readonly timestampType: string;
   readonly key: Payload | null;
   readonly value: Payload | null;
-  readonly headers: { readonly name: string; readonly value: Payload | null }[];
+  readonly headers: { readonly name: string; readonly isNameCut?: true; readonly value: Payload | null }[];
   readonly headerCount: number;
   /** Only in the detail of a dead letter. */
   readonly origin?: Origin;
@@ -52,21 +64,19 @@ export function exactLong(value: Long): number | string {
 export async function recordViews(
   records: readonly ConsumedRecord[],
   limits: ViewLimits,
-  decoder: RecordDecoder | undefined,
+  decoder: Decoder | undefined,
 ): Promise<RecordView[]> {
   await decoder?.decode(records);
   return records.map((record) => recordView(record, limits, decoder));
 }
 
-export function recordView(record: ConsumedRecord, limits: ViewLimits, decoder?: RecordDecoder): RecordView {
+export function recordView(record: ConsumedRecord, limits: ViewLimits, decoder?: Decoder): RecordView {
   const { payloadBytesMax, headerBytesMax, headersMax } = limits;
   const decodedPayload = (bytes: Buffer | null): Payload | null => {
     const payload = payloadOf(bytes, payloadBytesMax);
     const decoded = decoder?.get(bytes);
-    if (payload === null || decoded === undefined) return payload;
-    if ("problem" in decoded) return { ...payload, schema: { id: decoded.schemaId, problem: decoded.problem } };
-    const json = payloadOf(Buffer.from(printable(decoded.json)), payloadBytesMax) ?? payload;
-    return { ...payload, schema: { id: decoded.schemaId, type: decoded.schemaType, json } };
+    if (payload === null || decoded === undefined || isPlainText(decoded)) return payload;
+    return { ...payload, ...decodedView(decoded, payloadBytesMax) };
   };
   const origin = limits === DETAIL ? originOf(record) : undefined;
   return {
@@ -78,11 +88,32 @@ export function recordView(record: ConsumedRecord, limits: ViewLimits, decoder?:
     value: decodedPayload(record.value),
     headers: record.headers.slice(0, headersMax).map(({ key, value }) => ({
       name: key.length > headerBytesMax ? `${key.slice(0, headerBytesMax)}…` : key,
+      ...(key.length > headerBytesMax && { isNameCut: true }),
       value: payloadOf(value, headerBytesMax),
     })),
     headerCount: record.headers.length,
     ...(origin && { origin }),
   };
+}
+
+function decodedView(decoded: Decoded, bytesMax: number): Pick<Payload, "schema" | "format"> {
+  if ("problem" in decoded) {
+    const { problem } = decoded;
+    return "format" in decoded
+      ? { format: { name: decoded.format, problem } }
+      : { schema: { id: decoded.schemaId, problem } };
+  }
+  const cut = (text: string): Payload =>
+    must(payloadOf(Buffer.from(printable(text)), bytesMax) ?? undefined, "payload");
+  const display = decoded.text ?? withDates(decoded);
+  const content: Content = {
+    json: cut(decoded.json),
+    ...(display !== undefined && { display: cut(display) }),
+    ...(decoded.message !== undefined && { message: decoded.message }),
+  };
+  if ("format" in decoded) return { format: { name: decoded.format, ...content } };
+  const { schemaId: id, schemaType: type, isGuess } = decoded;
+  return { schema: { id, type, ...content, ...(isGuess && { isGuess }) } };
 }
 
 /** Control characters other than tabs and line breaks mark data as binary, even if it is valid UTF-8. */

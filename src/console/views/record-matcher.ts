@@ -1,6 +1,7 @@
 import { applyFilters, type RecordFilter } from "../../admin/record-filter.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
-import type { RecordDecoder } from "../../schemas/record-decoder.ts";
+import type { Decoder } from "../../schemas/record-decoder.ts";
+import { withDates } from "../../schemas/times.ts";
 
 export interface TextFilter {
   /** Matched anywhere and in any case. A header is matched as `name=value`. */
@@ -13,7 +14,7 @@ export interface RecordCriteria {
   /** The filters of `odradek consume`. */
   readonly where?: readonly RecordFilter[] | undefined;
   /** With one, the filters see the JSON of the keys and values that it can decode. */
-  readonly decoder?: RecordDecoder | undefined;
+  readonly decoder?: Decoder | undefined;
 }
 
 interface RecordMatcher {
@@ -42,13 +43,14 @@ export function matcherOf({ filter = { text: "", field: "any" }, where = [], dec
   };
 }
 
-function textMatcher({ text, field }: TextFilter, decoder: RecordDecoder | undefined): RecordMatcher["matches"] {
+function textMatcher({ text, field }: TextFilter, decoder: Decoder | undefined): RecordMatcher["matches"] {
   if (text === "") return () => true;
   const pattern = new RegExp(text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "iu");
   const has = (bytes: Buffer | null): boolean => {
     if (bytes === null) return false;
     const decoded = decoder?.get(bytes);
-    return pattern.test(decoded !== undefined && "json" in decoded ? decoded.json : bytes.toString());
+    if (decoded === undefined || "problem" in decoded) return pattern.test(bytes.toString());
+    return pattern.test(decoded.text ?? decoded.json) || pattern.test(withDates(decoded) ?? "");
   };
   const places = field === "any" ? (["key", "value", "header"] as const) : [field];
   return (record) =>

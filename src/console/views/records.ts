@@ -97,6 +97,16 @@ export async function* allRecords(admin: Admin, query: RecordQuery): AsyncGenera
   }
 }
 
+/** The records of `allRecords`, each partition's oldest first. The newest are read twice, so that none are held in memory. */
+export async function* allRecordsInOrder(admin: Admin, query: RecordQuery): AsyncGenerator<readonly ConsumedRecord[]> {
+  if (query.start.kind !== "newest") return yield* allRecords(admin, query);
+  const ranges = new Map<number, OffsetRange>();
+  for await (const records of allRecords(admin, query))
+    for (const { partition, offset } of records)
+      ranges.set(partition, { partition, from: offset, to: ranges.get(partition)?.to ?? offset + 1 });
+  yield* allRecords(admin, { ...query, start: { kind: "oldest" }, rest: [...ranges.values()] });
+}
+
 /** Rejects with ERR_RECORD_NOT_FOUND if the offset holds none. */
 export async function readRecord(admin: Admin, at: TopicPartition & { offset: number }): Promise<ConsumedRecord> {
   const { topic, partition, offset } = at;

@@ -10,7 +10,15 @@ import { groupPage } from "./group-pages.ts";
 import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "./groups.ts";
 import { csvLines, jsonLines, PREVIEW, recordView } from "./record-formats.ts";
 import { scanRanges, type OffsetRange } from "../../admin/record-scan.ts";
-import { allRecords, browseRecords, produceRecord, readRecord, tailRecords, type RecordQuery } from "./records.ts";
+import {
+  allRecords,
+  allRecordsInOrder,
+  browseRecords,
+  produceRecord,
+  readRecord,
+  tailRecords,
+  type RecordQuery,
+} from "./records.ts";
 import { purgeTopic, topicUsages, topicView } from "./topics.ts";
 import { abortConfirmed, transactionsView } from "./transactions.ts";
 
@@ -72,6 +80,21 @@ test("pages through uneven partitions in time order, in both directions and from
   const download = allRecords(admin, { topic, readCommitted: false, limit: 7, start: { kind: "oldest" } });
   expect(values((await run(download.next())).value)).toEqual(upTo(7));
   await expect(run(readRecord(admin, { topic, partition: 0, offset: 40 }))).rejects.toThrow("no record at offset 40");
+});
+
+test("an exact download has the newest matches, oldest first", async () => {
+  const topic = "replayed";
+  await fill(topic, 40);
+  const query = {
+    topic,
+    readCommitted: false,
+    limit: 7,
+    start: { kind: "newest" },
+    filter: { text: "1", field: "value" },
+  };
+  const newest = values((await run(allRecords(admin, query).next())).value);
+  expect(newest).toHaveLength(7);
+  expect(values((await run(allRecordsInOrder(admin, query).next())).value)).toEqual(newest.toReversed());
 });
 
 test("filters on keys, values and headers, in any case and literally", async () => {

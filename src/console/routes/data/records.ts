@@ -1,6 +1,8 @@
 import { Readable } from "node:stream";
 import { z } from "zod";
 import { parseFilters } from "../../../admin/record-filter.ts";
+import { isPlainFormat, PLAIN_FORMATS } from "../../../schemas/format-names.ts";
+import { SCHEMA_LIMITS } from "../../../schemas/types.ts";
 import type { ConsoleContext } from "../../server/context.ts";
 import { download, route, stream } from "../../server/route.ts";
 import { encodeParts, rawBytes, topicSchemas } from "../../views/record-encoding.ts";
@@ -15,6 +17,7 @@ import {
 } from "../../views/record-formats.ts";
 import {
   allRecords,
+  allRecordsInOrder,
   browseRecords,
   PRODUCE_BYTES_MAX,
   produceRecord,
@@ -23,9 +26,16 @@ import {
   type RecordQuery,
   type RecordSelection,
 } from "../../views/records.ts";
-import { recordDecoder, registryClient } from "../../views/schemas.ts";
+import { decoderOf, keepSchemaFiles } from "../../views/chosen-formats.ts";
 import { offset, partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
 
+const dataFormat = z
+  .string()
+  .refine(
+    (name) => isPlainFormat(name) || /^file:[\da-f]{64}$/.test(name),
+    `expected ${PLAIN_FORMATS.join(", ")}, or a format from POST /api/schema-files/check`,
+  );
+const formats = { keyFormat: dataFormat.optional(), valueFormat: dataFormat.optional() };
 const selection = z.object({
   topic: topicName,
   partition: partitionNumber.optional(),
@@ -33,6 +43,7 @@ const selection = z.object({
   field: z.enum(["any", "key", "value", "header"]).default("any"),
   where: z.array(z.string()).readonly().default([]),
   readCommitted: z.boolean().default(false),
+  ...formats,
 });
 const query = selection.extend({
   from: z.enum(["newest", "oldest", "offset", "time"]).default("newest"),
@@ -43,7 +54,7 @@ const range = z.object({ partition: partitionNumber, from: offset, to: offset })
 const data = z
   .union([z.string().max(PRODUCE_BYTES_MAX), z.object({ base64: z.base64().max(2 * PRODUCE_BYTES_MAX) })])
   .nullable();
-const dataOrJson = data.or(
+const dataOrJson = data.or(z.strictObject({ text: z.string().max(3 * PRODUCE_BYTES_MAX), format: dataFormat })).or(
   z.strictObject({
     json: z.string().max(PRODUCE_BYTES_MAX),
     version: z.int32().min(1).optional(),
@@ -52,7 +63,7 @@ const dataOrJson = data.or(
 );
 
 function selectionOf(
-  { topic, partition, filter: text, field, where, readCommitted }: z.output<typeof selection>,
+  { topic, partition, filter: text, field, where, readCommitted, ...names }: z.output<typeof selection>,
   context: ConsoleContext,
 ): RecordSelection {
   return {
@@ -61,7 +72,7 @@ function selectionOf(
     filter: { text, field },
     where: parseFilters(where),
     readCommitted,
-    decoder: context.shared(recordDecoder),
+    decoder: decoderOf(names, context),
   };
 }
 
@@ -80,24 +91,26 @@ export const recordRoutes = {
       rest: z.array(range).max(PARTITIONS_MAX).readonly().optional(),
     }),
     handle: async (input, context) => {
-      const page = await browseRecords(context.admin, { ...queryOf(input, context), rest: input.rest });
-      return { ...page, records: await recordViews(page.records, PREVIEW, context.shared(recordDecoder)) };
+      const wanted = queryOf(input, context);
+      const page = await browseRecords(context.admin, { ...wanted, rest: input.rest });
+      return { ...page, records: await recordViews(page.records, PREVIEW, wanted.decoder) };
     },
   }),
   "GET /topics/:topic/records/tail": stream({
     summary: "New records, newest first: up to 250 four times a second. `skipped` counts the offsets left out.",
     input: selection,
     async *handle(input, context) {
-      for await (const step of tailRecords(context.admin, selectionOf(input, context)))
-        yield { ...step, records: await recordViews(step.records, PREVIEW, context.shared(recordDecoder)) };
+      const wanted = selectionOf(input, context);
+      for await (const step of tailRecords(context.admin, wanted))
+        yield { ...step, records: await recordViews(step.records, PREVIEW, wanted.decoder) };
     },
   }),
   "GET /topics/:topic/record": route({
     changes: false,
     summary: "One record, with its key and value cut to 256 KiB.",
-    input: place,
+    input: place.extend(formats),
     handle: async (input, context) => {
-      const [record, decoder] = [await readRecord(context.admin, input), context.shared(recordDecoder)];
+      const [record, decoder] = [await readRecord(context.admin, input), decoderOf(input, context)];
       await decoder?.decode([record]);
       return recordView(record, DETAIL, decoder);
     },
@@ -111,13 +124,14 @@ export const recordRoutes = {
     }),
   }),
   "GET /topics/:topic/records/download": download({
-    summary: "Up to `limit` whole records, as JSON lines or CSV.",
+    summary: "Up to `limit` whole records, as CSV or JSON lines. JSON lines are always oldest first.",
     input: query.extend({
       format: z.enum(["jsonl", "csv"]).default("jsonl"),
       limit: z.int().min(1).max(1_000_000).default(10_000),
     }),
     handle: async (input, context) => {
-      const pages = allRecords(context.admin, queryOf(input, context));
+      const read = input.format === "csv" ? allRecords : allRecordsInOrder;
+      const pages = read(context.admin, queryOf(input, context));
       // Read before the response starts, so that a missing topic is an error rather than an empty file.
       let page = await pages.next();
       async function* chunks(): AsyncGenerator<Buffer> {
@@ -132,12 +146,25 @@ export const recordRoutes = {
     changes: false,
     summary: "The latest versions of the subjects TOPIC-key and TOPIC-value. Each is null if it does not exist.",
     input: z.object({ topic: topicName }),
-    handle: ({ topic }, context) => topicSchemas(registryClient(context), topic),
+    handle: ({ topic }, context) => topicSchemas(context, topic),
+  }),
+  "POST /schema-files/check": route({
+    changes: false,
+    summary: "Checks the text of an .avsc file, or of a .proto file and its imports, and returns a `format` for it.",
+    input: z.object({
+      files: z
+        .array(z.object({ name: z.string().max(255), text: z.string().max(SCHEMA_LIMITS.bytes) }))
+        .min(1)
+        .max(SCHEMA_LIMITS.dependencies)
+        .readonly(),
+      message: z.string().max(1000).optional(),
+    }),
+    handle: ({ files, message }, context) => keepSchemaFiles(context, files, message),
   }),
   "POST /topics/:topic/records": route({
     changes: true,
     summary:
-      "Writes one record of up to 1 MiB. Data is text, `{ base64 }` or null. The key and value may also be `{ json }`.",
+      "Writes a record of up to 1 MiB. Data is text, `{ base64 }` or null. The key and value may be `{ json }` or `{ text, format }`.",
     input: z.object({
       topic: topicName,
       partition: partitionNumber.optional(),

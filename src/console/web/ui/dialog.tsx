@@ -14,6 +14,8 @@ interface DialogProps {
     readonly run: () => Promise<unknown>;
     readonly danger?: boolean;
     readonly disabled?: boolean;
+    /** False if it also works in a read-only console. */
+    readonly changes?: boolean;
   };
   readonly children?: ReactNode;
 }
@@ -56,7 +58,8 @@ export function Dialog({ title, onClose, wide, submit, children }: DialogProps):
       aria-labelledby={id}
       onCancel={(event) => {
         event.stopPropagation();
-        onClose();
+        // A file input fires this event too.
+        if (event.target === event.currentTarget) onClose();
       }}
     >
       <form
@@ -84,7 +87,7 @@ export function Dialog({ title, onClose, wide, submit, children }: DialogProps):
             <Button onClick={onClose}>{t.cancel}</Button>
             <Button
               type="submit"
-              changes
+              changes={submit.changes ?? true}
               variant={submit.danger === true ? "danger" : "primary"}
               busy={busy}
               disabled={submit.disabled}

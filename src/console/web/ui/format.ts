@@ -1,4 +1,5 @@
 import { language, type Language } from "./preferences.ts";
+import { zonedTime } from "./quantities.ts";
 
 type Formatter = (value: number | null | undefined) => string;
 export type Format = Readonly<
@@ -20,15 +21,10 @@ const orDash =
     value === null || value === undefined || Number.isNaN(value) ? "–" : format(value);
 const unitOf = (ms: number): (typeof TIME_UNITS)[number] =>
   TIME_UNITS.find(([, size]) => Math.abs(ms) >= size) ?? TIME_UNITS[4];
-const pad = (value: number, digits = 2): string => String(value).padStart(digits, "0");
-const clock = (at: Date): string => `${pad(at.getHours())}:${pad(at.getMinutes())}:${pad(at.getSeconds())}`;
-
-/** A producer may give a record any timestamp, also one that no Date can hold. */
-const ofDate = (format: (at: Date) => string): Formatter =>
-  orDash((ms) => (Number.isNaN(new Date(ms).getTime()) ? String(ms) : format(new Date(ms))));
 
 function formatIn(locale: Language): Format {
   const number = new Intl.NumberFormat(locale, { maximumFractionDigits: 1 });
+  const size = new Intl.NumberFormat(locale, { maximumFractionDigits: 1, useGrouping: false });
   const compact = new Intl.NumberFormat(locale, { notation: "compact", maximumFractionDigits: 1 });
   const percent = new Intl.NumberFormat(locale, { style: "percent" });
   const relative = new Intl.RelativeTimeFormat(locale, { numeric: "auto" });
@@ -38,17 +34,14 @@ function formatIn(locale: Language): Format {
     percent: orDash((value) => percent.format(value)),
     bytes: orDash((value) => {
       const power = Math.min(BYTE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, Math.abs(value))) / 10));
-      return `${number.format(value / 1024 ** power)} ${BYTE_UNITS[power]}`;
+      return `${size.format(value / 1024 ** power)} ${BYTE_UNITS[power]}`;
     }),
     duration: orDash((ms) => {
       const [unit, size] = unitOf(ms);
       return (ms / size).toLocaleString(locale, { style: "unit", unit, maximumFractionDigits: 1 });
     }),
-    time: ofDate(clock),
-    dateTime: ofDate(
-      (at) =>
-        `${at.getFullYear()}-${pad(at.getMonth() + 1)}-${pad(at.getDate())} ${clock(at)}.${pad(at.getMilliseconds(), 3)}`,
-    ),
+    time: orDash((ms) => zonedTime(ms, "seconds")),
+    dateTime: orDash((ms) => zonedTime(ms, "milliseconds")),
     ago: orDash((ms) => {
       const [unit, size] = unitOf(ms - Date.now());
       return unit === "millisecond"

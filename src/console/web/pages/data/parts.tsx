@@ -1,6 +1,7 @@
 import type { ReactNode } from "react";
 import { SCHEMAS_TOPIC } from "../../../../schemas/topic.ts";
 import { Checkbox, links } from "../../ui/index.ts";
+import { zonedTime } from "../../ui/quantities.ts";
 import type { Text } from "./texts.ts";
 
 export function recordsPath(
@@ -25,17 +26,11 @@ export function pairsOf(text: string, t: Text): [string, string][] {
   });
 }
 
-/** The value of a datetime-local input. */
-export function localTime(ms: number): string {
-  const date = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);
-  return Number.isNaN(date.getTime()) ? "" : date.toISOString().slice(0, 19);
-}
-
 /** Local time with milliseconds. A producer may choose any timestamp, so one that is no date is shown as it is. */
 export function timestampText(timestamp: number | string): string {
   if (timestamp === -1) return "–";
-  if (typeof timestamp === "string" || timestamp < 0 || timestamp > 2e14) return String(timestamp);
-  return `${localTime(timestamp).replace("T", " ")}.${String(timestamp % 1000).padStart(3, "0")}`;
+  if (typeof timestamp === "string" || timestamp < 0) return String(timestamp);
+  return zonedTime(timestamp, "milliseconds");
 }
 
 interface InputProps {

@@ -8,6 +8,22 @@ export function bytesOf({ encoding, data }: Payload): Uint8Array {
     : Uint8Array.from(atob(data), (char) => char.charCodeAt(0));
 }
 
+interface Content {
+  /** The chosen format, or the type of the schema. */
+  readonly name: string;
+  readonly shown: Payload;
+  readonly isGuess: boolean;
+  readonly message: string | undefined;
+}
+
+/** Undefined unless the data was decoded. */
+export function contentOf({ schema, format }: Payload): Content | undefined {
+  const decoded = format ?? schema;
+  if (decoded === undefined || "problem" in decoded) return undefined;
+  const name = "name" in decoded ? decoded.name : decoded.type.toLowerCase();
+  return { name, shown: decoded.display ?? decoded.json, isGuess: "isGuess" in decoded, message: decoded.message };
+}
+
 /** Invalid UTF-8 becomes U+FFFD, and characters that are invisible or reorder their neighbours become escapes. */
 export function textOf(payload: Payload): string {
   return visible(payload.encoding === "utf8" ? payload.data : new TextDecoder().decode(bytesOf(payload)));
@@ -76,4 +92,12 @@ export function jsonTokens(text: string): JsonToken[] | undefined {
     if (word === "," || word === ":") return { kind: "layout", text: word === "," ? `,${newLine()}` : ": " };
     return { kind: /^[{[]/.test(word) ? "layout" : "literal", text: word.replace(/\s/g, "") };
   });
+}
+
+export function indented(json: string): string {
+  return (
+    jsonTokens(json)
+      ?.map(({ text }) => text)
+      .join("") ?? json
+  );
 }

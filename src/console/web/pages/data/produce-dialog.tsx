@@ -1,6 +1,6 @@
 import { useState, type ReactNode } from "react";
-import type { SubjectVersion } from "../../../../schemas/client.ts";
-import type { EnteredData, Part } from "../../../views/record-encoding.ts";
+import { PARTS, PLAIN_FORMATS, type Part } from "../../../../schemas/format-names.ts";
+import type { EnteredData, TopicSchema } from "../../../views/record-encoding.ts";
 import {
   ApiError,
   Button,
@@ -15,52 +15,87 @@ import {
 } from "../../ui/index.ts";
 import { FORMAT_NAMES, SchemaText } from "../schemas/schema-text.tsx";
 import { call, FormDialog } from "./forms.tsx";
-import { pairsOf } from "./parts.tsx";
-import { hexToBase64 } from "./payload.ts";
+import type { ChosenFormat } from "./format-choice.tsx";
+import { useFormatText } from "./format-texts.ts";
+import { hexToBase64, indented } from "./payload.ts";
+import { drafts, parseHeaders, type Draft, type DraftFormat, type PartDraft } from "./produce-draft.ts";
 import type { Selection } from "./record-lists.tsx";
 import { useText } from "./texts.ts";
 
-type Format = "schema" | "text" | "hex" | "null";
-/** Null if there is no schema, and undefined while that is unknown. */
-type PartSchema = SubjectVersion | null | undefined;
+/** A key or value as the form shows it. */
+interface PartState {
+  readonly format: DraftFormat;
+  readonly text: string;
+  readonly message: string;
+  /** Null if there is no schema, and undefined while that is unknown. */
+  readonly schema: TopicSchema | null | undefined;
+  readonly file: ChosenFormat["file"];
+}
 
 interface ProduceProps {
   readonly selection: Selection;
+  readonly chosen: Readonly<Record<Part, ChosenFormat>>;
   readonly onWritten: (sent: { partition: number; offset: number }) => void;
   readonly onClose: () => void;
 }
 
-const isNullIfEmpty = (part: Part, format: Format): boolean => part === "key" && format !== "hex";
+const isNullIfEmpty = (part: Part, format: DraftFormat): boolean => part === "key" && format !== "hex";
 
-export function ProduceRecord({ selection: { topic, partition }, onWritten, onClose }: ProduceProps): ReactNode {
+/** A topic's schema comes before the format in which it is read, so that no look at its bytes leads to writing without it. */
+function defaultFormat({ format, file }: ChosenFormat, schema: PartState["schema"]): DraftFormat {
+  if (schema !== null) return "schema";
+  return file === undefined ? (PLAIN_FORMATS.find((name) => name === format) ?? "text") : "file";
+}
+
+function stateOf(draft: PartDraft, chosen: ChosenFormat, schema: PartState["schema"]): PartState {
+  const { file } = chosen;
+  const hasLostFile = draft.format === "file" && file === undefined;
+  const format = (hasLostFile ? undefined : draft.format) ?? defaultFormat(chosen, schema);
+  const examples: Partial<Record<DraftFormat, string | undefined>> = { schema: schema?.example, file: file?.example };
+  return { format, text: draft.text ?? indented(examples[format] ?? ""), message: draft.message ?? "", schema, file };
+}
+
+export function ProduceRecord({
+  selection: { topic, partition },
+  chosen,
+  onWritten,
+  onClose,
+}: ProduceProps): ReactNode {
   const t = useText();
   const { hasRegistry } = useSession();
   const lookup = useApi("GET /topics/:topic/schemas", { topic }, { enabled: hasRegistry });
-  const [chosen, setChosen] = useState<Partial<Record<Part, Format>>>({});
+  const words = useFormatText();
+  const [draft, setDraft] = useState(drafts.get(topic) ?? {});
   const [problems, setProblems] = useState<Partial<Record<Part, string | undefined>>>({});
   // A cached result may be older than the topic's first schema.
   const schemas = lookup.isFetchedAfterMount && lookup.isSuccess ? lookup.data : undefined;
-  const schemaOf = (part: Part): PartSchema => (hasRegistry ? schemas?.[part] : null);
-  const formatOf = (part: Part): Format => chosen[part] ?? (schemaOf(part) === null ? "text" : "schema");
+  const partState = (part: Part): PartState =>
+    stateOf(draft[part] ?? {}, chosen[part], hasRegistry ? schemas?.[part] : null);
+  const { headers = "", partition: partitionText = String(partition ?? "") } = draft;
+  const keep = (next: Draft): void => {
+    drafts.set(topic, next);
+    setDraft(next);
+  };
 
-  const dataOf = (part: Part, field: (name: string) => string): EnteredData => {
-    const [text, format] = [field(part), formatOf(part)];
+  const dataOf = (part: Part): EnteredData => {
+    const { text, format, message, schema, file } = partState(part);
     if (format === "null") return null;
     if (text === "" && isNullIfEmpty(part, format)) return null;
     if (format === "text") return text;
-    if (format === "schema")
-      return { json: text, version: schemaOf(part)?.version, message: field(`${part}-message`).trim() || undefined };
+    if (format === "schema") return { json: text, version: schema?.version, message: message.trim() || undefined };
+    if (format === "file" && file !== undefined) return { text, format: file.format };
+    if (format !== "hex") return { text, format };
     const base64 = hexToBase64(text);
     if (base64 === undefined) throw new Error(t.records.badHex);
     return { base64 };
   };
-  const produce = async (field: (name: string) => string): Promise<void> => {
+  const produce = async (): Promise<void> => {
     const sent = await call("POST /topics/:topic/records", {
       topic,
-      ...(field("partition") !== "" && { partition: Number(field("partition")) }),
-      key: dataOf("key", field),
-      value: dataOf("value", field),
-      headers: pairsOf(field("headers"), t).map(([name, value]) => ({ name, value })),
+      ...(partitionText !== "" && { partition: Number(partitionText) }),
+      key: dataOf("key"),
+      value: dataOf("value"),
+      headers: parseHeaders(headers, t.records.badPair),
     }).catch((error: unknown) => {
       const fields = error instanceof ApiError ? error.fields : undefined;
       setProblems(fields ?? {});
@@ -88,24 +123,48 @@ export function ProduceRecord({ selection: { topic, partition }, onWritten, onCl
           </Button>
         </Notice>
       )}
-      {(["key", "value"] as const).map((part) => (
+      {PARTS.map((part) => (
         <PartEditor
           key={part}
           part={part}
-          schema={schemaOf(part)}
-          format={formatOf(part)}
+          state={partState(part)}
           problem={problems[part]}
-          onFormat={(format) => setChosen({ ...chosen, [part]: format })}
-          onEdit={() => setProblems({ ...problems, [part]: undefined })}
+          onChange={(change) => {
+            keep({ ...draft, [part]: { ...draft[part], ...change } });
+            setProblems({ ...problems, [part]: undefined });
+          }}
         />
       ))}
       <div className="data-fields">
         <Field label={t.records.headers} hint={t.records.headersHint}>
-          <TextArea name="headers" rows={2} />
+          <TextArea
+            name="headers"
+            rows={2}
+            value={headers}
+            onChange={(event) => keep({ ...draft, headers: event.target.value })}
+          />
         </Field>
         <Field label={t.common.partition}>
-          <Input name="partition" type="number" min={0} defaultValue={partition} placeholder={t.records.byKey} />
+          <Input
+            name="partition"
+            type="number"
+            min={0}
+            value={partitionText}
+            onChange={(event) => keep({ ...draft, partition: event.target.value })}
+            placeholder={t.records.byKey}
+          />
         </Field>
+      </div>
+      <div>
+        <Button
+          small
+          onClick={() => {
+            keep({});
+            setProblems({});
+          }}
+        >
+          {words.startOver}
+        </Button>
       </div>
     </FormDialog>
   );
@@ -113,15 +172,16 @@ export function ProduceRecord({ selection: { topic, partition }, onWritten, onCl
 
 interface EditorProps {
   readonly part: Part;
-  readonly schema: PartSchema;
-  readonly format: Format;
+  readonly state: PartState;
   readonly problem: string | undefined;
-  readonly onFormat: (format: Format) => void;
-  readonly onEdit: () => void;
+  readonly onChange: (change: PartDraft) => void;
 }
 
-function PartEditor({ part, schema, format, problem, onFormat, onEdit }: EditorProps): ReactNode {
-  const t = useText();
+const KEY_ROWS_MAX = 4;
+
+function PartEditor({ part, state, problem, onChange }: EditorProps): ReactNode {
+  const [t, words] = [useText(), useFormatText()];
+  const { format, text, schema, file } = state;
   const offersSchema = schema !== null || format === "schema";
   const schemaOption = {
     value: "schema",
@@ -129,39 +189,41 @@ function PartEditor({ part, schema, format, problem, onFormat, onEdit }: EditorP
   } as const;
   return (
     <div className="data-editor">
-      <Field label={t.records[part]} error={format === "schema" ? problem : undefined}>
+      <Field label={t.records[part]} error={problem}>
         <TextArea
           name={part}
-          rows={part === "key" ? 1 : 7}
+          rows={part === "key" ? Math.min(text.split("\n").length, KEY_ROWS_MAX) : 7}
           disabled={format === "null"}
           placeholder={isNullIfEmpty(part, format) ? "null" : ""}
-          onChange={onEdit}
+          value={text}
+          onChange={(event) => onChange({ text: event.target.value })}
         />
       </Field>
-      <Segmented<Format>
+      <Segmented<DraftFormat>
         label={t.records.encoding(t.records[part])}
         value={format}
-        onChange={onFormat}
+        onChange={(next) => onChange({ format: next })}
         options={[
           ...(offersSchema ? [schemaOption] : []),
-          { value: "text", label: t.records.text },
-          { value: "hex", label: "Hex" },
+          ...(file === undefined
+            ? []
+            : [{ value: "file", label: file.name.slice(file.name.lastIndexOf(".")) } as const]),
+          ...PLAIN_FORMATS.map((value) => ({ value, label: words.names[value] })),
           { value: "null", label: "null" },
         ]}
       />
-      {schema && <SchemaUse part={part} schema={schema} format={format} />}
+      <SchemaUse state={state} onChange={onChange} />
     </div>
   );
 }
 
 /** Says whether the topic's schema will be applied. */
 function SchemaUse({
-  part,
-  schema,
-  format,
-}: Pick<EditorProps, "part" | "format"> & { readonly schema: SubjectVersion }): ReactNode {
+  state: { schema, format, message },
+  onChange,
+}: Pick<EditorProps, "state" | "onChange">): ReactNode {
   const t = useText();
-  if (format === "null") return null;
+  if (!schema || format === "null") return null;
   if (format !== "schema") return <Notice tone="warn">{t.records.notEncoded(schema.subject)}</Notice>;
   return (
     <>
@@ -171,7 +233,11 @@ function SchemaUse({
       </details>
       {schema.schemaType === "PROTOBUF" && (
         <Field label={t.records.message}>
-          <Input name={`${part}-message`} placeholder={t.records.firstMessage} />
+          <Input
+            value={message}
+            onChange={(event) => onChange({ message: event.target.value })}
+            placeholder={t.records.firstMessage}
+          />
         </Field>
       )}
     </>

@@ -1,4 +1,5 @@
 import { useMemo, useState, type ReactNode } from "react";
+import type { FormatNames } from "../../../views/chosen-formats.ts";
 import type { Payload, RecordView } from "../../../views/record-formats.ts";
 import {
   Button,
@@ -13,10 +14,12 @@ import {
   useFormat,
 } from "../../ui/index.ts";
 import { FORMAT_NAMES } from "../schemas/schema-text.tsx";
+import { useFormatText } from "./format-texts.ts";
 import { timestampText } from "./parts.tsx";
-import { bytesOf, hexDump, jsonTokens, textOf, visible } from "./payload.ts";
+import { bytesOf, contentOf, hexDump, jsonTokens, textOf, visible } from "./payload.ts";
+import { draftOf, type Draft } from "./produce-draft.ts";
 import { useShareText } from "./protocol-texts.ts";
-import { Inline } from "./record-lists.tsx";
+import { Inline, useDecodingProblem } from "./record-lists.tsx";
 import { useText } from "./texts.ts";
 
 interface Place {
@@ -28,18 +31,37 @@ interface Place {
 /** Larger documents are indented but not coloured, which would take an element for each token. */
 const COLOURED_TOKENS_MAX = 5000;
 
-export function RecordDetail({ onClose, ...place }: Place & { readonly onClose: () => void }): ReactNode {
-  const t = useText();
-  const query = useApi("GET /topics/:topic/record", place);
+interface DetailProps extends Place {
+  readonly formats: FormatNames;
+  readonly onCopy: (draft: Draft) => void;
+  readonly onClose: () => void;
+}
+
+export function RecordDetail({ formats, onCopy, onClose, ...place }: DetailProps): ReactNode {
+  const [t, words] = [useText(), useFormatText()];
+  const query = useApi("GET /topics/:topic/record", { ...place, ...formats });
+  const draft = useMemo(() => query.data && draftOf(query.data), [query.data]);
+  const isTooLarge = query.isSuccess && draft === undefined;
   const title = t.records.record(place.partition, place.offset);
   return (
     <aside className="data-detail" aria-label={title}>
       <Card
         title={title}
         actions={
-          <Button small onClick={onClose}>
-            {t.common.close}
-          </Button>
+          <>
+            <Button
+              changes
+              small
+              disabled={draft === undefined}
+              {...(isTooLarge && { title: words.tooLargeToCopy })}
+              onClick={() => draft && onCopy(draft)}
+            >
+              {words.copy}
+            </Button>
+            <Button small onClick={onClose}>
+              {t.common.close}
+            </Button>
+          </>
         }
       >
         <Loaded query={query}>
@@ -101,7 +123,9 @@ function PayloadView({
   const t = useText();
   const format = useFormat();
   const schema = payload?.schema;
-  const readable = schema !== undefined && "json" in schema ? schema.json : payload;
+  const words = useFormatText();
+  const problem = useDecodingProblem(payload);
+  const readable = payload && (contentOf(payload)?.shown ?? payload);
   const tokens = useMemo(
     () => (readable?.encoding === "utf8" && !readable.truncated ? jsonTokens(readable.data) : undefined),
     [readable],
@@ -150,14 +174,13 @@ function PayloadView({
       <pre className={`data-payload data-payload-${view}`} tabIndex={0} role="region" aria-label={name}>
         {content()}
       </pre>
-      {schema !== undefined &&
-        ("json" in schema ? (
+      {schema !== undefined && "json" in schema && (
+        <>
           <p className="muted small">{t.records.schema(FORMAT_NAMES[schema.type], schema.id)}</p>
-        ) : (
-          <Notice tone="warn">
-            {t.records.notDecoded(schema.id)} {schema.problem}
-          </Notice>
-        ))}
+          {schema.isGuess && <Notice tone="warn">{words.guessed(schema.id)}</Notice>}
+        </>
+      )}
+      {problem !== undefined && <Notice tone="warn">{problem}</Notice>}
       {shown.truncated ? (
         <Notice tone="warn">
           {t.records.truncated(format.bytes(bytesOf(shown).length), format.bytes(shown.bytes))}

@@ -2,11 +2,13 @@ import { useInfiniteQuery } from "@tanstack/react-query";
 import { useEffect, useState, type ReactNode } from "react";
 import type { Payload, RecordView } from "../../../views/record-formats.ts";
 import type { OffsetRange, PartitionProblem } from "../../../../admin/record-scan.ts";
+import type { FormatNames } from "../../../views/chosen-formats.ts";
 import type { TextFilter } from "../../../views/record-matcher.ts";
 import {
   Badge,
   Button,
   Card,
+  classes,
   Empty,
   ErrorText,
   Notice,
@@ -17,11 +19,12 @@ import {
   Loading,
   ErrorState,
 } from "../../ui/index.ts";
+import { useFormatText } from "./format-texts.ts";
 import { timestampText } from "./parts.tsx";
-import { bytesOf, hexOf, textOf, visible } from "./payload.ts";
+import { bytesOf, contentOf, hexOf, textOf, visible } from "./payload.ts";
 import { useText } from "./texts.ts";
 
-export interface Selection {
+export interface Selection extends FormatNames {
   readonly topic: string;
   readonly partition?: number;
   readonly filter: string;
@@ -229,7 +232,7 @@ function RecordTable({
               {
                 id: "time",
                 header: t.records.time,
-                width: "13.5rem",
+                width: "17rem",
                 cell: (one: RecordView) => <span className="mono muted">{timestampText(one.timestamp)}</span>,
               },
             ]),
@@ -269,22 +272,38 @@ function RecordTable({
   );
 }
 
+const LONG_BYTES = 8;
+
+/** Why the data was not decoded, if it should have been. */
+export function useDecodingProblem(payload: Payload | null): string | undefined {
+  const [t, words] = [useText(), useFormatText()];
+  const decoded = payload?.format ?? payload?.schema;
+  if (decoded === undefined || !("problem" in decoded)) return undefined;
+  if ("name" in decoded) return `${words.misfit(decoded.name)} ${decoded.problem}`;
+  const problem = `${t.records.notDecoded(decoded.id)} ${decoded.problem}`;
+  return payload?.bytes === LONG_BYTES ? `${words.mayBeLong} ${problem}` : problem;
+}
+
 /** One line. Null, empty and binary data are marked, so that no text can be mistaken for them. */
 export function Inline({ payload }: { readonly payload: Payload | null }): ReactNode {
   const t = useText();
+  const words = useFormatText();
+  const problem = useDecodingProblem(payload);
   if (payload === null) return <span className="data-tag">null</span>;
   if (payload.bytes === 0) return <span className="data-tag">{t.records.empty}</span>;
-  const { schema } = payload;
-  if (schema !== undefined && "json" in schema)
+  const content = contentOf(payload);
+  if (content !== undefined)
     return (
       <>
-        <span className="data-tag">{schema.type.toLowerCase()}</span>
-        <Inline payload={schema.json} />
+        <span className={classes("data-tag", content.isGuess && "data-guess")}>
+          {content.isGuess ? words.guess : content.name}
+        </span>
+        <Inline payload={content.shown} />
       </>
     );
   const binary = payload.encoding === "base64";
   return (
-    <span className="mono" title={schema && `${t.records.notDecoded(schema.id)} ${schema.problem}`}>
+    <span className="mono" title={problem}>
       {binary && <span className="data-tag">hex</span>}
       {binary
         ? hexOf(bytesOf(payload))

@@ -2,6 +2,8 @@ import { useState, type ReactNode } from "react";
 import { RecordDetail } from "./record-detail.tsx";
 import { DownloadRecords } from "./download-dialog.tsx";
 import { ProduceRecord } from "./produce-dialog.tsx";
+import { drafts } from "./produce-draft.ts";
+import { FormatSelect, useChosenFormat } from "./format-choice.tsx";
 import { BrowsedRecords, TailedRecords, type Selection, type Start } from "./record-lists.tsx";
 import {
   Button,
@@ -11,6 +13,7 @@ import {
   Input,
   Link,
   Loaded,
+  Loading,
   MayBeHidden,
   Page,
   SearchInput,
@@ -23,8 +26,9 @@ import {
   useApi,
   useParam,
 } from "../../ui/index.ts";
-import { Check, includes, localTime, recordsPath } from "./parts.tsx";
+import { Check, includes, recordsPath } from "./parts.tsx";
 import { useText } from "./texts.ts";
+import { anHourAgo, TimeField } from "./time-field.tsx";
 
 const FIELDS = ["any", "key", "value", "header"] as const;
 const WHERE_ROWS_MAX = 5;
@@ -102,7 +106,11 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
   const from = STARTS.find((one) => one === fromParam) ?? "newest";
   const field = FIELDS.find((one) => one === fieldParam) ?? "any";
   const whereLines = where.split("\n");
+  const chosen = { key: useChosenFormat(topic, "key"), value: useChosenFormat(topic, "value") };
+  const formats = { keyFormat: chosen.key.format, valueFormat: chosen.value.format };
+  const isLoading = chosen.key.isLoading || chosen.value.isLoading;
   const selection: Selection = {
+    ...formats,
     topic,
     filter,
     field,
@@ -113,8 +121,7 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
   const start: Start = { from, at: Number(at) };
   const [, openPartition, openOffset] = /^(\d+)-(\d+)$/.exec(open) ?? [];
   const list = { selection, open, onOpen: setOpen };
-  const setFrom = (next: string): void =>
-    setParams({ from: next, at: next === "time" ? 1000 * Math.floor(Date.now() / 1000 - 3600) : undefined });
+  const setFrom = (next: string): void => setParams({ from: next, at: next === "time" ? anHourAgo() : undefined });
   return (
     <Page
       title={topic}
@@ -132,7 +139,7 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
         </>
       }
     >
-      <div className="data-bar">
+      <div className="data-bar data-criteria">
         {live === "" && (
           <Field label={t.records.from}>
             <Select value={from} onChange={(event) => setFrom(event.target.value)}>
@@ -150,14 +157,11 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
           </Field>
         )}
         {live === "" && from === "time" && (
-          <Field label={t.records.time}>
-            <Input
-              type="datetime-local"
-              step={1}
-              defaultValue={localTime(start.at)}
-              onChange={(event) => setAt(String(Math.max(0, new Date(event.target.value).getTime() || 0)))}
-            />
-          </Field>
+          <TimeField
+            label={t.records.time}
+            initialMs={start.at}
+            onChange={(ms) => ms !== undefined && setAt(String(ms))}
+          />
         )}
         <Field label={t.common.partition}>
           <Input
@@ -189,29 +193,38 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
         </Field>
         <Check label={t.records.committed} value={committed} onChange={setCommitted} />
       </div>
-      <Field label={t.records.where} hint={where === "" ? undefined : t.records.whereHint}>
-        <TextArea
-          className="data-where"
-          rows={Math.min(whereLines.length, WHERE_ROWS_MAX)}
-          placeholder="value.status=paid"
-          value={where}
-          onChange={(event) => setWhere(event.target.value)}
-        />
-      </Field>
+      <div className="data-reading">
+        <Field label={t.records.where} hint={where === "" ? undefined : t.records.whereHint}>
+          <TextArea
+            className="data-where"
+            rows={Math.min(whereLines.length, WHERE_ROWS_MAX)}
+            placeholder="value.status=paid"
+            value={where}
+            onChange={(event) => setWhere(event.target.value)}
+          />
+        </Field>
+        <FormatSelect part="key" chosen={chosen.key} />
+        <FormatSelect part="value" chosen={chosen.value} />
+      </div>
       <div className="data-split" onKeyDown={(event) => event.key === "Escape" && setOpen("")}>
-        {live === "" ? (
+        {isLoading && <Loading />}
+        {!isLoading && live === "" && (
           <BrowsedRecords
             {...list}
             start={start}
             generation={generation}
             onRefresh={() => setGeneration(generation + 1)}
           />
-        ) : (
-          <TailedRecords {...list} />
         )}
+        {!isLoading && live !== "" && <TailedRecords {...list} />}
         {openOffset !== undefined && (
           <RecordDetail
-            key={open}
+            key={JSON.stringify([open, formats])}
+            formats={formats}
+            onCopy={(draft) => {
+              drafts.set(topic, draft);
+              setDialog("produce");
+            }}
             topic={topic}
             partition={Number(openPartition)}
             offset={Number(openOffset)}
@@ -222,9 +235,10 @@ function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
       {dialog === "download" && (
         <DownloadRecords selection={selection} start={start} onClose={() => setDialog(undefined)} />
       )}
-      {dialog === "produce" && (
+      {dialog === "produce" && !isLoading && (
         <ProduceRecord
           selection={selection}
+          chosen={chosen}
           onWritten={(sent) => {
             toast(t.records.produced(sent.partition, sent.offset));
             setGeneration(generation + 1);

@@ -2,9 +2,9 @@ import { useState, type ReactNode } from "react";
 import type { GroupDetail } from "../../../views/groups.ts";
 import { Empty, Field, Input, Loaded, Notice, Select, Table, useApi, useFormat } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
-import { localTime } from "./parts.tsx";
 import { useShareText } from "./protocol-texts.ts";
 import { useText } from "./texts.ts";
+import { anHourAgo, TimeField } from "./time-field.tsx";
 
 export interface ResetTarget {
   readonly topic?: string;
@@ -40,16 +40,16 @@ export function ResetOffsets({
     {
       group,
       to,
-      ...(needsValue && { value: to === "time" ? new Date(value).getTime() : Number(value) }),
+      ...(needsValue && { value: Number(value) }),
       ...(topic !== "" && { topic, ...(partition !== "" && { partition: Number(partition) }) }),
     },
     { enabled: complete },
   );
-  const rows = preview.isFetching || preview.isError ? [] : (preview.data?.offsets ?? []);
+  const rows = !complete || preview.isFetching || preview.isError ? [] : (preview.data?.offsets ?? []);
   const offsets = rows.map((row) => ({ topic: row.topic, partition: row.partition, offset: row.offset }));
   const choose = (next: Scenario): void => {
     setTo(next);
-    setValue(next === "time" ? localTime(Date.now() - 3_600_000) : "");
+    setValue(next === "time" ? String(anHourAgo()) : "");
   };
   return (
     <FormDialog
@@ -90,18 +90,15 @@ export function ResetOffsets({
             ))}
           </Select>
         </Field>
-        {needsValue && (
+        {needsValue && to !== "time" && (
           <Field key={to} label={t.groups[to]}>
-            <Input
-              type={to === "time" ? "datetime-local" : "number"}
-              step={1}
-              required
-              value={value}
-              onChange={(event) => setValue(event.target.value)}
-            />
+            <Input type="number" step={1} required value={value} onChange={(event) => setValue(event.target.value)} />
           </Field>
         )}
       </div>
+      {to === "time" && (
+        <TimeField label={t.groups.time} initialMs={Number(value)} onChange={(ms) => setValue(String(ms ?? ""))} />
+      )}
       {complete && (
         <div className="data-preview">
           <Loaded query={preview}>

@@ -17,6 +17,7 @@ import {
 import { call, FormDialog } from "./forms.tsx";
 import { Check, includes } from "./parts.tsx";
 import { useText } from "./texts.ts";
+import { settingValue } from "../../ui/quantities.ts";
 
 const isOwn = ({ source }: Setting): boolean => source === "DYNAMIC_TOPIC_CONFIG" || source === "DYNAMIC_GROUP_CONFIG";
 
@@ -132,7 +133,11 @@ function EditSetting({
       title={t.topics.editSetting(name)}
       action={t.topics.save}
       onSubmit={(field) =>
-        onSave(inherit === "" ? { set: { [name]: field("value").trim() }, unset: [] } : { set: {}, unset: [name] })
+        onSave(
+          inherit === ""
+            ? { set: { [name]: settingValue(name, field("value").trim()) }, unset: [] }
+            : { set: {}, unset: [name] },
+        )
       }
       onClose={onClose}
     >

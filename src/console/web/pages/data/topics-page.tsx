@@ -23,6 +23,7 @@ import {
 import { call, FormDialog } from "./forms.tsx";
 import { isInternal, Check, includes, pairsOf, Pending } from "./parts.tsx";
 import { useText } from "./texts.ts";
+import { settingValue } from "../../ui/quantities.ts";
 
 export function TopicsPage(): ReactNode {
   const t = useText();
@@ -147,7 +148,9 @@ function CreateTopic({ brokers, onClose }: { readonly brokers: number; readonly 
       topic,
       partitions: Number(field("partitions")),
       replicationFactor: Number(field("replicationFactor")),
-      settings: Object.fromEntries(pairsOf(field("settings"), t).map(([name, value]) => [name, value.trim()])),
+      settings: Object.fromEntries(
+        pairsOf(field("settings"), t).map(([name, value]) => [name, settingValue(name, value.trim())]),
+      ),
     });
     navigate(links.topic(topic));
   };

@@ -1,6 +1,7 @@
 import { Fragment, useState, type ReactNode } from "react";
 import type { EntityPart, Quota, QuotaEntity, QuotaKey } from "../../../../kafka/protocol/quotas.ts";
 import { Badge, Checkbox, Field, Input, Segmented, useFormat } from "../../ui/index.ts";
+import { enteredBytes } from "../../ui/quantities.ts";
 import { call, FormDialog } from "../data/forms.tsx";
 import { useText } from "./quotas-texts.ts";
 
@@ -35,6 +36,13 @@ export function EntityName({ entity }: { readonly entity: QuotaEntity }): ReactN
   );
 }
 
+/** Null removes the quota, and NaN is invalid. */
+function quotaValue(key: QuotaKey, text = ""): number | null {
+  if (text.trim() === "") return null;
+  if (Number.isFinite(Number(text))) return Number(text);
+  return key.endsWith("byte_rate") ? (enteredBytes(text) ?? NaN) : NaN;
+}
+
 interface QuotaDialogProps {
   /** Without one, the dialog asks for the entity. */
   readonly quota?: Quota;
@@ -54,13 +62,13 @@ export function QuotaDialog({ quota, user = "", onClose }: QuotaDialogProps): Re
   const keys = entity.ip === undefined ? CLIENT_KEYS : [IP_KEY];
   // Only what was changed is sent, so that the entity's other quotas stay whoever set them.
   const changes = keys
-    .map((key) => [key, texts[key] ? Number(texts[key]) : null] as const)
+    .map((key) => [key, quotaValue(key, texts[key])] as const)
     .filter(([key, value]) => value !== (quota?.values[key] ?? null));
   return (
     <FormDialog
       title={quota ? t.edit : t.set}
       action={t.save}
-      disabled={changes.length === 0}
+      disabled={changes.length === 0 || changes.some(([, value]) => Number.isNaN(value))}
       onSubmit={() => call("PATCH /quotas", { entity, values: Object.fromEntries(changes) })}
       onClose={onClose}
     >
@@ -102,12 +110,15 @@ export function QuotaDialog({ quota, user = "", onClose }: QuotaDialogProps): Re
           <Field
             key={key}
             label={t.keys[key]}
+            error={Number.isNaN(quotaValue(key, texts[key])) ? t.badRate : undefined}
             hint={
-              key.endsWith("byte_rate") && texts[key] ? t.perSecond(format.bytes(Number(texts[key]))) : t.units[key]
+              key.endsWith("byte_rate") && texts[key]
+                ? t.perSecond(format.bytes(quotaValue(key, texts[key])))
+                : t.units[key]
             }
           >
             <Input
-              type="number"
+              type={key.endsWith("byte_rate") ? "text" : "number"}
               min={0}
               step="any"
               placeholder={t.notSet}

@@ -1,0 +1,49 @@
+import { messages } from "../../ui/index.ts";
+
+const JAVA_TYPES = { hex: "Hex", integer: "Integer", long: "Long", double: "Double", uuid: "UUID" };
+
+export const useFormatText = messages({
+  en: {
+    names: { auto: "Automatic", text: "Text", ...JAVA_TYPES },
+    readPartAs: { key: "Read keys as", value: "Read values as" },
+    chooseFile: "Schema file…",
+    files: "Schema files",
+    filesHint: "One .avsc file, or one .proto file together with the files that it imports.",
+    filesTooLarge: "The files may have 1 MiB together.",
+    use: "Use this schema",
+    notRemembered: "The browser's storage is full or blocked, so this choice will not be remembered.",
+    guess: "guess",
+    guessed: (id: number) =>
+      `This is a guess: schema ${id} is not registered for this topic. If it looks wrong, choose a format above the list.`,
+    mayBeLong: "Eight bytes may be a Java Long. You can choose that format above the list.",
+    misfit: (format: string) => `Could not be read as ${format}:`,
+    copy: "Edit as new record",
+    tooLargeToCopy: "This record is too large for the form. Download it instead.",
+    startOver: "Start over",
+    readAs: (time: string) => `Read as ${time}.`,
+    noZone: "A time without a zone is UTC.",
+    future: "This time is in the future, so every record before it is skipped.",
+    badTime: "Enter a time such as 2026-01-31 20:00:00 +08:00, epoch milliseconds, or an age such as 10m.",
+  },
+  zh: {
+    names: { auto: "自动", text: "文本", ...JAVA_TYPES },
+    readPartAs: { key: "键的读取格式", value: "值的读取格式" },
+    chooseFile: "Schema 文件…",
+    files: "Schema 文件",
+    filesHint: "一个 .avsc 文件，或一个 .proto 文件及其导入的文件。",
+    filesTooLarge: "文件总大小不能超过 1 MiB。",
+    use: "使用此 Schema",
+    notRemembered: "浏览器存储已满或被禁用，因此不会记住此选择。",
+    guess: "推测",
+    guessed: (id) => `这是推测的结果：Schema ${id} 并未注册到此主题。如果内容不对，请在列表上方选择格式。`,
+    mayBeLong: "8 个字节可能是 Java 的 Long。可以在列表上方选择该格式。",
+    misfit: (format) => `无法按 ${format} 读取：`,
+    copy: "编辑为新记录",
+    tooLargeToCopy: "此记录太大，无法填入表单。请改为下载。",
+    startOver: "重新填写",
+    readAs: (time) => `已解析为 ${time}。`,
+    noZone: "不带时区的时间按 UTC 处理。",
+    future: "此时间在未来，在它之前的所有记录都会被跳过。",
+    badTime: "请输入时间（如 2026-01-31 20:00:00 +08:00）、毫秒时间戳，或距今的时长（如 10m）。",
+  },
+});

@@ -1,0 +1,94 @@
+import { isPlainFormat, type Part, type PlainFormat } from "../../../../schemas/format-names.ts";
+import type { RawData } from "../../../views/record-encoding.ts";
+import type { Payload, RecordView } from "../../../views/record-formats.ts";
+import { bytesOf, contentOf, hexOf, indented } from "./payload.ts";
+
+/** `schema` is the topic's subject, and `file` the schema file that was chosen for reading the topic. */
+export type DraftFormat = PlainFormat | "schema" | "file" | "null";
+
+export interface PartDraft {
+  readonly format?: DraftFormat;
+  readonly text?: string;
+  readonly message?: string | undefined;
+}
+
+/** The contents of the Produce form. Whatever is missing has its default. */
+export interface Draft {
+  readonly key?: PartDraft;
+  readonly value?: PartDraft;
+  readonly headers?: string;
+  readonly partition?: string;
+}
+
+interface Header {
+  readonly name: string;
+  readonly value: RawData;
+}
+
+/** By topic. Records may be confidential, so drafts stay out of the browser's storage. */
+export const drafts = new Map<string, Draft>();
+
+/** Undefined if the page has only a part of the record. */
+export function draftOf(record: RecordView): Draft | undefined {
+  const { key, value, headers, headerCount } = record;
+  const isCut = [key, value, ...headers.map((header) => header.value)].some((payload) => payload?.truncated === true);
+  const lacksHeaders = headerCount > headers.length || headers.some(({ isNameCut }) => isNameCut === true);
+  if (isCut || lacksHeaders) return undefined;
+  return {
+    key: partDraft(record, "key"),
+    value: partDraft(record, "value"),
+    headers: headers.map(headerLine).join("\n"),
+  };
+}
+
+function partDraft(record: RecordView, part: Part): PartDraft {
+  const payload = record[part];
+  if (payload === null) return { format: "null", text: "" };
+  const content = contentOf(payload);
+  const hasIdInHeader = record.headers.some(({ name }) => name === `__${part}_schema_id`);
+  if (content === undefined || content.isGuess || content.shown.truncated || hasIdInHeader) return rawDraft(payload);
+  const { name, shown, message } = content;
+  if (isPlainFormat(name)) return { format: name, text: shown.data };
+  if (payload.schema !== undefined) return { format: "schema", text: indented(shown.data), message };
+  // Encoding with the file would drop the schema id that a registry's serializer put first.
+  const mayHaveSchemaId = bytesOf(payload).subarray(0, 2).join() === "0,0";
+  return mayHaveSchemaId ? rawDraft(payload) : { format: "file", text: indented(shown.data) };
+}
+
+/** A text area drops carriage returns, and an empty key as text would be null. */
+function rawDraft(payload: Payload): PartDraft {
+  const isEditable = payload.encoding === "utf8" && /^[^\r]+$/.test(payload.data);
+  return isEditable ? { format: "text", text: payload.data } : { format: "hex", text: hexOf(bytesOf(payload)) };
+}
+
+/** A header that `name=value` cannot express is JSON, as in a download. */
+function headerLine({ name, value }: RecordView["headers"][number]): string {
+  if (value?.encoding !== "utf8") return JSON.stringify({ name, value: value && { base64: value.data } });
+  const isSimple = /^[^\s={]+$/.test(name) && !/[\r\n]/.test(value.data);
+  return isSimple ? `${name}=${value.data}` : JSON.stringify({ name, value: value.data });
+}
+
+/** Each line is `name=value`, `name:value`, or a header in JSON from a download or `consume --json`. */
+export function parseHeaders(text: string, badLine: (line: number) => string): Header[] {
+  return text.split(/\r?\n/).flatMap((line, index) => {
+    if (line.trim() === "") return [];
+    const header = line.startsWith('{"') ? jsonHeader(line) : pairHeader(line);
+    if (header === undefined) throw new Error(badLine(index + 1));
+    return [header];
+  });
+}
+
+function pairHeader(line: string): Header | undefined {
+  const at = line.indexOf(line.includes("=") ? "=" : ":");
+  return at < 1 ? undefined : { name: line.slice(0, at).trim(), value: line.slice(at + 1) };
+}
+
+/** The server checks the value. */
+function jsonHeader(line: string): Header | undefined {
+  try {
+    const { key, name = key, value } = JSON.parse(line) as { key?: unknown; name?: unknown; value?: RawData };
+    return typeof name === "string" && value !== undefined ? { name, value } : undefined;
+  } catch {
+    return undefined;
+  }
+}
