@@ -1,4 +1,3 @@
-import { isUtf8 } from "node:buffer";
 import { counted } from "../lib/text/wording.ts";
 import { nearestFloat, wholeNumber } from "./decimal.ts";
 import { excerpt, jsonNumber, type Json } from "./exact-json.ts";
@@ -34,9 +33,9 @@ function integerCodec(size: number): Codec {
 
 const CODECS: Record<PlainFormat, Codec> = {
   text: {
-    expectedBytes: "UTF-8",
+    expectedBytes: "bytes",
     expectedText: "text",
-    decode: (bytes) => (isUtf8(bytes) ? bytes.toString() : undefined),
+    decode: (bytes) => bytes.toString(),
     encode: (text) => Buffer.from(text),
   },
   hex: {

@@ -28,13 +28,17 @@ test.each(["", " --sync"])("produce%s outlasts an outage, and gives up once its 
 });
 
 test("produce gives up on an open pipe if nothing was ever acknowledged", async () => {
-  const { create, odradek } = await recordCommands();
-  await create("t", 1, { "min.insync.replicas": "2" });
+  const { brokers, world, create, odradek } = await recordCommands(2);
+  await create("t", 2);
+  const client = brokers.client();
+  await world.settle(client.metadata(["t"]));
+  const lost = [0, 1].find((partition) => client.partition({ topic: "t", partition }).leader === 2);
+  brokers.kill(2);
   async function* input() {
     yield "a\n";
     await new Promise(() => undefined);
   }
-  const result = await odradek("produce t --timeout 2s", { input: input() });
+  const result = await odradek(`produce t -p ${lost} --timeout 2s`, { input: input() });
   expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining("gave up") });
 });
 
