@@ -2,5 +2,7 @@ apiVersion: v2
 name: odradek
 description: A Kafka cluster with no JVM and no operator
 type: application
-version: 0.1.0
+# Both are the version in package.json.
+version: 0.7.0
+appVersion: "0.7.0"
 kubeVersion: ">=1.25.0-0"

@@ -10,7 +10,9 @@ image:
 # The number of pods. Each is a broker, whose id is its ordinal plus one.
 replicas: 3
 # Whether helm upgrade first checks that the cluster is healthy, and that the brokers that it removes are empty.
-upgradeCheck: true
+# The check needs rights on pods. Unless you set this, it runs only if a pod is not ready, or if a broker that is not in
+# drained would be removed.
+# upgradeCheck: true
 # To lower replicas without that check: the ids of the brokers that odradek rebalance --drain has emptied.
 drained: []
 # How many of the first pods are also ZooKeeper members. It cannot change after the installation.
@@ -51,7 +53,7 @@ podSecurityContext:
 
 # How long an update waits after a pod is ready. Kubernetes ignores it before 1.34.
 minReadySeconds: 30
-# How long a pod may delay its stop while the quorum or an in-sync minimum depends on it: from 0 to 300.
+# How long a pod may delay its stop while the quorum or an in-sync minimum depends on it: from 0 to 65535.
 stopWaitSeconds: 300
 # How long the shutdown itself may take.
 terminationGracePeriodSeconds: 120

@@ -45,8 +45,7 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart's CronJob", { t
     const before = await records();
 
     await cluster.deploy(1, "--set=backup.enabled=true");
-    // The first is the upgrade's check.
-    expect(await eventually("the CronJob has run", () => kubelet.hooks[1], 180_000)).toMatchObject({ code: 0 });
+    expect(await eventually("the CronJob has run", () => kubelet.hooks[0], 180_000)).toMatchObject({ code: 0 });
     await cluster.deploy(1, "--no-hooks");
     expect(await cluster.api("GET", "v1", "persistentvolumeclaims/kafka-backup")).not.toHaveProperty(
       "metadata.deletionTimestamp",

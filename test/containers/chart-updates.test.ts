@@ -25,7 +25,7 @@ function inTurn(...ordinals: number[]) {
 
 describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' controllers", { timeout: 600_000 }, () => {
   test("the pods start cold, are updated, hold an update while one is down, and are uninstalled", async () => {
-    const cluster = await chartCluster({});
+    const cluster = await chartCluster({ upgradeCheck: true });
     const { kubelet } = cluster;
     kubelet.down.add("kafka-1").add("kafka-2");
     await cluster.deploy(1);
@@ -173,7 +173,7 @@ describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' control
   });
 
   test("behind a network policy, the hook relies on ready pods and on the list of drained brokers", async () => {
-    const cluster = await chartCluster({ members: 1, replicas: 4 });
+    const cluster = await chartCluster({ members: 1, replicas: 4, upgradeCheck: true });
     const { kubelet } = cluster;
     await cluster.deploy(1);
     await cluster.rolledOut();
@@ -195,7 +195,7 @@ describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' control
   });
 
   test("pods with an injected sidecar are upgraded without the hook", async () => {
-    const cluster = await chartCluster({ members: 1, replicas: 1 });
+    const cluster = await chartCluster({ members: 1, replicas: 1, upgradeCheck: true });
     const statefulSet = () => cluster.api("GET", "apps/v1", "statefulsets/kafka");
     // A pod's containers are fixed, so the controller adopts one that was made with the sidecar.
     await cluster.deploy(1);
@@ -219,6 +219,7 @@ describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' control
     ["bc76ada", "chart"],
     ["bc76ada", "image"],
     ["0613c27", "chart"],
+    ["3b4b217", "image"],
   ] as const)("a secure cluster of %s is upgraded with its values, the %s first", async ([commit, first]) => {
     const released = await earlierRelease(commit);
     const releasedChart = `${released}/charts/odradek`;
@@ -229,11 +230,14 @@ describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' control
     await cluster.rolledOut();
     expect(await cluster.inPod("topics create orders")).toMatchObject({ code: 0 });
     const newImage = "--set image.tag=2";
+    const revision = async () => (await cluster.api("GET", "apps/v1", "statefulsets/kafka")).status.updateRevision;
     for (const step of [first === "chart" ? CHART : `${releasedChart} ${newImage}`, `${CHART} ${newImage}`]) {
+      const before = await revision();
       const result = await cluster.helm(`upgrade kafka ${step} --reuse-values`);
       expect(result).toMatchObject({ code: 0 });
       await cluster.rolledOut();
-      expect(cluster.kubelet.stops.splice(0).map(({ code }) => code)).toEqual([0, 0, 0]);
+      const stops = (await revision()) === before ? [] : [0, 0, 0];
+      expect(cluster.kubelet.stops.splice(0).map(({ code }) => code)).toEqual(stops);
       expect((await cluster.inPod("topics list")).stdout).toContain("orders");
       expect(await cluster.anonymous("topics list --timeout 2000")).toMatchObject({ code: 1 });
     }

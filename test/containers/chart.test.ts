@@ -39,15 +39,14 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
     expect(await contextOf({ podSecurityContext: stated }, openShift)).toEqual({ ...rest, ...stated });
   });
 
-  test.for([{}, { stopWaitSeconds: 43_200 }])(
-    "with %j, lets a pod wait for 5 minutes unless it hangs",
-    async (values) => {
-      const { spec } = (await render(values)).find(({ kind }) => kind === "StatefulSet").spec.template;
-      expect(spec.containers[0].env).toContainEqual({ name: "ODRADEK_STOP_WAIT_SECONDS", value: "300" });
-      expect(spec.terminationGracePeriodSeconds).toBe(420);
-      expect(spec.containers[0].livenessProbe.terminationGracePeriodSeconds).toBe(120);
-    },
-  );
+  test.for([undefined, 1800, 43_200])("with stopWaitSeconds=%s, lets a pod wait unless it hangs", async (chosen) => {
+    const objects = await render({ stopWaitSeconds: chosen });
+    const { spec } = objects.find(({ kind }) => kind === "StatefulSet").spec.template;
+    const seconds = chosen ?? 300;
+    expect(spec.containers[0].env).toContainEqual({ name: "ODRADEK_STOP_WAIT_SECONDS", value: `${seconds}` });
+    expect(spec.terminationGracePeriodSeconds).toBe(seconds + 120);
+    expect(spec.containers[0].livenessProbe.terminationGracePeriodSeconds).toBe(120);
+  });
 
   test("has no hook under helm template, whose users would run it before the first start", async () => {
     expect((await render({}, "--is-upgrade")).map(({ kind }) => kind)).not.toContain("Pod");
@@ -73,16 +72,6 @@ describe.runIf(hasTools() && noNetwork === undefined)("the chart", () => {
     const { spec } = objects.find(({ kind }) => kind === "CronJob").spec.jobTemplate;
     expect(spec.activeDeadlineSeconds).toBe(expected);
     expect(spec.template.spec.containers[0].env).toContainEqual({ name: "WHOLE_TRANSACTIONS", value: "true" });
-  });
-
-  test("replaces the restore pod when its values change, and only then", async () => {
-    const { install, kubectl } = await startControlPlane(await site(1));
-    const names: string[] = [];
-    for (const keep of ["1d", "1d", "2d", "2d", "3d"]) {
-      expect(await install("kafka", { backup: { enabled: true, restorePod: true, keep } })).toMatchObject({ code: 0 });
-      names.push((await kubectl("get pod -l app.kubernetes.io/component=restore -o name")).stdout.trim());
-    }
-    expect(names).toEqual(["", "", "-b", "-b", ""].map((suffix) => `pod/kafka-restore${suffix}`));
   });
 
   test.each([

@@ -28,7 +28,7 @@ export async function startControlPlane({ network, directory, started }: Site, c
     `--etcd-servers=http://127.0.0.1:2379 --bind-address=${address} --advertise-address=${address}
     --cert-dir=${directory} --token-auth-file=${file("tokens", `${token},admin,admin,system:masters\n`)}
     --service-account-key-file=${key} --service-account-signing-key-file=${key} --service-account-issuer=test
-    --service-cluster-ip-range=10.0.0.0/24 --disable-admission-plugins=ServiceAccount`,
+    --service-cluster-ip-range=10.0.0.0/24 --disable-admission-plugins=ServiceAccount --authorization-mode=RBAC`,
   );
   const config = {
     clusters: [{ name: "test", cluster: { server, "certificate-authority": certificate } }],

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { parse } from "yaml";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { RELEASES } from "../releases.ts";
 
@@ -23,4 +24,9 @@ describe.each(RELEASES)("release $commit, of format $format", ({ commit, fixture
       for (const text of [`"${commit}"`, "earlierRelease(commit)"])
         expect(source(path).includes(text), `${path} has ${text}`).toBe(true);
   });
+});
+
+test("charts/odradek/Chart.yaml has the version of package.json", () => {
+  const { version } = JSON.parse(source("../package.json"));
+  expect(parse(source("../charts/odradek/Chart.yaml"))).toMatchObject({ version, appVersion: version });
 });

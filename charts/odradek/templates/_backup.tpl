@@ -94,22 +94,22 @@ containers:
 {{- end }}
 {{- end }}
 
-{{/* A pod's spec cannot change, so a changed restore pod takes the other of two names. Takes the root context and the spec's hash. */}}
+{{/*
+A pod's spec cannot change, so a changed restore pod takes the other of two names. The CronJob records the installed
+pod, so that this needs no rights on pods. Takes the root context and the spec's hash.
+*/}}
 {{- define "odradek.restorePodName" -}}
 {{- $release := .root.Release }}
 {{- $first := printf "%s-restore" $release.Name }}
-{{- $name := $first }}
-{{- if lookup "v1" "Pod" $release.Namespace $first }}
-{{- $name = printf "%s-b" $first }}
+{{- $cronJob := lookup "batch/v1" "CronJob" $release.Namespace (printf "%s-backup" $release.Name) }}
+{{- /* The chart of 0.7.0 recorded nothing, but suspended the CronJob. */}}
+{{- $unrecorded := dig "spec" "suspend" false $cronJob | ternary $first "" }}
+{{- $installed := dig "metadata" "annotations" "odradek/restore-pod" $unrecorded $cronJob }}
+{{- if eq .hash (dig "metadata" "annotations" "odradek/restore-spec" "" $cronJob) }}
+{{- $installed }}
+{{- else }}
+{{- eq $installed $first | ternary (printf "%s-b" $first) $first }}
 {{- end }}
-{{- range list $first (printf "%s-b" $first) }}
-{{- $pod := lookup "v1" "Pod" $release.Namespace . }}
-{{- $isDeleted := dig "metadata" "deletionTimestamp" "" $pod }}
-{{- if and (not $isDeleted) (eq $.hash (dig "metadata" "labels" "odradek/spec" "" $pod)) }}
-{{- $name = . }}
-{{- end }}
-{{- end }}
-{{- $name }}
 {{- end }}
 
 {{- define "odradek.checkBackup" -}}

@@ -27,18 +27,40 @@ members={{ .Values.members }} secure={{ not (empty .Values.security.tlsSecret) }
 {{ printf "%s:%s" .Values.image.repository (toJson .Values.image.tag | trimAll "\"") | quote }}
 {{- end }}
 
-{{/* helm upgrade --reuse-values leaves out the defaults that are new, and keeps the earlier default of 12 hours. */}}
-{{- define "odradek.stopWait" -}}
-{{ ternary .Values.stopWaitSeconds 300 (hasKey .Values "stopWaitSeconds") | int | min 300 }}
+{{/* Not empty if --reuse-values has kept the 12 hours that were the default of 0.6.0, whose values had no backup.resources. */}}
+{{- define "odradek.hasOldStopWait" -}}
+{{- $hasOldDefaults := not (hasKey (.Values.backup | default dict) "resources") }}
+{{- if and $hasOldDefaults (eq (int .Values.stopWaitSeconds) 43200) }}true{{ end }}
 {{- end }}
 
-{{/* Not empty if the hook runs. Without a ready pod there is nothing to protect, and helm template finds no pod. */}}
+{{/* helm upgrade --reuse-values leaves out the defaults that are new. */}}
+{{- define "odradek.stopWait" -}}
+{{- $isChosen := and (hasKey .Values "stopWaitSeconds") (not (include "odradek.hasOldStopWait" .)) }}
+{{- ternary .Values.stopWaitSeconds 300 $isChosen | int }}
+{{- end }}
+
+{{/*
+Not empty if the hook runs. Without a ready pod there is nothing to protect, and helm template finds no pod.
+A chart cannot ask whether its user has rights on pods, so by default an ordinary upgrade neither reads nor creates one.
+*/}}
 {{- define "odradek.checksUpgrade" -}}
 {{- $existing := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
-{{- if and (dig "status" "readyReplicas" 0 $existing) (ne (toString .Values.upgradeCheck) "false") }}
+{{- $ready := dig "status" "readyReplicas" 0 $existing | int }}
+{{- if and $ready (ne (toString .Values.upgradeCheck) "false") }}
+{{- if or .Values.upgradeCheck (include "odradek.removesUndrained" .) }}
 {{- /* A sidecar that was injected into the servers' pods would also keep the hook's pod from finishing. */}}
 {{- $containers := lookup "v1" "Pod" .Release.Namespace (print .Release.Name "-0") | dig "spec" "containers" list }}
 {{- if le (len $containers) (len $existing.spec.template.spec.containers) }}true{{ end }}
+{{- else if lt $ready (int $existing.spec.replicas) }}
+{{- /* Without that lookup, because --no-hooks does not skip one that is forbidden. */}}true
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if this upgrade removes a broker that is not listed in drained. */}}
+{{- define "odradek.removesUndrained" -}}
+{{- range include "odradek.removed" . | splitList "," | compact }}
+{{- if not (has . (toStrings $.Values.drained)) }}true{{ end }}
 {{- end }}
 {{- end }}
 
@@ -106,17 +128,13 @@ volumes:
 {{- if ne $installed $fixed }}
 {{- fail (printf "this cluster was installed with %s, and cannot change to %s: install another, and copy the data with odradek backup and restore" $installed $fixed) }}
 {{- end }}
-{{- $drained := list }}
 {{- range $v.drained }}
 {{- if le (int .) (int $v.replicas) }}
 {{- fail (printf "drained lists broker %d, which would run: remove it from the list" (int .)) }}
 {{- end }}
-{{- $drained = append $drained (int .) }}
 {{- end }}
 {{- $ids := include "odradek.removed" . }}
-{{- range splitList "," $ids | compact }}
-{{- if not (or (has (int .) $drained) (include "odradek.checksUpgrade" $)) }}
+{{- if and (include "odradek.removesUndrained" .) (not (include "odradek.checksUpgrade" .)) }}
 {{- fail (printf "this would remove brokers with their replicas: run kubectl exec %s-0 -- odradek rebalance --drain %s --execute, and then add --set 'drained={%s}'" $.Release.Name $ids $ids) }}
-{{- end }}
 {{- end }}
 {{- end }}

@@ -2,6 +2,13 @@
 {{- $backup := .Values.backup | default dict }}
 {{- if $backup.enabled }}
 {{- include "odradek.checkBackup" . }}
+{{- $restoreSpec := include "odradek.backupPod" (dict "root" . "script" "exec sleep infinity") }}
+{{- $restorePod := "" }}
+{{- $hash := "" }}
+{{- if $backup.restorePod }}
+{{- $hash = sha256sum $restoreSpec | trunc 16 }}
+{{- $restorePod = include "odradek.restorePodName" (dict "root" . "hash" $hash) }}
+{{- end }}
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -24,6 +31,9 @@ kind: CronJob
 metadata:
   name: {{ .Release.Name }}-backup
   labels: {{- include "odradek.backupLabels" . | nindent 4 }}
+  annotations:
+    odradek/restore-pod: {{ quote $restorePod }}
+    odradek/restore-spec: {{ quote $hash }}
 spec:
   schedule: {{ quote $backup.schedule }}
   concurrencyPolicy: Forbid
@@ -39,18 +49,15 @@ spec:
           annotations: {{- toYaml $backup.podAnnotations | nindent 12 }}
         spec: {{- include "odradek.backupPod" (dict "root" . "script" (.Files.Get "files/backup.sh")) | nindent 10 }}
 {{- if $backup.restorePod }}
-{{- $spec := include "odradek.backupPod" (dict "root" . "script" "exec sleep infinity") }}
-{{- $hash := sha256sum $spec | trunc 16 }}
 ---
 apiVersion: v1
 kind: Pod
 metadata:
-  name: {{ include "odradek.restorePodName" (dict "root" . "hash" $hash) }}
+  name: {{ $restorePod }}
   labels: {{- include "odradek.backupLabels" . | nindent 4 }}
     app.kubernetes.io/component: restore
-    odradek/spec: {{ quote $hash }}
   annotations: {{- toYaml $backup.podAnnotations | nindent 4 }}
-spec: {{- $spec | nindent 2 }}
+spec: {{- $restoreSpec | nindent 2 }}
 {{- end }}
 {{- else if $backup.restorePod }}
 {{- fail "backup.restorePod needs backup.enabled" }}
