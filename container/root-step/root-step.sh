@@ -24,7 +24,13 @@ fi
 is() { [[ -n $(find "$1" -maxdepth 0 "${@:2}") ]]; }
 is_system() { [[ $1 =~ $system_folders || $1 =~ $system_trees ]]; }
 is_on_volume() { [[ $(findmnt --noheadings --output TARGET --target .) != / ]]; }
-holds_data() { [[ -e meta.properties || -e version-2 ]]; }
+holds_data() { is_log_directory || [[ -e version-2 ]]; }
+
+# A recovery or a restore may leave it to the broker to write meta.properties.
+is_log_directory() {
+  local signs=(./@(meta.properties?(.before-+([0-9]))|restore-in-progress))
+  ((${#signs[@]} > 0))
+}
 
 # holds_only A/B/C: whether the working directory has no other names than these.
 holds_only() {
@@ -89,21 +95,29 @@ print_file() {
   fi
 }
 
-# find_data KIND EXPRESSION...: searches what that kind of server keeps in the working directory, but no other mount.
-find_data() {
-  local names=(./.lock) spared=(-false) mount
+# print_data_names KIND: what that kind of server keeps in the working directory. See test/house/data-names.test.ts.
+print_data_names() {
+  local names=(./.@(lock|odradek-ballast)?(.tmp))
   if [[ $1 == member ]]; then
-    names=(./version-2?(.@(before|after|discarded|recovered)-*) ./@(discarded|received).tmp ./myid ./.lock)
-    names+=(./@(odradek-voters|.odradek-ballast)?(.tmp))
-  elif [[ -e meta.properties ]]; then
-    names=(./meta.properties?(.tmp) ./*-+([0-9])?(.*-@(delete|future|stray)) ./*-checkpoint?(.tmp) ./restored-in-place)
-    names+=(./restore-in-progress ./.@(lock|kafka_cleanshutdown|generation|zookeeper-session|odradek-ballast)?(.tmp))
+    names+=(./@(version-2|myid|odradek-voters)?(.tmp) ./@(discarded|received).tmp)
+    names+=(./version-2.@(before|after|discarded|recovered)-*)
+  else
+    names+=(./@(meta.properties?(.before-+([0-9]))|znodes.before-+([0-9]).json)?(.tmp))
+    names+=(./@(.kafka_cleanshutdown|.generation|.zookeeper-session|restored-in-place|restore-in-progress)?(.tmp))
+    # Other programs' files can have such names too.
+    if is_log_directory; then names+=(./*-+([0-9])?(.*-@(delete|future|stray)) ./*-checkpoint?(.tmp)); fi
   fi
+  if ((${#names[@]} > 0)); then printf '%s\0' "${names[@]}"; fi
+}
+
+# find_data KIND EXPRESSION...: searches those names, but no other mount.
+find_data() {
+  local spared=(-false) mount
   while read -r _ _ _ _ mount _; do
     printf -v mount %b "${mount//\\/\\0}"
     if [[ $mount == "$PWD"/* && $mount != "$PWD/version-2" ]]; then spared+=(-o -samefile "$mount"); fi
   done </proc/self/mountinfo
-  printf '%s\0' "${names[@]}" | find -files0-from - -xdev \( "${spared[@]}" \) -prune -o "${@:2}"
+  print_data_names "$1" | find -files0-from - -xdev \( "${spared[@]}" \) -prune -o "${@:2}"
 }
 
 # Prints "RANK USER" for those who alone can use the data (1), its directory (2), or a folder above it (3).

@@ -117,6 +117,16 @@ describe.runIf(await Engine.isAvailable("the image's users"))("the image", () =>
     expect(ownerOf(other)).toBe(1000);
   });
 
+  test("takes no orders from a writable volume whose path the kernel escapes", async () => {
+    const [other, conf] = [folder(0, 0o755), folder(1000, 0o755, { "zoo.cfg": "dataDir=/other\nclientPort=2181" })];
+    const point = "/my conf\t\n\\040";
+    const volumes = ["-v", `${other}:/other`, "-v", `${conf}:${point}`];
+    const command = ["zookeeper-server-start.sh", `${point}/zoo.cfg`];
+    const { stdout, stderr } = await engine.run(["docker", "run", "--rm", ...volumes, IMAGE, ...command]);
+    expect(stdout + stderr).toMatch(/\/other.*read-only \(:ro\)/s);
+    expect(ownerOf(other)).toBe(0);
+  });
+
   test("an init and the stop script can stop a server that runs as another user", async () => {
     const conf = folder(0, 0o755, { "zoo.cfg": "dataDir=/data\nclientPort=2181" });
     await start(`--init -v ${folder(1001, 0o755)}:/data -v ${conf}:/files`, "zookeeper-server-start", "/files/zoo.cfg");

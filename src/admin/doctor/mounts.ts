@@ -1,4 +1,5 @@
 import { posix } from "node:path";
+import { decodeMountPath } from "../../lib/text/mount-path.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { problem, type Finding } from "../finding.ts";
 import type { DirectoryFacts } from "./facts.ts";
@@ -21,9 +22,7 @@ export function missingMount(realPath: string, { fstab, units, mounted }: MountT
 }
 
 function mountPoints(table: string): string[] {
-  return Array.from(table.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S*)/gm), ([, point = ""]) =>
-    point.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8))),
-  );
+  return Array.from(table.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S*)/gm), ([, point = ""]) => decodeMountPath(point));
 }
 
 export function checkMounted({ path, missingMount: point }: Pick<DirectoryFacts, "path" | "missingMount">): Finding[] {

@@ -7,6 +7,7 @@ import type { Network } from "../../container/host-clients.ts";
 import type { Machine } from "../../container/machine.ts";
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { errorCode, ignoreOperational, UsageError } from "../../lib/error.ts";
+import { readMounts } from "./mounts.ts";
 
 /** An engine's DNS answers at once. One that does not must not delay the start. */
 const DNS_MS_MAX = 300;
@@ -49,7 +50,7 @@ export async function inspectContainer(
       ["bridge", "device"].some((kind) => existsSync(`/sys/class/net/${label.split(":")[0]}/${kind}`)),
     ),
     memoryBytes: memoryBytes > 0 && memoryBytes < totalmem() ? memoryBytes : undefined,
-    mountPoints: new Set(table("/proc/self/mountinfo").flatMap(([, , , , path]) => path ?? [])),
+    mountPoints: new Set(readMounts().keys()),
     exists: existsSync,
     read(path) {
       if (statSync(path).size > USER_FILE_BYTES_MAX) throw new UsageError(`it exceeds ${USER_FILE_BYTES_MAX} bytes`);

@@ -1,13 +1,36 @@
 import fs from "node:fs";
 import { dirname } from "node:path";
+import { decodeMountPath } from "../../lib/text/mount-path.ts";
 
 const TABLE = "/proc/self/mountinfo";
 
+export interface Mount {
+  readonly point: string;
+  readonly isReadOnly: boolean;
+}
+
+/** By mount point. */
+export type Mounts = ReadonlyMap<string, Mount>;
+
+export function parseMounts(table: string): Mounts {
+  const mounts = new Map<string, Mount>();
+  for (const line of table.split("\n")) {
+    // A path may hold other white space, which the kernel does not escape.
+    const [field, options] = line.split(" ").slice(4);
+    if (field === undefined || options === undefined) continue;
+    const point = decodeMountPath(field);
+    mounts.set(point, { point, isReadOnly: options.startsWith("ro") });
+  }
+  return mounts;
+}
+
+export function readMounts(): Mounts {
+  return parseMounts(fs.existsSync(TABLE) ? fs.readFileSync(TABLE, "utf8") : "");
+}
+
 /** The mount that holds a path, which must be absolute and free of links. */
-export function mountOf(path: string): { point: string; isReadOnly: boolean } {
-  const lines = fs.existsSync(TABLE) ? fs.readFileSync(TABLE, "utf8").trim().split("\n") : [];
-  const mounts = new Map(lines.map((line) => line.split(" ")).map(([, , , , point, options]) => [point, options]));
+export function mountOf(path: string, mounts: Mounts = readMounts()): Mount {
   let point = path;
   while (point !== dirname(point) && !mounts.has(point)) point = dirname(point);
-  return { point, isReadOnly: mounts.get(point)?.startsWith("ro") === true };
+  return mounts.get(point) ?? { point, isReadOnly: false };
 }
