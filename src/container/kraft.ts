@@ -1,5 +1,6 @@
 import { splitList } from "../kafka/config/listeners.ts";
 import { formatHost, isLoopback, parseAddress, type Address } from "../lib/network/address.ts";
+import { earlierVoters } from "./ensemble-growth.ts";
 import type { Given, Roles } from "./given.ts";
 import { isSecured, protocolsOf } from "./listeners.ts";
 import type { Login } from "./logins.ts";
@@ -111,19 +112,25 @@ export function severalVoters({ variables, broker }: Given): string | undefined 
   ].find(({ value }) => splitList(value).length > 1)?.name;
 }
 
-/** Each such container would be healthy, and hold other records than the rest. */
-export function refuseLoneVoter(
-  { variables, broker }: Given,
-  { hasBroker, hasMember, servers }: Roles,
-  origin: string,
-): void {
+/** Each such container would be healthy, and hold other records than the rest. Call it after `placeData`. */
+export function checkLoneVoter(given: Given, { hasBroker, hasMember, servers }: Roles, origin: string): void {
+  const { variables, broker } = given;
   const isOwnCluster = hasBroker && hasMember && servers.length <= 1 && !broker.has("zookeeper.connect");
-  if (isOwnCluster)
-    variables.refuse(
-      origin,
-      "lists several voters, but this container would be a cluster of its own. To join them, set KAFKA_PROCESS_ROLES, " +
-        "KAFKA_NODE_ID and KAFKA_CONTROLLER_QUORUM_VOTERS, and use empty volumes. To run alone, remove the list",
+  if (!isOwnCluster) return;
+  const advice =
+    "To join them, set KAFKA_PROCESS_ROLES, KAFKA_NODE_ID and KAFKA_CONTROLLER_QUORUM_VOTERS, and use empty volumes. " +
+    "To run alone, remove the list";
+  if (hasRunAlone(given))
+    variables.warnings.push(
+      `${origin} lists several voters, but this container's volume holds a cluster of its own, so it runs alone. ${advice}`,
     );
+  else variables.refuse(origin, `lists several voters, but this container would be a cluster of its own. ${advice}`);
+}
+
+function hasRunAlone(given: Given): boolean {
+  const hasData = given.variables.machine.exists(`${given.member.get("dataDir")}/version-2`);
+  const voters = hasData ? earlierVoters(given) : undefined;
+  return voters !== undefined && voters.length <= 1;
 }
 
 /** The users of `kafka-storage.sh format --add-scram 'SCRAM-SHA-256=[name=alice,password=secret]'`. */

@@ -485,8 +485,21 @@ describe("a container that lists several voters", () => {
     { ...voters, ODRADEK_ROLES: "broker,member" },
     { KAFKA_CFG_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS: "a:9093,b:9093" },
     { ...KRAFT, KAFKA_INITIAL_CONTROLLERS: "1@a:9093:x,2@b:9093:y" },
-  ])("does not run alone with %o", (environment) => {
+  ])("runs alone with %o only if its volume already has", (environment) => {
     expect(() => plan(environment)).toThrow("lists several voters");
+    const onVolume = (names: Values) => {
+      const files = Object.entries(names).map(([name, text]) => [`/var/lib/odradek/zookeeper/${name}`, text]);
+      return plan(environment, { files: Object.fromEntries(files) });
+    };
+    const data = { "version-2": "" };
+    for (const alone of [data, { ...data, "odradek-voters": "\n" }, { ...data, "odradek-voters": "1\n" }])
+      expect(onVolume(alone).said).toContain("holds a cluster of its own");
+    for (const other of [
+      { ...data, "odradek-voters": "1,2,3\n" },
+      { ...data, "version-2/currentEpoch": "1" },
+      { "odradek-voters": "\n" },
+    ])
+      expect(() => onVolume(other)).toThrow("lists several voters");
   });
 
   test.for<Values>([KRAFT, { KAFKA_ZOOKEEPER_CONNECT: "b:2181" }, { ODRADEK_SERVERS: "kafka,b,c" }])(
@@ -497,9 +510,9 @@ describe("a container that lists several voters", () => {
   );
 });
 
-test("a stop waits for five minutes at most", () => {
+test("a stop waits for as long as was chosen", () => {
   expect(plan({ ODRADEK_STOP_WAIT_SECONDS: "20" }).broker?.stopWaitMs).toBe(20_000);
-  expect(plan({ ODRADEK_STOP_WAIT_SECONDS: "43200" }).broker?.stopWaitMs).toBe(300_000);
+  expect(plan({ ODRADEK_STOP_WAIT_SECONDS: "43200" }).broker?.stopWaitMs).toBe(43_200_000);
 });
 
 test("no variable that one of our programs reads is called unknown", () => {

@@ -12,7 +12,7 @@ import { clientPortOf, replicationOf, setMemoryDefaults, zookeeperOf } from "./d
 import { placeData, refuseKraftData } from "./directories.ts";
 import { checkGrowth } from "./ensemble-growth.ts";
 import type { Given, Roles } from "./given.ts";
-import { formattedUsers, refuseLoneVoter, replaceKraft, severalVoters, type Kraft } from "./kraft.ts";
+import { checkLoneVoter, formattedUsers, replaceKraft, severalVoters, type Kraft } from "./kraft.ts";
 import { completeListeners, interBrokerListenerOf, isForBitnami, isSecured, protocolsOf } from "./listeners.ts";
 import type { Login } from "./logins.ts";
 import type { Machine } from "./machine.ts";
@@ -82,8 +82,6 @@ const PASSED_ON = new RegExp(
     "PROFILE|REDIRECTS|MEMORY|NOHUP|DETAILED_EXIT_CODES|" +
     "DISPOSABLE_DIRECTORY|REGISTRY_(URL|LOGIN)|SUDO_PASSWORD))$",
 );
-/** Kubernetes cannot shorten a grace period that has begun, so a long wait would hold drains and repairs. */
-const STOP_WAIT_SECONDS_MAX = 300;
 
 /** Translates a container's environment into configuration. Throws ERR_CONFIG, which lists every variable at fault. */
 export function translate(machine: Machine): ContainerPlan {
@@ -109,12 +107,12 @@ export function translate(machine: Machine): ContainerPlan {
   const votersOrigin = severalVoters(given);
   const kraft = replaceKraft(given);
   const roles = decideRoles(given, kraft);
-  if (votersOrigin !== undefined) refuseLoneVoter(given, roles, votersOrigin);
   // An engine passes the names of stopped containers to the outside DNS. If that is silent, each look-up would take one
   // of the few threads for the usual 10 s, and a node that returns would be found late.
   if (roles.servers.length > 1)
     environment["RES_OPTIONS"] = machine.environment["RES_OPTIONS"] ?? "timeout:1 attempts:2";
   const dataDirectories = placeData(given, roles);
+  if (votersOrigin !== undefined) checkLoneVoter(given, roles, votersOrigin);
   const context = { ...given, roles, kraft, environment, directory: `${runDirectory}/config` };
   const memberPlan = roles.hasMember ? planMember(context) : undefined;
   const brokerPlan = roles.hasBroker ? planBroker(context) : undefined;
@@ -270,10 +268,7 @@ function planBroker(context: Context): BrokerPlan {
 
 function readStopWaitMs(variables: Variables): number | undefined {
   const seconds = variables.count("ODRADEK_STOP_WAIT_SECONDS");
-  if (seconds === undefined) return undefined;
-  if (seconds > STOP_WAIT_SECONDS_MAX)
-    variables.notices.push(`ODRADEK_STOP_WAIT_SECONDS is lowered to its maximum, ${STOP_WAIT_SECONDS_MAX}`);
-  return Math.min(seconds, STOP_WAIT_SECONDS_MAX) * 1000;
+  return seconds === undefined ? undefined : seconds * 1000;
 }
 
 function readTopics(variables: Variables): NewTopic[] {

@@ -71,6 +71,19 @@ async function containers() {
 }
 
 describe.runIf(noNetwork === undefined)("the image's entry point", () => {
+  test("a node that lists several voters starts with a warning once its volume holds its own cluster", async () => {
+    const { publish, start } = await containers();
+    publish({ a: 1 });
+    const voters = { KAFKA_CONTROLLER_QUORUM_VOTERS: "1@a:9093,2@b:9093,3@c:9093" };
+    await expect(start("a", 1, voters).reports("ready")).rejects.toThrow("would be a cluster of its own");
+    const alone = start("a", 1, {});
+    await alone.reports("ready");
+    await alone.node.stop();
+    const { node, reports } = start("a", 1, voters);
+    await reports("ready");
+    expect(node.output).toMatch(/WARN.*holds a cluster of its own/);
+  });
+
   test("a cluster returns with swapped addresses, and stops before an engine would kill it", async () => {
     const { publish, start } = await containers();
     const up = async (servers: Record<string, number>) => {
@@ -177,6 +190,7 @@ describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("the sc
     await step("name", ...directories);
     const { stdout } = await step("claim", ...directories);
     return {
+      script,
       step,
       path,
       user: Number(stdout),
@@ -207,6 +221,16 @@ describe.runIf(process.getuid?.() === 0 && process.platform === "linux")("the sc
     const { user, owners } = await claim({ "project/": [1234, mode], "project/data/": data }, "project/data/kafka");
     expect([user, ...owners("project", "project/data/kafka")]).toEqual([1234, 1234, 1234]);
     expect(owners("project/data")).toEqual([data[0]]);
+  });
+
+  test.each(["a 1", "a\t1", "a\n1", "a\\040"])("leaves a mount at %j in the data alone", async (name) => {
+    const own = ["data/meta.properties", "data/t-0/0.log"];
+    const files = Object.fromEntries([...own, `data/t-0/${name}/`, "outside/secret"].map((each) => [each, 0]));
+    const { step, path, owners, script } = await claim(files);
+    await step("name", "data");
+    const mount = ['mount --bind "$0" "$1"; exec bash -p "${@:2}"', path("outside"), path(`data/t-0/${name}`)];
+    await run("unshare", ["--mount", "bash", "-ec", ...mount, ...script, "claim", `broker:${path("data")}`]);
+    expect(owners(...own, "outside", "outside/secret")).toEqual([1000, 1000, 0, 0]);
   });
 
   test("takes nothing from another user", async () => {
