@@ -34,4 +34,13 @@ export const RELEASES = [
     },
     upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
   },
+  {
+    commit: "3b4b217",
+    format: 5,
+    fixtures: {
+      "volumes-3b4b217.tgz": "system/released-volumes.test.ts",
+      "format-5.tgz": "system/released-site.test.ts",
+    },
+    upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
+  },
 ];

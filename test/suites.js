@@ -143,7 +143,10 @@ export const SUITES = [
     ],
     conda: ["seaweedfs seaweedfs"],
     setup: ["find_chromium", "unpack_prometheus"],
-    gate: ["suite system test/console/smoke.test.ts test/system/{guide,released-{format,secure,repairs}}.test.ts"],
+    gate: [
+      "suite system test/console/smoke.test.ts test/system/{guide,released-{format,secure,repairs}}.test.ts",
+      "suite system test/system/released-site.test.ts --testNamePattern='opens with'",
+    ],
   },
   {
     name: "interop",

@@ -22,9 +22,9 @@ async function withRole(kinds: string) {
   await eventually("the role applies", async () => (await plane.kubectl("get secrets --as=deployer")).code === 0);
   return {
     ...plane,
-    async succeed(...args: Parameters<typeof plane.install>): Promise<string> {
+    succeed: async (...args: Parameters<typeof plane.install>): Promise<string> => {
       const { code, stdout, stderr } = await plane.install(...args);
-      expect(code, stderr).toBe(0);
+      expect(code, `helm: ${stderr}`).toBe(0);
       return stdout;
     },
   };

@@ -85,7 +85,7 @@ export const EXCEPTIONS: readonly Exception[] = [
     title: "gives a pod time to wait",
     failure: /chart\.test\.ts:44:/,
     kind: "corrected result",
-    reason: "A pod could delay its stop for 12 hours, and nobody could end that. It now waits for 5 minutes at most.",
+    reason: "A pod could delay its stop for 12 hours, and nobody could end that. The default is now 5 minutes.",
   },
   {
     files: ["0613c27:test/containers/image.test.ts"],
@@ -94,6 +94,35 @@ export const EXCEPTIONS: readonly Exception[] = [
     kind: "corrected result",
     reason:
       "Starting as root broke the containers of 0.5.0. Start commands run as user 1000 again, and may edit the start files.",
+  },
+  {
+    files: ["3b4b217:src/container/translate.test.ts"],
+    title: "a stop waits for five minutes at most",
+    failure: /expected 43200000 to be 300000/,
+    kind: "corrected result",
+    reason: "The image lowered a chosen wait, which 0.6.0 had honoured.",
+  },
+  {
+    files: ["3b4b217:test/containers/chart.test.ts"],
+    title: '{"stopWaitSeconds":43200}',
+    failure: /chart\.test\.ts:46:/,
+    kind: "corrected result",
+    reason: "The chart lowered a chosen wait, which 0.6.0 had honoured.",
+  },
+  {
+    files: ["3b4b217:test/containers/chart-updates.test.ts"],
+    title: "behind a network policy",
+    failure: /chart-updates\.test\.ts:183:/,
+    kind: "corrected result",
+    reason: "Every upgrade needed rights on pods. While all pods are ready, the hook now runs only on request.",
+  },
+  {
+    files: ["3b4b217:test/containers/chart-updates.test.ts"],
+    title: "the pods start cold",
+    failure: /to contain 'pre-upgrade hooks failed'/,
+    mayPass: true,
+    kind: "corrected result",
+    reason: "For the same reason, the hook runs only once Kubernetes has noticed that the pod is down.",
   },
 ];
 

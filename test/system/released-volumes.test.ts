@@ -24,14 +24,19 @@ import { NODES, VolumeCluster } from "./volume-cluster.ts";
  * - a subject in the context .staging
  * - in the fixture, ballast files, which are cut short as after a full disk
  *
+ * From format 5 on, the share group "workers" has finished the first of the orders. In the fixture, broker 2 has
+ * a corrupt segment of "damaged", and waits for broker 3.
+ *
  * WRITE_FIXTURE=COMMIT stores them as fixtures/volumes-COMMIT.tgz. Never write an existing fixture again.
  */
-const COMMITS = ["bc76ada", "0613c27"];
-const hasFormat4 = (commit: string) => RELEASES.some((one) => one.commit === commit && one.format >= 4);
+const COMMITS = ["bc76ada", "0613c27", "3b4b217"];
+const hasFormat = (format: number, commit: string) =>
+  RELEASES.some((one) => one.commit === commit && one.format >= format);
 const fixtureOf = (commit: string) => join(packageRoot, `test/fixtures/volumes-${commit}.tgz`);
 
 const ORDERS = ["o1", "o2", "o3"];
 const SEGMENTED = ["s1", "s2", "s3"];
+const DAMAGED = "volume-2/kafka/damaged-0";
 const WAIT = { timeout: 60_000, interval: 300 };
 
 const hasNamespaces = (await run("sh", ["-c", "unshare -rn ip link set lo up"])).code === 0;
@@ -65,6 +70,12 @@ async function groupOf(cluster: VolumeCluster) {
   return { type, committed: offsets.map(({ committed }) => committed) };
 }
 
+const isDamaged = ({ path }: VolumeCluster) =>
+  readFileSync(join(path, DAMAGED, "odradek-state"), "utf8").includes('"damage"');
+
+const takeJobs = (cluster: VolumeCluster, count: number) =>
+  cluster.odradek(`consume orders --share-group workers --max ${count}`);
+
 /** What a backup holds too. */
 async function contentOf(cluster: VolumeCluster, commit: string) {
   await expect.poll(() => cluster.json("schemas show order"), WAIT).toMatchObject({ version: 2 });
@@ -73,7 +84,7 @@ async function contentOf(cluster: VolumeCluster, commit: string) {
     diverged: await recordsOf(cluster, "diverged", 2),
     committed: (await groupOf(cluster)).committed,
     schemas: [await cluster.json("schemas show order 1"), await cluster.json("schemas show order 2")],
-    ...(hasFormat4(commit) && {
+    ...(hasFormat(4, commit) && {
       segmented: await recordsOf(cluster, "segmented", SEGMENTED.length),
       orphan: await recordsOf(cluster, "orphan", 1),
       staged: await cluster.json("schemas show :.staging:order"),
@@ -103,7 +114,7 @@ async function loseFourthBroker(cluster: VolumeCluster): Promise<void> {
 /** Returns what the release prints about its data, and the values that the running consumer has read. */
 async function populate(cluster: VolumeCluster, commit: string) {
   await cluster.start(...NODES);
-  if (hasFormat4(commit)) {
+  if (hasFormat(4, commit)) {
     await cluster.odradek("topics create segmented --partitions 1 --replication-factor 3 --config segment.bytes=100");
     for (const value of SEGMENTED) await cluster.odradek("produce segmented", value);
     await rebuildZooKeeper(cluster);
@@ -125,9 +136,13 @@ async function populate(cluster: VolumeCluster, commit: string) {
   await register(cluster);
   await register(cluster, "note");
   await expect.poll(() => groupOf(cluster), WAIT).toEqual({ type: "consumer", committed: [3] });
-  if (hasFormat4(commit)) {
+  if (hasFormat(4, commit)) {
     await cluster.odradek("schemas register :.staging:order order.avsc");
     await loseFourthBroker(cluster);
+  }
+  if (hasFormat(5, commit)) {
+    await cluster.odradek("groups reset workers --share --topic orders --to-earliest --execute");
+    expect(await takeJobs(cluster, 1)).toBe("o1\n");
   }
   await cluster.odradek("backup backup");
   return { content: await contentOf(cluster, commit), received };
@@ -145,6 +160,7 @@ async function expectUsable(
   await cluster.odradek("produce orders", "new\n");
   await expect.poll(() => groupOf(cluster), WAIT).toEqual({ type: "consumer", committed: [4] });
   expect(received().slice(before)).toEqual(["new"]);
+  if (hasFormat(5, commit)) expect(await takeJobs(cluster, 3)).toBe("o2\no3\nnew\n");
   await register(cluster, "note", "more");
   expect(await cluster.json("schemas show order")).toMatchObject({ id: 3, version: 3 });
 
@@ -184,7 +200,7 @@ describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", {
   test("wrote volumes that open", async () => {
     const cluster = clusterOf(packageRoot);
     const content = await unpack(cluster, commit);
-    if (hasFormat4(commit)) {
+    if (hasFormat(4, commit)) {
       const path = join(cluster.path, "volume-2/kafka/segmented-0");
       // A broker would ignore side files that it cannot read.
       expect(await SideFiles.load(realDisk, { path })).toMatchObject({
@@ -193,8 +209,14 @@ describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", {
         manifest: { segments: { length: SEGMENTED.length } },
       });
     }
+    if (hasFormat(5, commit)) expect(isDamaged(cluster)).toBe(true);
     await cluster.start(...NODES);
     await cluster.inSync();
+    if (hasFormat(5, commit)) {
+      await expect.poll(() => isDamaged(cluster), WAIT).toBe(false);
+      expect(await cluster.odradek("consume damaged --to-end")).toBe("s1\ns2\ns3\n");
+      await cluster.odradek("verify damaged");
+    }
     expect(await groupOf(cluster)).toEqual({ type: "consumer", committed: [3] });
     await expectUsable(cluster, commit, content, cluster.startConsumer(confluentKafka));
   });
@@ -210,6 +232,7 @@ describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", {
     await cluster.start(1);
     expect(await contentOf(cluster, commit)).toEqual(content);
     expect(await register(cluster, "later")).toMatchObject({ id: 3 });
+    if (hasFormat(5, commit)) expect(await takeJobs(cluster, 2)).toBe("o2\no3\n");
   });
 
   test("wrote a backup that is restored", async () => {
@@ -235,7 +258,18 @@ test.runIf(written)("writes a fixture", { timeout: 600_000 }, async () => {
     .poll(() => existsSync(join(cluster.path, "volume-1/kafka/.odradek-ballast")), { timeout: 90_000 })
     .toBe(true);
   await cluster.stop("consumer", "SIGKILL");
+  await cluster.odradek("topics create damaged --replica-assignment 2:3 --config segment.bytes=100");
+  for (const value of SEGMENTED) await cluster.odradek("produce damaged", value);
   await cluster.stop(3, "SIGKILL");
+  await cluster.stop(2);
+  const segment = join(cluster.path, DAMAGED, "00000000000000000001");
+  const bytes = readFileSync(`${segment}.log`);
+  bytes[bytes.length - 2] ^= 1;
+  writeFileSync(`${segment}.log`, bytes);
+  // The broker must then read the segment when it starts.
+  rmSync(`${segment}.index`);
+  await cluster.start(2);
+  await expect.poll(() => isDamaged(cluster), WAIT).toBe(true);
   for (const node of [2, 1]) await cluster.stop(node);
   for (const path of ballasts()) truncateSync(join(cluster.path, path), 512);
   for (const volume of NODES.map((node) => join(cluster.path, `volume-${node}`))) {

@@ -1,0 +1,108 @@
+import { readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import process from "node:process";
+import { describe, expect, test } from "vitest";
+import { earlierRelease } from "../support/harness/earlier-release.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { storedSite } from "./stored-site.ts";
+import { BULK, pay, QUERIES, RECORDS, RETENTION_MS, writeSite } from "./write-site.ts";
+
+/**
+ * A working directory that 0.7.0 wrote. Never write it again. Only its certificate authority is the test's, to last longer.
+ * - odradek-data: a secure node with the user alice, her ACLs and her quota, and these topics:
+ *   - jobs: read by the group "readers", and by the share group "workers", which has a config
+ *   - latest: compacted
+ *   - payments: a committed, an aborted and an open transaction
+ *   - finished, unfinished: the marks of a whole restore, and of one that was killed
+ *   - bulk: its retention is suspended
+ * - backup, remote: a backup from which the topic "dropped" was pruned, and its upload
+ * - config: the profiles alice and admin, which is selected
+ *
+ * released-volumes.test.ts has what needs several brokers.
+ */
+const FIXTURE = join(packageRoot, "test/fixtures/format-5.tgz");
+const TAKE_JOBS = "consume jobs --share-group workers --max 2 --profile alice";
+const lines = (text: string) => text.trimEnd().split("\n").toSorted();
+
+test.runIf(process.env["WRITE_FIXTURE"] === "3b4b217")("writes the site's fixture", { timeout: 600_000 }, async () => {
+  await writeSite(await earlierRelease("3b4b217"), FIXTURE);
+});
+
+async function unpacked() {
+  const site = await storedSite(packageRoot);
+  await site.unpack(FIXTURE);
+  const expected = JSON.parse(
+    readFileSync(site.at("expected.json"), "utf8").replaceAll(/localhost:\d+/g, site.bootstrap),
+  );
+  const areCertificatesEarly = Date.now() < expected.writtenMs;
+  if (areCertificatesEarly) site.removeCertificates();
+  const json = async (line: string) => JSON.parse(await site.odradek(`${line} --json`));
+  const expectSame = async (queries: readonly string[]): Promise<void> => {
+    for (const line of queries) expect(await json(line), `odradek ${line}`).toMatchObject(expected[line]);
+  };
+  return { ...site, json, expectSame, records: lines(expected.records) };
+}
+
+describe("a site of format 5", { timeout: 180_000 }, () => {
+  test("opens with its records, queue, profiles, pruned backup and unfinished restore", async () => {
+    const { start, odradek, json, records } = await unpacked();
+    await start();
+    expect(lines(await odradek(RECORDS))).toEqual(records);
+    expect(await odradek(TAKE_JOBS)).toBe("j1\nj2\n");
+    const { restored } = await json("restore backup --topic bulk --as unfinished");
+    expect(restored.records).toBeGreaterThan(0);
+    expect(restored.records).toBeLessThan(lines(BULK).length);
+    expect((await odradek("consume unfinished --to-end")) === BULK, "each record is there once").toBe(true);
+  });
+
+  test("keeps its access rules, groups, transactions and marks, and its backup goes on", async () => {
+    const site = await unpacked();
+    const { odradek, json } = site;
+    await site.start();
+    await site.expectSame([...QUERIES.cluster, ...QUERIES.backup]);
+    expect(await odradek("profile current")).toBe("admin\n");
+    expect((await site.attempt("consume bulk --to-end --profile alice")).stderr).toMatch(/authoriz/i);
+    expect(await odradek("groups config workers")).toMatch(/share.auto.offset.reset\W+earliest/);
+    await pay(site, "commit");
+    expect(await odradek("consume payments --from-beginning --max 2 --isolation read_committed")).toBe(
+      "commit\ncommit\n",
+    );
+
+    expect(await json("restore backup --topic jobs --as finished")).toMatchObject({ restored: { records: 0 } });
+    const retention = new RegExp(String.raw`retention\.ms\W+${RETENTION_MS}\b`);
+    for (const [topic, command] of [
+      ["unfinished", "restore backup --topic bulk --as unfinished"],
+      ["bulk", "retention confirm --yes"],
+    ]) {
+      expect(await odradek(`topics describe ${topic}`)).not.toMatch(retention);
+      await odradek(command);
+      expect(await odradek(`topics describe ${topic}`)).toMatch(retention);
+    }
+
+    await odradek("produce jobs", "j3\n");
+    expect(await odradek(`backup backup --topic jobs --remote ${site.at("remote")}`)).toContain("Copied 1 new record");
+    await odradek(`backup again --download ${site.at("remote")}`);
+    await odradek("restore again --topic jobs --as again");
+    expect(await odradek("consume again --to-end")).toBe("j0\nj1\nj2\nj3\n");
+  });
+
+  test("comes back from its remote copy alone", async () => {
+    const { at, start, odradek, expectSame, records } = await unpacked();
+    for (const lost of ["odradek-data", "backup"]) rmSync(at(lost), { recursive: true });
+    await odradek("profile use none");
+    await odradek(`backup backup --download ${at("remote")}`);
+    await expectSame(QUERIES.backup);
+    await start("--secure", "--nodes=1");
+    await odradek("restore backup --keep-records");
+    await expectSame(QUERIES.cluster.filter((line) => line.endsWith("list")));
+    // A backup holds only committed records, and this restore gives them new offsets.
+    const withoutOffsets = (printed: string[]) => printed.map((line) => ({ ...JSON.parse(line), offset: undefined }));
+    expect(withoutOffsets(lines(await odradek(RECORDS)))).toEqual(
+      withoutOffsets(records).filter(({ value }) => value !== "abort" && value !== "open"),
+    );
+    expect((await odradek("consume bulk --to-end")) === BULK, "each record is there once").toBe(true);
+    expect(await odradek("consume jobs --group readers --max 1")).toBe("j2\n");
+    expect(await odradek("groups config workers")).toMatch(/share.auto.offset.reset\W+earliest/);
+    expect(await odradek(TAKE_JOBS)).toBe("j1\nj2\n");
+  });
+});
