@@ -40,6 +40,7 @@ export const RELEASES = [
     fixtures: {
       "volumes-3b4b217.tgz": "system/released-volumes.test.ts",
       "format-5.tgz": "system/released-site.test.ts",
+      "adopted-3b4b217.json": "../src/deploy/adopt/keep.test.ts",
     },
     upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
   },
