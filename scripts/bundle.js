@@ -45,7 +45,12 @@ function writeEntry(name, template, codeFile) {
 
 /** `require` and `import` share one copy of the library. */
 async function bundleLibrary() {
-  const { metafile } = await build({ ...nodeOptions, entryPoints: ["src/index.ts"], entryNames: "library-[hash]" });
+  const { metafile } = await build({
+    ...nodeOptions,
+    entryPoints: ["src/index.ts"],
+    entryNames: "library-[hash]",
+    inject: ["scripts/real-time.js"],
+  });
   const [codeFile] = Object.keys(metafile.outputs);
   writeEntry("library.js", "bundle-entry.cjs", codeFile);
   writeEntry("index.js", "library-entry.cjs", codeFile);

@@ -62,6 +62,63 @@ describe("startCluster() works in", () => {
   });
 });
 
+const WHOLE_API = `
+for (const options of [{ registry: true }, { inProcess: true, secure: true }]) {
+  test(JSON.stringify(options), async () => {
+    let hasFired = false;
+    setTimeout(() => (hasFired = true), 1);
+    const cluster = await startCluster({ nodes: 1, topics: ["t"], ...options });
+    try {
+      await cluster.createTopic("u");
+      await cluster.produce("u", "v");
+      for (const method of ["pause", "resume", "isolate", "heal", "stop", "start", "kill", "start"]) await cluster[method](1);
+      await cluster.waitUntilHealthy();
+      assert.strictEqual(await cluster.leaderOf("u"), 1);
+      assert.strictEqual((await cluster.consume("u"))[0].value, "v");
+      await (await cluster.inject({ api: "Fetch", delayMs: 1 })).remove();
+      await cluster.reset();
+      await assert.rejects(cluster.consume("t", { count: 1, timeoutMs: 150 }), { code: "ERR_TIMEOUT" });
+      assert.match(cluster.logs(), /^node 1/);
+    } finally {
+      await cluster.close();
+    }
+    assert.deepStrictEqual([hasFired, Date.now()], [false, 0]);
+  });
+}`;
+
+describe("the whole API works under the fake timers of", () => {
+  const LOAD = 'const { startCluster } = await import("odradek");';
+  const inOrder = (when: string, fake: string, load: string) => (when === "before" ? fake + load : load + fake);
+
+  test.each(["before", "after"])("jest, enabled %s the import", async (when) => {
+    const file = `fake-jest/${when}.test.js`;
+    project.write(file, inOrder(when, "jest.useFakeTimers({ now: 0 });", REQUIRE) + WHOLE_API);
+    const { code, stderr } = await project.npx(["jest", file, "--testTimeout=60000", "--no-color"]);
+    expect([code, stderr]).toEqual([0, expect.stringContaining("2 passed, 2 total")]);
+  });
+
+  test.each(["before", "after"])("vitest, enabled %s the import", async (when) => {
+    const file = `fake-vi/${when}.test.mjs`;
+    const imports = 'import assert from "node:assert"; import { test, vi } from "vitest";';
+    project.write(file, imports + inOrder(when, "vi.useFakeTimers({ now: 0 });", LOAD) + WHOLE_API);
+    const { code, stdout, stderr } = await project.npx(["vitest", "run", file, "--testTimeout=60000"], {
+      NO_COLOR: "1",
+    });
+    expect([code, stdout + stderr]).toEqual([0, expect.stringContaining("2 passed (2)")]);
+  });
+
+  test.each([
+    ["after", "# pass 2\n"],
+    ["before", "import it before mock.timers.enable()"],
+  ])("node:test, which must be enabled after the import: %s", async (when, expected) => {
+    const file = `fake-node/${when}.test.mjs`;
+    const imports = 'import assert from "node:assert"; import { mock, test } from "node:test";';
+    project.write(file, imports + inOrder(when, "mock.timers.enable();", LOAD) + WHOLE_API);
+    const { stdout } = await project.run("node", ["--test", "--test-reporter=tap", "--test-timeout=60000", file]);
+    expect(stdout).toContain(expected);
+  });
+});
+
 test.each([
   ["commonjs", "node10", ["use.ts"]],
   ["node16", "node16", ["use.cts", "use.mts"]],

@@ -1,5 +1,6 @@
 import { realHost } from "../../host/real/host.ts";
 import { must } from "../../lib/assert.ts";
+import { UsageError } from "../../lib/error.ts";
 import type { RegistryListener } from "../../registry/listener.ts";
 import { ClusterLock } from "../cluster-lock.ts";
 import type { Cluster } from "../cluster.ts";
@@ -19,6 +20,7 @@ import { createTopics } from "./topics.ts";
 export const startCluster: typeof declared = async (options = {}) => {
   const topics = checkClusterOptions(options);
   checkSystem();
+  checkRealTimers();
   const host = realHost({ logLevel: "silent" });
   const swept = removeAbandonedDirectories();
   const temporary = options.directory === undefined ? new TemporaryDirectory() : undefined;
@@ -71,6 +73,12 @@ export const startCluster: typeof declared = async (options = {}) => {
     throw error;
   }
 };
+
+/** The library keeps the timers that it finds when it loads. node:test's fakes, bound private methods, hide the real ones. */
+function checkRealTimers(): void {
+  if ([setTimeout, setImmediate].some(({ name }) => name.startsWith("bound #")))
+    throw new UsageError("startCluster: odradek was loaded under fake timers: import it before mock.timers.enable()");
+}
 
 function registryOf(cluster: Cluster): (clientId: string) => Promise<RegistryListener> {
   return async (clientId) => {

@@ -1,5 +1,4 @@
 import fs from "node:fs";
-import { setImmediate } from "node:timers/promises";
 import { errorCode } from "../../../lib/error.ts";
 import type { Disk, File } from "../../disk.ts";
 import { blockFor } from "../process/block.ts";
@@ -69,7 +68,7 @@ async function later<T>(call: () => T): Promise<T> {
   try {
     return call();
   } finally {
-    await setImmediate();
+    await new Promise((resolve) => setImmediate(resolve));
   }
 }
 

@@ -2,7 +2,6 @@ import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { hostname } from "node:os";
-import { setImmediate } from "node:timers/promises";
 import { isLoopback } from "../../../lib/network/address.ts";
 import { toError } from "../../../lib/error.ts";
 import { hostHeaderCheck } from "../../../lib/network/host-header.ts";
@@ -100,7 +99,7 @@ async function handleRequest(options: HttpOptions, request: IncomingMessage, res
       if (response.destroyed) return;
       if (!response.write(chunk)) await drainedOrClosed(response);
       // A socket that has room drains within the same turn.
-      await setImmediate();
+      await new Promise((resolve) => setImmediate(resolve));
     }
   }
   response.end();
