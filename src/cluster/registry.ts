@@ -12,7 +12,7 @@ import { securityDirectory } from "./layout.ts";
 import { adminConfigOf } from "./security.ts";
 
 export interface LocalRegistryOptions
-  extends Pick<ListenerOptions, "ports" | "warn">, Pick<RegistrySettings, "clientId" | "logLevel"> {
+  extends Pick<ListenerOptions, "ports" | "warn">, Pick<RegistrySettings, "clientId" | "logLevel" | "mayBeNew"> {
   /** By default where the first broker listens. */
   readonly host?: string | undefined;
   readonly allowHost?: readonly string[] | undefined;
@@ -42,6 +42,7 @@ export async function listenForLocalRegistry(
       properties: properties.map(({ key, value }) => [key, value]),
       environment: {},
       topic: DEFAULT_TOPIC,
+      mayBeNew: options.mayBeNew,
       replicationFactor: Math.min(3, nodes.length),
       identity: pem === undefined ? undefined : { key: pem, cert: pem },
       anonymous: isSecure ? "none" : "write",

@@ -49,6 +49,10 @@ const parentsControls: Controls = {
     reset: remote("faults", "reset"),
     leaderOf: remote("faults", "leaderOf"),
     waitUntilHealthy: remote("faults", "waitUntilHealthy"),
+    createTopic: remote("faults", "createTopic"),
+    produce: remote("faults", "produce"),
+    consume: remote("faults", "consume"),
+    logs: remote("faults", "logs"),
   },
 };
 

@@ -19,6 +19,8 @@ export interface RegistrySettings {
   readonly environment: Environment;
   readonly topic: string;
   readonly replicationFactor: number | undefined;
+  /** Creates a missing topic without a warning. */
+  readonly mayBeNew?: boolean | undefined;
   /** The server's key and certificates in PEM format. Undefined for plain HTTP. */
   readonly identity: { readonly key: string; readonly cert: string } | undefined;
   /** What needs no login. */

@@ -37,6 +37,7 @@ import { addSubjectOptions, commandConfigOption, subjectOptions } from "./subjec
 import { addTopics } from "./data/topics.ts";
 import { addTransactions } from "./data/transactions.ts";
 import { up, upDetached, type UpOptions } from "./local/up.ts";
+import { settingOption } from "./local/up-settings.ts";
 import { topicOption } from "./local/up-topics.ts";
 import { addUsers } from "./access/users.ts";
 import { addVerify } from "./health/verify.ts";
@@ -98,6 +99,7 @@ const upCommand = program
   .option("--host <host>", "address to listen on (default: localhost)")
   .option("--advertise <host>", "address that clients connect to (default: --host)")
   .addOption(topicOption())
+  .addOption(settingOption())
   .option("--secure", "create the cluster with TLS, logins and ACLs on every port, and write client files")
   .option("-d, --detach", "run in the background")
   .addOption(
@@ -105,6 +107,11 @@ const upCommand = program
       "--ephemeral",
       "for tests: use free ports and a temporary directory, and stop when standard input closes",
     ).conflicts(["dir", "detach"]),
+  )
+  .addOption(
+    new Option("--keep <directory>", "for tests: like --ephemeral, but keep the data in this directory")
+      .implies({ ephemeral: true })
+      .conflicts(["dir", "detach"]),
   )
   .addOption(
     new Option("--faults", "for tests: allow faults and resets through the console and odradek fault").conflicts(

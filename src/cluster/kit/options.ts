@@ -34,24 +34,22 @@ export function checkClusterOptions(options: LocalClusterOptions): NewTopic[] {
     if (typeof value !== "boolean")
       throw new UsageError(`startCluster: ${name}: expected true or false, not ${shown(value)}`);
   checkObject("startCluster: settings", settings);
-  const keys = [...Object.keys(brokerKeys), ...Object.keys(ownKeys), ...OTHER_KEYS];
-  for (const key of Object.keys(settings)) {
-    if (keys.includes(key) || parseListenerKey(key) !== undefined || isProviderKey(key)) continue;
-    if (whyKeyIsIgnored(key) !== undefined || key.startsWith("sasl.oauthbearer.")) continue;
-    if (isTopicKey(key))
-      throw new UsageError(`startCluster: setting ${shown(key)} is a topic config: put it in the config of a topic`);
-    throw unknownName(
-      "startCluster: unknown setting",
-      key,
-      keys,
-      "see docs/reference/config.md for the broker configs",
-    );
-  }
+  for (const key of Object.keys(settings)) checkSettingKey("startCluster", key);
   if (!Array.isArray(topics)) throw new UsageError(`startCluster: topics: expected an array, not ${shown(topics)}`);
   const wanted = topics.map((topic: string | TopicOptions) => newTopic("startCluster: topics", topic));
   const [twice] = repeated(wanted.map(({ name }) => name));
   if (twice !== undefined) throw new UsageError(`startCluster: topics: ${shown(twice)} is listed twice`);
   return wanted;
+}
+
+/** Throws ERR_USAGE unless `key` is a broker config. */
+export function checkSettingKey(where: string, key: string): void {
+  const keys = [...Object.keys(brokerKeys), ...Object.keys(ownKeys), ...OTHER_KEYS];
+  if (keys.includes(key) || parseListenerKey(key) !== undefined || isProviderKey(key)) return;
+  if (whyKeyIsIgnored(key) !== undefined || key.startsWith("sasl.oauthbearer.")) return;
+  if (isTopicKey(key))
+    throw new UsageError(`${where}: setting ${shown(key)} is a topic config: put it in the config of a topic`);
+  throw unknownName(`${where}: unknown setting`, key, keys, "see docs/reference/config.md for the broker configs");
 }
 
 export function newTopic(where: string, topic: string | TopicOptions): NewTopic {

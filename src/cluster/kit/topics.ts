@@ -20,6 +20,11 @@ export async function createTopics(
       throw new Refusal(errorName(outcome.code), `topic ${topic.name} cannot be created: ${outcomeText(outcome)}`);
     }),
   );
+  await untilTopicsKnown(session, topics);
+}
+
+export async function untilTopicsKnown(session: Session, topics: readonly NewTopic[]): Promise<void> {
+  if (topics.length === 0) return;
   const names = topics.map(({ name }) => name);
   await session.until(async () => {
     const unready = (await viewsOf(session, names))

@@ -1,7 +1,14 @@
 import { z } from "zod";
 import { OperationalError } from "../../lib/error.ts";
 import type { ConsoleContext } from "../server/context.ts";
-import { NODE_FAULTS, type FaultControl, type InjectionRequest } from "../server/fault-control.ts";
+import {
+  NODE_FAULTS,
+  type ConsumeRequest,
+  type EncodedRecord,
+  type FaultControl,
+  type InjectionRequest,
+  type TopicRequest,
+} from "../server/fault-control.ts";
 import { NO_INPUT, route, type Routes } from "../server/route.ts";
 import { brokerId } from "./cluster/inputs.ts";
 import { partitionNumber, topicName } from "./data/schemas.ts";
@@ -10,6 +17,15 @@ const WAIT_MS = 30_000;
 const WAIT_MS_MAX = 240_000;
 
 const name = z.string().max(249);
+const waitMs = z.int().min(1).max(WAIT_MS_MAX).default(WAIT_MS);
+const data = z.base64().nullable();
+const record = z.strictObject({
+  key: data.default(null),
+  value: data,
+  headers: z.record(z.string(), data).default({}),
+  partition: partitionNumber.optional(),
+  timestamp: z.int().optional(),
+});
 
 function faultsOf({ faults }: ConsoleContext): FaultControl {
   if (faults !== undefined) return faults;
@@ -71,7 +87,49 @@ export const faultRoutes = {
   "GET /faults/healthy": route({
     summary: "Waits until the nodes without a fault lead all partitions and make up their ISRs.",
     changes: false,
-    input: z.object({ timeoutMs: z.int().min(1).max(WAIT_MS_MAX).default(WAIT_MS) }),
+    input: z.object({ timeoutMs: waitMs }),
     handle: ({ timeoutMs }, context) => faultsOf(context).waitUntilHealthy(timeoutMs).then(emptyResult),
+  }),
+  "POST /faults/topics": route({
+    summary: "Creates a topic, and responds when every broker without a fault knows its leaders.",
+    changes: true,
+    input: z.object({
+      name,
+      partitions: z.int().optional(),
+      replicationFactor: z.int().optional(),
+      config: z.record(name, z.union([z.string(), z.number(), z.boolean()])).optional(),
+    }),
+    handle: (input, context) =>
+      faultsOf(context)
+        .createTopic(input as TopicRequest)
+        .then(emptyResult),
+  }),
+  "POST /faults/records": route({
+    summary: "Writes records, given in base64, also across a failover. Returns their `positions`.",
+    changes: true,
+    input: z.object({ topic: topicName, records: z.array(record) }),
+    handle: async ({ topic, records }, context) => ({
+      positions: await faultsOf(context).produce(topic, records as EncodedRecord[]),
+    }),
+  }),
+  "GET /faults/records": route({
+    summary: "All `records` of a topic, in base64. Waits until there are `count` of them.",
+    changes: false,
+    input: z.object({
+      topic: topicName,
+      count: z.int().optional(),
+      partition: partitionNumber.optional(),
+      readUncommitted: z.boolean().optional(),
+      timeoutMs: waitMs,
+    }),
+    handle: async ({ topic, ...options }, context) => ({
+      records: await faultsOf(context).consume(topic, options as ConsumeRequest),
+    }),
+  }),
+  "GET /faults/logs": route({
+    summary: "The last log lines of one node or of each, as `text`.",
+    changes: false,
+    input: z.object({ node: brokerId.optional() }),
+    handle: async ({ node }, context) => ({ text: await faultsOf(context).logs(node ?? null) }),
   }),
 } satisfies Routes;

@@ -22,6 +22,34 @@ export interface FaultReport {
   readonly injections: readonly InjectionReport[];
 }
 
+export interface TopicRequest {
+  readonly name: string;
+  readonly partitions?: number;
+  readonly replicationFactor?: number;
+  readonly config?: Readonly<Record<string, string | number | boolean>>;
+}
+
+/** A record whose key, value and header values are in base64. */
+export interface EncodedRecord {
+  readonly key: string | null;
+  readonly value: string | null;
+  readonly headers: Readonly<Record<string, string | null>>;
+  readonly partition?: number;
+  readonly timestamp?: number;
+}
+
+export interface Position {
+  readonly partition: number;
+  readonly offset: number;
+}
+
+export interface ConsumeRequest {
+  readonly count?: number;
+  readonly partition?: number;
+  readonly readUncommitted?: boolean;
+  readonly timeoutMs: number;
+}
+
 /** The test kit's calls, for a cluster of `odradek up --faults`. Each resolves when the kit's call does. */
 export interface FaultControl {
   report(): Promise<FaultReport>;
@@ -33,4 +61,9 @@ export interface FaultControl {
   reset(): Promise<void>;
   leaderOf(topic: string, partition: number): Promise<number>;
   waitUntilHealthy(timeoutMs: number): Promise<void>;
+  createTopic(topic: TopicRequest): Promise<void>;
+  produce(topic: string, records: readonly EncodedRecord[]): Promise<Position[]>;
+  consume(topic: string, options: ConsumeRequest): Promise<(EncodedRecord & Position)[]>;
+  /** Null stands for all nodes. */
+  logs(node: number | null): Promise<string>;
 }

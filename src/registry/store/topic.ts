@@ -8,6 +8,8 @@ export interface TopicOptions {
   readonly topic: string;
   /** For a new topic. By default the number of live brokers, up to 3. */
   readonly replicationFactor?: number | undefined;
+  /** A missing topic is no sign of lost schemas, as in a cluster that is new or that tests reset. */
+  readonly mayBeNew?: boolean | undefined;
 }
 
 /** Room for the largest schema after JSON has escaped it. */
@@ -18,8 +20,7 @@ export async function prepareTopic(client: KafkaClient, options: TopicOptions): 
   const { topic } = options;
   const described = await client.retry({ again: () => false }, async () => {
     const { topics, brokers } = await client.metadata([topic]);
-    if (topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-      await create(client, topic, options.replicationFactor ?? Math.min(3, brokers.length));
+    if (topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) await create(client, options, brokers.length);
     return describe(client, topic);
   });
   requireSafe(topic, described);
@@ -69,7 +70,8 @@ function requireSafe(topic: string, { partitions, policy }: Described): void {
     );
 }
 
-async function create(client: KafkaClient, name: string, replicationFactor: number): Promise<void> {
+async function create(client: KafkaClient, options: TopicOptions, brokers: number): Promise<void> {
+  const { topic: name, replicationFactor = Math.min(3, brokers), mayBeNew = false } = options;
   const configs = new Map([
     ["cleanup.policy", "compact"],
     ["min.insync.replicas", replicationFactor >= 3 ? "2" : "1"],
@@ -77,12 +79,13 @@ async function create(client: KafkaClient, name: string, replicationFactor: numb
     ["max.message.bytes", String(BATCH_BYTES_MAX)],
   ]);
   const outcome = await new ClusterAdmin(client).createTopic({ name, partitions: 1, replicationFactor, configs });
-  if (outcome.code === ErrorCode.NONE)
+  if (outcome.code === ErrorCode.TOPIC_ALREADY_EXISTS) return;
+  if (outcome.code !== ErrorCode.NONE)
+    throw brokerError(`failed to create topic ${name}`, outcome.code, outcomeText(outcome));
+  if (!mayBeNew)
     client.host.log.warn(
       "The registry has created its topic, so schema ids begin at 1. " +
         "If records use ids of an earlier topic, restore that before registering anything",
       { topic: name },
     );
-  else if (outcome.code !== ErrorCode.TOPIC_ALREADY_EXISTS)
-    throw brokerError(`failed to create topic ${name}`, outcome.code, outcomeText(outcome));
 }

@@ -2,17 +2,24 @@ import type { Cluster } from "../../../cluster/cluster.ts";
 import { FaultPlan } from "../../../cluster/kit/fault-plan.ts";
 import { nodesOf } from "../../../cluster/kit/process-nodes.ts";
 import { RunningCluster, type ClusterParts } from "../../../cluster/kit/running-cluster.ts";
+import { untilTopicsKnown } from "../../../cluster/kit/topics.ts";
 import type { Injection, LocalCluster } from "../../../cluster/local-cluster.ts";
 import { Supervisor, type SupervisorEvent, type SupervisorOptions } from "../../../cluster/supervisor.ts";
 import type {
+  ConsumeRequest,
+  EncodedRecord,
   FaultControl,
   FaultReport,
   InjectionReport,
   InjectionRequest,
   NodeFault,
+  Position,
+  TopicRequest,
 } from "../../../console/server/fault-control.ts";
+import type { NewTopic } from "../../../kafka/client/admin/cluster-admin.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { RegistryListener } from "../../../registry/listener.ts";
+import { decodeRecord, encodeRecords } from "./encoded-records.ts";
 
 interface Held {
   readonly request: InjectionRequest;
@@ -105,6 +112,26 @@ export class SupervisedFaults implements FaultControl {
 
   waitUntilHealthy(timeoutMs: number): Promise<void> {
     return this.#kit.waitUntilHealthy({ timeoutMs });
+  }
+
+  untilTopicsKnown(topics: readonly NewTopic[]): Promise<void> {
+    return this.#running.call("--topic", (session) => untilTopicsKnown(session, topics));
+  }
+
+  createTopic(topic: TopicRequest): Promise<void> {
+    return this.#kit.createTopic(topic);
+  }
+
+  produce(topic: string, records: readonly EncodedRecord[]): Promise<Position[]> {
+    return this.#kit.produce(topic, records.map(decodeRecord));
+  }
+
+  async consume(topic: string, options: ConsumeRequest): Promise<(EncodedRecord & Position)[]> {
+    return encodeRecords(await this.#kit.consume(topic, { ...options, encoding: "bytes" }));
+  }
+
+  async logs(node: number | null): Promise<string> {
+    return this.#kit.logs(node ?? undefined);
   }
 
   /** Ends all faults and the calls in progress, so that the nodes can stop cleanly. */

@@ -1,38 +1,42 @@
 import fs from "node:fs";
 import process from "node:process";
 import { isatty } from "node:tty";
+import { holdsCluster } from "../../../cluster/cluster-directory.ts";
 import { reservePorts, type ReservedPorts } from "../../../cluster/kit/free-ports.ts";
 import { removeAbandonedDirectories, TemporaryDirectory } from "../../../cluster/kit/temporary-directory.ts";
 import { checkSystem } from "../../../cluster/system.ts";
+import { must } from "../../../lib/assert.ts";
 import type { CommandIo } from "../../io/command-io.ts";
-import { up, type UpOptions } from "./up.ts";
+import { STOP_SIGNALS, up, type UpOptions } from "./up.ts";
 
-/** Runs `up` on free ports and in a temporary directory, until its standard input closes or a signal arrives. */
+/** Runs `up` on free ports, and by default in a temporary directory, until its standard input closes or a signal arrives. */
 export async function upEphemeral(options: UpOptions, io: CommandIo): Promise<number> {
   checkSystem();
+  const stopping = new AbortController();
+  // Before `up` has its own handlers, a signal would end the process and leave the directory.
+  for (const signal of STOP_SIGNALS) process.on(signal, () => stopping.abort());
   const swept = removeAbandonedDirectories();
-  const directory = new TemporaryDirectory();
-  const input = watchInput(io);
+  const temporary = options.keep === undefined ? new TemporaryDirectory() : undefined;
+  const dir = options.keep ?? must(temporary, "a temporary directory").path;
+  const stopWatching = watchInput(io, () => stopping.abort());
   let ports: ReservedPorts | undefined;
   try {
-    ports = await reservePorts(options.nodes);
-    const placed = { ...ports.flags, consolePort: 0, ...options, dir: directory.path, until: input.closed };
-    return await up(placed, io);
+    if (!(await holdsCluster(dir))) ports = await reservePorts(options.nodes);
+    return await up({ ...ports?.flags, consolePort: 0, ...options, dir, until: stopping.signal }, io);
   } finally {
-    input.stop();
-    await Promise.all([ports?.release(), directory.remove(), swept]);
+    stopWatching();
+    await Promise.all([ports?.release(), temporary?.remove(), swept]);
   }
 }
 
 /** The kernel closes a pipe when its writer dies, so even a test run that is killed leaves no cluster behind. */
-function watchInput(io: CommandIo): { readonly closed: AbortSignal; stop(): void } {
-  const closing = new AbortController();
+function watchInput(io: CommandIo, onClose: () => void): () => void {
   // A shell gives /dev/null to a background job, which is stopped if it reads from a terminal.
   if (fs.fstatSync(0).isCharacterDevice()) {
     if (!isatty(0)) io.err("standard input is not a pipe, so the cluster runs until it gets SIGINT or SIGTERM");
-    return { closed: closing.signal, stop: () => undefined };
+    return () => undefined;
   }
-  for (const event of ["end", "error"]) process.stdin.on(event, () => closing.abort());
+  for (const event of ["end", "error"]) process.stdin.on(event, onClose);
   process.stdin.resume();
-  return { closed: closing.signal, stop: () => void process.stdin.destroy() };
+  return () => void process.stdin.destroy();
 }

@@ -19,7 +19,7 @@ export interface UpRegistryOptions {
 /** While it is open, its URL is in the cluster's directory, where the other commands find it. */
 export async function listenForUpRegistry(
   cluster: Cluster,
-  options: UpRegistryOptions,
+  options: UpRegistryOptions & { readonly mayBeNew: boolean },
   warn: (line: string) => void,
   clientId = "odradek-registry",
 ): Promise<RegistryListener> {
@@ -29,6 +29,7 @@ export async function listenForUpRegistry(
     allowHost: options.registryAllowHost,
     clientId,
     logLevel: "info",
+    mayBeNew: options.mayBeNew,
     warn,
   });
   const file = registryUrlFile(cluster.directory);

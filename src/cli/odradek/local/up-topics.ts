@@ -1,6 +1,8 @@
 import { InvalidArgumentError, Option } from "commander";
 import { adminOf } from "../../../admin/admin.ts";
 import { declareTopic, parseDeclaredTopic } from "../../../admin/declared-topics.ts";
+import { newTopic } from "../../../cluster/kit/options.ts";
+import type { TopicOptions } from "../../../cluster/local-cluster.ts";
 import type { Brokers } from "../../../cluster/readiness.ts";
 import type { Host } from "../../../host/host.ts";
 import type { NewTopic } from "../../../kafka/client/admin/cluster-admin.ts";
@@ -13,11 +15,16 @@ export function topicOption(): Option {
   const help = "create name[:partitions[:replicas[:compact]]] unless it exists; repeatable";
   return new Option("--topic <topic>", help).argParser((text, earlier: readonly NewTopic[] | undefined) => {
     try {
-      return [...(earlier ?? []), parseDeclaredTopic(text)];
+      return [...(earlier ?? []), parseTopic(text)];
     } catch (error) {
       throw new InvalidArgumentError(`${toError(error).message}.`);
     }
   });
+}
+
+/** JSON has the test kit's options, which include topic configs. */
+function parseTopic(text: string): NewTopic {
+  return text.startsWith("{") ? newTopic("topic", JSON.parse(text) as TopicOptions) : parseDeclaredTopic(text);
 }
 
 export async function declareTopics(host: Host, brokers: Brokers, topics: readonly NewTopic[]): Promise<void> {

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import fs from "node:fs";
 import process from "node:process";
-import { newListens, openCluster } from "../../../cluster/cluster-directory.ts";
+import { holdsCluster, newListens, openCluster } from "../../../cluster/cluster-directory.ts";
 import { alreadyRunning, ClusterLock, runningCluster } from "../../../cluster/cluster-lock.ts";
 import type { Cluster } from "../../../cluster/cluster.ts";
 import { clientsDirectory, type Listen } from "../../../cluster/layout.ts";
@@ -29,6 +29,7 @@ import { consoleLine, serveConsole, type ConsoleServer } from "../console/consol
 import { publishFaultAddress, removeFaultAddress } from "./fault-address.ts";
 import { registryOf } from "../../connection/registry-address.ts";
 import type { UpRegistryOptions } from "./up-registry.ts";
+import { parseSettings, withSettings } from "./up-settings.ts";
 import { declareTopics } from "./up-topics.ts";
 import { ExitCode, type CommandIo } from "../../io/command-io.ts";
 
@@ -52,6 +53,8 @@ export interface UpOptions extends UpRegistryOptions {
   readonly detach?: boolean;
   readonly json?: boolean;
   readonly ephemeral?: boolean;
+  readonly keep?: string;
+  readonly set?: readonly string[];
   readonly faults?: boolean;
   readonly topic?: readonly NewTopic[];
   /** Not a flag: stops the cluster, as a signal does. */
@@ -83,16 +86,18 @@ export async function up(options: UpOptions, io: CommandIo): Promise<number> {
   acceptTermination();
   const host = realHost({ logLevel: "silent" });
   const directory = absolutePath(options.dir);
+  const settings = parseSettings(options.set ?? []);
   // Check before creating files, so that the user can still pass the flag that the error suggests.
   await expectFree(await newListens(directory, options));
   // Lock before writing, because another process may be creating the same cluster.
   const lock = await ClusterLock.take(host.disk, directory);
   try {
-    const cluster = await openCluster(directory, options);
+    const isNew = !(await holdsCluster(directory));
+    const cluster = await withSettings(await openCluster(directory, options), settings);
     for (const warning of cluster.warnings) io.err(warning);
     await expectFree(cluster.nodes.flatMap(({ listens }) => listens));
     await refreshCredentials(cluster);
-    return await supervise(cluster, { startedMs, host, lock, options, io });
+    return await supervise(cluster, { startedMs, isNew, host, lock, options, io });
   } finally {
     await lock.release();
   }
@@ -100,13 +105,17 @@ export async function up(options: UpOptions, io: CommandIo): Promise<number> {
 
 interface Supervision {
   readonly startedMs: number;
+  readonly isNew: boolean;
   readonly host: RealHost;
   readonly lock: ClusterLock;
   readonly options: UpOptions;
   readonly io: CommandIo;
 }
 
-async function supervise(cluster: Cluster, { startedMs, host, lock, options, io }: Supervision): Promise<number> {
+async function supervise(
+  cluster: Cluster,
+  { startedMs, isNew, host, lock, options, io }: Supervision,
+): Promise<number> {
   const { directory, nodes } = cluster;
   const say = options.json === true ? (): void => undefined : io.out;
   const { security } = await adminAccess(host, cluster);
@@ -135,7 +144,7 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
         );
     },
   };
-  const isDisposable = options.ephemeral === true;
+  const isDisposable = options.ephemeral === true && options.keep === undefined;
   const kit = options.faults === true ? await import("../console/console-faults.ts") : undefined;
   const topics = options.topic ?? [];
   const faults = kit && new kit.SupervisedFaults(supervision, { host, cluster, security, topics, isDisposable });
@@ -148,13 +157,14 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
   const brokers = { bootstrap: nodes.map(({ kafka }) => kafka), security };
   say(`starting ${nodes.length} nodes in ${directory}`);
   try {
-    if (options.registry === true) registry = await openRegistry(cluster, faults, options, io);
+    if (options.registry === true) registry = await openRegistry(cluster, faults, { isNew, options, io });
     await Promise.race([supervisor.start(), asked]);
     const controller = await Promise.race([
       whenReady(host, brokers, stopping.signal, (error) => warnUnreachable(brokers.bootstrap, error, io)),
       asked,
     ]);
     if (!stopping.signal.aborted) await Promise.race([declareTopics(host, brokers, topics), asked]);
+    if (!stopping.signal.aborted && isNew) await Promise.race([faults?.untilTopicsKnown(topics), asked]);
     await Promise.race([whenInSync(host, brokers, stopping.signal), asked]);
     if (!stopping.signal.aborted) await Promise.race([registry?.start(), asked]);
     if (controller !== undefined && !stopping.signal.aborted) {
@@ -187,12 +197,13 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
 async function openRegistry(
   cluster: Cluster,
   faults: SupervisedFaults | undefined,
-  options: UpOptions,
-  io: CommandIo,
+  { isNew, options, io }: Pick<Supervision, "isNew" | "options" | "io">,
 ): Promise<RegistryListener> {
+  // A reset deletes the registry's topic.
+  const mayBeNew = isNew || faults !== undefined;
   const { listenForUpRegistry } = await import("./up-registry.ts");
   const listen = (clientId?: string): Promise<RegistryListener> =>
-    listenForUpRegistry(cluster, options, io.err, clientId);
+    listenForUpRegistry(cluster, { ...options, mayBeNew }, io.err, clientId);
   return faults?.addRegistry(listen) ?? listen();
 }
 
@@ -267,7 +278,7 @@ function stopRequests(stopping: AbortController, until: AbortSignal | undefined,
 }
 
 /** SIGHUP comes from a closing terminal, and SIGBREAK from Ctrl-Break on Windows. */
-const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGBREAK"] as const;
+export const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGBREAK"] as const;
 
 /** How long to look for the controller before stopping. */
 const CONTROLLER_LOOKUP_MS = 1000;
