@@ -162,11 +162,12 @@ export const SUITES = [
   },
   {
     name: "install",
-    about: "the package, a git URL, test runners, the server tarballs, the examples, and the workflows' files",
+    about:
+      "the package, a git URL, test runners, the server tarballs, the wheels, the examples, and the workflows' files",
     files: ["test/install/**/*.test.ts"],
     vitest: { testTimeout: 300_000, hookTimeout: 300_000 },
     minutes: 60,
-    packages: [...PEERS, "git", "xz-utils", "python3-venv", ...ARM64_EMULATOR],
+    packages: [...PEERS, "git", "xz-utils", "python3-pip", "python3-venv", ...ARM64_EMULATOR],
     // The example needs Go 1.21, which Debian 12 lacks.
     conda: ["go go-nocgo", "linters actionlint shellcheck"],
     gate: ["suite install test/install/install.test.ts --testNamePattern='^the packed file (holds|has|runs)'"],
@@ -203,6 +204,7 @@ export const SUITES = [
       ...BARE_SERVERS,
       "git",
       "curl",
+      "python3-venv",
       "systemd-container",
       "openssh-client",
       "rclone",

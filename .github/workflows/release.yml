@@ -34,7 +34,15 @@ jobs:
           npm pack --pack-destination release
           npm run dist -- --arch x64 --no-fallback
           npm run dist -- --arch arm64 --no-fallback
-          (cd release && sha256sum -- *.tgz >SHA256SUMS)
+      - name: Download the Node.js project's archives and checksums
+        shell: bash
+        run: |
+          node scripts/wheels.js --urls |
+            xargs curl --fail --fail-early --no-progress-meter --retry 3 --remote-name-all --create-dirs --output-dir "$RUNNER_TEMP/node"
+      - name: Verify them, compare them with the Node.js that deploy pins, and build the wheels
+        run: npm run wheels -- --node-archives "$RUNNER_TEMP/node"
+      - run: sha256sum -- *.tgz *.whl >SHA256SUMS
+        working-directory: release
       - uses: actions/upload-artifact@v4
         with:
           name: release

@@ -9,6 +9,7 @@ import { latencyCases } from "./latency.ts";
 import { loopCases } from "./loop.ts";
 import { memoryCase } from "./memory.ts";
 import { produceCases } from "./produce.ts";
+import { pythonCase } from "./python.ts";
 import { queueCases } from "./queues.ts";
 import { registryCase } from "./registry.ts";
 import { repairCase } from "./repair.ts";
@@ -41,6 +42,7 @@ export const allCases: readonly Case[] = [
   ...loopCases,
   memoryCase,
   ...kitCases,
+  pythonCase,
   ...upCases,
   startCase,
   compactionCase,

@@ -3,10 +3,9 @@ from confluent_kafka import Consumer, Producer
 
 
 @pytest.fixture
-def producer(cluster):
-    cluster.call("POST", "/topics", topic="orders")
-    cluster.call("GET", "/faults/healthy")
-    return Producer({"bootstrap.servers": cluster.bootstrap_servers, "enable.idempotence": True})
+def producer(odradek_cluster):
+    odradek_cluster.create_topic("orders")
+    return Producer({**odradek_cluster.librdkafka, "enable.idempotence": True})
 
 
 def send(producer, value):
@@ -17,7 +16,7 @@ def send(producer, value):
 
 
 def read(cluster, count):
-    config = {"bootstrap.servers": cluster.bootstrap_servers, "group.id": "readers", "auto.offset.reset": "earliest"}
+    config = {**cluster.librdkafka, "group.id": "readers", "auto.offset.reset": "earliest"}
     consumer = Consumer(config)
     try:
         consumer.subscribe(["orders"])
@@ -26,22 +25,22 @@ def read(cluster, count):
         consumer.close()
 
 
-def test_no_order_is_lost_when_the_leader_is_killed(cluster, producer):
+def test_no_order_is_lost_when_the_leader_is_killed(odradek_cluster, producer):
     send(producer, b"before")
 
-    leader = cluster.call("GET", "/faults/leader?topic=orders")["leader"]
-    cluster.call("POST", f"/faults/nodes/{leader}/kill")
+    leader = odradek_cluster.leader_of("orders")
+    odradek_cluster.kill(leader)
     send(producer, b"after")
-    assert cluster.call("GET", "/faults/leader?topic=orders")["leader"] != leader
+    assert odradek_cluster.leader_of("orders") != leader
 
-    cluster.call("POST", f"/faults/nodes/{leader}/start")
-    cluster.call("GET", "/faults/healthy")
-    assert read(cluster, 2) == [b"before", b"after"]
+    odradek_cluster.start(leader)
+    odradek_cluster.wait_until_healthy()
+    assert read(odradek_cluster, 2) == [b"before", b"after"]
 
 
-def test_the_producer_retries_a_refused_write(cluster, producer):
-    injection = cluster.call("POST", "/faults/injections", api="Produce", error="NOT_ENOUGH_REPLICAS", times=2)
-    send(producer, b"retried")
+def test_the_producer_retries_a_refused_write(odradek_cluster, producer):
+    with odradek_cluster.inject("Produce", error="NOT_ENOUGH_REPLICAS", times=2) as injection:
+        send(producer, b"retried")
 
-    assert cluster.call("DELETE", f"/faults/injections/{injection['id']}")["count"] == 2
-    assert read(cluster, 1) == [b"retried"]
+    assert injection.count == 2
+    assert read(odradek_cluster, 1) == [b"retried"]

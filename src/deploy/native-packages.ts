@@ -1,10 +1,10 @@
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, relative } from "node:path";
-import { extract } from "tar";
 import { checkBinary, tarballError, type Architecture } from "./bare-server.ts";
+import type { Packages } from "./downloads/fetch.ts";
+import { unpack } from "./downloads/unpack.ts";
 import { NATIVE_PINS, type Pin } from "./downloads/pins.ts";
-import type { Runtime } from "./runtime.ts";
 
 export interface Manifest {
   readonly name: string;
@@ -24,15 +24,32 @@ export function uninstalledPins(packageRoot: string, architecture: Architecture)
   return NATIVE_PINS[architecture].filter(({ name }) => findPackage(packageRoot, name) === undefined);
 }
 
-export function isBinaryFor(packageName: string, architecture: Architecture): boolean {
-  return packageName.endsWith(`-linux-${architecture}-gnu`) || packageName === `@koromix/koffi-linux-${architecture}`;
+/** A system and a processor, by Node's names. */
+export type Platform = `${"linux" | "darwin"}-${Architecture}` | "win32-x64";
+
+export function isBinaryFor(packageName: string, platform: Platform): boolean {
+  return packageName.replace(/-(gnu|msvc)$/, "").endsWith(`-${platform}`);
+}
+
+export interface Target {
+  readonly platform: Platform;
+  /** Native packages that are shipped in place of the installed ones. */
+  readonly packages: Packages | undefined;
+  /** What to keep of a package that holds the binaries of all platforms. */
+  readonly prebuilds: readonly Platform[];
+  /** Keeps what npm has hoisted at the top, because Windows limits a path to 260 characters. */
+  readonly hoists: boolean;
 }
 
 /**
- * Copies the dependencies of the package in `from` to `to`/node_modules, with the binaries for the runtime's
- * architecture and no others. Returns each package's licence, by NAME-VERSION.
+ * Copies the dependencies of the package in `from` to `to`/node_modules, with the target's binaries and no others.
+ * Returns each package's licence, by NAME-VERSION.
  */
-export function copyDependencies(from: string, to: string, { architecture, packages }: Runtime): Map<string, Buffer> {
+export function copyDependencies(
+  from: string,
+  to: string,
+  { platform, packages, prebuilds, hoists }: Target,
+): Map<string, Buffer> {
   const licenses = new Map<string, Buffer>();
 
   function copyBelow(source: string, target: string, ancestors: readonly string[]): void {
@@ -41,27 +58,26 @@ export function copyDependencies(from: string, to: string, { architecture, packa
       const installed = findPackage(source, name);
       if (installed === undefined) throw tarballError(`the package ${name} is not installed in ${from}: ${REMEDY}`);
       if (ancestors.includes(installed)) continue;
-      const copy = join(target, "node_modules", name);
-      copyPackage(installed, copy, architecture);
+      const isAtTop = hoists && installed === findPackage(from, name);
+      const copy = join(isAtTop ? to : target, "node_modules", name);
+      copyPackage(installed, copy, prebuilds);
       licenses.set(`${name.replace(/^@/, "").replace("/", "-")}-${readManifest(copy).version}`, licenseOf(installed));
       copyBelow(installed, copy, [...ancestors, installed]);
     }
     // A package for each platform, under the licence of the package that lists them. Koffi's is among the bundled ones.
     for (const [name, version] of Object.entries(optionalDependencies)) {
-      if (!isBinaryFor(name, architecture)) continue;
+      if (!isBinaryFor(name, platform)) continue;
       const [installed, copy] = [findPackage(source, name), join(target, "node_modules", name)];
       const fetched = packages?.get(name);
       if (fetched !== undefined) unpack(fetched, copy);
-      else if (installed !== undefined) copyPackage(installed, copy, architecture);
+      else if (installed !== undefined) copyPackage(installed, copy, prebuilds);
       if (!existsSync(copy) || readManifest(copy).version !== version)
         throw tarballError(`the package ${name}@${version} is not installed in ${from}: ${REMEDY}`);
-      rmSync(join(copy, `musl_${architecture}`), { recursive: true, force: true });
+      rmSync(join(copy, platform.replace("linux-", "musl_")), { recursive: true, force: true });
     }
   }
 
   copyBelow(from, to, []);
-  for (const name of Object.keys(readManifest(from).dependencies ?? {}))
-    checkBinaries(name, join(to, "node_modules", name), architecture);
   return licenses;
 }
 
@@ -74,18 +90,13 @@ function findPackage(dependent: string, name: string): string | undefined {
   return found === undefined ? undefined : realpathSync(found);
 }
 
-function copyPackage(from: string, to: string, architecture: Architecture): void {
+function copyPackage(from: string, to: string, prebuilds: readonly string[]): void {
   const isWanted = (path: string): boolean => {
     const [top, platform] = relative(from, path).split("/");
-    if (top === "prebuilds") return platform === undefined || platform === `linux-${architecture}`;
+    if (top === "prebuilds") return platform === undefined || prebuilds.includes(platform);
     return top !== "node_modules";
   };
   cpSync(from, to, { recursive: true, dereference: true, filter: isWanted });
-}
-
-function unpack(archive: Buffer, to: string): void {
-  mkdirSync(to, { recursive: true });
-  extract({ cwd: to, strip: 1, strict: true, preserveOwner: false, sync: true }).end(archive);
 }
 
 function licenseOf(directory: string): Buffer {
@@ -95,6 +106,11 @@ function licenseOf(directory: string): Buffer {
 }
 
 /** Every direct dependency is one because it has native code. */
+export function checkDependencies(root: string, architecture: Architecture): void {
+  for (const name of Object.keys(readManifest(root).dependencies ?? {}))
+    checkBinaries(name, join(root, "node_modules", name), architecture);
+}
+
 function checkBinaries(name: string, directory: string, architecture: Architecture): void {
   const found = readdirSync(directory, { recursive: true, encoding: "utf8" })
     .filter((path) => path.endsWith(".node"))

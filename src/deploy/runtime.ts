@@ -11,12 +11,15 @@ import { checkBinary, tarballError, type Architecture } from "./bare-server.ts";
 import type { Packages } from "./downloads/fetch.ts";
 import { NATIVE_PINS, NODE_PINS, type Pin } from "./downloads/pins.ts";
 
-/** A Node.js that runs on a bare server. */
-export interface Runtime {
+export interface NodeBuild {
   readonly binary: Buffer;
   readonly license: Buffer;
   /** Without the "v". */
   readonly version: string;
+}
+
+/** A Node.js that runs on a bare server. */
+export interface Runtime extends NodeBuild {
   readonly architecture: Architecture;
   /** Whether this process runs on it. */
   readonly isRunning: boolean;
@@ -25,7 +28,7 @@ export interface Runtime {
 }
 
 const REMEDY = "give an official Node.js archive with --node, such as node-v24.24.0-linux-x64.tar.xz from nodejs.org";
-const FILE_BYTES_MAX = 256 * 1024 * 1024;
+export const FILE_BYTES_MAX = 256 * 1024 * 1024;
 /** Relative to the directory above bin/: as in the official archives, and as distributions install it. */
 const LICENSE_PATHS = [
   "LICENSE",
@@ -63,14 +66,19 @@ export function runningRuntime(): Runtime {
 
 /** The Node.js in an official .tar.gz or .tar.xz. Throws ERR_TARBALL if it cannot be read or shipped. */
 export async function archivedRuntime(archive: string): Promise<Runtime> {
+  const node = await archivedNode(archive);
+  return { ...node, architecture: checkBinary(node.binary, `bin/node in ${archive}`, REMEDY), isRunning: false };
+}
+
+/** The same for any system. */
+export async function archivedNode(archive: string): Promise<NodeBuild> {
   const files = await readArchive(archive).catch((error: unknown) => {
     throw tarballError(`cannot read ${archive} (${toError(error).message}): ${REMEDY}`, error);
   });
   const [binary, license] = [files.get("bin/node"), files.get("LICENSE")];
   if (binary?.version === undefined || license === undefined)
     throw tarballError(`${archive} lacks node-vVERSION-SYSTEM/bin/node or the LICENSE beside bin: ${REMEDY}`);
-  const architecture = checkBinary(binary.bytes, `bin/node in ${archive}`, REMEDY);
-  return { binary: binary.bytes, license: license.bytes, version: binary.version, architecture, isRunning: false };
+  return { binary: binary.bytes, license: license.bytes, version: binary.version };
 }
 
 type Files = Map<string, { readonly version: string | undefined; readonly bytes: Buffer }>;

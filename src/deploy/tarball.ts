@@ -1,19 +1,16 @@
 import { createHash } from "node:crypto";
-import { chmodSync, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { chmodSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
 import { Script } from "node:vm";
 import { create } from "tar";
 import { isOlder, tarballError } from "./bare-server.ts";
-import { PAGES } from "./layout.ts";
-import { copyDependencies, readManifest } from "./native-packages.ts";
+import { NODE_VERSION } from "./downloads/pins.ts";
+import { checkDependencies, readManifest } from "./native-packages.ts";
+import { copyPackageFiles, writeFile } from "./package-files.ts";
 import type { Runtime } from "./runtime.ts";
 import { withScratch } from "./scratch.ts";
 
 export const TARBALL_BYTES_MAX = 60_000_000;
-
-/** Not all of zookeeper/, which holds a member's data if the package has been run in place. */
-const CONTENTS = ["bin", "config", "systemd", "dist/bundle", "zookeeper/README.md", "LICENSE", "package.json"];
-const MANUAL = ["docs", ...PAGES];
 
 /** Replaces the package's bin/odradek, which needs a `node` on the PATH. bin/run-class finds the runtime by itself. */
 const LAUNCHER = `#!/bin/sh
@@ -66,18 +63,18 @@ export async function writeTarball({ packageRoot, runtime, directory }: TarballO
 }
 
 function assemble(from: string, runtime: Runtime, to: string): void {
-  const filter = (path: string): boolean => !path.endsWith(".compiled") || fitsRuntime(path, runtime);
-  for (const path of [...CONTENTS, ...MANUAL]) {
-    if (!existsSync(join(from, path))) throw tarballError(`${join(from, path)} is missing: build the package (npm ci)`);
-    cpSync(join(from, path), join(to, path), { recursive: true, dereference: true, filter });
-  }
+  const platform = `linux-${runtime.architecture}` as const;
+  copyPackageFiles(from, to, {
+    node: runtime,
+    platform,
+    packages: runtime.packages,
+    prebuilds: [platform],
+    hoists: false,
+    // A wheel has caches for the pinned Node.js, but beside that large binary they leave no room below the size limit.
+    keepsCodeCache: (path) => runtime.version !== NODE_VERSION && fitsRuntime(path, runtime),
+  });
+  checkDependencies(to, runtime.architecture);
   writeFile(join(to, "bin/odradek"), LAUNCHER, 0o755);
-  writeFile(join(to, "runtime/bin/node"), runtime.binary, 0o755);
-
-  const licenses = copyDependencies(from, to, runtime);
-  licenses.set(`node-${runtime.version}`, runtime.license);
-  licenses.set("bundled-libraries", readFileSync(join(from, "dist/bundle/THIRD-PARTY-LICENSES.txt")));
-  for (const [name, text] of licenses) writeFile(join(to, "licenses", `${name}.txt`), text);
 }
 
 /** Another runtime would not use the code cache, so it is left out. */
@@ -91,9 +88,4 @@ function pack(staging: string, name: string): Promise<Buffer> {
   for (const path of readdirSync(staging, { recursive: true, encoding: "utf8" }).map((each) => join(staging, each)))
     chmodSync(path, statSync(path).mode & 0o100 ? 0o755 : 0o644);
   return create({ cwd: staging, gzip: true, portable: true, strict: true }, [name]).concat();
-}
-
-function writeFile(path: string, content: Buffer | string, mode = 0o644): void {
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, content, { mode });
 }

@@ -12,16 +12,16 @@ const PASSED: Readonly<Record<string, RegExp>> = {
   "go-failover": /--- PASS: TestNoOrderIsLost/,
   "jest-kafkajs": /3 passed, 3 total/,
   "junit-failover": /Tests run: 1, Failures: 0, Errors: 0, Skipped: 0/,
-  "pytest-failover": /2 passed/,
   "vitest-failover": /Tests +1 passed/,
 };
 /** The commands in examples/README.md, where they are not `npm test`. */
 const COMMANDS: Readonly<Record<string, string>> = {
   "go-failover": "go test -v -count=1",
   "junit-failover": "mvn --batch-mode test",
-  "pytest-failover": "python3 -m venv .venv && .venv/bin/pip install -q -r requirements.txt && .venv/bin/pytest",
 };
-const BUILT = ["node_modules", ".venv", "target"];
+const BUILT = ["node_modules", "target"];
+/** wheel.test.ts runs the example for Python. */
+const LEFT_OUT = ["README.md", "pytest-failover"];
 
 const packed = new Project();
 let tarball: string;
@@ -30,7 +30,7 @@ beforeAll(async () => {
 });
 afterAll(() => packed.remove());
 
-test.each(readdirSync(EXAMPLES).filter((name) => name !== "README.md"))("examples/%s passes", async (name) => {
+test.each(readdirSync(EXAMPLES).filter((name) => !LEFT_OUT.includes(name)))("examples/%s passes", async (name) => {
   const project = new Project();
   onTestFinished(() => project.remove());
   cpSync(join(EXAMPLES, name), project.path, { recursive: true, filter: (path) => !BUILT.includes(basename(path)) });

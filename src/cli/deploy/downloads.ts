@@ -1,6 +1,10 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import process from "node:process";
 import { cacheDirectory } from "../../deploy/downloads/cache.ts";
 import type { FetchOptions } from "../../deploy/downloads/fetch.ts";
+import { PACKED_NPM } from "../../deploy/downloads/npm-pack.ts";
+import { installationDirectory } from "../../node/installed/files.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ProgressBar } from "../odradek/progress-bar.ts";
 
@@ -8,5 +12,6 @@ import { ProgressBar } from "../odradek/progress-bar.ts";
 export function userDownloads(io: AdminIo): FetchOptions {
   const { env, platform, stderr } = process;
   const progress = new ProgressBar({ ...io, out: io.err, terminal: stderr.isTTY ? stderr : undefined });
-  return { host: io.host, env, cache: cacheDirectory(env, platform), progress, say: io.err };
+  const packedNpm = [join(installationDirectory(), PACKED_NPM)].find((path) => existsSync(path));
+  return { host: io.host, env, packedNpm, cache: cacheDirectory(env, platform), progress, say: io.err };
 }

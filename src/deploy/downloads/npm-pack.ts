@@ -1,5 +1,5 @@
 import { spawn } from "node:child_process";
-import { readdirSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import type { Host } from "../../host/host.ts";
@@ -7,10 +7,16 @@ import { within } from "../../host/wait.ts";
 import { errorCode, isOperational } from "../../lib/error.ts";
 import { sizeText } from "../../lib/text/wording.ts";
 import type { Pin } from "./pins.ts";
+import { unpack } from "./unpack.ts";
 
 /** npm does the downloading, because it knows the user's registries, tokens, proxy and certificates. */
 
+/** Where a wheel holds npm's package, relative to the installation. */
+export const PACKED_NPM = "runtime/npm.tgz";
+
 export interface NpmOptions {
+  /** The path of npm's package, to run instead of the `npm` on the PATH. */
+  readonly packedNpm?: string | undefined;
   readonly host: Pick<Host, "clock" | "timers">;
   readonly env: NodeJS.ProcessEnv;
   readonly limits?: Partial<typeof LIMITS>;
@@ -44,7 +50,7 @@ const FLAGS = [
 export async function npmPack(
   pins: readonly Pin[],
   directory: string,
-  { host: { clock, timers }, env, limits }: NpmOptions,
+  { host: { clock, timers }, env, limits, packedNpm }: NpmOptions,
   onProgress: (bytes: number) => void,
 ): Promise<NpmFailure | undefined> {
   const { silenceMs, totalMs, extraBytes } = { ...LIMITS, ...limits };
@@ -52,7 +58,8 @@ export async function npmPack(
   const cache = join(directory, "npm");
   const specifiers = pins.map(({ name, version }) => `${name}@${version}`);
   const args = ["pack", ...FLAGS, `--cache=${cache}`, `--pack-destination=${directory}`, ...specifiers];
-  const npm = spawn("npm", args, { env, stdio: ["ignore", "pipe", "pipe"] });
+  const [program, ...first] = npmCommand(packedNpm, join(directory, "program"));
+  const npm = spawn(program, [...first, ...args], { env, stdio: ["ignore", "pipe", "pipe"] });
   const output = { stdout: "", stderr: "" };
   for (const name of ["stdout", "stderr"] as const)
     npm[name].setEncoding("utf8").on("data", (text: string) => {
@@ -92,6 +99,12 @@ export async function npmPack(
     for (const pipe of [npm.stdout, npm.stderr]) pipe.destroy();
     await ended;
   }
+}
+
+function npmCommand(packedNpm: string | undefined, directory: string): [string, ...string[]] {
+  if (packedNpm === undefined) return ["npm"];
+  unpack(readFileSync(packedNpm), directory);
+  return [process.execPath, join(directory, "bin/npm-cli.js")];
 }
 
 const stopped = (reason: string): NpmFailure => ({ code: undefined, reason });

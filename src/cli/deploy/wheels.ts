@@ -1,0 +1,55 @@
+import { tarballError, type Architecture } from "../../deploy/bare-server.ts";
+import { fetchPackages, type FetchOptions } from "../../deploy/downloads/fetch.ts";
+import { NODE_PINS } from "../../deploy/downloads/pins.ts";
+import type { Platform } from "../../deploy/native-packages.ts";
+import { pinnedRuntime, type NodeBuild } from "../../deploy/runtime.ts";
+import { checkSameBinary, officialNode, officialUrls } from "../../deploy/wheels/official-node.ts";
+import { NPM_PIN, WHEEL_PINS } from "../../deploy/wheels/pins.ts";
+import { PLATFORMS, writeWheel } from "../../deploy/wheels/wheel.ts";
+import type { AdminIo } from "../connection/admin-session.ts";
+import { userDownloads } from "./downloads.ts";
+
+export interface WheelsOptions {
+  readonly packageRoot: string;
+  readonly platform?: readonly Platform[];
+  readonly nodeArchives?: string;
+  readonly urls?: boolean;
+  readonly out: string;
+}
+
+/** The platforms for which deploy pins a Node.js. */
+const PINNED: ReadonlyMap<Platform, Architecture> = new Map([
+  ["linux-x64", "x64"],
+  ["linux-arm64", "arm64"],
+]);
+
+/** `npm run wheels`, for scripts/wheels.js. Throws ERR_TARBALL. */
+export async function wheels(options: WheelsOptions, io: AdminIo): Promise<void> {
+  const { packageRoot, nodeArchives, out } = options;
+  if (options.urls === true) {
+    for (const url of officialUrls(options.platform ?? PLATFORMS)) io.out(url);
+    return;
+  }
+  const downloads = userDownloads(io);
+  for (const platform of options.platform ?? (nodeArchives === undefined ? PINNED.keys() : PLATFORMS)) {
+    const node = await nodeFor(platform, nodeArchives, downloads);
+    const packages = await fetchPackages([...WHEEL_PINS[platform], NPM_PIN], downloads);
+    const { path, bytes } = await writeWheel({ packageRoot, platform, node, packages, directory: out });
+    io.out(`Wrote ${path} (${(bytes / 1e6).toFixed(1)} MB, Node.js ${node.version})`);
+  }
+}
+
+async function nodeFor(platform: Platform, archives: string | undefined, downloads: FetchOptions): Promise<NodeBuild> {
+  const official = archives === undefined ? undefined : await officialNode(archives, platform);
+  const architecture = PINNED.get(platform);
+  if (architecture === undefined) {
+    if (official !== undefined) return official;
+    throw tarballError(`${platform} needs --node-archives: give a directory with the files that --urls lists`);
+  }
+  const pin = NODE_PINS[architecture];
+  const pinned = await pinnedRuntime(architecture, await fetchPackages([pin], downloads));
+  if (official === undefined) return pinned;
+  checkSameBinary(official, pinned, pin.name);
+  downloads.say(`${pin.name}@${pin.version} has the same binary as the archive`);
+  return official;
+}
