@@ -37,7 +37,7 @@ test("the library works under fake timers", async () => {
   const program = `
     const { startCluster } = require(process.argv[1]);
     require("node:test").mock.timers.enable();
-    startCluster({ nodes: 1, inProcess: true }).then(async (cluster) => {
+    startCluster({ nodes: 1, inProcess: true, secure: true }).then(async (cluster) => {
       await cluster.produce("t", "written");
       console.log((await cluster.consume("t"))[0].value);
       await cluster.close();
