@@ -18,6 +18,7 @@ function modifiedMs(path) {
 const stale = () => inputs.some((path) => modifiedMs(path) > modifiedMs(built));
 
 if (!existsSync(built) || stale()) {
+  console.error("Building Odradek, which can take a few minutes\nCompiling TypeScript");
   // Through a shell, because npm is a batch file on Windows. Its output must not mix with that of `npm pack --json`.
   const { status } = spawnSync("npm run --silent build", { cwd: base, shell: true, stdio: ["ignore", 2, 2] });
   process.exitCode = status ?? 1;

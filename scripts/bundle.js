@@ -66,6 +66,7 @@ async function bundleSeparateLibraries() {
   return Object.keys(metafile.inputs);
 }
 
+console.error("Bundling the programs and the console");
 rmSync(outdir, { recursive: true, force: true });
 mkdirSync(outdir, { recursive: true });
 writeFileSync(join(outdir, "package.json"), '{ "type": "commonjs" }\n');
@@ -77,6 +78,7 @@ const inputs = (
 inputs.push("node_modules/koffi/package.json");
 writeFileSync(join(outdir, "THIRD-PARTY-LICENSES.txt"), licenseNotices(base, inputs));
 
+console.error("Starting a local cluster briefly, to cache its compiled code");
 if (!(await writeCodeCaches(outdir))) {
   console.warn(
     "Could not start a cluster during the build, so there is no code cache: clusters will start more slowly",
