@@ -86,7 +86,6 @@ test("writes the figures into the manual and both READMEs", () => {
   writeGenerated(pages, root);
   const page = (path: string): string => readFileSync(join(root, path), "utf8");
   expect(page("docs/reference/benchmarks.md")).toContain("| New cluster: idle memory | MB | 4 | 2.7.1: 8 | 0.5× |");
-  expect(page("README.md")).toContain("starts in 4 s and idles in 4 MB, where Apache's takes 8 s and 8 MB");
   for (const path of ["README.md", "README.zh.md"])
     expect(page(path).match(/\| 4 (\S+) \| 8 \1 \| 2\.7\.1 \|/g)).toHaveLength(6);
 });

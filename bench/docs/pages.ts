@@ -62,8 +62,8 @@ export function pagesOf(run: Run): Generated {
         return found === undefined ? [] : [[titles[language], found.ours, found.theirs, found.peer]];
       }),
     );
-  const [start, idle] = [compared("start", "seconds"), compared("start", "idle")];
-  if (start === undefined || idle === undefined) throw invalid("the run does not compare start and memory");
+  if (compared("start", "seconds") === undefined || compared("start", "idle") === undefined)
+    throw invalid("the run does not compare start and memory");
   const { apache, kraft } = versions;
   return {
     "docs/reference/benchmarks.md": {
@@ -71,7 +71,6 @@ export function pagesOf(run: Run): Generated {
       results: `${table(run, { goals: false })}\n![Odradek against the best peer in each case](../${CHART})\n`,
     },
     "README.md": {
-      start: `starts in ${start.ours} and idles in ${idle.ours}, where Apache's takes ${start.theirs} and ${idle.theirs}`,
       results: `Three nodes on a machine that they share with the client, against the better of Apache Kafka ${apache} and ${kraft}, with
 warm JVMs. Loads run for at least ${ROUND_SECONDS} s. [Benchmarks](docs/reference/benchmarks.md) has the machine, the method, the spread
 and all other rows.
@@ -79,7 +78,6 @@ and all other rows.
 ${headlines(0, "Version")}`,
     },
     "README.zh.md": {
-      start: `启动需要 ${start.ours}，空闲时占用 ${idle.ours} 内存，而 Apache 需要 ${start.theirs} 和 ${idle.theirs}`,
       results: `下表是三节点集群与 Apache Kafka ${apache}、${kraft} 中较优者的对比（JVM 已预热），集群与客户端共用一台机器。每轮负载至少持续 ${ROUND_SECONDS} 秒。\
 机器配置、测试方法、波动范围和其余场景见[基准测试](docs/reference/benchmarks.md)。
 

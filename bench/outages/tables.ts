@@ -25,25 +25,6 @@ export const HEADINGS: Readonly<Record<Engine, string>> = {
   guide: "Odradek with the guide's files",
 };
 
-/** The rows of the READMEs, with their Chinese titles. */
-const HEADLINES: Readonly<Record<string, string>> = {
-  process: "broker 进程退出",
-  power: "断电",
-  "power-controller": "断电，且它是 controller 和仲裁 leader",
-  frozen: "磁盘卡死",
-  "cut-controller": "是 controller，且与其他 broker 断开",
-};
-
-/** The rest of the READMEs' tables. */
-const CHINESE = {
-  "How long new connections cannot write when one server": "一台服务器故障时新连接无法写入的时长",
-  "How long a running producer waits when one server loses power": "一台服务器断电时运行中的生产者等待的时长",
-  " with Odradek's timeouts": "（使用 Odradek 的超时设置）",
-  ", defaults": "，默认设置",
-  ", recommended": "，推荐设置",
-  over: "超过",
-};
-
 export function tables(results: Results, engines: readonly Engine[]): string {
   const cells = engines.flatMap((engine) => ROWS.flatMap(({ id }) => results[`${engine} ${id}`] ?? []));
   const distinct = (read: (cell: Cell) => string | number): string => [...new Set(cells.map(read))].join(" or ");
@@ -98,29 +79,7 @@ export function incomplete(results: Results): string[] {
 }
 
 export function writeDocs(results: Results): void {
-  const headlines = ROWS.filter(({ id }) => id in HEADLINES);
-  const medians = (id: string): string[] => ENGINES.map((engine) => outage(results[`${engine} ${id}`])[0] ?? "");
-  const headings = ENGINES.map((engine) => HEADINGS[engine]);
-  const readme = (titles: Readonly<Record<string, string>>): string =>
-    [
-      markdownTable(
-        ["How long new connections cannot write when one server", ...headings],
-        headlines.map(({ id, title }) => [titles[id] ?? title, ...medians(id)]),
-      ),
-      markdownTable(
-        ["How long a running producer waits when one server loses power", ...headings],
-        APPLICATIONS.map(({ id, title }) => [
-          title,
-          ...ENGINES.map((engine) => wait(results[`${engine} power`], id, "write")[0] ?? ""),
-        ]),
-      ),
-    ].join("\n");
-  const pages = {
-    "docs/reference/benchmarks.md": tables(results, ENGINES),
-    "README.md": readme({}),
-    "README.zh.md": Object.entries(CHINESE).reduce((text, [from, to]) => text.replaceAll(from, to), readme(HEADLINES)),
-  };
-  writeGenerated(Object.fromEntries(Object.entries(pages).map(([path, outages]) => [path, { outages }])));
+  writeGenerated({ "docs/reference/benchmarks.md": { outages: tables(results, ENGINES) } });
 }
 
 function measured(cell: Cell | undefined): Measured[] {
