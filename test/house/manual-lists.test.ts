@@ -1,0 +1,37 @@
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { PauseTag, ShareTag } from "../../src/kafka/protocol/extensions.ts";
+import { readPage } from "../support/harness/docs-blocks.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+
+/** The first cell of each row, in the first table whose header is at or after `start`. */
+function firstColumn(page: string, start: string): string[] {
+  const rows = /\|---.*\n((?:\|.*\n)+)/.exec(readPage(page).split(start)[1])[1];
+  return rows.match(/(?<=^\| ).*?(?= \|)/gm);
+}
+
+const namesIn = (cells: string[]): string[] => cells.flatMap((cell) => cell.replaceAll("`", "").split(", "));
+
+test.each(["src/", "src/kafka/", "src/zookeeper/"])("ARCHITECTURE.md has a row for each folder in %s", (parent) => {
+  const folders = readdirSync(join(packageRoot, parent), { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => name);
+  expect(namesIn(firstColumn("ARCHITECTURE.md", `| In \`${parent}\``)).toSorted()).toEqual(folders.toSorted());
+});
+
+test.each([
+  ["The state of share groups", ShareTag],
+  ["Pausing transactions", PauseTag],
+])("protocol-extensions.md lists each tagged field under %s", (heading, tags) => {
+  expect(firstColumn("docs/internals/protocol-extensions.md", `## ${heading}`).map(Number)).toEqual(
+    Object.values(tags),
+  );
+});
+
+test("testing.md lists each test of the containers", () => {
+  const files = readdirSync(join(packageRoot, "test/containers"))
+    .filter((name) => name.endsWith(".test.ts"))
+    .map((name) => (name.startsWith("chart") ? "chart*.test.ts" : name));
+  expect(new Set(namesIn(firstColumn("docs/internals/testing.md", "## The image")))).toEqual(new Set(files));
+});
