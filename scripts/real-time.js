@@ -3,10 +3,8 @@ import { performance } from "node:perf_hooks";
 import timers from "node:timers";
 import { runInThisContext } from "node:vm";
 
-// Node's own modules keep the timers that they find when they load, so two that load on first use are loaded now: TLS,
-// and the retries of rm(), which has nothing to remove here.
+// Node's own modules keep the timers that they find when they load, and the library would load this one on first use.
 process.getBuiltinModule("node:tls");
-void Promise.allSettled([process.getBuiltinModule("node:fs/promises").rm("")]);
 
 // Jest fakes only the globals of its sandbox.
 const main = runInThisContext("globalThis");

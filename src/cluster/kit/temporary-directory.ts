@@ -3,15 +3,17 @@ import { readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
+import { realTimers } from "../../host/real/clock.ts";
 import { markDisposable } from "../../host/real/files/disposable.ts";
 import { tryLock } from "../../host/real/files/file-lock.ts";
-import { ignoreCodes, ignoreOperational } from "../../lib/error.ts";
+import { sleep } from "../../host/wait.ts";
+import { ignoreCodes, ignoreOperational, isOperational } from "../../lib/error.ts";
 
 const PREFIX = "odradek-kit-";
 /** Locked for as long as the owner lives. Unlike a process id, a lock means the same in every container. */
 const OWNER_FILE = "odradek.owner";
 /** The nodes of a process that has just died may still be writing. */
-const REMOVAL = { recursive: true, force: true, maxRetries: 3 } as const;
+const REMOVAL_PAUSES_MS = [100, 200, 300];
 
 /** A directory that its owner removes, or else the next `removeAbandonedDirectories` after the owner has died. */
 export class TemporaryDirectory {
@@ -56,10 +58,24 @@ async function removeIfAbandoned(path: string): Promise<void> {
 async function removeLocked(path: string, fd: number): Promise<void> {
   try {
     const names = ((await readdir(path).catch(ignoreCodes("ENOENT"))) ?? []).filter((name) => name !== OWNER_FILE);
-    await Promise.all(names.map((name) => rm(join(path, name), REMOVAL)));
+    await Promise.all(names.map((name) => removeTree(join(path, name))));
   } finally {
     // Windows cannot remove the directory of an open file.
     fs.closeSync(fd);
   }
-  await rm(path, REMOVAL);
+  await removeTree(path);
+}
+
+/** The option `maxRetries` would wait on timers that the user's test may have faked. */
+async function removeTree(path: string): Promise<void> {
+  const remove = (): Promise<void> => rm(path, { recursive: true, force: true });
+  for (const pauseMs of REMOVAL_PAUSES_MS) {
+    try {
+      return await remove();
+    } catch (error) {
+      if (!isOperational(error)) throw error;
+      await sleep(realTimers(), pauseMs);
+    }
+  }
+  await remove();
 }
