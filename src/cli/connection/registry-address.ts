@@ -27,6 +27,8 @@ export interface RegistryOptions {
   readonly bootstrap?: string | undefined;
   readonly bootstrapServer?: string | undefined;
   readonly commandConfig?: string | undefined;
+  /** Leaves out a registry that only the --command-config file names. */
+  readonly ignoresClientFile?: boolean;
 }
 
 export function addRegistryAddressOptions(command: Command): Command {
@@ -74,12 +76,13 @@ export async function registryOf(options: RegistryOptions, disk: Disk): Promise<
 }
 
 async function clientProperties(
-  { activeProfile, commandConfig: path = "" }: RegistryOptions,
+  { activeProfile, commandConfig: path = "", ignoresClientFile = false }: RegistryOptions,
   disk: Disk,
 ): Promise<Properties> {
   if (activeProfile !== undefined) return readProfile(disk, activeProfile);
+  if (ignoresClientFile || path === "") return new Map();
   // A pipe can be read only once, and the connection to the brokers needs it.
-  if (path === "" || (await disk.stat(path))?.kind === "other") return new Map();
+  if ((await disk.stat(path))?.kind === "other") return new Map();
   return readProperties({ disk, file: { option: "--command-config", path } });
 }
 

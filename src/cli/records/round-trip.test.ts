@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { recordCommands } from "../../../test/support/commands/record-commands.ts";
 import { jsonLines } from "../../console/views/record-formats.ts";
+import { writeFileSync } from "../../host/durable-file.ts";
 import { parseJsonLine } from "./record-json.ts";
 
 test("each format writes Java's bytes, and takes back what it prints", async () => {
@@ -89,4 +90,14 @@ test.each([-1, 0, 2n ** 62n])("produce takes back a downloaded record with the t
     headers: [{ key: "h", value: Buffer.of(0) }],
   };
   expect(parseJsonLine(Buffer.from(jsonLines([{ topic: "t", offset: 0, ...record }])), 1, {})).toEqual(record);
+});
+
+test("consume uses the registry of a client file only with --decode", async () => {
+  const { create, lines, odradek, host } = await recordCommands();
+  await create("t", 1);
+  await lines("produce t", { input: "a\n" });
+  writeFileSync(host.disk, "/client", Buffer.from("schema.registry.url=mock://app\n"));
+  const command = "consume t -e --command-config /client";
+  expect(await odradek(command)).toMatchObject({ code: 0, stdout: "a\n" });
+  expect((await odradek(`${command} --decode`)).stderr).toContain("/client:1: schema.registry.url: expected one URL");
 });

@@ -6,6 +6,7 @@ import { InvalidArgumentError, type Command } from "commander";
 import type { ClusterTarget } from "../../../admin/health/target.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import { errorCode, isOperational, OperationalError, toError, UsageError } from "../../../lib/error.ts";
+import type { RegistryAddress } from "../../../schemas/client.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import {
   nodePropertiesOf,
@@ -82,7 +83,7 @@ async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<
     zookeeper: zookeeper && zookeeper.servers.map(formatAddress).join(",") + zookeeper.chroot,
     commandConfig: options.commandConfig,
     nodeProperties,
-    registry: await registryOf(options, io.host.disk),
+    registry: await registryOrWarning(options, io),
     host: options.host,
     port: options.port,
     allowHost: options.allowHost,
@@ -101,4 +102,14 @@ async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<
   await stopped;
   await server.close();
   return ExitCode.ok;
+}
+
+/** A client file may be an application's, with registry settings that we cannot use. The console works without them. */
+async function registryOrWarning(options: RegistryOptions, io: AdminIo): Promise<RegistryAddress | undefined> {
+  const withoutFile = await registryOf({ ...options, ignoresClientFile: true }, io.host.disk);
+  return registryOf(options, io.host.disk).catch((error: unknown) => {
+    if (!isOperational(error)) throw error;
+    io.err(`warning: the schema registry of --command-config is not used: ${toError(error).message}`);
+    return withoutFile;
+  });
 }

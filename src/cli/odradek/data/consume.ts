@@ -8,7 +8,12 @@ import type { RegistryAddress } from "../../../schemas/client.ts";
 import type { Decoder } from "../../../schemas/record-decoder.ts";
 import { bootstrapOf, type BootstrapOptions } from "../../connection/bootstrap.ts";
 import { securityOf } from "../../connection/client-security.ts";
-import { addRegistryAddressOptions, registryOf, type RegistryOptions } from "../../connection/registry-address.ts";
+import {
+  addRegistryAddressOptions,
+  registryOf,
+  requireRegistry,
+  type RegistryOptions,
+} from "../../connection/registry-address.ts";
 import { JobDecoder } from "../../records/job-decoder.ts";
 import { recordDecoder, registryClient } from "../../records/schema-records.ts";
 import { consume, type ConsumeOutcome, type ConsumeRequest } from "../../records/consume.ts";
@@ -28,6 +33,7 @@ import { printAdvice } from "../../io/advice.ts";
 export interface ConsumeOptions
   extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa">, FormatOptions, OutputOptions {
   readonly raw?: boolean;
+  readonly decode?: boolean;
   readonly group?: string;
   readonly shareGroup?: string;
   readonly fromBeginning?: boolean;
@@ -125,7 +131,12 @@ async function decodingOf(
   const formats = await formatsOf(options, host.disk);
   if (parts.length === 0) return {};
   const needsRegistry = parts.some((part) => formats[part] === undefined);
-  const registry = needsRegistry ? await registryOf(options, host.disk) : undefined;
+  // Scripts that share an application's client file expect the records' bytes.
+  const findRegistry = (): Promise<RegistryAddress | undefined> =>
+    options.decode === true
+      ? requireRegistry(options, host.disk)
+      : registryOf({ ...options, ignoresClientFile: true }, host.disk);
+  const registry = needsRegistry ? await findRegistry() : undefined;
   const decoder = decoderFor(formats, registry && recordDecoder(registry, host));
   return { registry, decoder: decoder && withFormatWarnings(decoder, parts, err) };
 }
@@ -275,6 +286,7 @@ export function addConsume(program: Command, directory: string, run: (command: T
     .description("print new records until Ctrl-C, or the last ones, or a range");
   addFormatOptions(addRegistryAddressOptions(addBootstrapOptions(command, directory)))
     .option("--raw", "print records without decoding them; filters still see them decoded")
+    .option("--decode", "also use the schema registry of --command-config, and fail if no registry is known")
     .option("-g, --group <id>", "join this consumer group, and commit what was printed or filtered out")
     .option("--share-group <id>", "take records from this share group's queue, and accept each once it is printed")
     .option("--from-beginning", "start at the earliest offset, unless the group already has a position")
