@@ -71,7 +71,12 @@ beforeAll(async () => {
   mkdirSync(join(app.directory, "shop"));
   for (const [name, schema] of Object.entries(FILES)) writeFileSync(join(app.directory, name), schema);
   for (const name of ["counts", "visits", "pays", "odd", "copy", "timed"])
-    await app.admin.cluster.createTopic({ name, partitions: 1, replicationFactor: 1 });
+    await app.admin.cluster.createTopic({
+      name,
+      partitions: 1,
+      replicationFactor: 1,
+      configs: new Map([["retention.ms", "-1"]]),
+    });
   await odradek("schemas register visits-value visit.avsc");
 });
 
