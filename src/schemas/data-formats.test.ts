@@ -81,7 +81,7 @@ test("a schema file writes no prefix, and reads data with or without one", async
     [await avro(record({ a: "int", b: "string" })), '{"a":0,"b":"AAAA"}', [0, 8, 65, 65, 65, 65], []],
   ]) {
     expect(await encodeAs(format, json)).toEqual({ value: Buffer.from(bytes) });
-    for (const value of [Buffer.from(bytes), framed(7, Buffer.from([...indexes, ...bytes]))])
+    for (const value of [Buffer.from(bytes), framed(7, Buffer.concat([Buffer.from(indexes), Buffer.from(bytes)]))])
       expect(await read(format, value)).toMatchObject({ json });
     for (const value of [Buffer.of(0xff), Buffer.of(0)]) expect(await read(format, value)).toHaveProperty("problem");
   }

@@ -43,7 +43,7 @@ export async function correctFutureVersion(disk: Disk, store: Store, nowMs: numb
     const isClockBehind = nowMs <= Math.max(earlierMs, earlier?.lastMs ?? 0);
     if (isClockBehind) return;
   }
-  manifest.versions = versions.with(-1, nowMs);
+  manifest.versions = [...versions.slice(0, -1), nowMs];
   manifest.misdatedVersions = [...(manifest.misdatedVersions ?? []), newestMs];
   await store.checkpoint();
 }

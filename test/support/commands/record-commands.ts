@@ -1,3 +1,4 @@
+import { Readable } from "node:stream";
 import { Command } from "commander";
 import { expect } from "vitest";
 import { PrintedToolIo } from "./tool-io.ts";
@@ -43,7 +44,7 @@ export async function recordCommands(count = 1, settings = []) {
       return write(bytes);
     };
     io.input = (async function* () {
-      for await (const chunk of typeof input === "string" ? [input] : input) yield Buffer.from(chunk, "latin1");
+      for await (const chunk of Readable.from(input)) yield Buffer.from(chunk, "latin1");
     })();
     const program = new Command().exitOverride().configureOutput({ writeErr: () => undefined });
     for (const add of [addConsume, addProduce])

@@ -24,7 +24,7 @@ const unitOf = (ms: number): (typeof TIME_UNITS)[number] =>
 
 function formatIn(locale: Language): Format {
   const number = new Intl.NumberFormat(locale, { maximumFractionDigits: 1 });
-  const size = new Intl.NumberFormat(locale, { maximumFractionDigits: 1, useGrouping: false });
+  const ungrouped = new Intl.NumberFormat(locale, { maximumFractionDigits: 1, useGrouping: false });
   const compact = new Intl.NumberFormat(locale, { notation: "compact", maximumFractionDigits: 1 });
   const percent = new Intl.NumberFormat(locale, { style: "percent" });
   const relative = new Intl.RelativeTimeFormat(locale, { numeric: "auto" });
@@ -34,7 +34,7 @@ function formatIn(locale: Language): Format {
     percent: orDash((value) => percent.format(value)),
     bytes: orDash((value) => {
       const power = Math.min(BYTE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, Math.abs(value))) / 10));
-      return `${size.format(value / 1024 ** power)} ${BYTE_UNITS[power]}`;
+      return `${ungrouped.format(value / 1024 ** power)} ${BYTE_UNITS[power]}`;
     }),
     duration: orDash((ms) => {
       const [unit, size] = unitOf(ms);
