@@ -19,5 +19,5 @@ class Version(MetadataHookInterface):
 
 class Platform(BuildHookInterface):  # type: ignore[type-arg]
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
-        build_data["tag"] = f"py3-none-{os.environ['ODRADEK_WHEEL_PLATFORM']}"
+        build_data["tag"] = f"py3-none-{os.environ['WHEEL_PLATFORM_TAG']}"
         build_data["pure_python"] = False

@@ -49,7 +49,7 @@ export function writeWheel(options: WheelOptions): Promise<{ readonly path: stri
     cpSync(join(packageRoot, "LICENSE"), join(project, "LICENSE"));
     assemble(options, join(project, "src/odradek/_product"));
     const pip = ["-m", "pip", "wheel", "--quiet", "--disable-pip-version-check", "--no-deps"];
-    run("python3", [...pip, "--wheel-dir", built, project], { ODRADEK_WHEEL_PLATFORM: TAGS[platform] });
+    run("python3", [...pip, "--wheel-dir", built, project], { WHEEL_PLATFORM_TAG: TAGS[platform] });
 
     const name = must(readdirSync(built)[0], "the wheel");
     const bytes = statSync(join(built, name)).size;
