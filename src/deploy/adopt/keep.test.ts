@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { APACHE, brokerText, JAAS_OPTION, launchWith, MEMBER_TEXT } from "../../../test/support/deploy/by-hand.ts";
 import { RELEASE, serverFacts, specOf, surveyOf, UNITS } from "../../../test/support/deploy/surveys.ts";
@@ -65,6 +66,32 @@ test("keeps each server's settings, the defaults that it relied on, and its unit
   expect(String(servers.b.files.get(UNIT))).toContain(JAAS_OPTION);
   expect(risks).toEqual([]);
   expect(deploy(BARE, servers).updates).toEqual([]);
+});
+
+test("keeps what release 0.7.0 stored when it adopted the servers", () => {
+  const stored = JSON.parse(
+    readFileSync(new URL("../../../test/fixtures/adopted-3b4b217.json", import.meta.url), "utf8"),
+  );
+  const factsOf = (texts) => ({
+    files: new Map(Object.entries(texts).map(([path, text]) => [path, Buffer.from(text)])),
+  });
+  const facts = { a: factsOf(stored.a), b: factsOf(stored.b), c: factsOf(stored.c) };
+  const { servers, risks } = deploy(
+    fileWith("settings: { log.roll.hours: 1 }\nzookeeperSettings: { initLimit: 7 }"),
+    facts,
+  );
+  expect(valuesOn(servers.b)).toMatchObject({
+    "log.roll.hours": "1",
+    "log.retention.ms": "-1",
+    "num.partitions": "2",
+    "vendor.key": "é\n\\",
+  });
+  expect(valuesOn(servers.b, MEMBER)).toMatchObject({ initLimit: "7", tickTime: "3000" });
+  expect(String(servers.b.files.get(UNIT))).toContain(`${JAAS_OPTION}"\nEnvironmentFile=-/etc/default/kafka\n`);
+  expect(risks).toEqual([]);
+  // An earlier release may deploy next, so the stored part must also be written as it was.
+  const storedPart = (text) => String(text).slice(String(text).lastIndexOf("\n\n"));
+  expect(storedPart(servers.b.files.get(BROKER))).toBe(storedPart(stored.b[BROKER]));
 });
 
 test("ends with the same files after a run that wrote only some", () => {

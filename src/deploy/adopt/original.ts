@@ -16,7 +16,11 @@ export interface Original {
 
 export const NOTHING: Original = { settings: new Map(), variables: new Map(), environmentFiles: [] };
 
-const HEADING =
+/**
+ * A stored format: never reword it. Servers' files are recognized by this exact line and by the header of
+ * `FILE_STYLES.deployed`. With another text, the next deploy would drop the settings that they were adopted with.
+ */
+const STORED_MARKER =
   "# The cluster was adopted with the following. Each applies unless the cluster file overrides or unsets it.";
 
 export function isWrittenByDeploy(text: string): boolean {
@@ -24,14 +28,14 @@ export function isWrittenByDeploy(text: string): boolean {
 }
 
 export function hasOriginal(text: string): boolean {
-  return isWrittenByDeploy(text) && text.includes(`\n${HEADING}\n`);
+  return isWrittenByDeploy(text) && text.includes(`\n${STORED_MARKER}\n`);
 }
 
 export function originalText({ settings, variables, environmentFiles }: Original): string {
   const comments = (kind: string, entries: Iterable<readonly [string, string]>): string =>
     formatProperties(entries, "").replaceAll(/^(?=.)/gm, `#${kind} `);
   const files = environmentFiles.map((path, index) => [String(index), path] as const);
-  return `\n${HEADING}\n${comments("setting", settings)}${comments("variable", variables)}${comments("file", files)}`;
+  return `\n${STORED_MARKER}\n${comments("setting", settings)}${comments("variable", variables)}${comments("file", files)}`;
 }
 
 /** Reads back what `originalText` wrote. Throws ERR_PROPERTIES. */

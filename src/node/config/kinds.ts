@@ -44,6 +44,7 @@ interface FileStyle {
 }
 
 const DEPLOYED: FileStyle = {
+  // A stored format: deploy recognizes its files by this exact text.
   header: "Written by odradek deploy. Its next run undoes any change that is not also made in the cluster file.",
   escaped: "",
 };
