@@ -63,6 +63,13 @@ test.each<[Partial<ServerFacts>, string[]]>([
   expect(findings(THREE, { facts: { b: facts } }, offer).map(({ code }) => code)).toEqual(expected);
 });
 
+test("CentOS 7 is sent to newer servers, and not to another Node.js", () => {
+  const facts = { b: { libraries: { glibc: "2.17", glibcxx: "3.4.19" } } };
+  const [{ fix }] = findings(THREE, { facts }, { ...OFFER, architecture: "both" });
+  expect(fix).toMatch(/Use servers with.*RHEL 8.*Copying to a new cluster/);
+  expect(fix).not.toMatch(/tarball|Node/);
+});
+
 test("a slow connection is not taken for clock skew", () => {
   expect(codes(THREE, { facts: { b: { clockOffsetMs: { min: -9000, max: 9000 } } } })).toEqual([]);
 });

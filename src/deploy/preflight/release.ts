@@ -40,7 +40,7 @@ export function checkRelease(spec: ClusterSpec, offer: Offer, { node, facts }: S
         "Use another server.",
       ),
     );
-  else if (architecture === "both") pushAll(findings, checkLibraries(spec, facts));
+  else if (architecture === "both") pushAll(findings, checkLibraries(facts));
   else if (architecture !== undefined && own !== architecture)
     findings.push(
       problem(
@@ -85,10 +85,14 @@ export function checkRelease(spec: ClusterSpec, offer: Offer, { node, facts }: S
   return findings;
 }
 
-function checkLibraries({ file }: ClusterSpec, { libraries }: ServerFacts): Finding[] {
+/** Another Node.js would not help: the units and deploy's scripts also need a newer system than CentOS 7. */
+export const NEWER_SERVERS =
+  "Use servers with at least Debian 10, Ubuntu 20.04 or RHEL 8. Do not upgrade glibc alone, which can break the server.";
+
+function checkLibraries({ libraries }: ServerFacts): Finding[] {
   const { glibc, glibcxx } = libraries ?? {};
   const needs = `Node.js ${NODE_VERSION} needs`;
-  const upgrade = `Upgrade the system, to at least Debian 10, Ubuntu 20.04 or RHEL 8, or name a tarball with another Node.js in ${file}.`;
+  const upgrade = `${NEWER_SERVERS} To bring a cluster along, follow "Copying to a new cluster" in docs/operate/migration.md.`;
   if (glibc !== undefined && isOlder(glibc, NODE_LIBRARIES.glibc))
     return [problem("libraries", `it has glibc ${glibc}, and ${needs} ${NODE_LIBRARIES.glibc}.`, upgrade)];
   if (glibcxx === "")
