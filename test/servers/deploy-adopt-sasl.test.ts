@@ -320,7 +320,7 @@ zookeeper.connect=localhost:2181
         --alter --entity-type users --entity-name admin --add-config 'SCRAM-SHA-512=[password=${SECRET}]'
       systemctl start broker`);
       await awaitStart("broker");
-      await expect(init()).rejects.toThrow(/kafka runs as broker.service.*Copy the unit/);
+      await expect(init()).rejects.toThrow(/kafka runs as broker.service.*Copy the unit/s);
     });
 
     test("is adopted once that is done", async () => {

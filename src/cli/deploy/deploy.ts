@@ -26,6 +26,7 @@ import { must } from "../../lib/assert.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { installationDirectory } from "../../node/installed/files.ts";
 import { userDownloads } from "./downloads.ts";
+import { withObstacles } from "./existing-cluster.ts";
 import { runPlan, type PlanOptions, type Prepared } from "./run-plan.ts";
 import { prepareSecurity, withWantedSecrets, type SecurityOptions } from "./security.ts";
 
@@ -36,7 +37,7 @@ export function deploy(options: PlanOptions, io: AdminIo): Promise<number> {
       ...options,
       locks: options.plan !== true,
       downloads: userDownloads(io),
-    }),
+    }).then(withObstacles),
   );
 }
 

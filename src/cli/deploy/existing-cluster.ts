@@ -1,6 +1,12 @@
-import { describeCluster, refusal, type FoundServer } from "../../deploy/adopt/describe.ts";
-import { discover } from "../../deploy/adopt/discover.ts";
+import { reportLines } from "../../admin/doctor/report.ts";
+import type { CheckResult, Finding } from "../../admin/finding.ts";
+import { describeCluster } from "../../deploy/adopt/describe.ts";
+import { discoverAll, refusal } from "../../deploy/adopt/discover.ts";
 import { adoptedFileText } from "../../deploy/adopt/file-text.ts";
+import { servicesFoundOn, type FoundServer } from "../../deploy/adopt/found.ts";
+import { adviceOn } from "../../deploy/adopt/obstacles/advice.ts";
+import { judgeAdoption } from "../../deploy/adopt/obstacles/judge.ts";
+import { byHand, type Obstacle } from "../../deploy/adopt/obstacles/obstacle.ts";
 import { parseClusterFile } from "../../deploy/cluster-file/load.ts";
 import type { ClusterSpec } from "../../deploy/cluster-file/spec.ts";
 import type { Answers } from "../../deploy/cluster-file/template.ts";
@@ -8,13 +14,13 @@ import { releaseText } from "../../deploy/plan/describe.ts";
 import { commonView } from "../../deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { ConfigError } from "../../lib/config/read.ts";
-import { isOperational, toError } from "../../lib/error.ts";
+import { joined } from "../../lib/text/printable.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
-import { withServers, type SiteOptions } from "./session.ts";
-import { joined } from "../../lib/text/printable.ts";
+import type { Prepared } from "./run-plan.ts";
+import { findingsOf, withServers, type SiteOptions } from "./session.ts";
 
-/** `init --adopt`: reads the servers over ssh, and changes nothing there. */
+/** What `init --adopt` and `deploy` say about a cluster that was set up by hand. Nothing here changes a server. */
 
 export interface Draft {
   readonly text: string;
@@ -30,46 +36,99 @@ export function readExistingCluster(
   io: AdminIo,
 ): Promise<Draft> {
   return withServers(blank, { ...options, sshOption: [] }, io, async (site) => {
-    const servers = await discoverAll(site);
-    for (const { sshHost, release, install } of servers) io.out(`${sshHost} has ${releaseText(release)} in ${install}`);
-    const text = adoptedFileText(describeCluster(servers), answers);
-    try {
-      await requireAllBrokers({ ...site, spec: parseClusterFile(text, blank.file) }, io);
-      return { text, problems: [] };
-    } catch (error) {
-      if (!(error instanceof ConfigError)) throw error;
-      return { text, problems: error.problems.map(({ message }) => message) };
+    const discovery = await discoverAll(site);
+    const { servers, failures } = discovery;
+    for (const { sshHost, release, install } of servers)
+      if (release !== undefined) io.out(`${sshHost} has ${releaseText(release)} in ${install}`);
+    const verdict = judgeAdoption(discovery);
+    const draft = verdict.isDescribable ? draftOf(servers, answers, blank.file) : undefined;
+    const unlisted = draft?.spec === undefined ? [] : await checkAllBrokers({ ...site, spec: draft.spec }, io);
+    const obstacles = [...verdict.obstacles, ...unlisted];
+    const isWritten = draft !== undefined && obstacles.every(({ allowsFile }) => allowsFile);
+
+    if (!isWritten && draft !== undefined && draft.problems.length > 0)
+      io.err(
+        joined(
+          ["Odradek will refuse these settings, so first check that you can do without them:", ...draft.problems],
+          "\n  ",
+        ),
+      );
+    if (obstacles.length > 0) {
+      const report = reportLines({ nodes: [], cluster: undefined }, [
+        checkOf(adviceOn(discovery, obstacles, blank.ssh)),
+      ]);
+      // The total in the last line would count the steps as problems.
+      for (const line of report.slice(0, -1)) io.err(line);
     }
+
+    if (isWritten) return draft;
+    if (failures.length > 0)
+      throw refusal(joined(["nothing was written, because of these servers:", ...failures], "\n  "));
+    if (obstacles.some(({ remedy }) => remedy === "none"))
+      throw refusal("nothing was written, because this cluster can't be adopted");
+    throw refusal("nothing was written. Remove the obstacles above, one server at a time, and run this command again");
   });
 }
 
-async function discoverAll({ spec, fleet, host }: Site): Promise<FoundServer[]> {
-  const outcomes = await Promise.all(
-    spec.nodes.map(async (node) => {
-      try {
-        return await discover(await fleet.login(node), spec, host.clock);
-      } catch (error) {
-        if (!isOperational(error)) throw error;
-        return `${node.sshHost}: ${toError(error).message}`;
-      }
-    }),
-  );
-  const failures = outcomes.filter((outcome) => typeof outcome === "string");
-  if (failures.length > 0)
-    throw refusal(joined(["nothing was written, because of these servers:", ...failures], "\n  "));
-  return outcomes.filter((outcome) => typeof outcome !== "string");
+function checkOf(findings: readonly Finding[]): CheckResult {
+  return { name: "adoption", title: "Adoption", skipped: undefined, findings };
+}
+
+function draftOf(servers: readonly FoundServer[], answers: Answers, file: string): Draft & { spec?: ClusterSpec } {
+  const text = adoptedFileText(describeCluster(servers), answers);
+  try {
+    return { text, problems: [], spec: parseClusterFile(text, file) };
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    return { text, problems: error.problems.map(({ message }) => message) };
+  }
 }
 
 /** Deploy would take a broker that the file lacks for one that is to leave the cluster. */
-async function requireAllBrokers(site: Site, io: AdminIo): Promise<void> {
+async function checkAllBrokers(site: Site, io: AdminIo): Promise<Obstacle[]> {
   const { cluster } = await surveySite(site, { locks: false });
   const view = commonView(cluster);
-  if (view === undefined)
-    return io.err("No broker responds, so check yourself that these are all of the cluster's servers.");
-  const unlisted = view.brokers.filter(({ id }) => !site.spec.nodes.some((node) => node.id === id));
-  if (unlisted.length === 0) return;
+  if (view === undefined) io.err("No broker responds, so check yourself that these are all of the cluster's servers.");
+  const unlisted = view?.brokers.filter(({ id }) => !site.spec.nodes.some((node) => node.id === id)) ?? [];
+  if (unlisted.length === 0) return [];
   const names = someOf(unlisted.map(({ id, address }) => `${id} (${address})`));
-  throw refusal(
-    `the cluster also has broker ${names}. Add its server to --hosts. Only one broker on each server can be adopted`,
-  );
+  return [
+    byHand(
+      `The cluster also has broker ${names}.`,
+      "Add its server to --hosts. Only one broker on each server can be adopted.",
+    ),
+  ];
+}
+
+/** How an installation that deploy can't adopt shows in preflight. */
+const SYMPTOMS = [
+  "unsafe-path",
+  "foreign-unit",
+  "foreign-directory",
+  "port-in-use",
+  "data-would-be-lost",
+  "temporary-directory",
+];
+
+/** Adds the obstacles to the checks of a first deploy that is refused anyway. */
+export async function withObstacles(prepared: Prepared): Promise<Prepared> {
+  const { site, survey, checks } = prepared;
+  const isSymptom = ({ code, severity }: Finding): boolean => severity === "problem" && SYMPTOMS.includes(code);
+  const isFirstDeploy = survey.servers.every(({ facts }) => facts?.roster.length === 0);
+  if (!isFirstDeploy || !findingsOf(checks).some(isSymptom)) return prepared;
+  const { servers, failures } = await discoverAll(site);
+  // The file may also name new servers.
+  const discovery = { servers: servers.filter((server) => servicesFoundOn(server).length > 0), failures };
+  const obstacles = servers.some(({ broker }) => broker !== undefined) ? judgeAdoption(discovery).obstacles : [];
+  if (obstacles.length === 0) return prepared;
+
+  const needsNewFile =
+    obstacles.some(({ allowsFile }) => !allowsFile) && obstacles.every(({ remedy }) => remedy !== "none");
+  const pointer = `To keep the existing cluster, follow "Adoption" below${needsNewFile ? ', and then run "odradek init --adopt"' : ""}.`;
+  const pointing = (check: CheckResult): CheckResult => ({
+    ...check,
+    findings: check.findings.map((one) => (isSymptom(one) ? { ...one, fix: `${pointer} Otherwise: ${one.fix}` } : one)),
+  });
+  const findings = adviceOn(discovery, obstacles, site.spec.ssh);
+  return { ...prepared, checks: [...checks.map(pointing), checkOf(findings)] };
 }

@@ -68,24 +68,6 @@ ssl.keystore.password=hunter2`;
   expect(specOf(servers).nodes[0].settings.has("ssl.keystore.location")).toBe(true);
 });
 
-test.each([
-  ["use KRaft", all({ broker: "process.roles=broker" })],
-  ["log.dirs is /tmp/kafka-logs", all({ broker: "log.dirs=/tmp/kafka-logs" })],
-  ["log.dirs differs: /d0 on 10.0.0.1", IDS.map((id) => foundServer(id, { broker: `log.dirs=/d${id}` }))],
-  ["server.3 (c), which is none of these servers", all().slice(0, 2)],
-  ["none of these servers has zookeeper.service", [{ ...foundServer(0), member: undefined }]],
-  ["is an observer", all({ member: "server.3=c:2888:3888:observer" })],
-  ["has dynamicConfigFile", all({ member: "dynamicConfigFile=/x" })],
-  ["broker 7 has myid 3", all().with(2, { ...foundServer(2), storedBrokerId: 7 })],
-  ["has the id 1001", all().with(2, { ...foundServer(2), storedBrokerId: 1001 })],
-  [
-    "no PLAINTEXT listener and no SASL login",
-    all({ broker: "listeners=SSL://:9092\nsecurity.inter.broker.protocol=SSL" }),
-  ],
-])("refuses with: %s", (message, servers) => {
-  expect(() => describeCluster(servers)).toThrow(message);
-});
-
 test("writes only the synonym that is in effect, so that deleting its line changes nothing", () => {
   const text = textOf(all({ broker: "log.retention.hours=168\nlog.retention.minutes=5\nlog.roll.hours=1" }));
   expect(text.match(/log\.(?:retention|roll).*/g)).toEqual(["log.retention.ms: -1", "log.roll.hours: 1"]);

@@ -1,95 +1,142 @@
-import type { Clock } from "../../host/clock.ts";
-import { decodeProperties } from "../../lib/java/properties.ts";
-import type { AdoptedService, ClusterSpec } from "../cluster-file/spec.ts";
+import { posix } from "node:path";
+import { isOperational, OperationalError, toError } from "../../lib/error.ts";
+import type { Printable } from "../../lib/text/printable.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { settingsFile } from "../layout.ts";
 import { ask, textOf } from "../remote/ask.ts";
-import { bash } from "../remote/script.ts";
+import { bash, lines } from "../remote/script.ts";
 import type { Ssh } from "../remote/ssh.ts";
-import { installationIn, readAs, readLaunch, type Launch } from "../survey/launch.ts";
-import { missingTools, surveyServer } from "../survey/server.ts";
-import { refusal, type FoundServer, type FoundService } from "./describe.ts";
+import { userPaths } from "../remote/user-paths.ts";
+import type { ServerDirectory } from "../survey/facts.ts";
+import { installationIn, readAs, type Launch } from "../survey/launch.ts";
+import { missingTools, surveyDirectories, surveyServer } from "../survey/server.ts";
+import type { Site } from "../survey/survey.ts";
+import { findService } from "./find-service.ts";
+import { settingIn, type ExposedPath, type FoundDirectory, type FoundServer } from "./found.ts";
+import { INSTALLATION, isWithin, mustMove, pathsAfter, relocationOf, usedPaths } from "./moves.ts";
 import { isWrittenByDeploy } from "./original.ts";
 
-/** Finds the broker and the member on a server of which nothing is known, and changes nothing. Throws ERR_DEPLOY. */
-export async function discover(ssh: Ssh, blank: ClusterSpec, clock: Clock): Promise<FoundServer> {
-  const missing = await missingTools(ssh);
-  if (missing.length > 0) throw refusal(`it lacks ${missing.join(", ")}. Install that first`);
-  const [broker, member] = await Promise.all([findService(ssh, blank, "kafka"), findService(ssh, blank, "zookeeper")]);
-  if (broker === undefined && member !== undefined) throw refusal(`it runs ZooKeeper and no broker. ${BY_HAND}`);
-  if (broker === undefined)
-    throw refusal("it has no kafka.service. Name only the servers of the existing cluster, and add new ones later");
+/** Reads servers of which nothing is known, and changes nothing. */
 
-  const install = installationOf(broker.launch);
-  const facts = await surveyServer(ssh, { ...blank, paths: { ...blank.paths, install } }, { clock, peers: [] });
-  if (facts.release === undefined)
-    throw refusal(`${install} holds neither Apache's download of Kafka nor Odradek. ${BY_HAND}`);
-  const dataDir = member?.properties.get("dataDir")?.value.trim();
-  const myId = member && (await readAs(ssh, member.launch.user, `${dataDir}/myid`));
-  const logDirs = facts.directories.filter(({ path }) => facts.setup.directories.kafka.includes(path));
+export interface Discovery {
+  readonly servers: readonly FoundServer[];
+  /** A line for each server that could not be read. */
+  readonly failures: readonly string[];
+}
+
+const MEASURE_SECONDS_MAX = 10;
+
+export function refusal(message: Printable): OperationalError {
+  return new OperationalError("ERR_DEPLOY", message);
+}
+
+export async function discoverAll(site: Site): Promise<Discovery> {
+  const outcomes = await Promise.all(
+    site.spec.nodes.map(async (node) => {
+      try {
+        return await discover(await site.fleet.login(node), site);
+      } catch (error) {
+        if (!isOperational(error)) throw error;
+        return `${node.sshHost}: ${toError(error).message}`;
+      }
+    }),
+  );
   return {
-    sshHost: ssh.host,
-    install,
-    release: facts.release,
-    broker,
-    member,
-    storedBrokerId: logDirs.find(({ owner }) => owner !== undefined)?.owner?.brokerId,
-    myId: myId instanceof Buffer ? Number.parseInt(myId.toString(), 10) : undefined,
+    servers: outcomes.filter((outcome) => typeof outcome !== "string"),
+    failures: outcomes.filter((outcome) => typeof outcome === "string"),
   };
 }
 
-const BY_HAND = "Deploy can't manage that layout: migrate by hand, as docs/operate/migration.md says";
+async function discover(ssh: Ssh, { spec: given, host }: Site): Promise<FoundServer> {
+  const missing = await missingTools(ssh);
+  if (missing.length > 0) throw refusal(`it lacks ${missing.join(", ")}. Install that first`);
+  const [broker, member] = await Promise.all([findService(ssh, given, "kafka"), findService(ssh, given, "zookeeper")]);
+  if ([broker, member].some((found) => isWrittenByDeploy(found?.launch.settings?.bytes.toString() ?? "")))
+    throw refusal("odradek deploy already manages it. Use the cluster file that it was deployed with");
 
-function installationOf({ command, settings }: Launch): string {
+  const install = broker && installationOf(broker.launch);
+  const user = broker?.launch.user ?? given.user;
+  const spec = { ...given, user, paths: { ...given.paths, install: install ?? given.paths.install } };
+  const facts = await surveyServer(ssh, spec, { clock: host.clock, peers: [] });
+  const myId = member && (await readAs(ssh, member.launch.user, `${settingIn(member, "dataDir")}/myid`));
+  const server: FoundServer = {
+    sshHost: ssh.host,
+    glibc: facts.libraries?.glibc,
+    hasSelinux: facts.selinux !== undefined,
+    install,
+    release: install === undefined ? undefined : facts.release,
+    broker,
+    member,
+    myId: myId instanceof Buffer ? Number.parseInt(myId.toString(), 10) : undefined,
+    storedBrokerId: undefined,
+    directories: [],
+    exposed: [],
+  };
+  return server.release === undefined ? server : withDirectories(ssh, spec, server);
+}
+
+function installationOf({ command, settings }: Launch): string | undefined {
   const suffix = `/${settingsFile("kafka")}`;
   const besideSettings = settings?.path.endsWith(suffix) === true ? settings.path.slice(0, -suffix.length) : undefined;
-  const install = installationIn(command) ?? besideSettings;
-  if (install === undefined) throw refusal(`kafka.service does not run bin/kafka-server-start.sh. ${BY_HAND}`);
-  return install;
+  return installationIn(command) ?? besideSettings;
 }
 
-async function findService(ssh: Ssh, blank: ClusterSpec, service: AdoptedService): Promise<FoundService | undefined> {
-  const launch = await readLaunch(ssh, blank, service);
-  if (launch === undefined) return requireNoStray(ssh, service);
-  const { settings, command } = launch;
-  const reload = 'and run "systemctl daemon-reload"';
-  if (settings === undefined)
-    throw refusal(
-      `${service}.service names no settings file that can be read. Write the file's full path in its ExecStart, ${reload}`,
-    );
-  if (command.includes("--override"))
-    throw refusal(
-      `${service}.service has --override. Move those settings to ${settings.path}, remove them from the unit, ${reload}`,
-    );
-  if (isWrittenByDeploy(settings.bytes.toString()))
-    throw refusal("odradek deploy already manages it. Use the cluster file that it was deployed with");
-  return { launch, properties: decodeProperties(settings.bytes, settings.path) };
+async function withDirectories(ssh: Ssh, spec: ClusterSpec, server: FoundServer): Promise<FoundServer> {
+  const used = usedPaths(server).filter(({ path }) => posix.isAbsolute(path));
+  const paths = used.flatMap(({ path, target }) => (mustMove(path) ? [path, target] : [path]));
+  const surveyed = await surveyDirectories(ssh, spec, paths);
+  const logDirs = surveyed.filter(({ path }) => used.some((one) => one.key === "log.dirs" && one.path === path));
+  const directories = await measure(ssh, surveyed);
+  const [install = spec.paths.install] = pathsAfter(relocationOf({ ...server, directories }), INSTALLATION);
+  return {
+    ...server,
+    storedBrokerId: logDirs.find(({ owner }) => owner !== undefined)?.owner?.brokerId,
+    directories,
+    exposed: await findExposed(ssh, spec, install),
+  };
 }
 
-const MAIN_CLASSES = { kafka: "kafka.Kafka", zookeeper: "org.apache.zookeeper.server.quorum.QuorumPeerMain" };
+async function measure(ssh: Ssh, directories: readonly ServerDirectory[]): Promise<FoundDirectory[]> {
+  const questions = directories.flatMap(({ path }, index) => [
+    bash`say ${`real${index}`} realpath -m -- ${path}`,
+    mustMove(path) && bash`say ${`size${index}`} size ${path}`,
+  ]);
+  // du fails if the running service deletes a file, but still prints the total.
+  const size = bash`size() { timeout ${MEASURE_SECONDS_MAX} du -sxDB1 -- "$1" || true; }`;
+  const answers = await ask(ssh, lines([size, bash`say mounts cut -d ' ' -f 2 /proc/self/mounts`, ...questions]));
+  const mounts = textOf(answers, "mounts")?.split("\n") ?? [];
+  return directories.map((directory, index) => {
+    const real = textOf(answers, `real${index}`) ?? directory.path;
+    const digits = /^\d+/.exec(textOf(answers, `size${index}`) ?? "")?.[0];
+    const hasMount = mounts.some((mount) => isWithin(real, mount));
+    return { ...directory, real, hasMount, bytes: digits === undefined ? undefined : Number(digits) };
+  });
+}
 
-/** Refuses a JVM that runs the service under another unit's name, or under none. */
-async function requireNoStray(ssh: Ssh, service: AdoptedService): Promise<undefined> {
+/** `check_parents` stops at the first. This lists those above the path, and above the place to which it leads. */
+async function findExposed(ssh: Ssh, spec: ClusterSpec, install: string): Promise<ExposedPath[]> {
   const answers = await ask(
     ssh,
     bash`
-      groups() {
-        for process in /proc/[0-9]*; do
-          if tr '\0' '\n' <"$process/cmdline" | grep -xFf <(echo ${MAIN_CLASSES[service]}); then cat "$process/cgroup"; return; fi
+      ${userPaths(spec)}
+      upwards() {
+        local path=$1 name kind
+        [ -L "$path" ] || path=$(dirname "$path")
+        while [ "$path" != / ]; do
+          name=$(writer "$path") kind=directory
+          if [ -L "$path" ]; then kind=link; elif [ -k "$path" ] && [ -O "$path" ]; then name=; fi
+          [ -z "$name" ] || echo "$kind $name $(id -gn "$name") $path"
+          path=$(dirname "$path")
         done
-        false
       }
-      say groups groups`,
+      list() { check_parents "$1" || { upwards "$1"; upwards "$(realpath -m -- "$1")"; } | sort -u -k 4; }
+      say exposed list ${install}`,
   );
-  const groups = textOf(answers, "groups");
-  if (groups === undefined) return undefined;
-  const unit = /\/(?!(?:sshd?|crond?|rc-local)\.)([\w@.-]+\.service)$/m.exec(groups)?.[1];
-  const wanted = `/etc/systemd/system/${service}.service`;
-  if (unit === undefined)
-    throw refusal(
-      `${service} runs without a systemd unit. Write ${wanted}. Then, one server at a time, stop the process and start the unit`,
-    );
-  throw refusal(
-    `${service} runs as ${unit}, and deploy manages only ${service}.service. Copy the unit to ${wanted}. Then, one server at a time, ` +
-      `run "systemctl disable --now ${unit}" and "systemctl enable --now ${service}"`,
-  );
+  const found = (textOf(answers, "exposed") ?? "").matchAll(/^(\w+) (\S+) (.+?) (\/.*)$/gm);
+  return Array.from(found, ([, kind, user = "", group = "", path = ""]) => ({
+    path,
+    isLink: kind === "link",
+    user,
+    group,
+  }));
 }

@@ -2,7 +2,7 @@ import { posix } from "node:path";
 import { JAAS_FILE_PROPERTY } from "../../lib/java/jaas-file.ts";
 import { systemProperties, type Environment } from "../../lib/java/java-options.ts";
 import { ENVIRONMENT_PROPERTIES, unitEnvironment } from "../../lib/unit-environment.ts";
-import type { AdoptedService, ClusterSpec } from "../cluster-file/spec.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { FILE_BYTES_MAX } from "../layout.ts";
 import { ask, textOf } from "../remote/ask.ts";
 import { bash } from "../remote/script.ts";
@@ -36,7 +36,7 @@ export interface Launch {
 export async function readLaunch(
   ssh: Ssh,
   spec: Pick<ClusterSpec, "user">,
-  service: AdoptedService,
+  service: string,
 ): Promise<Launch | undefined> {
   const answers = await ask(
     ssh,
@@ -119,6 +119,11 @@ function optionsLackedBy(environment: Environment, running: readonly string[]): 
 /** The directory whose start script the command runs. */
 export function installationIn(command: string): string | undefined {
   return /(\/[^\s'"]+)\/bin\/(?:kafka|zookeeper)-server-start\.sh/.exec(command)?.[1];
+}
+
+/** Whether deploy's unit can take over from a command that names another settings file than deploy's. */
+export function isReplaceable({ command, isCommandInDropIn }: Launch, install: string): boolean {
+  return !isCommandInDropIn && (installationIn(command) === install || command.includes("/zkServer.sh "));
 }
 
 export type FoundFile = Buffer | "missing" | "denied";

@@ -41,7 +41,7 @@ import { bash, lines, type Script } from "../remote/script.ts";
 import type { Ssh } from "../remote/ssh.ts";
 import { userPaths } from "../remote/user-paths.ts";
 import type { ByService, Release, ServerDirectory, ServerFacts, UnitState } from "./facts.ts";
-import { commandIn, installationIn, readLaunch, type Launch } from "./launch.ts";
+import { commandIn, isReplaceable, readLaunch, type Launch } from "./launch.ts";
 import { setupOf } from "./setup.ts";
 
 /** Reads a server with nothing but the base system, and changes nothing. */
@@ -212,11 +212,8 @@ export async function surveyServer(
 
 /** The settings of a service that belongs to this installation, if its unit does not name the file that deploy writes. */
 function settingsElsewhere(spec: ClusterSpec, service: AdoptedService, launch: Launch | undefined): Buffer | undefined {
-  if (launch === undefined || launch.isCommandInDropIn) return undefined;
-  const { command, settings } = launch;
-  if (command.includes(settingsPath(spec, service))) return undefined;
-  const isOwn = installationIn(command) === spec.paths.install || command.includes("/zkServer.sh ");
-  return isOwn ? settings?.bytes : undefined;
+  if (launch === undefined || launch.command.includes(settingsPath(spec, service))) return undefined;
+  return isReplaceable(launch, spec.paths.install) ? launch.settings?.bytes : undefined;
 }
 
 /** A second broker that was set up by hand may have the same file and unit. It has another id, and is left alone. */

@@ -1,4 +1,4 @@
-import type { FoundServer } from "../../../src/deploy/adopt/describe.ts";
+import type { FoundServer, FoundService } from "../../../src/deploy/adopt/found.ts";
 import type { Release } from "../../../src/deploy/survey/facts.ts";
 import type { Launch } from "../../../src/deploy/survey/launch.ts";
 import { parseProperties } from "../../../src/lib/java/properties.ts";
@@ -35,14 +35,34 @@ export function launchWith(environment: Record<string, string>, more: Partial<La
   return { user: "kafka", command: "", isCommandInDropIn: false, variables, environment, ...none, ...more };
 }
 
-export function foundServer(id: number, { broker = "", member = "", launch = launchWith({}) } = {}): FoundServer {
+export function foundServer(
+  id: number,
+  { broker = "", member = "", launch = launchWith({}), install = "/usr/local/kafka" } = {},
+): FoundServer {
+  const service = (name: string, file: string, text: string): FoundService => {
+    const path = `${install}/config/${file}.properties`;
+    const files = [`/etc/systemd/system/${name}.service`];
+    return {
+      starter: { kind: "unit", name: `${name}.service`, files, hasPrivateTmp: false, strayPid: undefined },
+      launch: {
+        ...launch,
+        command: `${install}/bin/${name}-server-start.sh ${path}`,
+        settings: { path, bytes: Buffer.from(text) },
+      },
+      properties: parseProperties(text, path),
+    };
+  };
   return {
     sshHost: `10.0.0.${id + 1}`,
-    install: "/usr/local/kafka",
+    glibc: "2.36",
+    hasSelinux: false,
+    install,
     release: APACHE,
-    broker: { launch, properties: parseProperties(brokerText(id, broker), "server.properties") },
-    member: { launch, properties: parseProperties(MEMBER_TEXT + member, "zookeeper.properties") },
+    broker: service("kafka", "server", brokerText(id, broker)),
+    member: service("zookeeper", "zookeeper", MEMBER_TEXT + member),
     storedBrokerId: id,
     myId: id + 1,
+    directories: [],
+    exposed: [],
   };
 }
