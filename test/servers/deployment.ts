@@ -110,16 +110,20 @@ export class Deployment {
     await waitForHealth(this.network, []);
   }
 
-  async init(...more: readonly string[]): Promise<void> {
+  /** The options with which `init` logs in. */
+  get login(): string[] {
     const { sshKey, knownHosts } = this.network;
     const options = [`UserKnownHostsFile=${knownHosts}`, "KexAlgorithms=curve25519-sha256", "IdentitiesOnly=yes"];
-    const ssh = ["--ssh-user", "root", "--ssh-key", sshKey, ...options.flatMap((one) => ["--ssh-option", one])];
-    await this.succeed("init", "--hosts", ADDRESSES.join(), ...ssh, ...more);
+    return ["--ssh-user", "root", "--ssh-key", sshKey, ...options.flatMap((one) => ["--ssh-option", one])];
+  }
+
+  async init(...more: readonly string[]): Promise<void> {
+    await this.succeed("init", "--hosts", ADDRESSES.join(), ...this.login, ...more);
   }
 
   /** Changes cluster.yaml, and returns a function that changes it back. */
-  edit(change: (content: ReturnType<typeof parse>) => unknown): () => void {
-    const file = join(this.path, "cluster.yaml");
+  edit(change: (content: ReturnType<typeof parse>) => unknown, name = "cluster.yaml"): () => void {
+    const file = join(this.path, name);
     const before = readFileSync(file, "utf8");
     const content = parse(before);
     content.settings ??= {};

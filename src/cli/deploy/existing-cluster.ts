@@ -108,6 +108,8 @@ const SYMPTOMS = [
   "port-in-use",
   "data-would-be-lost",
   "temporary-directory",
+  "id-mismatch",
+  "only-replica",
 ];
 
 /** Adds the obstacles to the checks of a first deploy that is refused anyway. */
@@ -124,7 +126,8 @@ export async function withObstacles(prepared: Prepared): Promise<Prepared> {
 
   const needsNewFile =
     obstacles.some(({ allowsFile }) => !allowsFile) && obstacles.every(({ remedy }) => remedy !== "none");
-  const pointer = `To keep the existing cluster, follow "Adoption" below${needsNewFile ? ', and then run "odradek init --adopt"' : ""}.`;
+  const next = needsNewFile ? ', and then replace the file with "odradek init --adopt --force"' : "";
+  const pointer = `To keep the existing cluster, follow "Adoption" below${next}.`;
   const pointing = (check: CheckResult): CheckResult => ({
     ...check,
     findings: check.findings.map((one) => (isSymptom(one) ? { ...one, fix: `${pointer} Otherwise: ${one.fix}` } : one)),

@@ -69,7 +69,12 @@ function checkSystem({ glibc }: FoundServer): Obstacle[] {
 function checkPrograms(server: FoundServer): Obstacle[] {
   const { broker, release } = server;
   if (broker === undefined)
-    return [deadEnd("it runs ZooKeeper and no broker, and deploy runs ZooKeeper on the brokers' servers.", IN_PLACE)];
+    return [
+      deadEnd(
+        "it runs ZooKeeper and no broker, and deploy runs ZooKeeper on the brokers' servers.",
+        `If it has a broker, start that. Otherwise: ${IN_PLACE}`,
+      ),
+    ];
   if (usesKraft(server)) return [deadEnd("the broker uses KRaft, and only a cluster with ZooKeeper can be adopted.")];
   // Without the settings file, the command may be a wrapper that hides a good installation.
   if (release !== undefined || broker.launch.settings === undefined) return [];
