@@ -95,7 +95,7 @@ function isPlain(text: string): boolean {
 
 function checkStarter({ service, starter, launch }: NamedService): Obstacle[] {
   const unit = `${service}.service`;
-  const writeUnit = `Write ${unit}, with the start script and the settings file in ExecStart. Stop the process for good, and start the unit.`;
+  const writeUnit = `Write ${unit}, with the start script and the settings file in ExecStart. Run it instead of that process.`;
   switch (starter.kind) {
     case "container":
       return [deadEnd(`${service} runs in a container.`)];
