@@ -59,8 +59,9 @@ function defaultsToAdd({ way, survey, options, clusterDefaults: copied = {} }: P
 }
 
 /** A standby got the source's limits from its first restore, and must follow once the source keeps its records longer. */
-function defaultsToRaise({ way, survey, manifest, topics, clusterDefaults = {} }: Planning): Configs {
-  if (way !== "restore" || survey.isSource) return {};
+function defaultsToRaise({ way, survey, options, manifest, topics, clusterDefaults = {} }: Planning): Configs {
+  const isStandby = way === "restore" && !survey.isSource && !survey.hasOtherTopics && options.topics === undefined;
+  if (!isStandby) return {};
   const raised: Record<string, string> = {};
   for (const [brokerKey, present] of Object.entries(survey.dynamicDefaults ?? {})) {
     if (manifest.formerDefaults?.includes(`${brokerKey}=${present}`) !== true) continue;
