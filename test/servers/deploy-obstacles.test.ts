@@ -158,7 +158,7 @@ describe.runIf(missing === undefined)("Kafka 4 with KRaft", () => {
     writeFileSync(join(site.path, "password"), "wonderland");
     for (const line of [
       "topics alter orders --set retention.ms=-1",
-      "users create alice --mechanism SCRAM-SHA-512 --password-file password",
+      "users create alice --password-file password",
       "acls add --principal alice --topic orders --operation Read",
       "quotas set --user alice producer_byte_rate=1000",
       "groups reset workers --share --topic orders --to-offset 3 --execute",

@@ -40,7 +40,7 @@ export async function describeScramUsers(client: KafkaClient, user?: string): Pr
     }));
 }
 
-/** Makes all changes or none. The passwords are salted here, and do not leave this process. */
+/** With ZooKeeper, it makes all changes or none. The passwords are salted here, and do not leave this process. */
 export async function alterScramUser(
   client: KafkaClient,
   name: string,
@@ -66,6 +66,15 @@ export async function alterScramUser(
     },
     () => client.send("controller", alterUserScramCredentials, () => ({ deletions, upsertions })),
   );
+  // KRaft takes only one change of a user in each request.
+  const mechanisms = [...set.map(({ mechanism }) => mechanism), ...remove];
+  const areDistinct = mechanisms.length > 1 && new Set(mechanisms).size === mechanisms.length;
+  const isMixed = set.length > 0 && remove.length > 0;
+  if (areDistinct && !isMixed && response.results[0]?.errorCode === ErrorCode.DUPLICATE_RESOURCE) {
+    for (const one of set) await alterScramUser(client, name, { set: [one] });
+    for (const one of remove) await alterScramUser(client, name, { remove: [one] });
+    return;
+  }
   for (const { errorCode, errorMessage } of response.results)
     if (errorCode !== ErrorCode.NONE) throw brokerError(`failed to change user ${name}`, errorCode, errorMessage);
 }
