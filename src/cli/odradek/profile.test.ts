@@ -151,7 +151,13 @@ test("a name is short, and stays in the directory", async () => {
 });
 
 test("list and show print no secret", async () => {
-  const lines = ["schema.registry.url=http://u:hunter2@prod:2", "my.token=hunter2", "ssl.key.pem=-----", "hunter2"];
+  const lines = [
+    "schema.registry.url=http://u:hunter2@prod:2",
+    "my.token=hunter2",
+    "vault.secret.id=hunter2",
+    "ssl.key.pem=-----",
+    "hunter2",
+  ];
   fs.appendFileSync(profileNamed("prod").file, lines.join("\n"));
   for (const line of ["list", "list --json", "show", "show prod --json"]) {
     expect(await profile(line)).toContain("http://[hidden]@prod:2");
@@ -258,6 +264,13 @@ test.each([
   const valid = "bootstrap.servers=a:1 security.protocol=SASL_SSL sasl.mechanism=PLAIN sasl.username=a sasl.password=b";
   const file = write("client", [...valid.split(" "), line].join("\n"));
   await expect(profile(`create bad --command-config ${file}`)).rejects.toThrow(`${file}:6: ${line.split("=")[0]}`);
+});
+
+test("a file of kcat without a password is not blamed on a JAAS entry", async () => {
+  const file = write("client", "security.protocol=SASL_PLAINTEXT\nsasl.mechanisms=PLAIN\nsasl.username=a");
+  await expect(profile(`create p --bootstrap a:1 --command-config ${file}`)).rejects.toThrow(
+    `${file}:3: sasl.username needs sasl.password`,
+  );
 });
 
 test("what follows a password is not hidden unless it may be a secret", async () => {

@@ -1,6 +1,6 @@
 import type { Disk } from "../../host/disk.ts";
 import { parseLoginModule } from "../../lib/java/jaas.ts";
-import { quoteKey, type Properties } from "../../lib/java/properties.ts";
+import { quoteKey, type Properties, type Property } from "../../lib/java/properties.ts";
 import { hidden, hideSecrets, hideAssignedSecrets } from "../../lib/text/secrets.ts";
 import { readLiteralProperties, readProperties } from "../connection/client-properties.ts";
 import type { Profile } from "./store.ts";
@@ -15,7 +15,7 @@ export const BROKERS_LOGIN = "SASL_INHERIT";
 /** Any other key may hold a secret, under a name that we do not know. */
 const PUBLIC_ENDINGS = new Set(
   (
-    "servers protocol protocols mechanism mechanisms username location type algorithm url source enable ms bytes size id " +
+    "servers protocol protocols mechanism mechanisms username location type algorithm url source enable ms bytes size " +
     "acks retries debug level reset commit idempotence lookup rack class providers serializer deserializer partitioner " +
     "strategy suites verification method scope codec records family request"
   ).split(" "),
@@ -32,9 +32,16 @@ export async function shownSettings(disk: Disk, { name, file }: Profile): Promis
   return new Map(
     [...properties.values()].map((property, index) => [
       quoteKey(property, keys.slice(0, index)),
-      PUBLIC_ENDINGS.has(property.key.split(".").at(-1) ?? "") ? publicValue(property.key, property.value) : hidden,
+      isPublic(property) ? publicValue(property.key, property.value) : hidden,
     ]),
   );
+}
+
+function isPublic({ key, value }: Property): boolean {
+  const isSwitch = /^(?:true|false)$/.test(value) && hideSecrets(`${key}=${value}`).endsWith(value);
+  // Another id may be a credential, as Vault's secret.id is.
+  const isName = /(?:^|\.)(?:client|group|group\.instance|transactional)\.id$/.test(key);
+  return isSwitch || isName || PUBLIC_ENDINGS.has(key.split(".").at(-1) ?? "");
 }
 
 function publicValue(key: string, value: string): string {

@@ -57,6 +57,10 @@ async function jaasOf(host: ClientHost, properties: ReadonlyMap<string, string>,
     const value = properties.get(key);
     if (value !== undefined) options.set(option, value);
   }
+  if (mechanism !== "OAUTHBEARER" && options.has("username") !== options.has("password")) {
+    const [given, missing] = options.has("username") ? ["username", "password"] : ["password", "username"];
+    throw new OperationalError("ERR_JAAS", `sasl.${given} needs sasl.${missing}`);
+  }
   if (options.size === 0) {
     const file = await loadJaasFile(host.environment ?? {}, (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX));
     const modules = file?.sections.get("KafkaClient");
