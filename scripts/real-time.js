@@ -1,7 +1,7 @@
 // In the library's bundle, these exports replace the globals of the same names, which a user's test may fake.
 import { performance } from "node:perf_hooks";
 import timers from "node:timers";
-import { runInThisContext } from "node:vm";
+import { runInNewContext, runInThisContext } from "node:vm";
 
 // Node's own modules keep the timers that they find when they load, and the library would load this one on first use.
 process.getBuiltinModule("node:tls");
@@ -14,13 +14,21 @@ function real(owner, name) {
   return owner[name].clock?.[`_${name}`] ?? owner[name];
 }
 
-export const setTimeout = real(timers, "setTimeout");
-export const clearTimeout = real(timers, "clearTimeout");
-export const setInterval = real(timers, "setInterval");
-export const clearInterval = real(timers, "clearInterval");
-export const setImmediate = real(timers, "setImmediate");
-export const clearImmediate = real(timers, "clearImmediate");
+/** node:test's fakes hide what they replaced. If the library loads under them, it looks again until they are gone. */
+function timer(name) {
+  let found = real(timers, name);
+  const current = () => (found.name.startsWith("bound #") ? (found = real(timers, name)) : found);
+  // startCluster() recognizes a fake by its name.
+  return Object.defineProperty((...args) => current()(...args), "name", { get: () => current().name });
+}
+
+export const setTimeout = timer("setTimeout");
+export const clearTimeout = timer("clearTimeout");
+export const setInterval = timer("setInterval");
+export const clearInterval = timer("clearInterval");
+export const setImmediate = timer("setImmediate");
+export const clearImmediate = timer("clearImmediate");
 export const queueMicrotask = real(main, "queueMicrotask");
 const nextTick = real(main.process, "nextTick");
-const { now } = real(main, "Date");
+const now = runInNewContext("Date.now");
 export { performance, nextTick as "process.nextTick", now as "Date.now" };

@@ -79,6 +79,10 @@ def test_a_named_directory_keeps_its_data_and_ports(tmp_path):
         ({"settings": {"num.partitions": "many"}}, "num.partitions=many"),
         ({"topics": [Topic("wide", replication_factor=2)]}, "cannot create the topic wide"),
         ({"topics": "orders"}, "expected a list"),
+        (
+            {"settings": {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer"}, "timeout_ms": 20_000},
+            "(?is)not ready.*node 1 .*(denied|authoriz)",
+        ),
         ({"timeout_ms": 1}, "not ready after 1 ms"),
     ],
 )
@@ -87,6 +91,17 @@ def test_a_failed_start_names_its_cause(options, message, tmp_path, monkeypatch)
     with pytest.raises(OdradekError, match=message):
         start_cluster(nodes=1, **options)
     assert list(tmp_path.iterdir()) == []
+
+
+def test_a_token_a_repeated_topic_and_a_removed_working_directory(monkeypatch, tmp_path):
+    monkeypatch.setenv("ODRADEK_CONSOLE_TOKEN", "a" * 20)
+    monkeypatch.chdir(tmp_path)
+    with start_cluster(nodes=1, topics=["orders", "orders"]) as cluster:
+        monkeypatch.undo()
+        tmp_path.rmdir()
+        cluster.kill(1)
+        cluster.reset()
+        assert cluster.consume("orders") == []
 
 
 def test_a_missing_runtime_is_named(monkeypatch, tmp_path):

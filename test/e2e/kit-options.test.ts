@@ -36,15 +36,16 @@ test.each([
 test("the library works under fake timers", async () => {
   const program = `
     const { startCluster } = require(process.argv[1]);
-    require("node:test").mock.timers.enable();
+    require("node:test").mock.timers.enable({ now: 1e12 });
     startCluster({ nodes: 1, inProcess: true, secure: true }).then(async (cluster) => {
       await cluster.produce("t", "written");
-      console.log((await cluster.consume("t"))[0].value);
+      const [{ value, timestamp }] = await cluster.consume("t");
+      console.log(value, String(timestamp));
       await cluster.close();
     });`;
   expect(await run(process.execPath, ["-e", program, join(BUNDLE, "index.js")])).toMatchObject({
     code: 0,
-    stdout: "written\n",
+    stdout: "written 1000000000000\n",
   });
 });
 

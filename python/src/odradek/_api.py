@@ -1,6 +1,7 @@
 """Calls the test kit's routes of the console."""
 
 import json
+import os
 from collections.abc import Mapping
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException
@@ -24,8 +25,10 @@ class Api:
         self._process = process
         self._address = urlsplit(ready["console"]).netloc
         self._headers = {"Content-Type": "application/json"}
-        if token_file := ready.get("consoleTokenFile"):
-            self._headers["Authorization"] = f"Bearer {Path(token_file).read_text('utf-8').strip()}"
+        token_file = ready.get("consoleTokenFile")
+        token = Path(token_file).read_text("utf-8").strip() if token_file else os.environ.get("ODRADEK_CONSOLE_TOKEN")
+        if token:
+            self._headers["Authorization"] = f"Bearer {token}"
 
     def get(self, path: str, /, **fields: object) -> Any:
         query = urlencode({name: as_text(value) for name, value in without_none(fields).items()})

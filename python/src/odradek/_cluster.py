@@ -1,7 +1,7 @@
 import json
 import os
-from collections.abc import Iterable, Mapping
-from contextlib import suppress
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from typing import Any, Literal, overload
 
 from ._api import Api
@@ -41,7 +41,7 @@ def start_cluster(
     """
     if isinstance(topics, str | Topic | Mapping):
         raise wrong_type("topics", "a list", topics)
-    kept = None if directory is None else os.fspath(directory)
+    kept = None if directory is None else os.path.abspath(directory)
     arguments = [
         *(f"{flag}={value}" for flag, value in without_none({"--nodes": nodes, "--keep": kept}).items()),
         *(flag for flag, is_set in {"--secure": secure, "--registry": registry}.items() if is_set),
@@ -70,6 +70,7 @@ class LocalCluster:
         self._process = process
         self._api = Api(process, ready)
         self._injections: list[Injection] = []
+        self._is_shared = False
         self._last_logs: str | None = None
 
     @property
@@ -226,7 +227,7 @@ class LocalCluster:
 
     def close(self) -> None:
         """Stops all nodes, and removes a temporary directory. It does nothing a second time, or in a forked child."""
-        if not self._process.is_owned:
+        if self._is_shared or not self._process.is_owned:
             return
         try:
             # A cluster that has died must still be cleaned up.
@@ -245,6 +246,15 @@ class LocalCluster:
 
     def __repr__(self) -> str:
         return f"<LocalCluster {self.bootstrap_servers}>"
+
+    @contextmanager
+    def _shared(self) -> Iterator[None]:
+        """For the plug-in: within this block, a test cannot close the cluster that later tests need."""
+        self._is_shared = True
+        try:
+            yield
+        finally:
+            self._is_shared = False
 
     def _control(self, node: int, action: str) -> None:
         if not isinstance(node, int):

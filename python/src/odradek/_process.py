@@ -39,7 +39,14 @@ class UpProcess:
         with _spawning:
             try:
                 self._child = subprocess.Popen(
-                    command, bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._errors, **_OWN_GROUP
+                    command,
+                    # The tests may remove their working directory, and a node cannot start without one.
+                    cwd=os.path.dirname(__file__),
+                    bufsize=0,
+                    stdin=subprocess.PIPE,
+                    stdout=subprocess.PIPE,
+                    stderr=self._errors,
+                    **_OWN_GROUP,
                 )
             except OSError as error:
                 self._errors.close()
@@ -58,7 +65,9 @@ class UpProcess:
         reader.start()
         reader.join(timeout_ms / 1000)
         if reader.is_alive():
-            raise self.failure("ERR_TIMEOUT", f"the cluster was not ready after {timeout_ms} ms: raise timeout_ms")
+            # As it ends, the command prints the nodes' last log lines.
+            self._end()
+            raise self.failure("ERR_TIMEOUT", f"the cluster was not ready after {timeout_ms} ms (timeout_ms)")
         if self._ready is not None:
             return self._ready
         status = self._wait_or_kill()
@@ -77,10 +86,7 @@ class UpProcess:
         if not self.is_owned:
             return
         self.release()
-        # A fork by native code may still hold the pipe. On Windows, this call would kill the command.
-        if sys.platform != "win32":
-            self._child.terminate()
-        has_cleaned_up = self._wait_or_kill() == 0
+        has_cleaned_up = self._end() == 0
         self._errors.close()
         if self._is_temporary and self._ready is not None and not has_cleaned_up:
             shutil.rmtree(self._ready["directory"], ignore_errors=True)
@@ -96,6 +102,14 @@ class UpProcess:
         with self._child.stdout as output:
             # A module that NODE_OPTIONS preloads may print other lines first.
             self._ready = next((json.loads(line) for line in output if b'"readyMs"' in line), None)
+
+    def _end(self) -> int:
+        assert self._child.stdin is not None
+        self._child.stdin.close()
+        # A fork by native code may still hold the pipe. On Windows, this call would kill the command.
+        if sys.platform != "win32":
+            self._child.terminate()
+        return self._wait_or_kill()
 
     def _wait_or_kill(self) -> int:
         try:

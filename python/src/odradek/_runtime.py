@@ -14,7 +14,8 @@ _VARIABLE = "ODRADEK_NODEJS"
 def odradek_command() -> list[str]:
     packed = _PRODUCT / "runtime" / "bin" / ("node.exe" if sys.platform == "win32" else "node")
     node = os.environ.get(_VARIABLE) or str(packed)
-    return [shutil.which(node) or node, str(_PRODUCT / "bin" / "odradek")]
+    found = shutil.which(node)
+    return [os.path.abspath(found) if found else node, str(_PRODUCT / "bin" / "odradek")]
 
 
 def cannot_run(node: str, cause: OSError) -> OdradekError:

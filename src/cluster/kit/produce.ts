@@ -62,7 +62,8 @@ function toSend(topic: string, record: RecordInput): RecordToSend {
     key: bytesOf("key", key),
     value: bytesOf("value", value),
     headers: Object.entries(headers).map(([name, data]) => ({ key: name, value: bytesOf(`header ${name}`, data) })),
-    ...(timestamp !== undefined && { timestamp }),
+    // The test's own clock, which may be faked. In the bundle, a plain Date.now is always the real one.
+    timestamp: timestamp ?? globalThis.Date.now(),
   };
 }
 

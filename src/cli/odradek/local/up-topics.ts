@@ -15,7 +15,9 @@ export function topicOption(): Option {
   const help = "create name[:partitions[:replicas[:compact]]] unless it exists; repeatable";
   return new Option("--topic <topic>", help).argParser((text, earlier: readonly NewTopic[] | undefined) => {
     try {
-      return [...(earlier ?? []), parseTopic(text)];
+      const topic = parseTopic(text);
+      const isRepeated = earlier?.some(({ name }) => name === topic.name) === true;
+      return isRepeated ? earlier : [...(earlier ?? []), topic];
     } catch (error) {
       throw new InvalidArgumentError(`${toError(error).message}.`);
     }

@@ -103,6 +103,10 @@ export async function up(options: UpOptions, io: CommandIo): Promise<number> {
   }
 }
 
+/** A start that is ended after this long is explained by the nodes' last log lines. */
+const STALLED_START_MS = 5000;
+const STALLED_LINES = 20;
+
 interface Supervision {
   readonly startedMs: number;
   readonly isNew: boolean;
@@ -171,7 +175,9 @@ async function supervise(
       if (options.console !== false) webConsole = await openConsole(cluster, control, faults, options, io);
       if (faults !== undefined && webConsole !== undefined) publishFaultAddress(directory, webConsole);
       announceReady(report(cluster, supervisor, { webConsole, registry }, performance.now() - startedMs), options, io);
-    }
+    } else if (faults !== undefined && performance.now() - startedMs > STALLED_START_MS)
+      // The logs may be removed with the directory.
+      for (const line of (await faults.logs(null)).trimEnd().split("\n").slice(-STALLED_LINES)) io.err(line);
     await asked;
     say("stopping");
     // First, so that it starts no node from here on.
