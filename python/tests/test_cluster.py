@@ -1,5 +1,6 @@
 import json
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from confluent_kafka import Producer
@@ -8,7 +9,7 @@ from odradek import ConsumedRecord, OdradekError, Record, Topic, start_cluster
 
 
 def test_records_keep_every_field(odradek_cluster):
-    odradek_cluster.create_topic("123", partitions=2, replication_factor=2, config={"retention.ms": -1})
+    odradek_cluster.create_topic(Topic("123", partitions=2), replication_factor=2, config={"retention.ms": -1})
     records = [
         Record(key="线轴", value=None, headers={"a": "", "b": None}, partition=1, timestamp=7),
         Record(value=bytes(range(256)) * 3000, partition=0),
@@ -62,6 +63,16 @@ def test_a_fault_moves_the_leader(odradek_cluster, fault, end):
     odradek_cluster.create_topic("on-every-node", replication_factor=3)
 
 
+def test_a_reset_ends_a_write_that_still_waits(odradek_cluster):
+    odradek_cluster.create_topic("split", partitions=2, replication_factor=1)
+    odradek_cluster.kill(odradek_cluster.leader_of("split", 1))
+    with ThreadPoolExecutor() as pool:
+        waiting = pool.submit(odradek_cluster.produce, "split", [Record(value="v", partition=n) for n in (0, 1)])
+        odradek_cluster.consume("split", partition=0, count=1)
+        odradek_cluster.reset()
+        assert isinstance(waiting.exception(), OdradekError)
+
+
 def test_a_named_directory_keeps_its_data_and_ports(tmp_path):
     with start_cluster(nodes=1, directory=tmp_path) as first:
         first.produce("orders", "kept")
@@ -78,6 +89,7 @@ def test_a_named_directory_keeps_its_data_and_ports(tmp_path):
         ({"settings": {"num.partitons": 2}}, "did you mean num.partitions"),
         ({"settings": {"num.partitions": "many"}}, "num.partitions=many"),
         ({"topics": [Topic("wide", replication_factor=2)]}, "cannot create the topic wide"),
+        ({"directory": ""}, "expected a path"),
         ({"topics": "orders"}, "expected a list"),
         (
             {"settings": {"authorizer.class.name": "kafka.security.authorizer.AclAuthorizer"}, "timeout_ms": 20_000},

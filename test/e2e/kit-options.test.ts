@@ -28,6 +28,7 @@ test.each([
   ["num.partitions", "expected key=value"],
   ["num.partitons=2", "did you mean num.partitions?"],
   ["cleanup.policy=compact", "is a topic config"],
+  ["zookeeper.connect=a:1/x", "own members"],
   ["broker.id=1", "differs between nodes"],
 ])("--set %s is refused", (text, message) => {
   expect(() => parseSettings([text])).toThrow(message);

@@ -2,6 +2,7 @@ import json
 import os
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
+from dataclasses import replace
 from typing import Any, Literal, overload
 
 from ._api import Api
@@ -41,6 +42,8 @@ def start_cluster(
     """
     if isinstance(topics, str | Topic | Mapping):
         raise wrong_type("topics", "a list", topics)
+    if directory == "":
+        raise wrong_type("directory", "a path or None", directory)
     kept = None if directory is None else os.path.abspath(directory)
     arguments = [
         *(f"{flag}={value}" for flag, value in without_none({"--nodes": nodes, "--keep": kept}).items()),
@@ -92,14 +95,17 @@ class LocalCluster:
 
     def create_topic(
         self,
-        name: str,
+        name: str | Topic,
         *,
         partitions: int | None = None,
         replication_factor: int | None = None,
         config: Configs | None = None,
     ) -> None:
         """Returns when every broker knows the topic's leaders. Fails if the topic exists."""
-        topic = Topic(name, partitions=partitions, replication_factor=replication_factor, config=config)
+        options: dict[str, Any] = without_none(
+            {"partitions": partitions, "replication_factor": replication_factor, "config": config}
+        )
+        topic = replace(name if isinstance(name, Topic) else Topic(name), **options)
         self._api.post("/topics", **encode_topic(topic))
 
     def produce(self, topic: str, records: Data | Record | Iterable[Data | Record]) -> list[RecordPosition]:

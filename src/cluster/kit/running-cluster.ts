@@ -42,7 +42,8 @@ const ASYNC_DISPOSE: typeof Symbol.asyncDispose = Symbol.asyncDispose ?? Symbol.
 export class RunningCluster {
   readonly #parts: ClusterParts;
   readonly #ids: readonly number[];
-  readonly #sessions = new Set<Session>();
+  /** The calls in progress, with their names. */
+  readonly #sessions = new Map<Session, string>();
   #registry: RegistryListener | undefined;
   #closing: Promise<void> | undefined;
   /** Kept for `logs()` after the directory is gone. */
@@ -121,7 +122,7 @@ export class RunningCluster {
     const { host, cluster, plan, security } = this.#parts;
     const isAvailable = (id: number): boolean => this.#isAvailable(id);
     const session = new Session({ host, nodes: cluster.nodes, clientId: plan.kitClientId, security, isAvailable });
-    this.#sessions.add(session);
+    this.#sessions.set(session, name);
     try {
       return await session.run(name, timeoutMs, work);
     } catch (error) {
@@ -132,11 +133,17 @@ export class RunningCluster {
     }
   }
 
+  /** Fails the calls in progress that have one of these names. */
+  async abort(...names: readonly string[]): Promise<void> {
+    const aborted = [...this.#sessions].filter(([, name]) => names.includes(name));
+    await Promise.all(aborted.map(([{ client }]) => client.close()));
+  }
+
   /** A test and its afterEach may both call it. */
   close({ isClean }: { readonly isClean: boolean }): Promise<void> {
     const { nodes, plan, isDisposable } = this.#parts;
     const close = async (): Promise<void> => {
-      for (const { client } of this.#sessions) void client.close();
+      for (const { client } of this.#sessions.keys()) void client.close();
       try {
         await this.#registry?.close();
         if (isClean) await plan.clear(() => nodes.updateFaults());

@@ -101,9 +101,11 @@ export class SupervisedFaults implements FaultControl {
     return reportOf(id, held);
   }
 
-  reset(): Promise<void> {
+  async reset(): Promise<void> {
     this.#injections.clear();
-    return this.#kit.reset();
+    // A caller that was interrupted has left its call behind, which must not write into the next test.
+    await this.#running.abort("produce()", "createTopic()");
+    await this.#kit.reset();
   }
 
   leaderOf(topic: string, partition: number): Promise<number> {

@@ -41,6 +41,8 @@ function parseSetting(text: string): Property {
   checkSettingKey(FLAG, key);
   if (KEY_OF_ONE_NODE.test(key))
     throw new UsageError(`${FLAG}: ${key} differs between nodes: edit each node's server.properties instead`);
+  if (key === "zookeeper.connect")
+    throw new UsageError(`${FLAG}: ${key} names this cluster's own members, and its data belongs to them`);
   return { key, value: text.slice(equals + 1), origin: FLAG, line: undefined };
 }
 
