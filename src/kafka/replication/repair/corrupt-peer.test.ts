@@ -124,3 +124,8 @@ test("a corrupt batch beyond the hole does not hold up a fill", async () => {
   await fixture.repair(await fill(false));
   expect(await fixture.readAll()).toHaveLength(END);
 });
+
+test("a fill waits if the peer skips the hole's first batch, whose offset has become too low", async () => {
+  const { fill } = await startFill(new UncheckedBroker((batches) => (batches[4][7] = 0)));
+  expect(await fill(false)).toMatchObject({ kind: "wait", corrupt: [2] });
+});

@@ -46,6 +46,8 @@ export class Peer {
   /** The verified batches from `#bufferedFrom` on. */
   #buffer: Buffer = NOTHING;
   #bufferedFrom = 0;
+  /** The offset behind the last response, unless that was for a single batch. */
+  #fetchedEnd: number | undefined;
   #hasFailed = false;
   /** Where a response had a corrupt batch. If its offsets are wrong, a fetch from there may skip it and show a gap. */
   #corruptFrom: number | undefined;
@@ -81,8 +83,12 @@ export class Peer {
 
   /** The first batch that ends at or above `offset`. Ascending calls share their fetches. */
   async batchAt(offset: number, maxBytes = FETCH_BYTES): Promise<Buffer | undefined> {
-    if (offset < this.#bufferedFrom || this.#skipTo(offset) === 0)
+    if (offset < this.#bufferedFrom || this.#skipTo(offset) === 0) {
+      const isContinued = offset === this.#fetchedEnd;
       this.#buffer = (await this.#fetch(offset, { maxBytes })).bytes;
+      const startsAfterGap = this.#buffer.length > 0 && batchBaseOffset(this.#buffer, 0) > offset;
+      if (startsAfterGap && !isContinued && offset > 0 && maxBytes === FETCH_BYTES) await this.#checkGapAt(offset);
+    }
     this.#bufferedFrom = offset;
     const size = this.#skipTo(offset);
     return size > 0 ? this.#buffer.subarray(0, size) : undefined;
@@ -101,6 +107,14 @@ export class Peer {
     const theirs = mine && (await this.batchAt(batchLastOffset(mine, 0), 1));
     if (mine === undefined || theirs === undefined) return false;
     return batchBaseOffset(mine, 0) === batchBaseOffset(theirs, 0) && epochOf(mine) === epochOf(theirs);
+  }
+
+  /** Apache's broker skips a batch whose offset has become too low. Only a fetch from the batch before it shows that. */
+  async #checkGapAt(offset: number): Promise<void> {
+    await this.#fetch(offset - 1, {});
+    if (this.#corruptFrom !== offset) return;
+    this.isCorrupt = true;
+    this.#buffer = NOTHING;
   }
 
   /** Reads up to its log end offset, or its last stable offset. Returns only whole, intact batches. */
@@ -133,6 +147,8 @@ export class Peer {
     this.#corruptFrom = corruptFrom ?? this.#corruptFrom;
     // A corrupt batch further on counts only once a read reaches it.
     if (corruptFrom === from) this.isCorrupt = true;
+    const last = maxBytes === FETCH_BYTES ? batches.at(-1) : undefined;
+    this.#fetchedEnd = last && batchLastOffset(last, 0) + 1;
     const intactBytes = batches.reduce((sum, batch) => sum + batch.length, 0);
     const bytes = received.subarray(0, intactBytes);
     return { topic, partition, from, bytes, aborted: result?.abortedTransactions ?? [] };
