@@ -132,6 +132,26 @@ describe.runIf(missing === undefined).each([
   });
 });
 
+describe.runIf(missing === undefined)("Kafka that a move would break", () => {
+  const deployment = Deployment.forSuite([OLD]);
+
+  test("is not told to restart", async () => {
+    const site = deployment();
+    await setUp(site, IN_HOME);
+    const inLogs = "/home/kafka/kafka-logs";
+    for (const [change, expected] of [
+      ["ln -s ../certificates /home/kafka/kafka/ssl", "relative link /home/kafka/kafka/ssl"],
+      ["rm /tmp/zookeeper/version-2/snapshot.*", "deleted from /tmp/zookeeper"],
+      [`rm ${inLogs}/orders-0/*.log`, `deleted from ${inLogs}`],
+    ]) {
+      await site.server(1).succeed(change);
+      const { obstacles, steps } = await adopt(site, [OLD]);
+      expect(obstacles.join()).toContain(expected);
+      expect(steps.map(({ commands }) => commands).join()).not.toContain("systemctl");
+    }
+  });
+});
+
 describe.runIf(missing === undefined)("Kafka in the layout of Confluent's packages", () => {
   const deployment = Deployment.forSuite([OLD, NEW]);
 

@@ -49,6 +49,8 @@ export function originalOf(found: ServiceByHand, { address, kafkaPort, hostCount
     REPLICATION_KEYS.includes(key) && Number(value) > hostCount;
   const implied = [...impliedSettings(found)].filter(([key, value]) => !exceedsHosts(key, value));
   const settings = new Map([...valuesOf(properties), ...implied].filter(([key, value]) => comesAlong(key, value)));
+  const protocol = hostCount > 1 && found.service === "kafka" ? oldProtocolOf(found.release) : undefined;
+  if (protocol !== undefined && !settings.has(PROTOCOL)) settings.set(PROTOCOL, protocol);
   const generatedListener = `PLAINTEXT://${formatAddress({ host: address, port: kafkaPort })}`;
   if (settings.get("listeners")?.trim() === generatedListener) settings.delete("listeners");
   return {
@@ -56,6 +58,12 @@ export function originalOf(found: ServiceByHand, { address, kafkaPort, hostCount
     variables: new Map([...(launch?.variables ?? [])].filter(([name]) => !OWN_VARIABLES.includes(name))),
     environmentFiles: launch?.environmentFiles ?? [],
   };
+}
+
+/** What an Apache Kafka before 2.7 speaks by default. Odradek's brokers can't share a cluster with it. */
+export function oldProtocolOf(release: Release | undefined): string | undefined {
+  const protocol = release?.engine === "apache" ? /^\d+\.\d+/.exec(release.version)?.[0] : undefined;
+  return protocol !== undefined && comesAlong(PROTOCOL, protocol) ? protocol : undefined;
 }
 
 function comesAlong(key: string, value: string): boolean {

@@ -86,7 +86,7 @@ async function withDirectories(ssh: Ssh, spec: ClusterSpec, server: FoundServer)
   const paths = used.flatMap(({ path, target }) => (mustMove(path) ? [path, target] : [path]));
   const surveyed = await surveyDirectories(ssh, spec, paths);
   const logDirs = surveyed.filter(({ path }) => used.some((one) => one.key === "log.dirs" && one.path === path));
-  const directories = await measure(ssh, surveyed);
+  const directories = await measure(ssh, surveyed, used.find(({ key }) => key === "dataDir")?.path);
   const [install = spec.paths.install] = pathsAfter(relocationOf({ ...server, directories }), INSTALLATION);
   return {
     ...server,
@@ -96,20 +96,54 @@ async function withDirectories(ssh: Ssh, spec: ClusterSpec, server: FoundServer)
   };
 }
 
-async function measure(ssh: Ssh, directories: readonly ServerDirectory[]): Promise<FoundDirectory[]> {
+const MOVE_CHECKS = bash`
+  outward_link() {
+    local real link
+    real=$(realpath -- "$1") || return
+    find "$real" -xdev -type l -lname '*..*' ! -lname '/*' | while IFS= read -r link; do
+      case $(realpath -ms -- "$(dirname "$link")/$(readlink "$link")")/ in "$real"/*) ;; *) echo "$link" ;; esac
+    done || true
+  }
+  has_lost_files() {
+    local real
+    real=$(realpath -- "$1") || return
+    [ -n "$(find /proc/[0-9]*/fd -lname "$real/*/[0-9]*.log (deleted)" -o -lname "$real/version-2/log.* (deleted)" 2>/dev/null)" ]
+  }
+  lacks_snapshot() { [ -z "$(find "$1/version-2/" -name 'snapshot.*')" ]; }`;
+
+async function measure(
+  ssh: Ssh,
+  directories: readonly ServerDirectory[],
+  dataDir: string | undefined,
+): Promise<FoundDirectory[]> {
   const questions = directories.flatMap(({ path }, index) => [
     bash`say ${`real${index}`} realpath -m -- ${path}`,
     mustMove(path) && bash`say ${`size${index}`} size ${path}`,
+    mustMove(path) && bash`say ${`link${index}`} outward_link ${path}`,
+    mustMove(path) && bash`say ${`lost${index}`} has_lost_files ${path}`,
+    mustMove(path) && path === dataDir && bash`say ${`bare${index}`} lacks_snapshot ${path}`,
   ]);
   // du fails if the running service deletes a file, but still prints the total.
   const size = bash`size() { timeout ${MEASURE_SECONDS_MAX} du -sxDB1 -- "$1" || true; }`;
-  const answers = await ask(ssh, lines([size, bash`say mounts cut -d ' ' -f 2 /proc/self/mounts`, ...questions]));
+  const answers = await ask(
+    ssh,
+    lines([size, MOVE_CHECKS, bash`say mounts cut -d ' ' -f 2 /proc/self/mounts`, ...questions]),
+  );
   const mounts = textOf(answers, "mounts")?.split("\n") ?? [];
   return directories.map((directory, index) => {
     const real = textOf(answers, `real${index}`) ?? directory.path;
     const digits = /^\d+/.exec(textOf(answers, `size${index}`) ?? "")?.[0];
     const hasMount = mounts.some((mount) => isWithin(real, mount));
-    return { ...directory, real, hasMount, bytes: digits === undefined ? undefined : Number(digits) };
+    const outwardLink = textOf(answers, `link${index}`)?.split("\n")[0] || undefined;
+    const hasLostFiles = answers.has(`lost${index}`) || answers.has(`bare${index}`);
+    return {
+      ...directory,
+      real,
+      hasMount,
+      outwardLink,
+      hasLostFiles,
+      bytes: digits === undefined ? undefined : Number(digits),
+    };
   });
 }
 
@@ -124,7 +158,8 @@ async function findExposed(ssh: Ssh, spec: ClusterSpec, install: string): Promis
         [ -L "$path" ] || path=$(dirname "$path")
         while [ "$path" != / ]; do
           name=$(writer "$path") kind=directory
-          if [ -L "$path" ]; then kind=link; elif [ -k "$path" ] && [ -O "$path" ]; then name=; fi
+          if [ -L "$path" ]; then kind=link; elif [ -k "$path" ] && [ -O "$path" ]; then name=
+          elif [ -n "$(find "$path" -maxdepth 0 -perm -o+w)" ]; then kind=public; fi
           [ -z "$name" ] || echo "$kind $name $(id -gn "$name") $path"
           path=$(dirname "$path")
         done
@@ -136,6 +171,7 @@ async function findExposed(ssh: Ssh, spec: ClusterSpec, install: string): Promis
   return Array.from(found, ([, kind, user = "", group = "", path = ""]) => ({
     path,
     isLink: kind === "link",
+    isPublic: kind === "public",
     user,
     group,
   }));

@@ -1,4 +1,5 @@
 import { posix } from "node:path";
+import { JAAS_FILE_PROPERTY } from "../../lib/java/jaas-file.ts";
 import { decodeProperties } from "../../lib/java/properties.ts";
 import type { AdoptedService, ClusterSpec } from "../cluster-file/spec.ts";
 import { ask, textOf } from "../remote/ask.ts";
@@ -37,7 +38,11 @@ export async function findService(
   const { script, path, overrides } = startOf(service, jvm);
   const bytes = await readAs(ssh, jvm.user, path);
   const command = [script ?? "java", path, ...overrides].join(" ");
-  const launch = plainLaunch(jvm.user, command, typeof bytes === "string" ? undefined : { path, bytes });
+  const environment = { KAFKA_OPTS: jvm.words.filter((word) => word.startsWith(`-D${JAAS_FILE_PROPERTY}=`)).join(" ") };
+  const launch = {
+    ...plainLaunch(jvm.user, command, typeof bytes === "string" ? undefined : { path, bytes }),
+    environment,
+  };
   const isFromShell = unit === undefined && script !== undefined;
   return serviceOf(isFromShell ? { kind: "shell", pid, directory } : { kind: "other", pid }, launch);
 }
@@ -74,6 +79,7 @@ async function readUnit(ssh: Ssh, name: string, jvm: Jvm | undefined): Promise<S
     bash`
       value() { systemctl show -p "$1" -- ${name} | cut -d= -f2-; }
       say files value FragmentPath,DropInPaths
+      say dependents value RequiredBy,BoundBy,WantedBy
       say private value PrivateTmp
       say active systemctl is-active -- ${name}`,
   );
@@ -83,6 +89,7 @@ async function readUnit(ssh: Ssh, name: string, jvm: Jvm | undefined): Promise<S
     name,
     files: textOf(answers, "files")?.match(/\S+/g) ?? [],
     hasPrivateTmp: textOf(answers, "private") === "yes",
+    dependents: textOf(answers, "dependents")?.match(/\S+\.service\b/g) ?? [],
     strayPid: isStray ? jvm?.pid : undefined,
   };
 }

@@ -18,6 +18,8 @@ export type Starter =
       /** The unit's file and its drop-ins. */
       readonly files: readonly string[];
       readonly hasPrivateTmp: boolean;
+      /** The services that start this unit when they start. */
+      readonly dependents: readonly string[];
       /** A JVM that runs the service although the unit is stopped. */
       readonly strayPid: number | undefined;
     }
@@ -39,14 +41,20 @@ export interface FoundDirectory extends Pick<ServerDirectory, "path" | "exists" 
   readonly real: string;
   /** Whether a file system is mounted on it or below it. */
   readonly hasMount: boolean;
-  /** Measured only if it has to move. */
+  /** This and the rest are known only if it has to move. */
   readonly bytes: number | undefined;
+  /** A relative link in it that leads outside, and that a move would break. */
+  readonly outwardLink?: string | undefined;
+  /** A snapshot or an open log file is gone, as after the system has cleaned /tmp. Only the running service has its data. */
+  readonly hasLostFiles?: boolean;
 }
 
 /** A part of the installation's path that a service's user can change. */
 export interface ExposedPath {
   readonly path: string;
   readonly isLink: boolean;
+  /** Every user may write in it. */
+  readonly isPublic?: boolean;
   readonly user: string;
   readonly group: string;
 }

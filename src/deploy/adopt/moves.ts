@@ -87,6 +87,7 @@ export function riskOf(move: Move, { moves }: Relocation): string | undefined {
   if (SHARED_DIRECTORY.test(from.real)) return "other programs use it too";
   if (!from.entries.some((name) => OWN_ENTRIES.includes(name))) return "the service's files were not found in it";
   if (from.hasMount) return "a disk is mounted there";
+  if (from.outwardLink !== undefined) return `the relative link ${from.outwardLink} leads out of it`;
   if (to.exists) return `${to.path} exists`;
   if (!changesDisk(move)) return undefined;
   if (from.bytes === undefined) return "its size is unknown";

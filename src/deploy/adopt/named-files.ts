@@ -2,6 +2,7 @@ import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { JAAS_FILE_PROPERTY, jaasPathIn } from "../../lib/java/jaas-file.ts";
 import { systemProperties, type Environment } from "../../lib/java/java-options.ts";
+import type { Properties } from "../../lib/java/properties.ts";
 import { hideSecrets } from "../../lib/text/secrets.ts";
 import { ADOPTED_SERVICES, type AdoptedService, type ClusterSpec, type HostSpec } from "../cluster-file/spec.ts";
 import { PROGRAM_ENTRIES, settingsPath } from "../layout.ts";
@@ -66,17 +67,22 @@ function mustExist(path: string): boolean {
   return /^[^-$]/.test(path);
 }
 
+export function storesIn(settings: Properties): string[] {
+  return [...settings.values()].filter(({ key }) => /store\.location$/i.test(key)).map(({ value }) => value.trim());
+}
+
+export function isInHome(path: string): boolean {
+  return /^\/(?:home|root)\//.test(path);
+}
+
 function namedFiles(spec: ClusterSpec, survey: Survey, node: HostSpec, service: AdoptedService): NamedFile[] {
   const settings = service === "kafka" ? node.settings : node.zookeeperSettings;
-  const stores = [...settings.values()]
-    .filter(({ key }) => /store\.location$/i.test(key))
-    .map(({ value }) => value.trim());
   const jaas = jaasPathIn(environmentOf(spec, survey, node, service));
   const named = (kind: NamedFile["kind"], paths: readonly string[]): NamedFile[] =>
     [...new Set(paths)].filter(mustExist).map((path) => ({ kind, service, path }));
   return [
     ...named("jaas", jaas === undefined ? [] : [jaas]),
-    ...named("store", stores),
+    ...named("store", storesIn(settings)),
     ...named("environment", node.adopted?.[service]?.original.environmentFiles ?? []),
   ];
 }
@@ -143,7 +149,7 @@ function checkFile(spec: ClusterSpec, { kind, service, path }: NamedFile, found:
   if (found === "missing") return refuse("which does not exist", "Put it there, as on the other servers.");
   // systemd reads that one itself.
   if (kind === "environment") return [];
-  if (/^\/(?:home|root)\//.test(path)) return refuse("but deploy's units hide the home directories", move);
+  if (isInHome(path)) return refuse("but deploy's units hide the home directories", move);
   if (found === "denied")
     return refuse(`which ${spec.user} can't read`, `Let that user read it, or change user in ${spec.file}.`);
   return [];

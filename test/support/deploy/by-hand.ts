@@ -43,7 +43,14 @@ export function foundServer(
     const path = `${install}/config/${file}.properties`;
     const files = [`/etc/systemd/system/${name}.service`];
     return {
-      starter: { kind: "unit", name: `${name}.service`, files, hasPrivateTmp: false, strayPid: undefined },
+      starter: {
+        kind: "unit",
+        name: `${name}.service`,
+        files,
+        hasPrivateTmp: false,
+        dependents: [],
+        strayPid: undefined,
+      },
       launch: {
         ...launch,
         command: `${install}/bin/${name}-server-start.sh ${path}`,

@@ -1,14 +1,27 @@
 import { serverLinesOf } from "../../survey/setup.ts";
 import { sharedValuesOn } from "../describe.ts";
 import { brokerIdOf, memberIdOf, settingIn, type FoundServer } from "../found.ts";
-import { byHand, deadEnd, IN_PLACE, type Obstacle } from "./obstacle.ts";
+import { oldProtocolOf } from "../by-hand.ts";
+import { allowingFile, byHand, deadEnd, IN_PLACE, type Obstacle } from "./obstacle.ts";
 
 /** The obstacles that show only when the settings of all servers are compared. */
 export function clusterObstacles(servers: readonly FoundServer[]): Obstacle[] {
   const members = servers.filter(({ member }) => member !== undefined);
   if (members.length === 0)
     return [deadEnd("None of these servers has ZooKeeper, and deploy runs it on the brokers' servers.", IN_PLACE)];
-  return [...members.flatMap((one) => checkEnsemble(one, members)), ...checkIds(members), ...checkShared(servers)];
+  return [
+    ...members.flatMap((one) => checkEnsemble(one, members)),
+    ...checkIds(members),
+    ...checkShared(servers),
+    ...checkVersions(servers),
+  ];
+}
+
+function checkVersions(servers: readonly FoundServer[]): Obstacle[] {
+  const old = servers.map(({ release }) => oldProtocolOf(release)).find((protocol) => protocol !== undefined);
+  if (old === undefined || servers.length === 1) return [];
+  const message = `The brokers run Apache Kafka ${old}, and Odradek can share a cluster only with 2.7.`;
+  return [allowingFile(byHand(message, "First upgrade Apache Kafka, and set inter.broker.protocol.version to 2.7."))];
 }
 
 function checkEnsemble({ sshHost, member }: FoundServer, members: readonly FoundServer[]): Obstacle[] {

@@ -14,8 +14,8 @@ export function preparation(server: FoundServer): string[] {
     ...section("Give the installation's path to root", server.exposed.flatMap(giveToRoot)),
     ...(needsRestart(server) ? restart(server) : []),
   ];
-  // In a subshell, a failure ends the pasted commands but not the login.
-  return commands.length === 0 ? [] : ["(", "set -e", ...commands, ")"];
+  // In a subshell, a failure ends the pasted commands but not the login. A lost connection does not end them.
+  return commands.length === 0 ? [] : ["(", "set -e; trap '' HUP", ...commands, ")"];
 }
 
 export function needsRestart(server: FoundServer): boolean {
@@ -44,6 +44,13 @@ function restart(server: FoundServer): string[] {
   return [
     ...section("Check that the server has not changed", [
       ...relocation.moves.map(({ to }) => bash`test ! -e ${to.path} || { echo ${to.path} exists; false; }`),
+      ...relocation.moves
+        .filter(changesDisk)
+        .map(unfinishedCopyOf)
+        .map((path) => bash`test ! -e ${path} || { echo Delete the unfinished copy ${path}; false; }`),
+      ...withoutUnit.map(
+        ({ service }) => bash`if systemctl is-active -q ${service}; then echo ${service} already runs; false; fi`,
+      ),
       ...services.flatMap(({ service, starter }) =>
         starter.kind === "shell" ? bash`grep -qF ${MAIN_CLASSES[service]} /proc/${starter.pid}/cmdline` : [],
       ),
@@ -51,6 +58,7 @@ function restart(server: FoundServer): string[] {
     ...section("Write the units", [
       ...withoutUnit.flatMap(writeUnit),
       ...withoutUnit.flatMap((one) => renameIn(services, one)),
+      ...withoutUnit.flatMap(enableInstead),
     ]),
     ...section("Stop the services", services.flatMap(stop)),
     ...section(
@@ -63,7 +71,6 @@ function restart(server: FoundServer): string[] {
     ]),
     ...section("Start the services", [
       bash`systemctl daemon-reload`,
-      ...withoutUnit.map(({ service }) => bash`systemctl enable ${service}`),
       ...services.toReversed().map(({ service }) => bash`systemctl start ${service}`),
     ]),
   ];
@@ -108,20 +115,31 @@ function replace(from: string, to: string, files: readonly string[]): Script {
   return bash`sed -E -i --follow-symlinks ${`s#${pattern}#\\1${to}\\2#g`} ${files}`;
 }
 
-function stop(found: NamedService): Script[] {
-  const { starter } = found;
+function stop({ starter }: NamedService): Script[] {
   if (starter.kind === "shell") return [bash`kill ${starter.pid}`, bash`tail --pid=${starter.pid} -f /dev/null`];
   if (starter.kind !== "unit") return [];
-  return [
-    bash`systemctl stop -- ${starter.name}`,
-    ...(needsUnit(found) ? [bash`systemctl disable -- ${starter.name}`] : []),
-  ];
+  return [bash`systemctl stop -- ${starter.name}`];
+}
+
+function enableInstead({ service, starter }: NamedService): Script[] {
+  const former = starter.kind === "unit" ? [bash`systemctl disable -- ${starter.name}`] : [];
+  return [...former, bash`systemctl enable ${service}`];
+}
+
+function unfinishedCopyOf({ to }: Move): string {
+  return `${to.path}.unfinished`;
 }
 
 /** Between disks, an interrupted mv could leave either side incomplete. So the original stays whole. */
 function move({ hasSelinux }: FoundServer, one: Move): Script[] {
   const [from, to] = [one.from.real, one.to.path];
-  const copy = [bash`cp -aT ${from} ${to}`, bash`sync`, bash`mv -T ${from} ${`${from}.before-move`}`];
+  const unfinished = unfinishedCopyOf(one);
+  const copy = [
+    bash`cp -aT ${from} ${unfinished}`,
+    bash`sync`,
+    bash`mv -T ${unfinished} ${to}`,
+    bash`mv -T ${from} ${`${from}.before-move`}`,
+  ];
   return [
     ...(changesDisk(one) ? copy : [bash`mv -T ${from} ${to}`]),
     bash`ln -sT ${to} ${from}`,

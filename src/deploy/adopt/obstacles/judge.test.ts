@@ -85,6 +85,13 @@ test("names every path once, and restarts each server once, with a check in betw
   );
 });
 
+test("names what preflight would refuse before it advises a restart", () => {
+  const broker = `${IN_TMP.broker}\ndelegation.token.master.key=hunter2\nssl.keystore.location=/root/k.jks`;
+  const { text } = advice(all({ broker }));
+  expect(text).toMatch(/refuses delegation.token.master.key.*needs \/root\/k.jks.*run this as root/s);
+  expect(text).not.toContain("hunter2");
+});
+
 test("leaves a server alone that is already prepared", () => {
   const { text } = advice(all(IN_TMP).with(0, server(0, { broker: "log.dirs=/var/lib/kafka-data" })));
   expect(text.match(/^On [\d.]+/gm)).toEqual(["On 10.0.0.2", "On 10.0.0.3"]);
@@ -92,8 +99,9 @@ test("leaves a server alone that is already prepared", () => {
 
 test("keeps the original of a copy to another disk, and moves nothing for a link to a good place", () => {
   expect(movesIn(advice(all(IN_TMP, { "/tmp/k": disk(2) })))).toEqual([
-    "cp -aT /tmp/k /var/lib/kafka-data",
+    "cp -aT /tmp/k /var/lib/kafka-data.unfinished",
     "sync",
+    "mv -T /var/lib/kafka-data.unfinished /var/lib/kafka-data",
     "mv -T /tmp/k /tmp/k.before-move",
   ]);
   const linked = advice(all(IN_TMP, { "/tmp/k": { real: "/data/k" } }));
@@ -120,6 +128,10 @@ test("changes owners without a restart, and still allows the cluster file", () =
 
 test.each([
   ["/var/lib/kafka-data exists", all(IN_TMP, { "/var/lib/kafka-data": { exists: true } })],
+  ["link /tmp/k/a leads out", all(IN_TMP, { "/tmp/k": { outwardLink: "/tmp/k/a" } })],
+  ["connect.service depends on", withBroker({ name: "broker.service", dependents: ["connect.service"] })],
+  ["Other programs may rely", withLast({ exposed: [{ path: "/data", user: "k", isPublic: true }] })],
+  ["run Apache Kafka 2.6", withLast({ release: { engine: "apache", version: "2.6.3" } })],
   ["a disk is mounted there", all(IN_TMP, { "/tmp/k": { hasMount: true } })],
   ["files were not found", all(IN_TMP, { "/tmp/k": { entries: ["photos"] } })],
   [
@@ -163,6 +175,7 @@ test("names the obstacles of the other servers while one can't be read", () => {
 test.each([
   ["uses KRaft", all({ broker: "process.roles=broker\nlog.dirs=/tmp/k" })],
   ["a vendor's packages", withLast({ release: undefined })],
+  ["files have been deleted", all(IN_TMP, { "/tmp/k": { hasLostFiles: true } })],
   ["has glibc 2.17", withLast({ glibc: "2.17" })],
   ["has the id 1001", withLast({ storedBrokerId: 1001 })],
   ["runs ZooKeeper and no broker", withLast({ broker: undefined })],

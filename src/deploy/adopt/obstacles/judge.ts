@@ -1,5 +1,6 @@
 import type { Discovery } from "../discover.ts";
 import { clusterObstacles } from "./cluster.ts";
+import { keptObstacles } from "./kept.ts";
 import type { Obstacle } from "./obstacle.ts";
 import { hasKnownSettings, serverObstacles, usesKraft } from "./server.ts";
 
@@ -14,7 +15,9 @@ export interface Verdict {
 export function judgeAdoption({ servers, failures }: Discovery): Verdict {
   const isComparable = failures.length === 0 && servers.every(hasKnownSettings) && !servers.some(usesKraft);
   const found = [
-    ...servers.flatMap((server) => serverObstacles(server).map((obstacle) => ({ obstacle, hosts: [server.sshHost] }))),
+    ...servers.flatMap((server) =>
+      [...serverObstacles(server), ...keptObstacles(server)].map((obstacle) => ({ obstacle, hosts: [server.sshHost] })),
+    ),
     ...(isComparable ? clusterObstacles(servers) : []).map((obstacle) => ({ obstacle, hosts: [] })),
   ];
   const merged = new Map<string, { obstacle: Obstacle; hosts: string[] }>();

@@ -1,6 +1,6 @@
 export interface Obstacle {
-  /** Who removes it: the printed commands, the operator, or nobody, so that the cluster has to be copied. */
-  readonly remedy: "commands" | "by-hand" | "none";
+  /** Who removes it: the printed commands, the operator, a line in the cluster file, or nobody, so that the cluster has to be copied. */
+  readonly remedy: "commands" | "by-hand" | "in-file" | "none";
   readonly message: string;
   readonly fix: string;
   /** Whether a cluster file that is written now is still right once the obstacle is gone. */
@@ -17,6 +17,10 @@ export const deadEnd: ReturnType<typeof obstacle> = obstacle("none");
 
 export function allowingFile(one: Obstacle): Obstacle {
   return { ...one, allowsFile: true };
+}
+
+export function inFile(message: string, fix: string): Obstacle {
+  return { remedy: "in-file", message, fix, allowsFile: true };
 }
 
 export const IN_PLACE =

@@ -12,6 +12,7 @@ import {
   clientPortOf,
   servicesFoundOn,
   settingIn,
+  type ExposedPath,
   type FoundServer,
   type NamedService,
 } from "../found.ts";
@@ -33,19 +34,13 @@ export function serverObstacles(server: FoundServer): Obstacle[] {
     ...checkPrograms(server),
     ...services.flatMap((service) => [
       ...checkStarter(service),
+      ...checkDependents(server, service),
       ...checkCommand(server, service),
       ...checkPrivateTmp(server, service),
     ]),
     ...(hasKnownSettings(server) ? [...checkBroker(server), ...checkMember(server)] : []),
     ...checkPaths(server),
-    ...server.exposed.map(({ path, user }) =>
-      allowingFile(
-        byCommands(
-          `${user} can change ${path}, and could redirect what root writes in the installation.`,
-          "Check that it is as you made it, and give it to root.",
-        ),
-      ),
-    ),
+    ...server.exposed.map(exposure),
   ];
 }
 
@@ -211,7 +206,12 @@ function checkPaths(server: FoundServer): Obstacle[] {
   return relocation.paths.flatMap(({ key, path, after }) => {
     if (!posix.isAbsolute(path))
       return byHand(`${key} is the relative path ${path}.`, "Write it out in full in the server's file.");
-    const { real } = directoryAt(server, path);
+    const { real, hasLostFiles } = directoryAt(server, path);
+    if (hasLostFiles === true && key !== INSTALLATION)
+      return deadEnd(
+        `files have been deleted from ${path}, so a restart would fail or lose data.`,
+        "Do not stop the services until the cluster is copied.",
+      );
     if (after === path) {
       const isHiddenOrEmptied = /^\/(?:home|root|tmp|var\/tmp)\//.test(real);
       return isHiddenOrEmptied ? allowingFile(byHand(`${key} leads to ${real}, ${UNFIT}`, MOVE_BY_HAND)) : [];
@@ -226,4 +226,29 @@ function checkPaths(server: FoundServer): Obstacle[] {
     if (!changesDisk(move)) return byCommands(message, `Move it to ${after}.`);
     return byCommands(message, `Copy it to ${after}. That is another disk, so check that it has room for growth.`);
   });
+}
+
+function exposure({ path, user, isPublic }: ExposedPath): Obstacle {
+  const message = `${user} can change ${path}, and could redirect what root writes in the installation.`;
+  const ofPublic =
+    "Other programs may rely on writing there. Give it to root with mode 755 if none does, or else move the installation.";
+  return allowingFile(
+    isPublic === true
+      ? byHand(message, ofPublic)
+      : byCommands(message, "Check that it is as you made it, and give it to root."),
+  );
+}
+
+/** Such a service would start the former unit beside the new one, on the same data. */
+function checkDependents({ broker }: FoundServer, { service, starter }: NamedService): Obstacle[] {
+  if (starter.kind !== "unit" || starter.name === `${service}.service`) return [];
+  const brokerUnit = broker?.starter.kind === "unit" ? broker.starter.name : undefined;
+  return starter.dependents
+    .filter((name) => name !== brokerUnit)
+    .map((name) =>
+      byHand(
+        `${name} depends on ${starter.name}, which must get another name.`,
+        `Remove that dependency, and run "systemctl daemon-reload". Once the cluster is adopted, name ${service}.service there.`,
+      ),
+    );
 }
