@@ -5,6 +5,7 @@ import { KafkaClient, type ClusterMetadata } from "../../kafka/client/kafka-clie
 import { fullDirectoriesOf } from "../../kafka/client/admin/log-dirs.ts";
 import { isSecurityError, type ClientSecurity } from "../../kafka/client/connection/security.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
+import { describeClientQuotas } from "../../kafka/protocol/messages/describe-client-quotas.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
 import { isRetentionSuspended } from "../../marks/suspended-retention.ts";
 import { formatAddress, sameAddress, type Address } from "../../lib/network/address.ts";
@@ -86,6 +87,13 @@ export class BrokerProbes {
 
   async fullDirectories(at: Address, id: number): Promise<string[]> {
     return (await this.#with(at, (client) => fullDirectoriesOf(client, id))) ?? [];
+  }
+
+  /** A broker reads quotas from ZooKeeper for each request, which needs the same right as reading its configs. */
+  async reachesZooKeeper(at: Address): Promise<boolean> {
+    const request = { components: [{ entityType: "user", matchType: 0, match: "odradek" }], strict: true };
+    const reply = await this.#with(at, (client) => client.send("any", describeClientQuotas, () => request));
+    return reply?.response.errorCode === ErrorCode.NONE;
   }
 
   /** Null for Apache's brokers. */

@@ -98,11 +98,14 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     Promise.all([...ids].toSorted((a, b) => a - b).map((id) => surveyBroker(id, { probes, probe, metadata, znodes }))),
   ]);
   const asked = members.map((member) => ({ id: idOf(member.address, servers), ...member }));
-  const uncheckedMembers = uncheckedAmong(asked, {
+  const outOfReach = uncheckedAmong(asked, {
     isDiscovered: target.zookeeper === undefined,
     isBehindLoopback: ofBrokers?.isBehindLoopback === true,
     lacksTls: ofBrokers?.usesTls === true && security?.tls === undefined,
   });
+  // Members that are down look the same from here, so a broker must show that they serve.
+  const areServing = outOfReach.length > 0 && source !== undefined && (await probes.reachesZooKeeper(source.address));
+  const uncheckedMembers = areServing ? outOfReach : [];
   return {
     members: asked.filter(({ address }) => !uncheckedMembers.some((one) => sameAddress(one.address, address))),
     uncheckedMembers,

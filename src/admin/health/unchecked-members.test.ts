@@ -1,4 +1,6 @@
 import { expect, test } from "vitest";
+import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
+import { surveyCluster } from "./survey.ts";
 import { uncheckedAmong } from "./unchecked-members.ts";
 
 test.each([
@@ -19,4 +21,14 @@ test.each([
   }));
   const from = { isDiscovered: true, isBehindLoopback: false, lacksTls: false, ...viewpoint };
   expect(uncheckedAmong(members, from).map(({ id }) => id)).toEqual(ids);
+});
+
+test("members that this machine cannot reach count as down once the brokers cannot reach them either", async () => {
+  const { world, clientNode, zookeeperNode } = await SimulatedBrokers.start(1);
+  const target = { bootstrap: [{ host: "kafka1", port: 9092 }] };
+  const survey = () => world.settle(surveyCluster(clientNode.host, target, { timeoutMs: 1000, thorough: false }));
+  world.net.partition([clientNode], [zookeeperNode]);
+  expect(await survey()).toMatchObject({ members: [], uncheckedMembers: [{}] });
+  zookeeperNode.kill();
+  expect(await survey()).toMatchObject({ members: [{ state: { kind: "unreachable" } }], uncheckedMembers: [] });
 });
