@@ -50,6 +50,9 @@ describe.runIf(hasTools() && noNetwork === undefined)("helm upgrade", { timeout:
       expect((await specOf(name)).template.spec.terminationGracePeriodSeconds).toBe((stopWaitSeconds ?? 300) + 120);
     }
 
+    await succeed("old-default", { backup: { resources: { limits: { memory: "1Gi" } } } }, CHART, "--reuse-values");
+    expect((await specOf("old-default")).template.spec.terminationGracePeriodSeconds).toBe(420);
+
     expect(await install("kafka", { replicas: 3 }, CHART, DEPLOYER)).toMatchObject({ code: 1 });
     await succeed("kafka", { replicas: 3, drained: [4] }, CHART, DEPLOYER);
     await setReady("kafka", 2);

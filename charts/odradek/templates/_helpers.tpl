@@ -27,9 +27,9 @@ members={{ .Values.members }} secure={{ not (empty .Values.security.tlsSecret) }
 {{ printf "%s:%s" .Values.image.repository (toJson .Values.image.tag | trimAll "\"") | quote }}
 {{- end }}
 
-{{/* Not empty if --reuse-values has kept the 12 hours that were the default of 0.6.0, whose values had no backup.resources. */}}
+{{/* Not empty if --reuse-values has kept the 12 hours that were the default of 0.6.0, whose values had no backup. A user may have set some of its keys since. */}}
 {{- define "odradek.hasOldStopWait" -}}
-{{- $hasOldDefaults := not (hasKey (.Values.backup | default dict) "resources") }}
+{{- $hasOldDefaults := lt (len (pick (.Values.backup | default dict) "resources" "podAnnotations" "env" "restorePod" "rcloneImage" "maxAge")) 6 }}
 {{- if and $hasOldDefaults (eq (int .Values.stopWaitSeconds) 43200) }}true{{ end }}
 {{- end }}
 
