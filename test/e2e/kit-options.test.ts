@@ -13,7 +13,7 @@ test("--set stores a value once and as text, and a wrong one changes nothing", a
   const directory = temporaryDirectory();
   onTestFinished(() => directory.remove());
   const cluster = await openCluster(directory.path, { nodes: 1 });
-  const set = (...texts: string[]) => withSettings(cluster, parseSettings(texts));
+  const set = async (...texts: string[]) => withSettings(cluster, parseSettings(texts));
   const stored = () => readFileSync(join(directory.path, "node-1/config/server.properties"), "latin1");
   const rack = "a\\b=线\nnum.partitions=9";
   await set(`broker.rack=${rack}`);
@@ -29,6 +29,7 @@ test.each([
   ["num.partitons=2", "did you mean num.partitions?"],
   ["cleanup.policy=compact", "is a topic config"],
   ["zookeeper.connect=a:1/x", "own members"],
+  ["num.partitions=many", "num.partitions=many"],
   ["broker.id=1", "differs between nodes"],
 ])("--set %s is refused", (text, message) => {
   expect(() => parseSettings([text])).toThrow(message);

@@ -7,6 +7,8 @@ import { checkSettingKey } from "../../../cluster/kit/options.ts";
 import { USER_FILE_BYTES_MAX } from "../../../host/disk.ts";
 import { realDisk } from "../../../host/real/disk.ts";
 import { loadBrokerConfig } from "../../../kafka/config/load.ts";
+import { brokerKeys } from "../../../kafka/config/broker-keys.ts";
+import { ConfigReading } from "../../../lib/config/read.ts";
 import { UsageError } from "../../../lib/error.ts";
 import {
   decodeProperties,
@@ -29,9 +31,14 @@ export function settingOption(): Option {
   ]);
 }
 
-/** Throws ERR_USAGE. Its messages leave out the values, which may be secret. */
+/** Throws ERR_USAGE or ERR_CONFIG. */
 export function parseSettings(texts: readonly string[]): Properties {
-  return new Map(texts.map(parseSetting).map((setting) => [setting.key, setting]));
+  const settings = new Map(texts.map(parseSetting).map((setting) => [setting.key, setting]));
+  // A wrong value is refused before a new cluster's files are written. That of a config provider is not known yet.
+  const literal = new Map([...settings].filter(([, { value }]) => !value.includes("${")));
+  const keys = Object.fromEntries(Object.entries(brokerKeys).filter(([key]) => literal.has(key)));
+  new ConfigReading(keys, literal, { origin: FLAG, accepts: () => true }).throwIfInvalid();
+  return settings;
 }
 
 function parseSetting(text: string): Property {
