@@ -59,6 +59,11 @@ describe("record filters", () => {
     expect([yes, no].map((filter) => applyFilters(parseFilters([filter]), record))).toEqual([true, false]);
   });
 
+  it("compares a whole key as text, even if it looks like a time", () => {
+    const record = { ...RECORD, key: Buffer.from("2026-01-05") };
+    expect(applyFilters(parseFilters(["key=1767571200000"]), record)).toBe(false);
+  });
+
   it("finds no fields in a value that is not JSON", () => {
     for (const value of [null, Buffer.from("[INFO] started"), Buffer.of(0xff), Buffer.from("[".repeat(100_000))])
       expect(applyFilters(parseFilters(["value.a=null"]), { ...RECORD, value })).toBe(true);

@@ -149,7 +149,9 @@ class RecordJudge {
     if (isUndecoded) {
       if (isWhole && isSettledByBytes(filter, bytes)) return holds(filter, [bytes]);
       if (decoded !== undefined && "problem" in decoded) return { problem: decoded.problem };
-      return { problem: `the ${part} seems to have a schema. Name the registry with --registry, or choose its format` };
+      return {
+        problem: `the ${part} seems to have a schema. Name the registry with --registry or --decode, or choose its format`,
+      };
     }
     if (isWhole) return holds(filter, [bytes]);
     // This also removes a byte order mark.
@@ -170,9 +172,9 @@ class RecordJudge {
 }
 
 /** Only the schema tells a decimal from a text such as "1.10", and gives a timestamp its unit. */
-function comparable(value: Json, logicalType: string | undefined, { number, time }: RecordFilter): Json {
+function comparable(value: Json, logicalType: string | undefined, { time }: RecordFilter): Json {
   if (logicalType === "decimal" && typeof value === "string" && isNumber(value)) return new LosslessNumber(value);
-  return number === undefined && time !== undefined ? asDate(value, logicalType) : value;
+  return time === undefined ? value : asDate(value, logicalType);
 }
 
 /** Data that is not decoded still shows that it is no tombstone, and that it contains a text. */
@@ -219,6 +221,8 @@ function equals(found: Found, filter: RecordFilter): boolean {
   const isJsonNumber = !Buffer.isBuffer(found) && digitsOf(found) !== undefined;
   if (isJsonNumber) return compare(found, filter) === 0;
   const text = textOf(found);
+  // A whole key, value or header is an identifier, however much it looks like a time.
+  if (Buffer.isBuffer(found)) return text === filter.text;
   const areBothDigits = filter.number !== undefined && parseDecimal(text) !== undefined;
   return text === filter.text || (!areBothDigits && compareTimes(text, filter) === 0);
 }

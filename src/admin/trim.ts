@@ -1,8 +1,11 @@
+import { fetchPartition } from "../kafka/client/fetch/fetch-partition.ts";
+import { readFetched } from "../kafka/client/fetch/fetched-batches.ts";
 import { brokerError } from "../kafka/client/kafka-client.ts";
 import type { OffsetSpec } from "../kafka/client/partition-offsets.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { must } from "../lib/assert.ts";
+import { ignoreCodes } from "../lib/error.ts";
 import { lineIf } from "../lib/text/wording.ts";
 import type { Admin } from "./admin.ts";
 import { isOwnTopic } from "./own-topics.ts";
@@ -30,6 +33,8 @@ interface Extent extends TopicPartition {
 
 interface TrimSurvey {
   readonly nowMs: number;
+  /** The partitions in which the last record before the requested time has no timestamp, and so may be new. */
+  readonly undated: readonly TopicPartition[];
   /** Undefined if this user may not read it. The broker then enforces it. */
   readonly cleanupPolicy: string | undefined;
   /** `offsetAtTime` is that of the first record at or after the requested time, if there is one. */
@@ -61,7 +66,14 @@ export async function surveyTrim(admin: Admin, request: TrimRequest): Promise<Tr
   const ends = await offsetsAt("latest");
   const atTime = before.kind === "time" ? await offsetsAt(before.ms) : [];
   const [configs] = await cluster.describeConfigs([{ type: "topic", name: topic }], { synonyms: false });
+  const undated: TopicPartition[] = [];
+  for (const [index, offset] of atTime.entries()) {
+    const at = must(partitions[index], "the partition");
+    const last = (offset ?? ends[index] ?? 0) - 1;
+    if (last >= (starts[index] ?? 0) && (await lacksTimestamp(admin, at, last))) undated.push(at);
+  }
   return {
+    undated,
     nowMs: client.host.clock.wallMs(),
     cleanupPolicy: configs?.entries.find(({ name }) => name === "cleanup.policy")?.value ?? undefined,
     partitions: partitions.map((at, index) => ({
@@ -73,8 +85,22 @@ export async function surveyTrim(admin: Admin, request: TrimRequest): Promise<Tr
   };
 }
 
+/** False if this user may not read the record. */
+async function lacksTimestamp({ client }: Admin, at: TopicPartition, offset: number): Promise<boolean> {
+  const query = { ...at, offset, bytesMax: 1, readCommitted: false, channel: "trim" };
+  const bytes = (await fetchPartition(client, query).catch(ignoreCodes("TOPIC_AUTHORIZATION_FAILED")))?.bytes;
+  const record = bytes && readFetched({ ...at, bytes, from: offset, aborted: undefined }).records[0];
+  return record !== undefined && record.timestamp < 0;
+}
+
 export function planTrim({ topic, before }: TrimRequest, survey: TrimSurvey): TrimPlan {
-  const obstacles = [...topicObstacles(topic, survey), ...pointObstacles(before, survey)];
+  const obstacles = [
+    ...topicObstacles(topic, survey),
+    ...pointObstacles(before, survey),
+    ...survey.undated.map(
+      (at) => `${partitionName(at)} has records without a timestamp, whose age is unknown: use --before-offset`,
+    ),
+  ];
   if (obstacles.length > 0) return { obstacles, steps: [] };
   const steps = survey.partitions.map(({ offsetAtTime, ...extent }) => {
     const wanted = before.kind === "offset" ? before.offset : (offsetAtTime ?? extent.endOffset);

@@ -47,6 +47,7 @@ test.each([
   ["date", "2026-02-03T04:00"],
   ["timestamp-millis", "2026-12-31T13:30:05.0001Z"],
   ["timestamp-micros", "1798723805120"],
+  ["timestamp-micros", "2026-12-31 21:30"],
   ["local-timestamp-millis", "2026-12-31T13:30:05+08:00"],
 ])("a %s refuses %s", async (type, text) => {
   expect((await encodeAs(await avro(time(type)), `"${text}"`)).problem).toContain(`or a ${type} such as`);
@@ -57,6 +58,12 @@ test("a union keeps a string as a string, and a time beyond the calendar stays a
   expect(withDates(await written(format, ["2026-01-31", 1, 2147483647]))).toBe(
     '[{"string":"2026-01-31"},{"int":"1970-01-02"},{"int":2147483647}]',
   );
+});
+
+test("a filter takes epoch milliseconds as an instant, whatever the field's unit", async () => {
+  const { matches } = await written(await avro(record({ at: time("timestamp-micros") })), { at: 1769860800000000 });
+  const filters = ["value.at=1769860800000", "value.at=1769860800000000", "value.at>=1800000000000"];
+  expect(filters.map(matches)).toEqual([true, true, false]);
 });
 
 test("a filter compares a decimal by value, and a string as text", async () => {
@@ -71,6 +78,13 @@ test("a filter compares a decimal by value, and a string as text", async () => {
       false,
     ]);
   }
+});
+
+test("a schema id is not mistaken for the first fields", async () => {
+  const format = await avro(record({ a: "int", b: "int", c: "int", d: "int", e: "string" }));
+  const json = '{"a":1,"b":2,"c":3,"d":4,"e":"x"}';
+  // As a length, this id is that of the data.
+  expect(await read(format, framed(12, (await encodeAs(format, json)).value))).toMatchObject({ json });
 });
 
 test("a schema file writes no prefix, and reads data with or without one", async () => {

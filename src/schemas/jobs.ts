@@ -36,7 +36,12 @@ export interface SchemaJobs {
     earlier: readonly VersionedSource[];
     policy: CompatibilityPolicy | undefined;
   }): string[];
-  decode(input: { source: SchemaSource; payloads: readonly Buffer[]; message: string | undefined }): DecodeResult[];
+  decode(input: {
+    source: SchemaSource;
+    payloads: readonly Buffer[];
+    message: string | undefined;
+    needsNotes: boolean;
+  }): DecodeResult[];
   example(input: { source: SchemaSource; message: string | undefined }): string;
   imports(input: { text: string }): string[];
   encode(input: {

@@ -73,6 +73,7 @@ export class RecordDecoder {
   readonly #client: RegistryClient;
   readonly #worker: SchemaWorker;
   readonly #clock: Clock;
+  readonly #needsNotes: boolean;
   readonly #guesses: SchemaGuesses;
   readonly #sources = new Map<string, { schemaId: number; source: SchemaSource }>();
   /** Both are by the key of a group. Under "" is a failure of the registry as a whole. */
@@ -80,7 +81,9 @@ export class RecordDecoder {
   readonly #results = new WeakMap<Buffer, Decoded>();
   readonly #postponed = new WeakSet<Buffer>();
 
-  constructor(client: RegistryClient, worker: SchemaWorker, clock: Clock) {
+  /** Notes cost time, and only filters and the console read them. */
+  constructor(client: RegistryClient, worker: SchemaWorker, clock: Clock, { needsNotes = true } = {}) {
+    this.#needsNotes = needsNotes;
     this.#client = client;
     this.#worker = worker;
     this.#clock = clock;
@@ -155,6 +158,8 @@ export class RecordDecoder {
         const results = await this.#worker.decode(
           source,
           job.map(({ payload }) => payload),
+          undefined,
+          this.#needsNotes,
         );
         for (const [index, { bytes }] of job.entries()) {
           const result = results[index] ?? { problem: "not decoded" };

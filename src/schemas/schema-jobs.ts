@@ -62,9 +62,10 @@ const JOBS: SchemaJobs = {
   check: ({ level, candidate, earlier, policy }) => levelReasons(level, candidate, earlier, policy),
   example: ({ source, message }) => cached(source).example(message),
   imports: ({ text }) => protoImports(text),
-  decode({ source, payloads, message }) {
+  decode({ source, payloads, message, needsNotes }) {
     const schema = cached(source);
     return payloads.map((payload) => {
+      if (!needsNotes) return convert(() => schema.decode(payload, { message }));
       const notes: DecodeNotes = {};
       const result = convert(() => schema.decode(payload, { message, notes }));
       return "value" in result && Object.keys(notes).length > 0 ? { ...result, notes } : result;

@@ -32,11 +32,11 @@ export function exactTime(text: string): Decimal | undefined {
   return { unscaled: BigInt(ms) * 10n ** BigInt(fraction.length - 3) + BigInt(fraction), scale: fraction.length };
 }
 
-/** The number that Avro stores. Undefined if the text is no time, or if the type would lose its digits or its zone. */
+/** The number that Avro stores. Undefined if the text is no time, if the type would lose its digits or its zone, or if an instant lacks its zone. */
 export function storedTime(logicalType: string, text: string): bigint | undefined {
   const time = /^\d{4}-/.test(text) ? exactTime(text) : undefined;
-  const losesZone = !logicalType.startsWith("timestamp") && !lacksZone(text);
-  if (time === undefined || losesZone) return undefined;
+  const needsZone = logicalType.startsWith("timestamp");
+  if (time === undefined || needsZone === lacksZone(text)) return undefined;
   const count = rescale(time, SCALES.get(logicalType) ?? 0);
   if (count === undefined || logicalType !== "date") return count;
   return count % DAY_SECONDS === 0n ? count / DAY_SECONDS : undefined;

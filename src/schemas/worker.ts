@@ -66,8 +66,13 @@ export class SchemaWorker {
     return this.#run("imports", { text });
   }
 
-  decode(source: SchemaSource, payloads: readonly Buffer[], message?: string): Promise<DecodeResult[]> {
-    return this.#run("decode", { source, payloads, message });
+  decode(
+    source: SchemaSource,
+    payloads: readonly Buffer[],
+    message?: string,
+    needsNotes = true,
+  ): Promise<DecodeResult[]> {
+    return this.#run("decode", { source, payloads, message, needsNotes });
   }
 
   encode(source: SchemaSource, lines: readonly string[], message?: string): Promise<Converted<Uint8Array>[]> {

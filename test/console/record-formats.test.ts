@@ -215,3 +215,15 @@ test("the forms take a size as the pages show it", async () => {
   await confirm("Create topic");
   expect((await odradek("topics describe sized")).stdout).toContain("1048064");
 });
+
+test("a copy keeps its record's schema in a topic with several", async () => {
+  await odradek("topics create events --partitions 1");
+  for (const name of ["value", "Cancelled"]) {
+    const schema = { type: "record", name, fields: [{ name: "id", type: "int" }] };
+    writeFileSync(join(app.directory, "event.avsc"), JSON.stringify(schema));
+    await odradek(`schemas register events-${name} event.avsc`);
+  }
+  await odradek("produce events --subject events-Cancelled", '{"id":1}');
+  page = await app.open("/records?topic=events&record=0-0");
+  await expectExactCopy("events");
+});

@@ -44,21 +44,28 @@ export function registryUrlFile(directory: string): string {
   return `${directory}/registry.url`;
 }
 
-/** The registry that the options name, or else that of the profile, client file or local cluster that the command uses. */
+/** The registry that the options name, or else that of the profile, local cluster or client file that the command uses. */
 export async function registryOf(options: RegistryOptions, disk: Disk): Promise<RegistryAddress | undefined> {
-  const { registry = "", registryCa, commandConfig = "" } = options;
+  const { registry = "", registryCa } = options;
   const ca =
     registryCa === undefined ? undefined : await readUserText(disk, { option: "--registry-ca", path: registryCa });
   const login = process.env["ODRADEK_REGISTRY_LOGIN"] || undefined;
   if (registry !== "") return { ...parseUrls(registry, "--registry"), ca, ...(login !== undefined && { login }) };
+  const local = options.activeProfile === undefined ? await localRegistry(options, disk, { ca, login }) : undefined;
+  if (local !== undefined) return local;
   const saved = await registryIn(await clientProperties(options, disk), disk);
-  if (saved !== undefined) {
-    // If both variables are set, their login belongs to their registry.
-    const givenLogin = process.env[URL_VARIABLE] ? undefined : login;
-    return { ...saved, ca: ca ?? saved.ca, login: givenLogin ?? saved.login };
-  }
-  if (options.activeProfile !== undefined) return undefined;
+  if (saved === undefined) return undefined;
+  // If both variables are set, their login belongs to their registry.
+  const givenLogin = process.env[URL_VARIABLE] ? undefined : login;
+  return { ...saved, ca: ca ?? saved.ca, login: givenLogin ?? saved.login };
+}
 
+async function localRegistry(
+  options: RegistryOptions,
+  disk: Disk,
+  { ca, login }: Pick<RegistryAddress, "ca" | "login">,
+): Promise<RegistryAddress | undefined> {
+  const { commandConfig = "" } = options;
   const directory = absolutePath(options.dir);
   const read = (path: string): Promise<string> => readUserText(disk, { option: "--dir", path });
   const file = registryUrlFile(directory);
@@ -81,8 +88,6 @@ async function clientProperties(
 ): Promise<Properties> {
   if (activeProfile !== undefined) return readProfile(disk, activeProfile);
   if (ignoresClientFile || path === "") return new Map();
-  // A pipe can be read only once, and the connection to the brokers needs it.
-  if ((await disk.stat(path))?.kind === "other") return new Map();
   return readProperties({ disk, file: { option: "--command-config", path } });
 }
 

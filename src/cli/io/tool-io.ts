@@ -5,6 +5,8 @@ import type { Printable } from "../../lib/text/printable.ts";
 export interface ToolIo {
   readonly host: Host;
   readonly input: AsyncIterable<Buffer>;
+  /** Whether the input is a regular file, so that all of it exists already. */
+  readonly isInputComplete?: boolean;
   readonly output: ByteOutput;
   readonly err: (line: Printable) => void;
   /** Aborted when the user interrupts the command. The reason is the signal's name. */

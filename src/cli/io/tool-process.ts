@@ -33,6 +33,7 @@ export async function withToolIo(run: ToolRun): Promise<number> {
   return run({
     host: realHost({ logLevel: "silent" }),
     input: standardInput(),
+    isInputComplete: fstatSync(0).isFile(),
     output: streamOutput(process.stdout),
     err,
     interrupt: interrupt.signal,

@@ -22,7 +22,7 @@ export function timeNotices(given: GivenTime, nowMs: number): string[] {
   return [...zoneNotices(given), ...lineIf(aheadMs > CLOCK_SKEW_MS, future)];
 }
 
-function zoneNotices({ option, text, ms }: GivenTime): string[] {
+export function zoneNotices({ option, text, ms }: GivenTime): string[] {
   if (new Date(ms).getTimezoneOffset() === 0) return [];
   const local = dateFormat("yyyy-MM-dd'T'HH:mm:ss.SSSXXX", option);
   if (lacksZone(text)) {

@@ -2,6 +2,10 @@ import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
 import { errorCode, isOperational, toError, UsageError } from "../../lib/error.ts";
 import { decodeText } from "../../lib/text/text-file.ts";
 
+/** What a shell gives for <(command). A command may read its client file several times, but a pipe delivers it once. */
+const PIPE_PATH = /^\/(?:dev|proc\/self)\/fd\/\d+$/;
+const pipes = new Map<string, Buffer>();
+
 /** A file that an option names. */
 export interface UserFile {
   readonly option: string;
@@ -11,7 +15,9 @@ export interface UserFile {
 /** Throws ERR_USAGE if the file can't be read or is larger than `bytesMax`. */
 export async function readUserFile(disk: Disk, { option, path }: UserFile, bytesMax: number): Promise<Buffer> {
   try {
-    return await disk.readFile(path, bytesMax);
+    const bytes = pipes.get(path) ?? (await disk.readFile(path, bytesMax));
+    if (PIPE_PATH.test(path)) pipes.set(path, bytes);
+    return bytes;
   } catch (error) {
     if (!isOperational(error)) throw error;
     const code = errorCode(error) ?? "EIO";

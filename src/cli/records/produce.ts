@@ -76,7 +76,7 @@ export async function produce(request: ProduceRequest, io: ToolIo): Promise<Prod
     const tally = new SendTally(request.topic, io);
     if (transaction === undefined) {
       // A pipe that has worked, as from `tail -F`, must outlast an outage.
-      let hasInputEnded = false;
+      let hasInputEnded = io.isInputComplete === true;
       const mayGiveUp = (): boolean => tally.acknowledged === 0 || hasInputEnded || interrupt.aborted;
       const producer = new Producer(client, { ...settings, mayGiveUp });
       const input = request.sync ? readAhead(io.input, () => (hasInputEnded = true)) : io.input;

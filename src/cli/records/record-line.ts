@@ -13,7 +13,7 @@ export interface LineRules {
   readonly headersKeySeparator: string;
   /** If a separator is missing, treat that part as absent instead of failing. */
   readonly lenient: boolean;
-  /** Also accept headers as `consume` prints them: NO_HEADERS, and the `a=1,b=2` or empty text of a template. */
+  /** Also accept what `consume` prints for no headers: NO_HEADERS, or the empty text of a template. */
   readonly acceptsPrintedHeaders?: boolean;
   /** Text that represents null as the headers, key, value or a header's value; undefined for none. */
   readonly nullMarker: string | undefined;
@@ -118,7 +118,7 @@ function parseHeaders(bytes: Buffer, number: number, rules: LineRules): LineReco
   return pairs.map((pair) => {
     const invalid = (problem: string): OperationalError =>
       new OperationalError("ERR_LINE", `line ${number} has a header ${problem}: ${decodeText(pair)}`);
-    const [key, value] = cut(pair, headersKeySeparator) ?? (acceptsPrintedHeaders ? cut(pair, "=") : undefined) ?? [];
+    const [key, value] = cut(pair, headersKeySeparator) ?? [];
     if (key === undefined || value === undefined) {
       if (!lenient) throw invalid(`without ${JSON.stringify(headersKeySeparator)}`);
       return { key: decodeText(pair), value: null };

@@ -61,7 +61,7 @@ test("produce takes back the headers and records of each output of consume", asy
   await create("t", 1);
   const headers = [
     { key: "a", value: "1" },
-    { key: "b", value: "x=y" },
+    { key: "b", value: "http://x?y=z" },
     { key: "a", value: null },
   ];
   await put("t", [
@@ -73,7 +73,7 @@ test("produce takes back the headers and records of each output of consume", asy
   for (const [copy, output, input] of [
     ["json", "--json", "--json"],
     ["fields", "--print headers,key,value", "--headers --key-separator \t --null null"],
-    ["template", String.raw`-f %h\t%k|%s\n`, "--headers --key-separator | --null NULL"],
+    ["template", String.raw`-f %h\t%k|%s\n`, "--kcat-headers --key-separator | --null NULL"],
   ]) {
     await create(copy, 1);
     await lines(`produce ${copy} ${input}`, { input: (await odradek(`consume t -e ${output}`)).stdout });

@@ -27,6 +27,20 @@ test.each(["", " --sync"])("produce%s outlasts an outage, and gives up once its 
   });
 });
 
+test("produce gives up on a file that it has not read to the end", async () => {
+  const { brokers, host, create, odradek } = await recordCommands();
+  await create("t", 1);
+  async function* input() {
+    yield "before\n";
+    await sleep(host.timers, 1000);
+    brokers.kill(1);
+    yield "during\n";
+    await new Promise(() => undefined);
+  }
+  const result = await odradek("produce t --timeout 2s", { input: input(), isInputComplete: true });
+  expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining("gave up") });
+});
+
 test("produce gives up on an open pipe if nothing was ever acknowledged", async () => {
   const { brokers, world, create, odradek } = await recordCommands(2);
   await create("t", 2);

@@ -1,6 +1,7 @@
 import { must } from "../../lib/assert.ts";
 import { ignoreOperational } from "../../lib/error.ts";
-import { ignoreNotFound, type SubjectVersion } from "../../schemas/client.ts";
+import { ignoreNotFound, type RegistryClient, type SubjectVersion } from "../../schemas/client.ts";
+import type { SchemaSource } from "../../schemas/types.ts";
 import { encodeAs } from "../../schemas/data-formats.ts";
 import type { Part } from "../../schemas/format-names.ts";
 import type { Converted } from "../../schemas/jobs.ts";
@@ -19,6 +20,8 @@ interface JsonData {
   /** JSON as text, so that large numbers keep their digits. */
   readonly json: string;
   readonly version?: number | undefined;
+  /** Instead of a version, for a copy of a record: a topic may hold the records of several subjects. */
+  readonly schemaId?: number | undefined;
   /** A Protobuf message, by default the file's first. */
   readonly message?: string | undefined;
 }
@@ -50,6 +53,18 @@ export function rawBytes(data: RawData): Buffer | null {
   return typeof data === "string" ? Buffer.from(data) : Buffer.from(data.base64, "base64");
 }
 
+async function schemaFor(
+  client: RegistryClient,
+  topic: string,
+  part: Part,
+  { schemaId: id, version }: JsonData,
+): Promise<{ id: number; source: SchemaSource }> {
+  const subject = `${topic}-${part}`;
+  if (id !== undefined) return { id, source: await client.sourceOf(await client.byId(id, subject)) };
+  const schema = await client.version(subject, version ?? "latest");
+  return { id: schema.id, source: await writerSource(client, schema, topic, part) };
+}
+
 /** Rejects with a FieldsError if the key, the value or both do not fit their schemas. */
 export async function encodeParts(
   context: ConsoleContext,
@@ -73,10 +88,8 @@ async function encodePart(
 ): Promise<Converted<Buffer | null>> {
   if (data === null || typeof data === "string" || "base64" in data) return { value: rawBytes(data) };
   if ("format" in data) return encodeAs(formatNamed(context, data.format), data.text);
-  const client = registryClient(context);
-  const schema = await client.version(`${topic}-${part}`, data.version ?? "latest");
-  const source = await writerSource(client, schema, topic, part);
+  const { id, source } = await schemaFor(registryClient(context), topic, part, data);
   const [result] = await context.shared(schemaWorker).encode(source, [data.json], data.message);
   const encoded = must(result, "result");
-  return "value" in encoded ? { value: framed(schema.id, encoded.value) } : encoded;
+  return "value" in encoded ? { value: framed(id, encoded.value) } : encoded;
 }

@@ -8,7 +8,7 @@ import { typeName, type AvroType } from "./model.ts";
 import { decimalOf, isTagged, timeTypeOf } from "./values.ts";
 
 /** Avro's numbers are Protobuf's sint64, float and double, whose reader keeps all 64 bits. */
-export function decodeAvro(root: AvroType, payload: Buffer, notes: DecodeNotes = {}): Json {
+export function decodeAvro(root: AvroType, payload: Buffer, notes?: DecodeNotes): Json {
   // Confluent's serializers write a schema of plain bytes without the length.
   if (root.kind === "bytes" && decimalOf(root) === undefined) return payload.toString("base64");
   const reader = new BinaryReader(payload);
@@ -73,7 +73,8 @@ export function decodeAvro(root: AvroType, payload: Buffer, notes: DecodeNotes =
   }
 
   function note(logicalType: string | undefined): void {
-    if (logicalType !== undefined) (logicalTypes ??= {})[["", ...jsonPath].join("/")] = logicalType;
+    if (notes !== undefined && logicalType !== undefined)
+      (logicalTypes ??= {})[["", ...jsonPath].join("/")] = logicalType;
   }
 
   function read(type: AvroType): Json {
@@ -127,7 +128,7 @@ export function decodeAvro(root: AvroType, payload: Buffer, notes: DecodeNotes =
   const value = read(root);
   if (reader.pos < payload.length)
     throw fail(`the value is followed by ${counted(payload.length - reader.pos, "byte")}`);
-  if (logicalTypes !== undefined) notes.logicalTypes = logicalTypes;
+  if (notes !== undefined && logicalTypes !== undefined) notes.logicalTypes = logicalTypes;
   return value;
 }
 

@@ -23,6 +23,8 @@ import type { AvroType, NamedType } from "./model.ts";
 import { printAvro } from "./print.ts";
 import { validateAvro } from "./validate.ts";
 
+const LIKELY_ID_MAX = 0xff_ffff;
+
 export class AvroSchema implements ParsedSchema {
   readonly #root: AvroType;
   readonly #referenced: ReadonlySet<NamedType>;
@@ -67,14 +69,16 @@ export class AvroSchema implements ParsedSchema {
   }
 
   decode(payload: Buffer, { notes }: DecodeOptions = {}): string {
-    try {
-      return printJson(decodeAvro(this.#root, payload, notes));
-    } catch (error) {
-      // Avro data may itself start with a zero, so the prefix is tried second.
-      const mayHavePrefix = this.#isLocal && payload[0] === 0 && payload.length >= HEADER_BYTES;
-      if (!mayHavePrefix || !isOperational(error)) throw error;
-      return printJson(decodeAvro(this.#root, payload.subarray(HEADER_BYTES), notes));
+    // Data with a schema id can happen to decode from its first byte too, so the id is tried first.
+    const mayHaveSchemaId = this.#isLocal && payload.length >= HEADER_BYTES && payload[0] === 0;
+    if (mayHaveSchemaId && payload.readInt32BE(1) > 0 && payload.readInt32BE(1) <= LIKELY_ID_MAX) {
+      try {
+        return printJson(decodeAvro(this.#root, payload.subarray(HEADER_BYTES), notes));
+      } catch (error) {
+        if (!isOperational(error)) throw error;
+      }
     }
+    return printJson(decodeAvro(this.#root, payload, notes));
   }
 
   example(): string {

@@ -1,6 +1,8 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { parseFilters, type RecordFilter } from "../../../admin/record-filter.ts";
 import type { ConsumedRecord, ConsumerSource } from "../../../kafka/client/consumer/consumer.ts";
+import { parseTime } from "../../../lib/text/time.ts";
+import { zoneNotices } from "../../options/time-notices.ts";
 import { UsageError } from "../../../lib/error.ts";
 import { decoderFor } from "../../../schemas/data-formats.ts";
 import { PARTS, type Part } from "../../../schemas/format-names.ts";
@@ -60,6 +62,9 @@ export async function consumeCommand(topics: readonly string[], options: Consume
   const selection = selectionOf(topics, options);
   const { raw = false, filter = [] } = options;
   const filters = parseFilters(filter);
+  for (const { text, time } of filters)
+    if (time !== undefined && /\d:\d/.test(text))
+      for (const line of zoneNotices({ option: "--filter", text, ms: parseTime(text) ?? 0 })) io.err(line);
   const printed = raw ? [] : printedParts(options);
   const parts = PARTS.filter((part) => printed.includes(part) || filters.some(({ target }) => target.part === part));
   const { decoder } = await decodingOf(options, parts, io);
@@ -137,7 +142,7 @@ async function decodingOf(
       ? requireRegistry(options, host.disk)
       : registryOf({ ...options, ignoresClientFile: true }, host.disk);
   const registry = needsRegistry ? await findRegistry() : undefined;
-  const decoder = decoderFor(formats, registry && recordDecoder(registry, host));
+  const decoder = decoderFor(formats, registry && recordDecoder(registry, host, options.filter !== undefined));
   return { registry, decoder: decoder && withFormatWarnings(decoder, parts, err) };
 }
 

@@ -28,6 +28,7 @@ import { printAdvice } from "../../io/advice.ts";
 export interface ProduceOptions
   extends BootstrapOptions, Pick<RegistryOptions, "registry" | "registryCa">, Subjects, FormatOptions {
   readonly timeout: number;
+  readonly kcatHeaders?: boolean;
   readonly json?: boolean;
   readonly partition?: number;
   readonly repartition?: boolean;
@@ -48,7 +49,7 @@ const ACKS: Readonly<Record<string, -1 | 0 | 1>> = { all: -1, 0: 0, 1: 1 };
 /** Sends each input line as a record. Exits with 0 only if every record was acknowledged, and committed if asked. */
 export async function produceCommand(topic: string, options: ProduceOptions, io: ToolIo): Promise<number> {
   const { sync = false, timeout } = options;
-  const rules = lineRules(options);
+  const rules = { ...lineRules(options), ...(options.kcatHeaders === true && { headersKeySeparator: "=" }) };
   const acks = ACKS[options.acks] ?? -1;
   const transaction = transactionOf(options);
   const formats = await formatsOf(options, io.host.disk);
@@ -233,6 +234,9 @@ export function addProduce(program: Command, directory: string, run: (command: T
     )
     .option("--key-separator <text>", "split each line into key and value at the first occurrence of this text")
     .option("--headers", "each line starts with headers (a:1,b:2) followed by a tab")
+    .addOption(
+      new Option("--kcat-headers", "like --headers, for the a=1,b=2 that %h prints").implies({ headers: true }),
+    )
     .option("--null <text>", "text that represents a null key, value (a tombstone) or header value, or no headers")
     .addOption(new Option("-z, --compression <codec>", "compression codec").choices([...CODECS.keys()]).default("none"))
     .addOption(

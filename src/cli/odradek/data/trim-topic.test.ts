@@ -36,10 +36,12 @@ test("names every obstacle, and then deletes nothing", async () => {
   const { odradek, succeed, starts } = await setUp();
   await succeed("topics create c -c cleanup.policy=compact");
   await succeed("topics create _schemas");
+  await succeed("produce t --json", '{"value":"new","timestamp":null,"partition":1}');
   for (const [args, code, message] of [
     ["t", 2, /give --before/],
     ["t --before-offset 1", 1, /choose one with --partition/],
-    ["t -p 1 --before-offset 3", 1, /past the end of t-1, which is 2/],
+    ["t -p 1 --before-offset 4", 1, /past the end of t-1, which is 3/],
+    ["t --before 1970-01-02", 1, /t-1 has records without a timestamp/],
     ["t --before 2999-01-01", 1, /in the future/],
     ["c --before 2999-01-01 --dry-run", 1, /compacted.*\n.*in the future/],
     ["_schemas --all", 1, /registry/],

@@ -58,6 +58,7 @@ const dataOrJson = data.or(z.strictObject({ text: z.string().max(3 * PRODUCE_BYT
   z.strictObject({
     json: z.string().max(PRODUCE_BYTES_MAX),
     version: z.int32().min(1).optional(),
+    schemaId: z.int32().min(0).optional(),
     message: z.string().max(1000).optional(),
   }),
 );

@@ -19,6 +19,8 @@ export const useFormatText = messages({
     misfit: (format: string) => `Could not be read as ${format}:`,
     copy: "Edit as new record",
     tooLargeToCopy: "This record is too large for the form. Download it instead.",
+    ownSchema: (id: number) =>
+      `Encoded with schema ${id}, as the original record is. "Start over" takes the latest one.`,
     startOver: "Start over",
     readAs: (time: string) => `Read as ${time}.`,
     noZone: "A time without a zone is UTC.",
@@ -40,6 +42,7 @@ export const useFormatText = messages({
     misfit: (format) => `无法按 ${format} 读取：`,
     copy: "编辑为新记录",
     tooLargeToCopy: "此记录太大，无法填入表单。请改为下载。",
+    ownSchema: (id) => `与原记录一样使用 Schema ${id} 编码。“重新填写”会改用最新版本。`,
     startOver: "重新填写",
     readAs: (time) => `已解析为 ${time}。`,
     noZone: "不带时区的时间按 UTC 处理。",

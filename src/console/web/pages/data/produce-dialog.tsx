@@ -27,6 +27,7 @@ interface PartState {
   readonly format: DraftFormat;
   readonly text: string;
   readonly message: string;
+  readonly schemaId: number | undefined;
   /** Null if there is no schema, and undefined while that is unknown. */
   readonly schema: TopicSchema | null | undefined;
   readonly file: ChosenFormat["file"];
@@ -52,7 +53,14 @@ function stateOf(draft: PartDraft, chosen: ChosenFormat, schema: PartState["sche
   const hasLostFile = draft.format === "file" && file === undefined;
   const format = (hasLostFile ? undefined : draft.format) ?? defaultFormat(chosen, schema);
   const examples: Partial<Record<DraftFormat, string | undefined>> = { schema: schema?.example, file: file?.example };
-  return { format, text: draft.text ?? indented(examples[format] ?? ""), message: draft.message ?? "", schema, file };
+  return {
+    format,
+    text: draft.text ?? indented(examples[format] ?? ""),
+    message: draft.message ?? "",
+    schemaId: draft.schemaId,
+    schema,
+    file,
+  };
 }
 
 export function ProduceRecord({
@@ -71,18 +79,19 @@ export function ProduceRecord({
   const schemas = lookup.isFetchedAfterMount && lookup.isSuccess ? lookup.data : undefined;
   const partState = (part: Part): PartState =>
     stateOf(draft[part] ?? {}, chosen[part], hasRegistry ? schemas?.[part] : null);
-  const { headers = "", partition: partitionText = String(partition ?? "") } = draft;
+  const { headers = "", partition: partitionText = String(draft.keyPartition ?? partition ?? "") } = draft;
   const keep = (next: Draft): void => {
     drafts.set(topic, next);
     setDraft(next);
   };
 
   const dataOf = (part: Part): EnteredData => {
-    const { text, format, message, schema, file } = partState(part);
+    const { text, format, message, schema, schemaId, file } = partState(part);
     if (format === "null") return null;
     if (text === "" && isNullIfEmpty(part, format)) return null;
     if (format === "text") return text;
-    if (format === "schema") return { json: text, version: schema?.version, message: message.trim() || undefined };
+    if (format === "schema")
+      return { json: text, version: schema?.version, schemaId, message: message.trim() || undefined };
     if (format === "file" && file !== undefined) return { text, format: file.format };
     if (format !== "hex") return { text, format };
     const base64 = hexToBase64(text);
@@ -130,7 +139,11 @@ export function ProduceRecord({
           state={partState(part)}
           problem={problems[part]}
           onChange={(change) => {
-            keep({ ...draft, [part]: { ...draft[part], ...change } });
+            keep({
+              ...draft,
+              ...(part === "key" && { keyPartition: undefined }),
+              [part]: { ...draft[part], ...change },
+            });
             setProblems({ ...problems, [part]: undefined });
           }}
         />
@@ -219,10 +232,13 @@ function PartEditor({ part, state, problem, onChange }: EditorProps): ReactNode 
 
 /** Says whether the topic's schema will be applied. */
 function SchemaUse({
-  state: { schema, format, message },
+  state: { schema, schemaId, format, message },
   onChange,
 }: Pick<EditorProps, "state" | "onChange">): ReactNode {
   const t = useText();
+  const words = useFormatText();
+  if (format === "schema" && schemaId !== undefined && schemaId !== schema?.id)
+    return <p className="field-note">{words.ownSchema(schemaId)}</p>;
   if (!schema || format === "null") return null;
   if (format !== "schema") return <Notice tone="warn">{t.records.notEncoded(schema.subject)}</Notice>;
   return (

@@ -10,6 +10,8 @@ export interface PartDraft {
   readonly format?: DraftFormat;
   readonly text?: string;
   readonly message?: string | undefined;
+  /** That of the record from which the form was filled. */
+  readonly schemaId?: number;
 }
 
 /** The contents of the Produce form. Whatever is missing has its default. */
@@ -18,6 +20,8 @@ export interface Draft {
   readonly value?: PartDraft;
   readonly headers?: string;
   readonly partition?: string;
+  /** That of the record from which the form was filled, until its key is edited. Its producer may hash keys differently. */
+  readonly keyPartition?: number | undefined;
 }
 
 interface Header {
@@ -35,6 +39,7 @@ export function draftOf(record: RecordView): Draft | undefined {
   const lacksHeaders = headerCount > headers.length || headers.some(({ isNameCut }) => isNameCut === true);
   if (isCut || lacksHeaders) return undefined;
   return {
+    keyPartition: record.partition,
     key: partDraft(record, "key"),
     value: partDraft(record, "value"),
     headers: headers.map(headerLine).join("\n"),
@@ -49,7 +54,8 @@ function partDraft(record: RecordView, part: Part): PartDraft {
   if (content === undefined || content.isGuess || content.shown.truncated || hasIdInHeader) return rawDraft(payload);
   const { name, shown, message } = content;
   if (isPlainFormat(name)) return { format: name, text: shown.data };
-  if (payload.schema !== undefined) return { format: "schema", text: indented(shown.data), message };
+  if (payload.schema !== undefined)
+    return { format: "schema", text: indented(shown.data), message, schemaId: Number(payload.schema.id) };
   // Encoding with the file would drop the schema id that a registry's serializer put first.
   const mayHaveSchemaId = bytesOf(payload).subarray(0, 2).join() === "0,0";
   return mayHaveSchemaId ? rawDraft(payload) : { format: "file", text: indented(shown.data) };
