@@ -7,8 +7,8 @@ export interface DamageEvidence {
   readonly stored: Damage | undefined;
   /** The last shutdown was clean. */
   readonly clean: boolean;
-  /** A repair has just changed the files, and knows their holes. */
-  readonly isRepairing: boolean;
+  /** False after a step of a repair, which knows the holes. */
+  readonly recordsHoles: boolean;
   readonly isCompacted: boolean;
   readonly endOffset: number;
   readonly recoveryPoint: number;
@@ -38,7 +38,7 @@ export function judgeDamage(evidence: DamageEvidence): Damage | undefined {
     holes.push({ from: endOffset, to: OPEN_END, lost: lacksFlushed ? "anything" : "unproven" });
 
   if (corrupt.length === 0) {
-    if (evidence.isRepairing) return undefined;
+    if (!evidence.recordsHoles) return undefined;
     // Stored damage is recorded again, so that its repair starts over: a crash may have come in the middle of a step.
     if (holes.length === 0 && stored === undefined) return undefined;
   }

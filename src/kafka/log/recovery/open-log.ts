@@ -23,6 +23,8 @@ export type { OpenLogOptions } from "./loading-log.ts";
  * recovery point on. A torn tail is truncated. Anything else is left as it is, and recorded in `log.damage` or as a
  * suspect gap. ../files/damage.ts defines these terms. Source: Log.loadSegments.
  *
+ * It first completes any deletion, compaction or repair that a crash has interrupted, which removes and swaps segments.
+ *
  * Invariant: loading removes no valid batch at or above the log start offset, unless it seems to be part of a torn
  * write (../truncation-rules.ts).
  */

@@ -20,7 +20,7 @@ export async function recordDamage(log: LoadingLog, plan: LoadPlan, findings: Fi
   const damage = judgeDamage({
     stored: sideFiles.state.damage,
     clean: log.options.clean,
-    isRepairing: !plan.recordsHoles,
+    recordsHoles: plan.recordsHoles,
     isCompacted: log.isCompacted,
     endOffset: findings.endOffset,
     recoveryPoint: log.options.recoveryPoint,

@@ -39,7 +39,10 @@ export async function recoverFrom(log: LoadingLog, plan: LoadPlan, from: number)
     producers.endOffset = Math.max(producers.endOffset, segment.baseOffset);
     snapshots.take(producers);
     await rebuild(log, plan, segment, { producers, epochs });
-    if (plan.settlesDamage) updateUndecidedAfter(log, segment, producers);
+    if (!plan.settlesDamage) continue;
+    const { undecided, newSegmentAt } = judgeUndecidedAfter(log, segment, producers);
+    if (newSegmentAt !== undefined) log.createSegment(newSegmentAt);
+    log.undecided = undecided;
   }
   snapshots.take(producers);
 }
@@ -72,11 +75,16 @@ async function rebuild(
 }
 
 /**
- * Updates the undecided gap that follows the segment, if there is one. A segment must start where such a gap ends, so
- * this creates one after a gap at the end of the log.
+ * Judges the undecided gap that follows the segment, if there is one. A segment must start where such a gap ends, so
+ * a gap at the end of the log needs a new one.
  */
-function updateUndecidedAfter(log: LoadingLog, segment: Segment, producers: ProducerState): void {
-  if (log.undecided === undefined) return;
+function judgeUndecidedAfter(
+  log: LoadingLog,
+  segment: Segment,
+  producers: ProducerState,
+): { undecided?: UndecidedGap[]; newSegmentAt?: number | undefined } {
+  if (log.undecided === undefined) return {};
+  let newSegmentAt: number | undefined;
   const nextBase = log.segments.after(segment)?.baseOffset ?? OPEN_END;
   const updated: UndecidedGap[] = [];
   for (const gap of log.undecided) {
@@ -86,10 +94,10 @@ function updateUndecidedAfter(log: LoadingLog, segment: Segment, producers: Prod
     }
     const remaining = judgeUndecided(gap, producers.endOffset, openTransactionsOf(producers));
     if (remaining === undefined) continue;
-    if (isOpenEnded(gap)) log.createSegment(remaining.to);
+    if (isOpenEnded(gap)) newSegmentAt = remaining.to;
     updated.push(remaining);
   }
-  log.undecided = updated;
+  return { undecided: updated, newSegmentAt };
 }
 
 function openTransactionsOf({ producers }: ProducerState): UndecidedTransaction[] {
