@@ -32,7 +32,7 @@ export function exactTime(text: string): Decimal | undefined {
   return { unscaled: BigInt(ms) * 10n ** BigInt(fraction.length - 3) + BigInt(fraction), scale: fraction.length };
 }
 
-/** The number that Avro stores. Undefined if the text is no time, if the type would lose its digits or its zone, or if an instant lacks its zone. */
+/** The number that Avro stores. Undefined if the text is no time, if digits would be lost, or if its zone does not fit the type. */
 export function storedTime(logicalType: string, text: string): bigint | undefined {
   const time = /^\d{4}-/.test(text) ? exactTime(text) : undefined;
   const needsZone = logicalType.startsWith("timestamp");

@@ -120,6 +120,9 @@ describe.runIf(missing === undefined).each([
       if (server === undefined) await expect.poll(() => site.shell(commands).then(() => 0), PATIENTLY).toBe(0);
       else await server.succeed("bash", commands);
     }
+    const readable =
+      "runuser -u nobody -- find /opt/kafka/config /var/lib/kafka-data -type f -readable 2>/dev/null || true";
+    if (installation === IN_HOME) expect(await site.server(1).succeed(`cd /; ${readable}`)).toBe("");
     // Nothing may still depend on the former places.
     for (const server of site.network.servers)
       await server.succeed("rm -rf /tmp/kafka* /tmp/zookeeper* /home/* /root/kafka*");

@@ -74,7 +74,7 @@ export const IN_HOME: Installation = {
 useradd --create-home kafka; mv /srv/download /home/kafka/kafka
 ${file("/home/kafka/kafka/config/server.properties", broker(server, all, "/home/kafka/kafka-logs"))}
 ${file("/home/kafka/kafka/config/zookeeper.properties", member("/tmp/zookeeper"))}
-chown -R kafka: /home/kafka
+chown -R kafka: /home/kafka; chmod 700 /home/kafka
 ${unit(ZOOKEEPER, "kafka", startMember("/home/kafka/kafka"))}
 ${unit(KAFKA, "kafka", `/bin/sh -c '${startBroker("/home/kafka/kafka")} > /home/kafka/kafka/kafka.log 2>&1'`, "zookeeper.service")}
 systemctl enable --now zookeeper kafka`,

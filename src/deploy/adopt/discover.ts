@@ -109,6 +109,12 @@ const MOVE_CHECKS = bash`
     real=$(realpath -- "$1") || return
     [ -n "$(find /proc/[0-9]*/fd -lname "$real/*/[0-9]*.log (deleted)" -o -lname "$real/version-2/log.* (deleted)" 2>/dev/null)" ]
   }
+  is_private() {
+    local path
+    path=$(realpath -- "$1") || return
+    while path=$(dirname "$path"); [ "$path" != / ]; do [ -n "$(find "$path" -maxdepth 0 -perm -o+x)" ] || return 0; done
+    false
+  }
   lacks_snapshot() { [ -z "$(find "$1/version-2/" -name 'snapshot.*')" ]; }`;
 
 async function measure(
@@ -121,6 +127,7 @@ async function measure(
     mustMove(path) && bash`say ${`size${index}`} size ${path}`,
     mustMove(path) && bash`say ${`link${index}`} outward_link ${path}`,
     mustMove(path) && bash`say ${`lost${index}`} has_lost_files ${path}`,
+    mustMove(path) && bash`say ${`private${index}`} is_private ${path}`,
     mustMove(path) && path === dataDir && bash`say ${`bare${index}`} lacks_snapshot ${path}`,
   ]);
   // du fails if the running service deletes a file, but still prints the total.
@@ -142,6 +149,7 @@ async function measure(
       hasMount,
       outwardLink,
       hasLostFiles,
+      isPrivate: answers.has(`private${index}`),
       bytes: digits === undefined ? undefined : Number(digits),
     };
   });

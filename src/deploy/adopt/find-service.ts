@@ -80,16 +80,20 @@ async function readUnit(ssh: Ssh, name: string, jvm: Jvm | undefined): Promise<S
       value() { systemctl show -p "$1" -- ${name} | cut -d= -f2-; }
       say files value FragmentPath,DropInPaths
       say dependents value RequiredBy,BoundBy,WantedBy
+      running() { for one in $(value RequiredBy,BoundBy); do if systemctl is-active -q -- "$one"; then echo "$one"; fi; done; }
+      say running running
       say private value PrivateTmp
       say active systemctl is-active -- ${name}`,
   );
+  const servicesIn = (key: string): string[] => textOf(answers, key)?.match(/\S+\.service\b/g) ?? [];
   const isStray = !answers.has("active") && jvm?.unit !== name;
   return {
     kind: "unit",
     name,
     files: textOf(answers, "files")?.match(/\S+/g) ?? [],
     hasPrivateTmp: textOf(answers, "private") === "yes",
-    dependents: textOf(answers, "dependents")?.match(/\S+\.service\b/g) ?? [],
+    dependents: servicesIn("dependents"),
+    runningDependents: servicesIn("running"),
     strayPid: isStray ? jvm?.pid : undefined,
   };
 }

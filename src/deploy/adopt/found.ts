@@ -20,6 +20,8 @@ export type Starter =
       readonly hasPrivateTmp: boolean;
       /** The services that start this unit when they start. */
       readonly dependents: readonly string[];
+      /** Those of them that run, and that a stop of this unit may therefore stop. */
+      readonly runningDependents?: readonly string[];
       /** A JVM that runs the service although the unit is stopped. */
       readonly strayPid: number | undefined;
     }
@@ -47,6 +49,8 @@ export interface FoundDirectory extends Pick<ServerDirectory, "path" | "exists" 
   readonly outwardLink?: string | undefined;
   /** A snapshot or an open log file is gone, as after the system has cleaned /tmp. Only the running service has its data. */
   readonly hasLostFiles?: boolean;
+  /** A directory above it keeps other users out. */
+  readonly isPrivate?: boolean;
 }
 
 /** A part of the installation's path that a service's user can change. */

@@ -252,3 +252,10 @@ test("names an environment file in the unit, which all may read, and does not co
   expect(String(servers.a.files.get(UNIT))).not.toContain("hunter2");
   expect(risks).toEqual([]);
 });
+
+test("keeps the protocol that an older Kafka speaks by default, which preflight does not mix with Odradek's", () => {
+  const release = { ...APACHE, version: "2.6.3" };
+  const facts = Object.fromEntries(Object.entries(byHand()).map(([host, one]) => [host, { ...one, release }]));
+  const { spec } = withKeptSettings(BARE, surveyOf(BARE, { running: BARE, facts }));
+  expect(spec.nodes[0].settings.get("inter.broker.protocol.version")?.value).toBe("2.6");
+});

@@ -53,20 +53,22 @@ export function directoryAt({ directories }: FoundServer, path: string): FoundDi
 /** A directory inside another one moves with it. For a link to a good place, only the setting changes. */
 export function relocationOf(server: FoundServer): Relocation {
   const used = usedPaths(server);
+  // Programs in /var/tmp get only a remark, because deploy can install there.
+  const stays = ({ key, path }: UsedPath): boolean => (key === INSTALLATION ? isFitPath(path) : !mustMove(path));
   const outermostFirst = used
+    .filter((one) => !stays(one))
     .map(({ path, target }) => ({ from: directoryAt(server, path), to: directoryAt(server, target) }))
-    .filter(({ from }) => mustMove(from.path) && mustMove(from.real))
+    .filter(({ from }) => mustMove(from.real))
     .toSorted((a, b) => a.from.real.length - b.from.real.length);
   const carrierOf = (real: string): Move | undefined => outermostFirst.find(({ from }) => isWithin(from.real, real));
   const after = (path: string): string => {
-    if (!mustMove(path)) return path;
     const { real } = directoryAt(server, path);
     const move = carrierOf(real);
     return move === undefined ? real : move.to.path + real.slice(move.from.real.length);
   };
   return {
     moves: outermostFirst.filter((move) => carrierOf(move.from.real) === move),
-    paths: used.map((one) => ({ ...one, after: after(one.path) })),
+    paths: used.map((one) => ({ ...one, after: stays(one) ? one.path : after(one.path) })),
   };
 }
 
@@ -79,6 +81,8 @@ export function changesDisk({ from, to }: Move): boolean {
 }
 
 const SHARED_DIRECTORY = /^\/(?:[^/]*|home\/[^/]+|var\/(?:lib|tmp)|usr\/(?:local|share|lib|local\/(?:share|lib|src)))$/;
+/** The data grows until the commands are run, and the system needs room too. */
+const FREE_SHARE_MAX = 0.5;
 const OWN_ENTRIES = ["meta.properties", "version-2", "libs", "dist"];
 
 /** Why no command can be given for this move, if that is so. */
@@ -94,6 +98,6 @@ export function riskOf(move: Move, { moves }: Relocation): string | undefined {
   const copies = moves.filter((other) => changesDisk(other) && other.to.space?.device === to.space?.device);
   const neededBytes = copies.reduce((sum, copy) => sum + (copy.from.bytes ?? 0), 0);
   const freeBytes = to.space?.freeBytes ?? 0;
-  if (neededBytes < freeBytes) return undefined;
-  return `the disk of ${to.path} has ${sizeText(freeBytes)} free, and would get ${sizeText(neededBytes)}`;
+  if (neededBytes <= FREE_SHARE_MAX * freeBytes) return undefined;
+  return `the disk of ${to.path} has ${sizeText(freeBytes)} free, and would get ${sizeText(neededBytes)}, which is more than half`;
 }

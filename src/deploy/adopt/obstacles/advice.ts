@@ -20,7 +20,11 @@ export function adviceOn({ servers, failures }: Discovery, obstacles: readonly O
   const manual = obstacles.filter(({ remedy }) => remedy === "by-hand");
   if (manual.length === obstacles.length) return findings;
   if (manual.length === 0 && failures.length === 0)
-    return [...findings, ...servers.flatMap((server) => preparationSteps(server, servers))];
+    return [
+      ...findings,
+      ...(servers.some(needsRestart) ? [healthStep(servers, servers)] : []),
+      ...servers.flatMap((server) => preparationSteps(server, servers)),
+    ];
   const later = "Correct the other problems first. The next run then prints the commands for this one.";
   return obstacles.map(({ remedy, message, fix }) =>
     problem("adoption-obstacle", message, remedy === "commands" ? later : fix),
@@ -40,11 +44,16 @@ function preparationSteps(server: FoundServer, all: readonly FoundServer[]): Fin
   if (!needsRestart(server)) return [step(`${where} It restarts nothing.`, commands)];
   return [
     step(
-      `${where} It restarts the services, and a partition with no other replica in sync is offline meanwhile.`,
+      `${where} It restarts the services, and a partition with no other replica in sync is offline meanwhile. ` +
+        'If it fails halfway, "systemctl start zookeeper kafka" starts them again.',
       commands,
     ),
-    step(`Go on only when this exits with 0. ${LOGIN}`, [bash`odradek status ${connectionOptions([server], all)}`]),
+    healthStep([server], all),
   ];
+}
+
+function healthStep(brokers: readonly FoundServer[], all: readonly FoundServer[]): Finding {
+  return step(`Go on only when this exits with 0. ${LOGIN}`, [bash`odradek status ${connectionOptions(brokers, all)}`]);
 }
 
 function copySteps(servers: readonly FoundServer[], { user, key, port, options }: SshSpec): Finding[] {

@@ -2,7 +2,15 @@ import { must } from "../../../lib/assert.ts";
 import { unitPath } from "../../layout.ts";
 import { bash, type Script } from "../../remote/script.ts";
 import { MAIN_CLASSES, servicesFoundOn, type ExposedPath, type FoundServer, type NamedService } from "../found.ts";
-import { changesDisk, INSTALLATION, pathsAfter, relocationOf, type Move, type Relocation } from "../moves.ts";
+import {
+  changesDisk,
+  directoryAt,
+  INSTALLATION,
+  pathsAfter,
+  relocationOf,
+  type Move,
+  type Relocation,
+} from "../moves.ts";
 
 /**
  * The commands that remove a server's obstacles with at most one restart. They delete nothing, and hold no secret.
@@ -65,6 +73,10 @@ function restart(server: FoundServer): string[] {
       "Move the directories",
       relocation.moves.flatMap((one) => move(server, one)),
     ),
+    ...section(
+      "Keep other users out, as before",
+      services.flatMap((one) => protect(server, one, relocation)),
+    ),
     ...section("Name the new paths", [
       ...nameInstallation(services, relocation),
       ...services.flatMap((one) => nameData(one, relocation)),
@@ -72,6 +84,7 @@ function restart(server: FoundServer): string[] {
     ...section("Start the services", [
       bash`systemctl daemon-reload`,
       ...services.toReversed().map(({ service }) => bash`systemctl start ${service}`),
+      ...stoppedAlong(services).map((name) => bash`systemctl start --no-block -- ${name}`),
     ]),
   ];
 }
@@ -145,6 +158,26 @@ function move({ hasSelinux }: FoundServer, one: Move): Script[] {
     bash`ln -sT ${to} ${from}`,
     ...(hasSelinux ? [bash`restorecon -R ${to}`] : []),
   ];
+}
+
+/** The directory above them no longer protects the data and the passwords. */
+function protect(server: FoundServer, { service, launch }: NamedService, { paths }: Relocation): Script[] {
+  const keys = service === "kafka" ? [INSTALLATION, "log.dirs"] : ["dataDir", "dataLogDir"];
+  return paths
+    .filter(
+      ({ key, path, after }) => keys.includes(key) && path !== after && directoryAt(server, path).isPrivate === true,
+    )
+    .map(({ key, after }) => {
+      const open = key === INSTALLATION ? [`${after}/config`, "-type", "f"] : [after, "-maxdepth", "0"];
+      return bash`find ${open} -perm -o+r -exec chgrp "$(id -g ${launch.user})" {} + -exec chmod g+rX,o-rwx {} +`;
+    });
+}
+
+/** Other services that require these. */
+function stoppedAlong(services: readonly NamedService[]): string[] {
+  const units = services.flatMap(({ starter }) => (starter.kind === "unit" ? starter : []));
+  const names = new Set(units.flatMap(({ runningDependents = [] }) => runningDependents));
+  return [...names].filter((name) => units.every((unit) => unit.name !== name));
 }
 
 function settingsPathOf({ launch }: NamedService): string {

@@ -45,7 +45,7 @@ function advice(servers, failures = []) {
   return { ...verdict, findings, text, commands: findings.flatMap(({ commands }) => commands) };
 }
 const movesIn = ({ findings }) =>
-  findings.find(({ commands }) => commands.length > 0).commands.filter((line) => /^(mv|cp|sync|rm)/.test(line));
+  findings.find(({ commands }) => commands.length > 1).commands.filter((line) => /^(mv|cp|sync|rm)/.test(line));
 
 test("finds nothing on servers that can be adopted", () => {
   expect(advice(all())).toMatchObject({ isDescribable: true, findings: [] });
@@ -71,6 +71,7 @@ test("names every path once, and restarts each server once, with a check in betw
     zookeeperLog: "/var/lib/zookeeper-data/log",
   });
   const order = found.commands.flatMap((line) => /stop -- \w+|^mv|start \w+|status/.exec(line) ?? []);
+  expect(order.shift()).toBe("status");
   expect(order).toEqual(
     IDS.flatMap(() => [
       "stop -- kafka",
@@ -90,6 +91,17 @@ test("names what preflight would refuse before it advises a restart", () => {
   const { text } = advice(all({ broker }));
   expect(text).toMatch(/refuses delegation.token.master.key.*needs \/root\/k.jks.*run this as root/s);
   expect(text).not.toContain("hunter2");
+});
+
+test("describes programs in /var/tmp where they are", () => {
+  const servers = all({ install: "/var/tmp/kafka" });
+  expect(advice(servers).obstacles).toMatchObject([{ allowsFile: true }]);
+  expect(describeCluster(servers).paths.install).toBe("/var/tmp/kafka");
+});
+
+test("starts the services again that require the broker", () => {
+  const { commands } = advice(withBroker({ runningDependents: ["connect.service"] }));
+  expect(commands).toContain("systemctl start --no-block -- connect.service");
 });
 
 test("leaves a server alone that is already prepared", () => {
@@ -132,6 +144,7 @@ test.each([
   ["connect.service depends on", withBroker({ name: "broker.service", dependents: ["connect.service"] })],
   ["Other programs may rely", withLast({ exposed: [{ path: "/data", user: "k", isPublic: true }] })],
   ["run Apache Kafka 2.6", withLast({ release: { engine: "apache", version: "2.6.3" } })],
+  ["more than half", all(IN_TMP, { "/var/lib/kafka-data": disk(2, 105) })],
   ["a disk is mounted there", all(IN_TMP, { "/tmp/k": { hasMount: true } })],
   ["files were not found", all(IN_TMP, { "/tmp/k": { entries: ["photos"] } })],
   [
