@@ -17,7 +17,7 @@ def test_a_failed_test_shows_the_logs_and_the_next_starts_clean(pytester):
             assert odradek_cluster.consume("orders") == []
 
         class TestSecure:
-            @pytest.fixture(scope="session")
+            @pytest.fixture
             def odradek_options(self):
                 return {"secure": True}
 
