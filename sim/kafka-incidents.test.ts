@@ -305,3 +305,18 @@ test("a deposed leader neither shrinks the ISR nor acknowledges writes, and beco
     expect((await s.finish()).get("t-0")).toEqual(["first", "kept"]);
   });
 });
+
+/** Apache's broker writes before it returns from an append. Ours queues a large batch, and must end up as safe. */
+test("a record is not committed while its write waits behind another", async () => {
+  await Scenario.play({ topics: ["t"] }, async (s) => {
+    await s.topic("t", { replicas: 1, assignments: [[1]] });
+    const { log } = must(s.replica(1, "t"), "replica");
+    const { disk } = s.cluster.node(1);
+    disk.hang({ under: log.directory, ms: 100, blocks: false });
+    const writes = ["a", "b"].map((value) => s.writing(1, "t", [value.repeat(70_000)], { client: s.newClient() }));
+    await runUntil(s, () => log.highWatermark > 0);
+    expect([log.highWatermark, log.writtenOffset, log.endOffset]).toEqual([1, 1, 2]);
+    disk.thaw();
+    expect(await s.world.settle(Promise.all(writes))).toEqual([NONE, NONE]);
+  });
+});
