@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { must } from "../src/lib/assert.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
+import { IS_FULL } from "../test/support/harness/iterations.ts";
 import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
 import { IdempotentProducer } from "./kafka/producers.ts";
 import { PartitionReader } from "./kafka/reader.ts";
@@ -245,7 +246,7 @@ test("an ISR shrinks to one and recovers; below min.insync.replicas only acks=al
   });
 });
 
-test("a rolling restart hands over leadership, and producers resume within a second", async () => {
+test.runIf(IS_FULL)("a rolling restart hands over leadership, and producers resume within a second", async () => {
   await Scenario.play({ topics: ["t"], members: 3 }, async (s) => {
     await s.topic("t", { partitions: 6, settings: SAFE });
     const producers = Array.from(
@@ -507,21 +508,24 @@ function emptyReplica(s: Scenario, broker: number): void {
   for (const step of s.cluster.node(broker).disk.files.removalSteps(`${LOG_DIRECTORY}/t-0`)) step();
 }
 
-test("a topic with 300 partitions on every broker is created within 30 s, and deleted within 30 s", async () => {
-  await Scenario.play({ topics: [] }, async (s) => {
-    for (const { disk } of s.cluster.brokers) disk.options.syncMs = [1, 10];
-    const begunMs = s.world.nowMs;
-    await s.topic("large", { partitions: 300 });
-    await s.until("all are in sync", () =>
-      Array.from({ length: 300 }, (_, partition) => s.isr("large", partition).length).every((count) => count === 3),
-    );
-    expect(s.world.nowMs - begunMs).toBeLessThan(30_000);
-    const madeMs = s.world.nowMs;
-    await s.world.settle(removeTopic(s.client, "large"));
-    await s.until("no replica is left", () =>
-      s.convergence.running.every(({ partitions }) => [...partitions].length === 0),
-    );
-    expect(s.world.nowMs - madeMs).toBeLessThan(30_000);
-    expect([...(await s.finish()).keys()]).toEqual([]);
-  });
-});
+test.runIf(IS_FULL)(
+  "a topic with 300 partitions on every broker is created within 30 s, and deleted within 30 s",
+  async () => {
+    await Scenario.play({ topics: [] }, async (s) => {
+      for (const { disk } of s.cluster.brokers) disk.options.syncMs = [1, 10];
+      const begunMs = s.world.nowMs;
+      await s.topic("large", { partitions: 300 });
+      await s.until("all are in sync", () =>
+        Array.from({ length: 300 }, (_, partition) => s.isr("large", partition).length).every((count) => count === 3),
+      );
+      expect(s.world.nowMs - begunMs).toBeLessThan(30_000);
+      const madeMs = s.world.nowMs;
+      await s.world.settle(removeTopic(s.client, "large"));
+      await s.until("no replica is left", () =>
+        s.convergence.running.every(({ partitions }) => [...partitions].length === 0),
+      );
+      expect(s.world.nowMs - madeMs).toBeLessThan(30_000);
+      expect([...(await s.finish()).keys()]).toEqual([]);
+    });
+  },
+);

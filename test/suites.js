@@ -19,8 +19,8 @@ const EXHAUSTIVE_IN_FULL = [
   "src/backup/limits.test.ts",
   "src/restore/{repeat,advice}.test.ts",
   "src/deploy/security/stages.test.ts",
-  "src/kafka/broker/request-bounds.test.ts",
-  "src/schemas/worker.test.ts",
+  "src/kafka/broker/{request-bounds,producer-memory}.test.ts",
+  "src/schemas/{worker,protobuf/indexes}.test.ts",
   "src/zookeeper/server/request-bounds.test.ts",
 ];
 const EXHAUSTIVE = [...EXHAUSTIVE_IN_GATE, ...EXHAUSTIVE_IN_FULL];
@@ -58,6 +58,7 @@ const SWEEP = 'node dist/sim/main.js --stop --jobs "$(nproc)"';
  * root      whether .ci/full runs its files as root
  * packages  what it needs from Debian; `conda` names environments from conda-forge, and `setup` functions of .ci/common
  * gate      the commands that are its part of .ci/run
+ * sweeps    more commands of .ci/run, which use the time that its other steps leave idle
  * full      the commands that .ci/full runs after its files
  */
 export const SUITES = [
@@ -103,12 +104,8 @@ export const SUITES = [
     isolated: ["sim/windows-scenarios.test.ts"],
     vitest: { maxWorkers: "100%", testTimeout: 600_000 },
     minutes: 300,
-    gate: [
-      `suite_except sim ${LONG_SIMULATIONS.join(" ")}`,
-      `${SWEEP} --sweep 2`,
-      `${SWEEP} --world twins --seed 2..3`,
-      `${SWEEP} --world queues --sweep 2`,
-    ],
+    gate: [`suite_except sim ${LONG_SIMULATIONS.join(" ")}`],
+    sweeps: [`${SWEEP} --sweep 2`, `${SWEEP} --world twins --seed 2..3`, `${SWEEP} --world queues --sweep 2`],
     full: [
       `${SWEEP} --seed 3..120`,
       `${SWEEP} --world operators --sweep 60`,
