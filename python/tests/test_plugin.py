@@ -15,15 +15,19 @@ def test_a_failed_test_shows_the_logs_and_the_next_starts_clean(pytester):
 
         def test_passes(odradek_cluster):
             assert odradek_cluster.consume("orders") == []
-
-        class TestSecure:
-            @pytest.fixture
-            def odradek_options(self):
-                return {"secure": True}
-
-            def test_is_refused(self, odradek_cluster):
-                pass
     """)
+    pytester.makepyfile(
+        test_secure="""
+        import pytest
+
+        @pytest.fixture(scope="session")
+        def odradek_options():
+            return {"secure": True}
+
+        def test_is_refused(odradek_cluster):
+            pass
+        """
+    )
     result = pytester.runpytest_subprocess("-n", "1", "-W", "error")
     result.assert_outcomes(failed=1, passed=1, errors=1)
     result.stdout.fnmatch_lines(["*other odradek_options*"])

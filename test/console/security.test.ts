@@ -244,7 +244,11 @@ test("shows 10,000 ACLs in a few rows at a time, and searches them", async () =>
     permission: "Allow",
   } as const;
   await aclsThroughBrokers(c.admin.client).add(
-    Array.from({ length: 10_000 }, (_, at) => ({ ...pattern, name: `topic-${at % 50}`, principal: `User:app-${at}` })),
+    Array.from({ length: 10_000 }, (_, at) => ({
+      ...pattern,
+      name: `topic-${Math.floor(at / 200)}`,
+      principal: `User:app-${at}`,
+    })),
   );
   const page = await signIn(await c.open("/acls"));
   await page.getByText(/^10,00\d ACLs/).waitFor();
