@@ -59,6 +59,8 @@ export class ReleasedTests {
     // sim and bench import today's test helpers, and would fail a build.
     for (const path of ["test", "sim", "bench"]) rmSync(at(path), { recursive: true });
     for (const path of RELEASED_PATHS) cpSync(join(this.root, path), at(path), { recursive: true });
+    // A build would compile this test of the release's modules against today's.
+    rmSync(at("test/support/harness/state-estimates.ts"), { force: true });
     // The image has both folders in one, and bc76ada's stand-in for a pod copies only the second.
     cpSync(at("bin/heap-option"), at("container/bin/heap-option"));
     // The test of the image's variables runs beside today's source, where this helper has moved.

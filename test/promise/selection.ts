@@ -34,10 +34,12 @@ const LEFT_OUT = [
   // They test modules, or the inside of the build.
   "test/console/server.",
   "test/e2e/bundle.",
+  "test/e2e/state-estimates.",
   "test/e2e/zookeeper-client.",
   "test/e2e/zookeeper-member.",
   "test/system/deploy-scripts.",
   "test/system/disk-space.",
+  "test/system/state-estimates.",
   // They check that a list of the release is complete, which every addition would fail.
   "test/monitoring/alert-rules.",
   "test/console/api-docs.",
