@@ -64,6 +64,7 @@ export async function produce(request: ProduceRequest, io: ToolIo): Promise<Prod
     requestTimeoutMs: options.requestTimeoutMs,
     retryTimeoutMs: options.giveUpAfterMs,
     onWait: waitReporter(host, err),
+    keepsBroker: true,
     random: host.random,
   });
   try {

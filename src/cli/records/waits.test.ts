@@ -63,3 +63,15 @@ test("consume says once that it waits beyond --timeout for a rebalance", async (
   const { code, stdout, stderr } = await odradek("consume t --group g --from-beginning --timeout 3000");
   expect([code, stdout, stderr.match(/for a rebalance of group g/g)?.length]).toEqual([0, "a\n", 1]);
 });
+
+test("produce does not wait for a hung broker that it does not need", async () => {
+  const { brokers, world, host, create, lines } = await recordCommands(2);
+  await create("t", 2);
+  const client = brokers.client();
+  await world.settle(client.metadata(["t"]));
+  const served = [0, 1].find((partition) => client.partition({ topic: "t", partition }).leader === 1);
+  brokers.node(2).pause();
+  const sinceMs = host.clock.monotonicMs();
+  for (let run = 0; run < 8; run++) await lines(`produce t -p ${served}`, { input: "a\n" });
+  expect(host.clock.monotonicMs() - sinceMs).toBeLessThan(5000);
+});
