@@ -109,7 +109,7 @@ function memberMeaning(properties: Properties): Meaning {
   return meaning;
 }
 
-/** The variables that a unit sets, each on an Environment= line of its own. */
+/** The variables of a unit's Environment= lines. Their values keep their escapes. */
 export function unitVariables(text: string): Record<string, string> {
   const prefix = "Environment ";
   const entries = [...unitMeaning(text)].filter(([key]) => key.startsWith(prefix));
@@ -118,12 +118,22 @@ export function unitVariables(text: string): Record<string, string> {
 
 function unitMeaning(text: string): Meaning {
   const meaning: Meaning = new Map();
-  for (const line of textLines(text)) {
+  for (const line of textLines(text.replace(/^[ \t]*[#;].*\r?\n/gm, "").replace(/\\\r?\n/g, " "))) {
     const [, key, value = ""] = /^\s*(\w+)\s*=\s*(.*?)\s*$/.exec(line) ?? [];
     if (key === undefined || key === "Description" || key === "Documentation") continue;
-    const variable = key === "Environment" ? /^"?(\w+)=(.*?)"?$/.exec(value) : null;
-    if (variable !== null) meaning.set(`Environment ${variable[1]}`, variable[2] ?? "");
+    if (key === "Environment") for (const [name, set] of assignments(value)) meaning.set(`Environment ${name}`, set);
     else meaning.set(key, meaning.has(key) ? `${meaning.get(key)} ${value}` : value);
   }
   return meaning;
+}
+
+const QUOTED = /"((?:\\.|[^"\\])*)"|'([^']*)'/g;
+const WORD = new RegExp(String.raw`(?:${QUOTED.source}|\S)+`, "g");
+
+/** Like systemd, skips a word that assigns nothing. */
+function assignments(line: string): [name: string, value: string][] {
+  return (line.match(WORD) ?? []).flatMap((word) => {
+    const [, name, value = ""] = /^(\w+)=(.*)$/.exec(word.replace(QUOTED, "$1$2")) ?? [];
+    return name === undefined ? [] : [[name, value]];
+  });
 }

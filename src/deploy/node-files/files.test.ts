@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { describe, expect, test } from "vitest";
 import { decodeProperties } from "../../lib/java/properties.ts";
 import { parseClusterFile } from "../cluster-file/load.ts";
-import { fileChanges } from "./changes.ts";
+import { fileChanges, unitVariables } from "./changes.ts";
 import { nodeFiles } from "./files.ts";
 import { serviceDirectories } from "./units.ts";
 import { readUnitTemplates } from "./units.ts";
@@ -125,4 +125,14 @@ describe("changes", () => {
     expect(found.map(({ key }) => key)).toEqual(["ssl.key.password", "[hidden]", "Environment O"]);
     expect(JSON.stringify(found)).not.toContain("hunter");
   });
+});
+
+test.each([
+  ["Environment=A=1 B=2", { A: "1", B: "2" }],
+  [`Environment="A=-Xmx1g -Dx=y" 'B=b c' C="d e"`, { A: "-Xmx1g -Dx=y", B: "b c", C: "d e" }],
+  ["Environment=A=-Xmx1g -Xms1g", { A: "-Xmx1g" }],
+  ["Environment=A=1 \\\n# C=3 \\\n  B=2", { A: "1", B: "2" }],
+  [String.raw`Environment="A=say \"B=2\""`, { A: String.raw`say \"B=2\"` }],
+])("a unit with %j sets %j", (text, variables) => {
+  expect(unitVariables(text)).toEqual(variables);
 });
