@@ -85,6 +85,7 @@ class ConsumeRun {
       clientId,
       requestTimeoutMs,
       onWait,
+      keepsBroker: true,
       random: host.random,
     });
     this.#printer = new Printer(request, io);

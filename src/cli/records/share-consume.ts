@@ -94,6 +94,7 @@ class ShareConsumeRun {
       clientId,
       requestTimeoutMs,
       onWait,
+      keepsBroker: true,
       random: host.random,
     });
     this.#consumer = new ShareConsumer(this.#client, {

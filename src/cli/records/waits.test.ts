@@ -64,7 +64,7 @@ test("consume says once that it waits beyond --timeout for a rebalance", async (
   expect([code, stdout, stderr.match(/for a rebalance of group g/g)?.length]).toEqual([0, "a\n", 1]);
 });
 
-test("produce does not wait for a hung broker that it does not need", async () => {
+test("produce and consume do not wait for a hung broker that they do not need", async () => {
   const { brokers, world, host, create, lines } = await recordCommands(2);
   await create("t", 2);
   const client = brokers.client();
@@ -73,5 +73,6 @@ test("produce does not wait for a hung broker that it does not need", async () =
   brokers.node(2).pause();
   const sinceMs = host.clock.monotonicMs();
   for (let run = 0; run < 8; run++) await lines(`produce t -p ${served}`, { input: "a\n" });
+  for (let run = 0; run < 8; run++) expect(await lines(`consume t -p ${served} --from-beginning -n 1`)).toEqual(["a"]);
   expect(host.clock.monotonicMs() - sinceMs).toBeLessThan(5000);
 });

@@ -319,6 +319,11 @@ export class KafkaClient {
     return response;
   }
 
+  /** Ends the preference of `keepsBroker`, because that broker's metadata may be stale. */
+  forgetResponder(): void {
+    this.#lastResponder = undefined;
+  }
+
   forgetController(): void {
     this.#controllerId = -1;
   }
@@ -347,6 +352,7 @@ export class KafkaClient {
 
   forgetCoordinator(key: CoordinatorKey): void {
     this.#coordinators.delete(describeKey(key));
+    this.forgetResponder();
   }
 
   /** Drops the cached coordinator if the error code shows that it has moved. */
@@ -357,7 +363,7 @@ export class KafkaClient {
   /** Rejects (ECONNABORTED) when the client is closed. */
   async pause(ms: number): Promise<void> {
     if (this.#closed) throw closedError();
-    this.#lastResponder = undefined;
+    this.forgetResponder();
     const sleeper = new Sleeper(this.host.timers);
     const abort = (): void => sleeper.wake();
     this.#waiting.add(abort);

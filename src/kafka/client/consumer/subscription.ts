@@ -42,6 +42,7 @@ export class Subscription {
     const { source, createTopics: create = false, metadataMaxAgeMs } = options;
     const nowMs = client.host.clock.monotonicMs();
     const isFirst = this.#refreshAtMs === undefined;
+    if (!isFirst) client.forgetResponder();
     // Only clear flags set before this request: a later one may mean that this response is stale too.
     const leaderStale = [...partitions.values()].filter((state) => state.leaderStale);
     const names = topicNamesOf(source);

@@ -294,6 +294,8 @@ export class ShareConsumer {
       this.#isMetadataStale = true;
       this.#handleError(error);
     };
+    const isFirst = this.#refreshAtMs === -Infinity;
+    if (!isFirst) this.#client.forgetResponder();
     this.#isMetadataStale = false;
     this.#refreshAtMs = Infinity;
     this.#tasks.run(async () => {
