@@ -32,24 +32,34 @@ const FREE_TEXT = /^([\w.]+\.(?:username|password|secret|location|user\.info))=(
 const JAVA_ESCAPE = /\\(?:[\\:=#! ]|u[\da-fA-F]{4})/g;
 const KCAT_ESCAPE = /\\([:=])/g;
 const OWN_LINE = /^\s*(?:$|#|[a-z][\w.]*=)/;
-const AMBIGUITY = "its backslashes are read as Java's escapes, but kcat would keep them. To keep one, write it twice";
+/** A secret may really end with a blank, and such files have always logged in. */
+const LOGIN_SECRET = /^sasl\.(?:password|oauthbearer\.client\.secret)$|\.user\.info$/;
+const BLANK_NOTICE = "it ends with a blank, which kcat would drop. Remove it, unless it is a part of the secret";
+const ESCAPE_NOTICE =
+  "its backslashes are read as Java's escapes, but kcat would keep them. To keep one, write it twice";
 
 export function decodeClientFile(bytes: Buffer, origin: string): Properties {
   if (!LIBRDKAFKA_ONLY.test(decodeText(bytes))) return decodeProperties(bytes, origin);
-  const ambiguous = new Set<string>();
+  const ambiguities = new Map<string, string>();
   const properties = decodeProperties(bytes, origin, (line, next) => {
     const [, key, value = ""] = FREE_TEXT.exec(line) ?? [];
     const isContinued = value.endsWith("\\") && !OWN_LINE.test(next);
     if (key === undefined || isContinued) return undefined;
-    const literal = value.replace(/[ \t]+$/, "").replace(KCAT_ESCAPE, "$1");
+    const trimmed = value.replace(/[ \t]+$/, "");
+    const keepsBlank = trimmed !== value && LOGIN_SECRET.test(key);
+    if (keepsBlank) ambiguities.set(key, BLANK_NOTICE);
+    const literal = (keepsBlank ? value : trimmed).replace(KCAT_ESCAPE, "$1");
     const isEscapedForJava = literal.includes("\\") && !value.replace(JAVA_ESCAPE, "").includes("\\");
     if (!isEscapedForJava) return `${key}=${literal.replaceAll("\\", "\\\\")}`;
     // A wrong path shows in its error, but a wrong password does not.
-    if (!key.endsWith(".location")) ambiguous.add(key);
+    if (!key.endsWith(".location")) ambiguities.set(key, ESCAPE_NOTICE);
     return line;
   });
   return new Map(
-    [...properties].map(([key, one]) => [key, ambiguous.has(key) ? { ...one, ambiguity: AMBIGUITY } : one]),
+    [...properties].map(([key, one]) => {
+      const ambiguity = ambiguities.get(key);
+      return [key, ambiguity === undefined ? one : { ...one, ambiguity }];
+    }),
   );
 }
 
@@ -57,9 +67,9 @@ export function decodeClientFile(bytes: Buffer, origin: string): Properties {
 export function withUsualKeys(properties: Properties, synonyms = SYNONYMS): Properties {
   return new Map(
     [...properties.values()].flatMap((property) => {
-      const key = synonyms.get(property.key) ?? property.key;
-      const isOverridden = key !== property.key && properties.has(key);
-      return isOverridden ? [] : [[key, { ...property, key }] as const];
+      const key = synonyms.get(property.key);
+      if (key === undefined) return [[property.key, property] as const];
+      return properties.has(key) ? [] : [[key, { ...property, key, writtenKey: property.key }] as const];
     }),
   );
 }

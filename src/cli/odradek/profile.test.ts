@@ -221,7 +221,7 @@ test("--user keeps nothing of another user's login", async () => {
 });
 
 test.each([
-  ["secret \t", "secret"],
+  ["secret \t", "secret \t"],
   ["back\\slash", "back\\slash"],
   ["dom\\user\\new", "dom\\user\\new"],
   ["end\\", "end\\"],
@@ -233,9 +233,20 @@ test.each([
   const file = write("kcat", `sasl.password=${written}\nmetadata.broker.list=a:1\n`);
   const printed = await profile(`create k --command-config ${file}`);
   expect(printed.includes("kcat would keep them")).toBe(written.includes("java"));
+  expect(printed.includes("it ends with a blank")).toBe(written.endsWith("\t"));
   expect(await saved("k")).toEqual({ "sasl.password": password, "bootstrap.servers": "a:1" });
   expect((await readCommandConfig(host, file)).property("sasl.password").value).toBe(password);
   expect(await target(`status --command-config ${file}`)).toMatchObject({ brokers: "a:1" });
+});
+
+test("metadata.broker.list does not turn a command away from a local cluster, and the command says so", async () => {
+  write("odradek.json", '{"version":1,"nodes":1}');
+  const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  expect(
+    (await target(`status --command-config ${write("kcat", "metadata.broker.list=a:1")}`)).brokers,
+  ).toBeUndefined();
+  expect(stderr.mock.calls.join()).toContain("kcat:1: metadata.broker.list has no effect");
+  expect((await target(`status --command-config ${write("java", "bootstrap.servers=a:1")}`)).brokers).toBe("a:1");
 });
 
 test("a file gives its list of registries and its directory of authorities, with and without a profile", async () => {

@@ -6,10 +6,12 @@ import type { Host } from "../../host/host.ts";
 import { realHost } from "../../host/real/host.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
-import { joined } from "../../lib/text/printable.ts";
+import { placeOf } from "../../lib/java/properties.ts";
+import { joined, printable } from "../../lib/text/printable.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { bootstrapOf, type BootstrapOptions, checkBrokers } from "../connection/bootstrap.ts";
+import { BROKERS_KEY } from "../connection/client-file.ts";
 import {
   COMMAND_CONFIG_VARIABLE,
   ensembleSecurityOf,
@@ -19,6 +21,7 @@ import {
 import {
   nodePropertiesOf,
   filesIn,
+  installationDirectory,
   loadNode,
   localNodeFiles,
   targetOf,
@@ -64,10 +67,20 @@ export async function useConfiguredBrokers(command: Command): Promise<void> {
   const { commandConfig = "" } = command.opts<SubjectOptions>();
   const naming = ["dir", "bootstrap", "bootstrapServer", "zookeeper", "serverConfig", "zookeeperConfig"];
   if (commandConfig === "" || naming.some((name) => command.getOptionValueSource(name) === "cli")) return;
-  const config = await readCommandConfig(realHost({ logLevel: "silent" }), commandConfig);
-  const brokers = config.property("bootstrap.servers");
+  const host = realHost({ logLevel: "silent" });
+  const brokers = (await readCommandConfig(host, commandConfig)).property(BROKERS_KEY);
+  // Scripts with such a file have always reached the cluster on this machine, and must not turn to another one.
+  if (brokers?.writtenKey !== undefined && (await hasOwnCluster(command, host))) {
+    const notice = `${brokers.writtenKey} has no effect beside this machine's cluster. To use it, rename it to ${BROKERS_KEY}`;
+    command.configureOutput().writeErr?.(`${printable(placeOf(brokers))}: ${notice}\n`);
+    return;
+  }
   if (brokers !== undefined) checkBrokers(brokers);
   command.setOptionValue("bootstrap", brokers?.value.trim());
+}
+
+async function hasOwnCluster(command: Command, host: Host): Promise<boolean> {
+  return (await subjectInDirectory(subjectOptions(command, installationDirectory()), host)) !== undefined;
 }
 
 /** Adds the security of --command-config, or else of the nodes' own files. Without the latter, a survey still helps. */

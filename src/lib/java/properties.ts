@@ -11,6 +11,8 @@ export interface Property {
   readonly line: number | undefined;
   /** The value as its writer sees it, if that differs: in the file's encoding, or before variables were resolved. */
   readonly written?: string;
+  /** The key in the file, if that is a synonym of `key`. */
+  readonly writtenKey?: string;
   /** The parts of the value that came from config providers. Messages must not show them. */
   readonly provided?: readonly string[];
   /** The value is meant exactly as it is, for example because it has escapes that nobody types by accident. */
