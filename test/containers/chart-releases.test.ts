@@ -43,7 +43,9 @@ describe.runIf(hasTools() && noNetwork === undefined)("helm upgrade", { timeout:
       ["lowered", await chartOf("3b4b217"), 43_200, "--reset-then-reuse-values"],
       ["kafka", CHART, undefined, "--reuse-values"],
     ] as const) {
-      await succeed(name, { replicas: 4, stopWaitSeconds }, chart, DEPLOYER);
+      // With this role, 0.7.0 could only be upgraded without its check.
+      const upgradeCheck = name === "lowered" ? false : undefined;
+      await succeed(name, { replicas: 4, stopWaitSeconds, upgradeCheck }, chart, DEPLOYER);
       await setReady(name, 4);
       const notes = await succeed(name, {}, CHART, DEPLOYER, flag);
       expect(notes.includes("stopWaitSeconds is 300")).toBe(name === "old-default");
@@ -58,6 +60,23 @@ describe.runIf(hasTools() && noNetwork === undefined)("helm upgrade", { timeout:
     await setReady("kafka", 2);
     expect((await install("kafka", {}, CHART, DEPLOYER)).stderr).toContain("pre-upgrade hooks failed");
     await succeed("kafka", {}, CHART, DEPLOYER, "--no-hooks");
+  });
+
+  test("checks ready pods by default exactly if the release's first chart did", async () => {
+    const { api, succeed } = await withRole(KINDS_OF_0_6);
+    for (const [name, chart, isChecked] of [
+      ["five", await chartOf("bc76ada"), false],
+      ["six", await chartOf("0613c27"), false],
+      ["seven", await chartOf("3b4b217"), true],
+      ["new", CHART, false],
+    ] as const) {
+      await succeed(name, {}, chart);
+      await api("PATCH", "apps/v1", `statefulsets/${name}/status`, { status: { replicas: 3, readyReplicas: 3 } });
+      for (const stopWaitSeconds of [60, 900, 60]) {
+        const release = await succeed(name, { stopWaitSeconds }, CHART, "--no-hooks", "--output=json");
+        expect(JSON.parse(release).hooks ?? [], `the hooks of ${name}`).toHaveLength(isChecked ? 1 : 0);
+      }
+    }
   });
 
   test("from 0.7.0 restarts no broker, and replaces the restore pod only when its values change", async () => {

@@ -40,14 +40,30 @@ members={{ .Values.members }} secure={{ not (empty .Values.security.tlsSecret) }
 {{- end }}
 
 {{/*
+Not empty if the release comes from the chart of 0.7.0, which checked every upgrade by default. That chart left no mark
+but its stop wait: at most 300 s, where 0.6.0 had 12 hours and 0.5.0 none. The StatefulSet then records the answer.
+*/}}
+{{- define "odradek.checksByDefault" -}}
+{{- $existing := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
+{{- $hasShortWait := false }}
+{{- range dig "spec" "template" "spec" "containers" list $existing }}
+{{- range .env }}
+{{- if eq .name "ODRADEK_STOP_WAIT_SECONDS" }}{{ $hasShortWait = le (int .value) 300 }}{{ end }}
+{{- end }}
+{{- end }}
+{{- if eq (dig "metadata" "annotations" "odradek/checks-by-default" (toString $hasShortWait) $existing) "true" }}true{{ end }}
+{{- end }}
+
+{{/*
 Not empty if the hook runs. Without a ready pod there is nothing to protect, and helm template finds no pod.
-A chart cannot ask whether its user has rights on pods, so by default an ordinary upgrade neither reads nor creates one.
+A chart cannot ask whether its user has rights on pods, so an ordinary upgrade of a release that has never needed them
+neither reads nor creates one.
 */}}
 {{- define "odradek.checksUpgrade" -}}
 {{- $existing := lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name }}
 {{- $ready := dig "status" "readyReplicas" 0 $existing | int }}
 {{- if and $ready (ne (toString .Values.upgradeCheck) "false") }}
-{{- if or .Values.upgradeCheck (include "odradek.removesUndrained" .) }}
+{{- if or .Values.upgradeCheck (include "odradek.checksByDefault" .) (include "odradek.removesUndrained" .) }}
 {{- /* A sidecar that was injected into the servers' pods would also keep the hook's pod from finishing. */}}
 {{- $containers := lookup "v1" "Pod" .Release.Namespace (print .Release.Name "-0") | dig "spec" "containers" list }}
 {{- if le (len $containers) (len $existing.spec.template.spec.containers) }}true{{ end }}

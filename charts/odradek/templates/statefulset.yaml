@@ -6,6 +6,7 @@ metadata:
   labels: {{- include "odradek.labels" . | nindent 4 }}
   annotations:
     odradek/fixed: {{ include "odradek.fixed" . }}
+    odradek/checks-by-default: {{ include "odradek.checksByDefault" . | default "false" | quote }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ include "odradek.name" . }}-nodes
