@@ -70,7 +70,7 @@ async function expectExactCopy(topic: string) {
 beforeAll(async () => {
   mkdirSync(join(app.directory, "shop"));
   for (const [name, schema] of Object.entries(FILES)) writeFileSync(join(app.directory, name), schema);
-  for (const name of ["counts", "visits", "pays", "odd", "copy", "timed"])
+  for (const name of ["counts", "visits", "pays", "odd", "copy", "signed", "timed"])
     await app.admin.cluster.createTopic({
       name,
       partitions: 1,
@@ -156,6 +156,28 @@ test("any record and header survives the form and a download, and a template pri
   const template = String.raw`%t [%p] %o %T %k %K %s %S %R %h 100%% \x41 \x042 \\ \q é\t\r\n`;
   const kcat = await run("kcat", ["-b", app.ready.kafka.join(), "-Cqet", "odd", "-f", template]);
   expect((await odradek("consume odd -e -f", "", template)).stdout).toBe(kcat.stdout);
+});
+
+test("the form takes a header as consume prints it, and says how it splits an ambiguous line", async () => {
+  const headers = [
+    { key: "sig", value: "YWJjZA==" },
+    { key: "url", value: "http://x/?a=1" },
+    { key: "id", value: "7" },
+  ];
+  await put(
+    "signed",
+    headers.map((header) => ({ value: "v", headers: [header] })),
+  );
+  const printed = (await odradek("consume signed -e --print headers")).stdout;
+  page = await app.open("/records?topic=signed&record=0-0");
+  await press("Edit as new record");
+  await box("Headers").fill(`${printed}app:id=7`);
+  await text("Read as names: sig, url, app:id.").waitFor();
+  await look("ambiguous-headers");
+  await confirm("Produce");
+  const records = await contents("signed");
+  const originals = records.slice(0, -1).flatMap((record) => record.headers);
+  expect(records.at(-1).headers).toEqual([...originals, { name: "app:id", value: "7" }]);
 });
 
 test("a time that is shown or printed means the same instant in every form and command", async () => {

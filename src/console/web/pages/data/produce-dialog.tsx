@@ -18,7 +18,7 @@ import { call, FormDialog } from "./forms.tsx";
 import type { ChosenFormat } from "./format-choice.tsx";
 import { useFormatText } from "./format-texts.ts";
 import { hexToBase64, indented } from "./payload.ts";
-import { drafts, parseHeaders, type Draft, type DraftFormat, type PartDraft } from "./produce-draft.ts";
+import { ambiguousNames, drafts, parseHeaders, type Draft, type DraftFormat, type PartDraft } from "./produce-draft.ts";
 import type { Selection } from "./record-lists.tsx";
 import { useText } from "./texts.ts";
 
@@ -112,6 +112,7 @@ export function ProduceRecord({
     });
     onWritten(sent);
   };
+  const guessedNames = ambiguousNames(headers);
   return (
     <FormDialog
       wide
@@ -149,7 +150,10 @@ export function ProduceRecord({
         />
       ))}
       <div className="data-fields">
-        <Field label={t.records.headers} hint={t.records.headersHint}>
+        <Field
+          label={t.records.headers}
+          hint={guessedNames.length === 0 ? t.records.headersHint : t.records.headerNames(guessedNames.join(", "))}
+        >
           <TextArea
             name="headers"
             rows={2}

@@ -70,7 +70,7 @@ function rawDraft(payload: Payload): PartDraft {
 /** A header that `name=value` cannot express is JSON, as in a download. */
 function headerLine({ name, value }: RecordView["headers"][number]): string {
   if (value?.encoding !== "utf8") return JSON.stringify({ name, value: value && { base64: value.data } });
-  const isSimple = /^[^\s={]+$/.test(name) && !/[\r\n]/.test(value.data);
+  const isSimple = /^[^\s=:{]+$/.test(name) && !/[\r\n]/.test(value.data);
   return isSimple ? `${name}=${value.data}` : JSON.stringify({ name, value: value.data });
 }
 
@@ -84,8 +84,16 @@ export function parseHeaders(text: string, badLine: (line: number) => string): H
   });
 }
 
+/** The names that are taken from lines such as `a:b=c`, which can be split in two ways. */
+export function ambiguousNames(text: string): string[] {
+  return (text.match(/^(?!\{")[^:=\n]+:.*=.*/gm) ?? []).flatMap((line) => pairHeader(line)?.name ?? []);
+}
+
+/** In `sig:YWJj==` and `url:http://a/?b=1` the equals sign belongs to the value, but in `app:id=7` it ends the name. */
+const NAME_AND_EQUALS = /^(?:[^:=]*=|[\w.:-]+ *=(?!=?$))/;
+
 function pairHeader(line: string): Header | undefined {
-  const at = line.indexOf(line.includes("=") ? "=" : ":");
+  const at = line.indexOf(NAME_AND_EQUALS.test(line) ? "=" : ":");
   return at < 1 ? undefined : { name: line.slice(0, at).trim(), value: line.slice(at + 1) };
 }
 

@@ -102,6 +102,7 @@ export const useText = messages({
       produced: (partition: number, offset: number) => `Written to partition ${partition} at offset ${offset}.`,
       byKey: "Chosen by key",
       encoding: (field: string) => `Format of ${field}`,
+      headerNames: (names: string) => `Read as names: ${names}. To end a name earlier, write = after it.`,
       headersHint: "Optional. One name=value on each line.",
       withSchema: "Schema",
       encodedWith: (subject: string, version: number) =>
@@ -327,6 +328,7 @@ export const useText = messages({
       produced: (partition, offset) => `已写入分区 ${partition}，偏移量 ${offset}。`,
       byKey: "按键选择",
       encoding: (field) => `${field}的格式`,
+      headerNames: (names) => `识别出的名称：${names}。如需提前结束名称，请在名称后写 =。`,
       headersHint: "可选。每行一个 name=value。",
       withSchema: "Schema",
       encodedWith: (subject, version) => `请输入 JSON，它将按 ${subject} 的版本 ${version} 编码。`,
