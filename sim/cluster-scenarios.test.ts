@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { must } from "../src/lib/assert.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
-import { IS_FULL } from "../test/support/harness/iterations.ts";
+import { shortOrFull, IS_FULL } from "../test/support/harness/iterations.ts";
 import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
 import { IdempotentProducer } from "./kafka/producers.ts";
 import { PartitionReader } from "./kafka/reader.ts";
@@ -334,12 +334,12 @@ test("a broker that lost power and its session recovers its records from the oth
       topic: "t",
       partition: 0,
       window: 1,
-      pauseMsMax: 10,
+      pauseMsMax: shortOrFull(60, 10),
       valueBytesMax: 250,
       largeBytes: 0,
     });
     producer.start();
-    for (const broker of [1, 2, 1]) {
+    for (const broker of shortOrFull([1], [1, 2, 1])) {
       await s.run(1500);
       s.cluster.node(broker).powerLoss();
       await s.until("two are in sync", () => s.isr("t").length === 2 && !s.isr("t").includes(broker));
@@ -362,7 +362,7 @@ test("replacing every server in turn with an empty one of the same name and id l
         topic: "t",
         partition: 0,
         window: 1,
-        pauseMsMax: 10,
+        pauseMsMax: shortOrFull(60, 10),
         valueBytesMax: 250,
         largeBytes: 0,
       });

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { everyNth } from "../test/support/harness/iterations.ts";
 import { apis } from "../src/kafka/protocol/apis.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { must } from "../src/lib/assert.ts";
@@ -223,15 +224,17 @@ async function cutPowerOf(s: Scenario, replicas: number, settings = {}): Promise
 
 const UNCLEAN = { "unclean.leader.election.enable": "true" };
 
-test.each([
-  [1, [1], {}, 5],
-  [2, [1, 2], {}, 20],
-  [2, [2], {}, 20],
-  [2, [1], UNCLEAN, 5],
-  [3, [1, 2], UNCLEAN, 10],
-  [4, [1, 2, 3], {}, 15],
-  [4, [3, 2, 4], {}, 20],
-])("after a power cut, %i replicas go on only when %j are back (%j)", async (replicas, returning, settings, kept) => {
+test.each(
+  everyNth(3, [
+    [1, [1], {}, 5],
+    [2, [1, 2], {}, 20],
+    [2, [2], {}, 20],
+    [2, [1], UNCLEAN, 5],
+    [3, [1, 2], UNCLEAN, 10],
+    [4, [1, 2, 3], {}, 15],
+    [4, [3, 2, 4], {}, 20],
+  ]),
+)("after a power cut, %i replicas go on only when %j are back (%j)", async (replicas, returning, settings, kept) => {
   await Scenario.play({ topics: ["t"], unsynced: true, brokers: replicas + 1 }, async (s) => {
     await cutPowerOf(s, replicas, settings);
     for (const id of returning) {

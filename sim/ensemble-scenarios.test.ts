@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { IS_FULL } from "../test/support/harness/iterations.ts";
 import { epochOf } from "../src/zookeeper/protocol/ids.ts";
 import { EnsembleScenario } from "./zookeeper/scenario.ts";
 
@@ -8,7 +9,7 @@ import { EnsembleScenario } from "./zookeeper/scenario.ts";
  * A follower is down for thousands of writes, and the leader's disk is slow. The leader used to read all missing
  * transactions before it sent any, so the learner timed out on every attempt.
  */
-test.each([
+test.runIf(IS_FULL).each([
   ["catches up from many small log files on a slow disk", "0", 12, "diff"],
   ["gets a snapshot if sizing the leader's log files would take too long", "0.33", 40, "snap"],
 ])("a member that was down for a long time %s", async (_title, snapshotSizeFactor, rounds, by) => {
@@ -36,40 +37,43 @@ test.each([
   );
 });
 
-test("an ensemble grows from three to five members under load, by rolling restart, and then survives the loss of two", async () => {
-  await EnsembleScenario.play(
-    async (s) => {
-      const client = s.client([s.member(1), s.member(2), s.member(3)]);
-      await s.connected(client);
-      const load = { written: 0, over: false };
-      const write = async (): Promise<void> => {
-        for (; !load.over; load.written += 1) {
-          // Retry the same value after a connection loss.
-          while (
-            !(await client.setData("/value", Buffer.from(String(load.written))).then(
-              () => true,
-              () => false,
-            ))
-          )
-            await s.world.settle(client.whenConnected());
-        }
-      };
-      const writing = write();
-      await s.grow(4);
-      await s.grow(5);
-      load.over = true;
-      await s.world.settle(writing);
-      await s.world.settle(client.close());
-      expect(load.written).toBeGreaterThan(10);
-      const [leader, one] = s.roles;
-      leader.kill();
-      one.kill();
-      expect(await s.read("/value")).toBe(String(load.written - 1));
-      expect(await s.finish()).toBe(String(load.written - 1));
-    },
-    { members: 5 },
-  );
-});
+test.runIf(IS_FULL)(
+  "an ensemble grows from three to five members under load, by rolling restart, and then survives the loss of two",
+  async () => {
+    await EnsembleScenario.play(
+      async (s) => {
+        const client = s.client([s.member(1), s.member(2), s.member(3)]);
+        await s.connected(client);
+        const load = { written: 0, over: false };
+        const write = async (): Promise<void> => {
+          for (; !load.over; load.written += 1) {
+            // Retry the same value after a connection loss.
+            while (
+              !(await client.setData("/value", Buffer.from(String(load.written))).then(
+                () => true,
+                () => false,
+              ))
+            )
+              await s.world.settle(client.whenConnected());
+          }
+        };
+        const writing = write();
+        await s.grow(4);
+        await s.grow(5);
+        load.over = true;
+        await s.world.settle(writing);
+        await s.world.settle(client.close());
+        expect(load.written).toBeGreaterThan(10);
+        const [leader, one] = s.roles;
+        leader.kill();
+        one.kill();
+        expect(await s.read("/value")).toBe(String(load.written - 1));
+        expect(await s.finish()).toBe(String(load.written - 1));
+      },
+      { members: 5 },
+    );
+  },
+);
 
 /**
  * A follower reconnects while a proposal is outstanding, and is sent a snapshot. The snapshot used to carry the next

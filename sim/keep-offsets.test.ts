@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { IS_FULL } from "../test/support/harness/iterations.ts";
 import { diagnose } from "../src/admin/doctor/diagnose.ts";
 import { surveyCluster } from "../src/admin/health/survey.ts";
 import { verifyReplicas } from "../src/admin/verify/verify.ts";
@@ -89,7 +90,7 @@ test("a backup of a restored cluster restores the same offsets into one that has
   expect(await contentOf(second)).toEqual(EXPECTED);
 });
 
-test("gaps may be wider than a segment's index can count", async () => {
+test.runIf(IS_FULL)("gaps may be wider than a segment's index can count", async () => {
   const site = await stoppedTarget(3);
   const { disk } = site.operator.start();
   const manifest = await site.world.settle(requireManifest(disk, "/backup"));

@@ -60,8 +60,12 @@ async function run(build: string, mutation: Mutation): Promise<string | undefine
 
 /** Resolves with the standard output, whatever the exit code. */
 function runNode(...args: readonly string[]): Promise<string> {
+  // Some scenarios run only in a full run.
+  const env = { ...process.env, ODRADEK_TEST_FULL: "1" };
   return new Promise((resolve) => {
-    execFile(process.execPath, args, { maxBuffer: 1e9, timeout: CHILD_MS_MAX }, (_error, stdout) => resolve(stdout));
+    execFile(process.execPath, args, { env, maxBuffer: 1e9, timeout: CHILD_MS_MAX }, (_error, stdout) =>
+      resolve(stdout),
+    );
   });
 }
 

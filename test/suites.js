@@ -2,25 +2,25 @@
 
 /** Tests that repeat a run for every seed, disk operation or bit, or are otherwise too slow for `npm test`. */
 const EXHAUSTIVE_IN_GATE = [
-  "src/admin/rebalance/plan.test.ts",
   "src/backup/{faults,prune/snapshots}.test.ts",
-  "src/cli/{odradek/{maintenance/rebalance,maintenance/rebalance-faults,health/verify},deploy/move-replicas,kafka/perf-tests}.test.ts",
+  "src/cli/{odradek/{maintenance/rebalance,maintenance/rebalance-faults,health/verify},deploy/move-replicas,records/share-consume}.test.ts",
   "src/deploy/{plan/member-change,kraft/kraft}.test.ts",
   "src/host/sim/power-loss.test.ts",
   "src/kafka/broker/{fuzz,outage,repair-faults}.test.ts",
   "src/kafka/log/{cleaner/{cleaner,cleaner.property,crash},recovery/{corruption,recovery},manager/log-manager}.test.ts",
   "src/kafka/{replication/fetcher-core,coordinators/group/group-core}.property.test.ts",
-  "src/schemas/readable.test.ts",
   "src/zookeeper/quorum/election/{simulation,election.property}.test.ts",
-  "src/zookeeper/{store/store,server/fuzz,tree/operations}.test.ts",
+  "src/zookeeper/{store/store,quorum/zab/zab,server/fuzz,tree/operations}.test.ts",
 ];
 /** Slow tests of limits, of rare procedures and of combinations of options. */
 const EXHAUSTIVE_IN_FULL = [
+  "src/admin/{rebalance/plan,doctor/check-memory}.test.ts",
   "src/backup/limits.test.ts",
+  "src/cli/{kafka/perf-tests,odradek/failures}.test.ts",
   "src/restore/{repeat,advice}.test.ts",
   "src/deploy/security/stages.test.ts",
-  "src/kafka/broker/{request-bounds,producer-memory}.test.ts",
-  "src/schemas/{worker,protobuf/indexes}.test.ts",
+  "src/kafka/broker/{request-bounds,producer-memory,coordinator-memory,state-growth}.test.ts",
+  "src/schemas/{readable,worker,protobuf/indexes}.test.ts",
   "src/zookeeper/server/request-bounds.test.ts",
 ];
 const EXHAUSTIVE = [...EXHAUSTIVE_IN_GATE, ...EXHAUSTIVE_IN_FULL];
@@ -69,7 +69,8 @@ export const SUITES = [
     except: EXHAUSTIVE,
     // They use this machine or replace modules.
     isolated: [
-      "{src/{host,cluster},bench}/**/*.test.ts",
+      "src/{host/{real,tls},cluster}/**/*.test.ts",
+      "{src/host/sim/{world,determinism},bench/{processes,profile}}.test.ts",
       "src/cli/{deploy/sudo-password,io/output,odradek/{servers/init,subject},server/process}.test.ts",
       "src/kafka/{log/real-disk,log/work/record-work,network/server}.test.ts",
     ],
@@ -105,14 +106,18 @@ export const SUITES = [
     vitest: { maxWorkers: "100%", testTimeout: 600_000 },
     minutes: 300,
     gate: [`suite_except sim ${LONG_SIMULATIONS.join(" ")}`],
-    sweeps: [`${SWEEP} --sweep 2`, `${SWEEP} --world twins --seed 2..3`, `${SWEEP} --world queues --sweep 2`],
+    sweeps: [
+      "node dist/sim/main.js --seed 1",
+      "node dist/sim/main.js --world twins --seed 2",
+      "node dist/sim/main.js --world queues --seed 1",
+    ],
     full: [
-      `${SWEEP} --seed 3..120`,
+      `${SWEEP} --seed 2..120`,
       `${SWEEP} --world operators --sweep 60`,
       `${SWEEP} --windows --sweep 20`,
       `${SWEEP} --windows --world operators --sweep 20`,
       `${SWEEP} --windows --world backups --sweep 10`,
-      `${SWEEP} --world queues --seed 3..200`,
+      `${SWEEP} --world queues --seed 2..200`,
       `${SWEEP} --world backup-year --sweep 4`,
       `${SWEEP} --world recoveries --sweep 100`,
       `${SWEEP} --world outages --sweep 200`,
@@ -244,7 +249,7 @@ export const SUITES = [
     setup: ["find_node24"],
     gate: [
       "on_node24 suite unit src/kafka/records/decoders.test.ts",
-      "on_node24 suite e2e test/e2e/start-cluster.test.ts",
+      "on_node24 suite e2e test/e2e/start-cluster.test.ts --testNamePattern='serves on free ports'",
     ],
     full: [
       "on_node24 suite unit src/{host,lib,codec,cli,node,cluster} src/kafka/{records,protocol,client}",

@@ -114,7 +114,7 @@ test("a backup follows a new leader, copies what it can while a broker is down, 
   await expectEqual(clusters);
 });
 
-test.each(shortOrFull([1, 2], [1, 2, 3, 4, 5, 6]))(
+test.each(shortOrFull([1], [1, 2, 3, 4, 5, 6]))(
   "a restore writes each record once, whatever is killed (seed %i)",
   async (seed) => {
     const targetSettings = [

@@ -275,7 +275,7 @@ test.runIf(IS_FULL)(
   },
 );
 
-test("an uploaded topic that keeps its records does not keep a file for each run", async () => {
+test.runIf(IS_FULL)("an uploaded topic that keeps its records does not keep a file for each run", async () => {
   const clusters = await backupClusters({ target: 0, settings: ["message.max.bytes=2000000"] });
   const { source, brokers } = clusters;
   const { storage, run, upload } = withRemote(clusters);

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { everyNth } from "../../../test/support/harness/iterations.ts";
 import { queueCommands } from "../../../test/support/commands/queue-commands.ts";
 import { PRODUCER } from "../../../test/support/simulated/backup-clusters.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
@@ -124,11 +125,13 @@ test("--timeout fails if the group's state cannot be stored", async () => {
   expect(await world.settle(running)).toMatchObject(failure(1, "__consumer_offsets takes writes"));
 });
 
-test.each([
-  [2000, 1],
-  [20_000, 1],
-  [10_000, 3],
-])("--timeout waits for a quota, with jobs of %i bytes and %i leaders", async (bytes, count) => {
+test.each(
+  everyNth(3, [
+    [2000, 1],
+    [20_000, 1],
+    [10_000, 3],
+  ]),
+)("--timeout waits for a quota, with jobs of %i bytes and %i leaders", async (bytes, count) => {
   const { world, start, output } = await setUp({ count, jobs: 0 });
   const jobs = 15;
   for (let job = 0; job < jobs; job++) await output("produce t --partition 0", { input: "x".repeat(bytes) });

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { IS_FULL } from "../../../test/support/harness/iterations.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
 import { must } from "../../lib/assert.ts";
@@ -141,21 +142,24 @@ test.each(["kill", "pause"] as const)("a broker stops within 10 s after a %s of 
   expect(await stopMs(2)).toBeLessThan(9000);
 });
 
-test("a slow controlled shutdown runs to its end while the controller is writing partition states", async () => {
-  const { brokers, world, stopMs } = await setUp({
-    partitions: 1200,
-    settings: ["zookeeper.max.in.flight.requests=1"],
-  });
-  const { zookeeperNode } = brokers;
-  const zk = new ZooKeeperClient(brokers.clientNode.host, { connect: "zookeeper:2181", sessionTimeoutMs: 18_000 });
-  zk.start();
-  const stall = (): void => {
-    zookeeperNode.pause();
-    brokers.clientNode.host.timers.after(1000, () => zookeeperNode.resume());
-  };
-  // The controller writes 100 states at a time.
-  for (let partition = 0; partition < 1200; partition += 100)
-    await world.settle(zk.exists(paths.partitionState("t", partition), stall));
-  expect(await stopMs(2)).toBeGreaterThan(10_000);
-  expect(brokers.node(2).log.lines().join("\n")).toContain("Controlled shutdown succeeded");
-});
+test.runIf(IS_FULL)(
+  "a slow controlled shutdown runs to its end while the controller is writing partition states",
+  async () => {
+    const { brokers, world, stopMs } = await setUp({
+      partitions: 1200,
+      settings: ["zookeeper.max.in.flight.requests=1"],
+    });
+    const { zookeeperNode } = brokers;
+    const zk = new ZooKeeperClient(brokers.clientNode.host, { connect: "zookeeper:2181", sessionTimeoutMs: 18_000 });
+    zk.start();
+    const stall = (): void => {
+      zookeeperNode.pause();
+      brokers.clientNode.host.timers.after(1000, () => zookeeperNode.resume());
+    };
+    // The controller writes 100 states at a time.
+    for (let partition = 0; partition < 1200; partition += 100)
+      await world.settle(zk.exists(paths.partitionState("t", partition), stall));
+    expect(await stopMs(2)).toBeGreaterThan(10_000);
+    expect(brokers.node(2).log.lines().join("\n")).toContain("Controlled shutdown succeeded");
+  },
+);

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { IS_FULL } from "../../../../test/support/harness/iterations.ts";
 import { PrintedIo } from "../../../../test/support/commands/admin-io.ts";
 import { movingCluster } from "../../../../test/support/simulated/moving-cluster.ts";
 import { PrintedToolIo } from "../../../../test/support/commands/tool-io.ts";
@@ -68,7 +69,7 @@ test("fills and drains a fourth broker through the controller's death, and loses
   expect(new Set(again.stdout.trimEnd().split("\n"))).toEqual(new Set(sent));
 });
 
-test("moves more partitions than one batch holds, and leaves a list of `*` as it is", async () => {
+test.runIf(IS_FULL)("moves more partitions than one batch holds, and leaves a list of `*` as it is", async () => {
   const { odradek, create, partitions, throttles } = await movingCluster(3);
   await create("t", Array(510).fill("1").join(","));
   await odradek("topics alter t --set follower.replication.throttled.replicas=*");

@@ -133,7 +133,7 @@ describe("a pass over five segments", () => {
     },
   );
 
-  for (const crash of ["kill", "powerLoss"] as const) {
+  for (const crash of shortOrFull(["powerLoss"], ["kill", "powerLoss"])) {
     test(
       `survives a ${crash} before any disk operation: values, end offset and producers are unchanged, and later passes work`,
       { timeout: 180_000 },

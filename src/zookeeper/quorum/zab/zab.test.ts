@@ -1,8 +1,9 @@
 import { describe, expect, test } from "vitest";
+import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { must } from "../../../lib/assert.ts";
 import { Model, type Options } from "./testing.ts";
 
-const SEEDS = 200;
+const SEEDS = shortOrFull(50, 200);
 
 function runSeed(options: Options): Model {
   const model = new Model(options);
