@@ -82,6 +82,22 @@ test("a dry run succeeds and changes nothing, and the same line without it does"
   }
 });
 
+test("the JSON of a dry run cannot be taken for that of a change", async () => {
+  const { odradek, succeed } = await simulatedCommands();
+  await succeed("topics create t -p 1");
+  await succeed("groups reset g --topic t --to-earliest --execute");
+  for (const line of [
+    "groups delete g --offsets --topic t",
+    "set-aside restore ENTRY --topic t",
+    "topics alter t -p 2",
+    "rebalance --cancel",
+    "topics delete t",
+  ]) {
+    expect((await odradek(`${line} --json --dry-run`)).stdout, `odradek ${line}`).toContain('"dryRun":true');
+    expect(await succeed(`${line} --json`), `odradek ${line}`).not.toContain("dryRun");
+  }
+});
+
 test("a pattern spares the topics of the cluster and of a registry, whatever its topic is called", async () => {
   const { odradek, succeed } = await simulatedCommands();
   for (const name of ["_schemas", "types", "connect_offsets"])

@@ -11,6 +11,11 @@ export function dryRunOption(): Option {
   return new Option("--dry-run", "only print what would be done");
 }
 
+/** Marks a JSON result that would otherwise claim a change. */
+export function withDryRun<T extends object>(result: T, { dryRun }: DryRunOptions): T & DryRunOptions {
+  return dryRun === true ? { ...result, dryRun } : result;
+}
+
 /** For a command that has `--plan`. */
 export function dryRunAsPlan(): Option {
   return new Option("--dry-run", "same as --plan").implies({ plan: true });

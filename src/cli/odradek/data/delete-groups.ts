@@ -19,6 +19,7 @@ import { ExitCode } from "../../io/command-io.ts";
 import { deletedOffsetRows } from "../../print/groups.ts";
 import { withCluster, type ClusterOptions } from "../cluster-command.ts";
 import { printAdvice } from "../../io/advice.ts";
+import { withDryRun } from "../../options/dry-run.ts";
 
 export interface DeleteGroupsOptions extends ClusterOptions {
   readonly regex?: boolean;
@@ -91,7 +92,7 @@ async function deleteGroupOffsets(
       options.topic ?? [],
     ),
   );
-  if (options.json === true) io.out(JSON.stringify(rows));
+  if (options.json === true) io.out(JSON.stringify(rows.map((row) => withDryRun(row, options))));
   else if (options.dryRun !== true) printText(io.out, deletedOffsetRows(rows));
   else
     for (const row of rows.filter((one) => one.error === undefined))

@@ -33,7 +33,7 @@ import {
 } from "../cluster-command.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { addMoveOptions, reachGoal, type MoveOptions, previewGoal } from "../maintenance/moves.ts";
-import { dryRunOption, type DryRunOptions } from "../../options/dry-run.ts";
+import { dryRunOption, withDryRun, type DryRunOptions } from "../../options/dry-run.ts";
 import { must } from "../../../lib/assert.ts";
 import { ownTopicsAmong } from "../../../admin/own-topics.ts";
 import { addTrim } from "./trim-topic.ts";
@@ -209,7 +209,7 @@ export async function deleteTopics(
         };
       })
       .toSorted((a, b) => (a.name < b.name ? -1 : 1));
-    if (options.json === true) io.out(JSON.stringify(results));
+    if (options.json === true) io.out(JSON.stringify(results.map((result) => withDryRun(result, options))));
     for (const { name, error } of results) {
       if (error !== undefined) io.err(`topic ${name} can't be deleted: ${error}`);
       else if (options.json !== true) io.out(`${dryRun ? "would delete" : "deleted"} topic ${name}`);
@@ -263,16 +263,14 @@ export async function alterTopic(name: string, options: AlterTopicOptions, io: A
     if (count !== undefined)
       for (const outcome of (await addPartitions(cluster, found, { count, validateOnly: dryRun })).values())
         throwIfFailed(outcome);
-    if (options.json === true)
-      io.out(
-        JSON.stringify({
-          name,
-          ...(count !== undefined && { partitions: count }),
-          ...(factor !== undefined && { replicationFactor: factor }),
-          set: Object.fromEntries(set),
-          unset,
-        }),
-      );
+    const changes = {
+      name,
+      ...(count !== undefined && { partitions: count }),
+      ...(factor !== undefined && { replicationFactor: factor }),
+      set: Object.fromEntries(set),
+      unset,
+    };
+    if (options.json === true) io.out(JSON.stringify(withDryRun(changes, options)));
     else io.out(`${dryRun ? "would change" : "changed"} topic ${name}`);
     return ExitCode.ok;
   });

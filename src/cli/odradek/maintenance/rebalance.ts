@@ -8,7 +8,7 @@ import { planLines } from "../../print/plan.ts";
 import { clusterCommand, withCluster, type RunAdmin } from "../cluster-command.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { addMoveOptions, reachGoal, withMover, type MoveOptions } from "./moves.ts";
-import { dryRunOption, isConfirmed, type DryRunOptions } from "../../options/dry-run.ts";
+import { dryRunOption, isConfirmed, withDryRun, type DryRunOptions } from "../../options/dry-run.ts";
 
 export interface RebalanceOptions extends MoveOptions, DryRunOptions {
   readonly execute?: boolean;
@@ -58,7 +58,7 @@ async function cancel(admin: Admin, options: RebalanceOptions, io: AdminIo): Pro
     dryRun ? (await mover.survey()).moving : mover.cancel(),
   );
   const cancelled = moves.map(({ topic, partition }) => ({ topic, partition }));
-  if (options.json === true) io.out(JSON.stringify({ cancelled }));
+  if (options.json === true) io.out(JSON.stringify(withDryRun({ cancelled }, options)));
   else
     io.out(
       moves.length === 0

@@ -13,7 +13,7 @@ import { clusterCommand, collect, withCluster, type ClusterOptions, type RunAdmi
 import { ExitCode } from "../../io/command-io.ts";
 import { filesOf, subjectOf, subjectOptions, type SubjectOptions } from "../subject.ts";
 import { NO_PROFILE } from "../../profiles/store.ts";
-import { dryRunOption, type DryRunOptions } from "../../options/dry-run.ts";
+import { dryRunOption, withDryRun, type DryRunOptions } from "../../options/dry-run.ts";
 
 interface ListOptions extends SubjectOptions {
   readonly logDir?: readonly string[];
@@ -72,14 +72,14 @@ async function restore(path: string, options: RestoreOptions, io: AdminIo): Prom
     const directory = await moveEntryBack(io.host.disk, entry, { dryRun });
     io.out(
       options.json === true
-        ? JSON.stringify({ directory })
+        ? JSON.stringify(withDryRun({ directory }, options))
         : `${dryRun ? "Would move" : "Moved"} the log back to ${directory}.`,
     );
     return ExitCode.ok;
   }
   const to = { topic, partition: options.partition ?? entry.partition, timeoutMs: options.timeout };
   const restored = await withCluster(options, io, (admin) => produceEntry(admin, io.host.disk, entry, to, { dryRun }));
-  if (options.json === true) io.out(JSON.stringify(restored));
+  if (options.json === true) io.out(JSON.stringify(withDryRun(restored, options)));
   else {
     io.out(
       `${dryRun ? "Would write" : "Wrote"} ${counted(restored.records, "record")} to ${partitionName(topic, to.partition)}.`,

@@ -18,7 +18,7 @@ import { fittedTable } from "../../print/table.ts";
 import type { RunAdmin } from "../cluster-command.ts";
 import { duration } from "../../options/quantities.ts";
 import { addProfileOption } from "../../profiles/option.ts";
-import { dryRunOption, type DryRunOptions } from "../../options/dry-run.ts";
+import { dryRunOption, withDryRun, type DryRunOptions } from "../../options/dry-run.ts";
 import { useConfiguredBrokers } from "../subject.ts";
 
 interface SchemasOptions extends RegistryOptions, DryRunOptions {
@@ -107,7 +107,7 @@ const remove: Action = async (client, [subject = "", versionText], options, io) 
     rethrowWithFlag,
   );
   const what = `${versions.length === 1 ? "version" : "versions"} ${versions.join(", ")} of ${subject}`;
-  if (options.json === true) io.out(JSON.stringify({ subject, versions, permanent }));
+  if (options.json === true) io.out(JSON.stringify(withDryRun({ subject, versions, permanent }, options)));
   else if (dryRun) io.out(`would ${permanent ? "permanently delete" : "soft-delete"} ${what}`);
   else io.out(`${permanent ? "permanently deleted" : "soft-deleted"} ${what}`);
   return ExitCode.ok;
