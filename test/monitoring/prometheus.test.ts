@@ -88,6 +88,7 @@ describe.runIf(program !== undefined)("Prometheus", () => {
     await producer.send({ topic: "orders", messages });
     await producer.disconnect();
     await succeeds("groups reset billing --topic orders --to-offset 4 --execute");
+    await succeeds("consume orders --share-group workers --from-beginning --max 30");
     await succeeds(`backup ${join(directory.path, "backup")} --max-age 1h`);
     await eventually("Prometheus is ready", () => prometheus.output.includes("Server is ready"));
   });
