@@ -31,11 +31,13 @@ const valuesOn = (s: Scenario, broker: number): string[] => [
   ...recordsOf(must(storedLogs(filesOfNode(s.cluster.node(broker))).get("t-0"), "log")).values(),
 ];
 
-test.each([
-  ["an early batch, before the sessions expire", 2, 0],
-  ["an early batch, after the sessions expired", 2, 8000],
-  ["the last batch", 19, 8000],
-])("a damaged leader that starts first loses nothing, even if it restarts again: %s", async (_, batch, downMs) => {
+test.each(
+  everyNth(2, [
+    ["an early batch, before the sessions expire", 2, 0],
+    ["an early batch, after the sessions expired", 2, 8000],
+    ["the last batch", 19, 8000],
+  ]),
+)("a damaged leader that starts first loses nothing, even if it restarts again: %s", async (_, batch, downMs) => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
     await crash(s, { 1: batch });
     await s.run(downMs);
@@ -168,11 +170,13 @@ async function cutPower(s: Scenario, kept: readonly number[]): Promise<void> {
   }
 }
 
-test.each([
-  ["before the sessions expire", 0, [1, 2]],
-  ["after the sessions expired", 8000, [1, 2]],
-  ["without the old leader", 0, [3, 2]],
-])("after a power cut, the most complete of a majority leads: %s", async (_, downMs, returning) => {
+test.each(
+  everyNth(2, [
+    ["before the sessions expire", 0, [1, 2]],
+    ["after the sessions expired", 8000, [1, 2]],
+    ["without the old leader", 0, [3, 2]],
+  ]),
+)("after a power cut, the most complete of a majority leads: %s", async (_, downMs, returning) => {
   await Scenario.play({ topics: ["t"], unsynced: true }, async (s) => {
     await cutPower(s, returning[0] === 1 ? [5.5, 12, 16] : [16, 12, 5.5]);
     await s.run(downMs);

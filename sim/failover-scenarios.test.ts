@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { IS_FULL } from "../test/support/harness/iterations.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { paths } from "../src/kafka/znodes/paths.ts";
 import { removeSilentBroker, sendProbe } from "../src/kafka/znodes/probes.ts";
@@ -64,7 +65,7 @@ test.each(["broker", "controller"] as const)("a dead %s is replaced within a sec
   });
 });
 
-test("a controller that dies with the ensemble's leader is replaced within two seconds", async () => {
+test.runIf(IS_FULL)("a controller that dies with the ensemble's leader is replaced within two seconds", async () => {
   await Scenario.play({ ...OPTIONS, members: 3 }, async (s) => {
     const leader = await leaderOf(s, "controller");
     s.kill(leader);
@@ -110,7 +111,7 @@ test.each(["broker", "controller"] as const)(
   },
 );
 
-test("a broker whose connections time out keeps its whole session", async () => {
+test.runIf(IS_FULL)("a broker whose connections time out keeps its whole session", async () => {
   await Scenario.play(OPTIONS, async (s) => {
     const leader = await leaderOf(s, "broker");
     for (const other of s.others(leader)) s.world.net.resetConnections(s.cluster.node(other), s.cluster.node(leader));
@@ -121,7 +122,7 @@ test("a broker whose connections time out keeps its whole session", async () => 
   });
 });
 
-test("a broker that does not take part, like Apache's, keeps its whole session", async () => {
+test.runIf(IS_FULL)("a broker that does not take part, like Apache's, keeps its whole session", async () => {
   await Scenario.play(OPTIONS, async (s) => {
     const [leader] = s.others(await s.controller());
     await s.stop(leader);
@@ -188,39 +189,45 @@ test.each(["broker", "controller"] as const)(
   },
 );
 
-test("a busy broker behind a rejecting firewall keeps its registration, also when the others restart", async () => {
-  await Scenario.play(OPTIONS, async (s) => {
-    const leader = await leaderOf(s, "broker");
-    const [, other] = s.others(await s.controller());
-    reject(s, leader);
-    await s.run(1000);
-    await stall(s, [leader], 6000);
-    await s.run(1000);
-    await s.stop(other);
-    s.start(other);
-    await stall(s, [leader], 6000);
-    await s.run(1000);
-    // The controller's role may move, since it is at one end of a cut link.
-    expect([s.logLines(REMOVED), s.logLines("ZooKeeper session expired")]).toEqual([[], []]);
-    expect((await s.finish()).get("t-0")).toEqual(["before"]);
-  });
-});
+test.runIf(IS_FULL)(
+  "a busy broker behind a rejecting firewall keeps its registration, also when the others restart",
+  async () => {
+    await Scenario.play(OPTIONS, async (s) => {
+      const leader = await leaderOf(s, "broker");
+      const [, other] = s.others(await s.controller());
+      reject(s, leader);
+      await s.run(1000);
+      await stall(s, [leader], 6000);
+      await s.run(1000);
+      await s.stop(other);
+      s.start(other);
+      await stall(s, [leader], 6000);
+      await s.run(1000);
+      // The controller's role may move, since it is at one end of a cut link.
+      expect([s.logLines(REMOVED), s.logLines("ZooKeeper session expired")]).toEqual([[], []]);
+      expect((await s.finish()).get("t-0")).toEqual(["before"]);
+    });
+  },
+);
 
-test("a stall of the observers does not count towards the time that a broker has to answer a probe", async () => {
-  await Scenario.play(OPTIONS, async (s) => {
-    const leader = await leaderOf(s, "controller");
-    reject(s, leader);
-    // As on one overloaded machine: the probes are sent, all brokers stall, and the observers run again first.
-    s.cluster.node(leader).pause();
-    await s.run(50);
-    await stall(s, s.others(leader), 3000);
-    await s.run(100);
-    s.cluster.node(leader).resume();
-    await s.run(6000);
-    expectUndisturbed(s);
-    expect((await s.finish()).get("t-0")).toEqual(["before"]);
-  });
-});
+test.runIf(IS_FULL)(
+  "a stall of the observers does not count towards the time that a broker has to answer a probe",
+  async () => {
+    await Scenario.play(OPTIONS, async (s) => {
+      const leader = await leaderOf(s, "controller");
+      reject(s, leader);
+      // As on one overloaded machine: the probes are sent, all brokers stall, and the observers run again first.
+      s.cluster.node(leader).pause();
+      await s.run(50);
+      await stall(s, s.others(leader), 3000);
+      await s.run(100);
+      s.cluster.node(leader).resume();
+      await s.run(6000);
+      expectUndisturbed(s);
+      expect((await s.finish()).get("t-0")).toEqual(["before"]);
+    });
+  },
+);
 
 test("the cluster does not fail over from a partition's last in-sync replica, whose disk must be kept", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { IS_FULL } from "../test/support/harness/iterations.ts";
+import { everyNth, IS_FULL } from "../test/support/harness/iterations.ts";
 import { diagnose } from "../src/admin/doctor/diagnose.ts";
 import { surveyCluster } from "../src/admin/health/survey.ts";
 import { verifyReplicas } from "../src/admin/verify/verify.ts";
@@ -259,10 +259,12 @@ test("groups are added to a cluster that was killed with a replica of the offset
   await expectNoDamage(site);
 });
 
-test.each([
-  [1, "kill", 31],
-  [3, "powerLoss", 97],
-] as const)("a restore onto %i servers can be run again after a %s", async (size, how, stride) => {
+test.each(
+  everyNth(2, [
+    [1, "kill", 31],
+    [3, "powerLoss", 97],
+  ] as const),
+)("a restore onto %i servers can be run again after a %s", async (size, how, stride) => {
   expect(await interruptEverywhere(size, backup, how, stride)).toBeGreaterThan(4);
 });
 

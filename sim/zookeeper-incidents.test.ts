@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { shortOrFull } from "../test/support/harness/iterations.ts";
 import { must } from "../src/lib/assert.ts";
 import type { Host } from "../src/host/host.ts";
 import type { Connection } from "../src/host/net.ts";
@@ -42,7 +43,7 @@ async function logOnLeaderOnly(s: EnsembleScenario): Promise<void> {
   await s.world.settle(client.abandon());
 }
 
-for (const written of [true, false]) {
+for (const written of shortOrFull([false], [true, false])) {
   /**
    * ZOOKEEPER-1154: an isolated leader logs a proposal, the others elect a new leader, and the old one rejoins. The
    * proposal must be truncated, even if the new epoch has no transactions yet.

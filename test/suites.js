@@ -3,8 +3,8 @@
 /** Tests that repeat a run for every seed, disk operation or bit, or are otherwise too slow for `npm test`. */
 const EXHAUSTIVE_IN_GATE = [
   "src/backup/{faults,prune/snapshots}.test.ts",
-  "src/cli/{odradek/{maintenance/rebalance,maintenance/rebalance-faults,health/verify},deploy/move-replicas,records/share-consume}.test.ts",
-  "src/deploy/{plan/member-change,kraft/kraft}.test.ts",
+  "src/cli/{odradek/{maintenance/rebalance-faults,health/verify},deploy/move-replicas,records/share-consume}.test.ts",
+  "src/deploy/{plan/member-change,engine/full-stop}.test.ts",
   "src/host/sim/power-loss.test.ts",
   "src/kafka/broker/{fuzz,outage,repair-faults}.test.ts",
   "src/kafka/log/{cleaner/{cleaner,cleaner.property,crash},recovery/{corruption,recovery},manager/log-manager}.test.ts",
@@ -12,22 +12,25 @@ const EXHAUSTIVE_IN_GATE = [
   "src/zookeeper/quorum/election/{simulation,election.property}.test.ts",
   "src/zookeeper/{store/store,quorum/zab/zab,server/fuzz,tree/operations}.test.ts",
 ];
-/** Slow tests of limits, of rare procedures and of combinations of options. */
+/** Slow tests of limits, of reports, of rare procedures and of combinations of options. */
 const EXHAUSTIVE_IN_FULL = [
-  "src/admin/{rebalance/plan,doctor/check-memory}.test.ts",
-  "src/backup/limits.test.ts",
-  "src/cli/{kafka/perf-tests,odradek/failures}.test.ts",
+  "src/admin/{rebalance/plan,doctor/check-memory,health/{hung-servers,agreement}}.test.ts",
+  "src/backup/{limits,age-report}.test.ts",
+  "src/cli/odradek/{failures,waits,maintenance/rebalance}.test.ts",
+  "src/cli/{kafka/perf-tests,records/selection}.test.ts",
+  "src/console/monitor/monitor.test.ts",
   "src/restore/{repeat,advice}.test.ts",
-  "src/deploy/security/stages.test.ts",
-  "src/kafka/broker/{request-bounds,producer-memory,coordinator-memory,state-growth}.test.ts",
+  "src/deploy/{security/stages,kraft/kraft}.test.ts",
+  "src/kafka/broker/{request-bounds,producer-memory,coordinator-memory,state-growth,state-limits}.test.ts",
   "src/schemas/{readable,worker,protobuf/indexes}.test.ts",
-  "src/zookeeper/server/request-bounds.test.ts",
+  "src/zookeeper/server/{request-bounds,state-growth}.test.ts",
 ];
 const EXHAUSTIVE = [...EXHAUSTIVE_IN_GATE, ...EXHAUSTIVE_IN_FULL];
 const LONG_SIMULATIONS = [
   "sim/{nodes,cluster,groups,queues,backups,ensemble}.test.ts",
   "sim/{operator,recover,moves,registry,address,full-disk,windows,groups,outage,keep-offsets}-scenarios.test.ts",
-  "sim/{hostile-requests,missing-files-repair,zookeeper-outages}.test.ts",
+  "sim/{admin,consumer-group}-scenarios.test.ts",
+  "sim/{hostile-requests,missing-files-repair,zookeeper-outages,zookeeper-read-only}.test.ts",
 ];
 
 /** kcat, Apache's servers and the Java client, which Maven fetches and a JDK runs from source. */
@@ -91,7 +94,7 @@ export const SUITES = [
   },
   {
     name: "exhaustive",
-    about: "faults at every disk operation or bit, fuzzers, and models of the planners",
+    about: "faults at every disk operation or bit, fuzzers, models of the planners, and other slow unit tests",
     files: EXHAUSTIVE,
     isolated: ["src/deploy/plan/member-change.test.ts", "src/cli/kafka/perf-tests.test.ts"],
     vitest: { maxWorkers: "100%" },
@@ -160,7 +163,7 @@ export const SUITES = [
     packages: [...PEERS, ...OTHER_CLIENTS, "git", "curl"],
     conda: ["go go-nocgo"],
     setup: ["find_node24", "find_chromium"],
-    gate: ["suite interop test/interop/{kafka-protocol,mixed-smoke,transactions-smoke}.test.ts"],
+    gate: ["suite interop test/interop/{kafka-protocol,mixed-smoke}.test.ts"],
   },
   {
     name: "install",
@@ -247,10 +250,7 @@ export const SUITES = [
     minutes: 60,
     packages: ["git"],
     setup: ["find_node24"],
-    gate: [
-      "on_node24 suite unit src/kafka/records/decoders.test.ts",
-      "on_node24 suite e2e test/e2e/start-cluster.test.ts --testNamePattern='serves on free ports'",
-    ],
+    gate: ["on_node24 suite unit src/kafka/records/decoders.test.ts", "on_node24 suite e2e test/e2e/kafkajs.test.ts"],
     full: [
       "on_node24 suite unit src/{host,lib,codec,cli,node,cluster} src/kafka/{records,protocol,client}",
       "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",

@@ -34,7 +34,7 @@ test.each(["kill", "powerLoss"] as const)("a backup survives %s at every disk op
   await source.succeed("topics create t --partitions 3");
   const codes = new Set<unknown>();
   const run = { isOver: false };
-  for (let calls = 1; !run.isOver; calls += shortOrFull(5, 1)) {
+  for (let calls = 1; !run.isOver; calls += shortOrFull(7, 1)) {
     await fill(clusters, 3);
     const goal = operator.disk.calls + calls;
     void source.begin("backup /b").then(() => (run.isOver = true));

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { everyNth } from "../../../test/support/harness/iterations.ts";
+import { IS_FULL } from "../../../test/support/harness/iterations.ts";
 import { queueCommands } from "../../../test/support/commands/queue-commands.ts";
 import { PRODUCER } from "../../../test/support/simulated/backup-clusters.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brokers.ts";
@@ -55,7 +55,7 @@ test("--max takes no more than it prints, from any number of leaders", async () 
   expect(runs.flat().filter(({ deliveryCount }) => deliveryCount !== 1)).toEqual([]);
 });
 
-test("runs that take one job each do not starve a partition", async () => {
+test.runIf(IS_FULL)("runs that take one job each do not starve a partition", async () => {
   const { output } = await setUp({ count: 2, partitions: 4, jobs: 400 });
   const seen = new Set();
   for (let run = 0; run < 50 && seen.size < 4; run++) seen.add(await output(`${TAKE} --max 1 --print partition`));
@@ -125,13 +125,11 @@ test("--timeout fails if the group's state cannot be stored", async () => {
   expect(await world.settle(running)).toMatchObject(failure(1, "__consumer_offsets takes writes"));
 });
 
-test.each(
-  everyNth(3, [
-    [2000, 1],
-    [20_000, 1],
-    [10_000, 3],
-  ]),
-)("--timeout waits for a quota, with jobs of %i bytes and %i leaders", async (bytes, count) => {
+test.runIf(IS_FULL).each([
+  [2000, 1],
+  [20_000, 1],
+  [10_000, 3],
+])("--timeout waits for a quota, with jobs of %i bytes and %i leaders", async (bytes, count) => {
   const { world, start, output } = await setUp({ count, jobs: 0 });
   const jobs = 15;
   for (let job = 0; job < jobs; job++) await output("produce t --partition 0", { input: "x".repeat(bytes) });
@@ -145,14 +143,17 @@ test.each(
   );
 });
 
-test.each([1, 3])("--timeout ends under a quota that even empty fetches exceed, with %i leaders", async (count) => {
-  const { world, start, output } = await setUp({ count });
-  await output("configs --alter --entity-type users --entity-default --add-config consumer_byte_rate=10");
-  const { code, stdout } = await world.settle(start(`${TAKE} --timeout 10s --json`), 300_000);
-  expect({ code, jobs: jsonLines(stdout).length }).toEqual({ code: 0, jobs: 6 });
-});
+test.runIf(IS_FULL).each([1, 3])(
+  "--timeout ends under a quota that even empty fetches exceed, with %i leaders",
+  async (count) => {
+    const { world, start, output } = await setUp({ count });
+    await output("configs --alter --entity-type users --entity-default --add-config consumer_byte_rate=10");
+    const { code, stdout } = await world.settle(start(`${TAKE} --timeout 10s --json`), 300_000);
+    expect({ code, jobs: jsonLines(stdout).length }).toEqual({ code: 0, jobs: 6 });
+  },
+);
 
-test("--timeout ends although transactions without records go on", async () => {
+test.runIf(IS_FULL)("--timeout ends although transactions without records go on", async () => {
   const { brokers, world, start, drain } = await setUp();
   await drain();
   const producer = new TransactionalProducer(brokers.client(), PRODUCER);
@@ -297,23 +298,26 @@ test("the decoders of __consumer_offsets read a share group's records", async ()
     );
 });
 
-test.each(["uncompressed", "gzip"])("does not crawl through the compacted offsets of %s batches", async (codec) => {
-  const { world, host, output } = await setUp();
-  const configs = ["cleanup.policy=compact", "segment.ms=1000", `compression.type=${codec}`];
-  await output(`topics create c -p 1 -r 1 ${configs.map((config) => `--config ${config}`).join(" ")}`);
-  const keys = Array.from({ length: 6000 }, (_, job) => (job % 2500 === 300 ? `kept${job}` : "replaced"));
-  await output("produce c --json", { input: keys.map((key) => JSON.stringify({ key, value: "" })).join("\n") });
-  await world.settle(sleep(host.timers, 2000));
-  await output("produce c --key last", { input: "job" });
-  const offsetsOf = async (options) =>
-    jsonLines(await output(`consume c --from-beginning --json ${options}`)).map(({ offset }) => offset);
-  while ((await offsetsOf("--to-end")).length > 5) await world.settle(sleep(host.timers, 15_000));
+test.runIf(IS_FULL).each(["uncompressed", "gzip"])(
+  "does not crawl through the compacted offsets of %s batches",
+  async (codec) => {
+    const { world, host, output } = await setUp();
+    const configs = ["cleanup.policy=compact", "segment.ms=1000", `compression.type=${codec}`];
+    await output(`topics create c -p 1 -r 1 ${configs.map((config) => `--config ${config}`).join(" ")}`);
+    const keys = Array.from({ length: 6000 }, (_, job) => (job % 2500 === 300 ? `kept${job}` : "replaced"));
+    await output("produce c --json", { input: keys.map((key) => JSON.stringify({ key, value: "" })).join("\n") });
+    await world.settle(sleep(host.timers, 2000));
+    await output("produce c --key last", { input: "job" });
+    const offsetsOf = async (options) =>
+      jsonLines(await output(`consume c --from-beginning --json ${options}`)).map(({ offset }) => offset);
+    while ((await offsetsOf("--to-end")).length > 5) await world.settle(sleep(host.timers, 15_000));
 
-  expect(await offsetsOf("--share-group q --max 1")).toEqual([300]);
-  const startMs = host.clock.monotonicMs();
-  expect(await offsetsOf("--share-group q --timeout 1s")).toEqual([2800, 5300, 5999, 6000]);
-  expect(host.clock.monotonicMs() - startMs).toBeLessThan(3000);
-});
+    expect(await offsetsOf("--share-group q --max 1")).toEqual([300]);
+    const startMs = host.clock.monotonicMs();
+    expect(await offsetsOf("--share-group q --timeout 1s")).toEqual([2800, 5300, 5999, 6000]);
+    expect(host.clock.monotonicMs() - startMs).toBeLessThan(3000);
+  },
+);
 
 test("no consumer waits for a topic with an illegal name", async () => {
   const { run } = await setUp();

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { KraftWorld } from "../../../test/support/deploy/kraft-world.ts";
 import { RELEASE, specOf, UNITS } from "../../../test/support/deploy/surveys.ts";
 import { checkUpgrade, pointOfNoReturn } from "../kraft/preflight.ts";
@@ -89,7 +90,7 @@ test.each([
   ["an adoption", apache("3.9.2"), odradek()],
   ["a return", odradek(), apache("3.9.2")],
 ])("%s that is cut off anywhere can be continued or undone", (_, from, to) => {
-  for (let limit = 1; limit <= 10; limit++)
+  for (let limit = 1; limit <= 10; limit += shortOrFull(3, 1))
     for (const goal of [from, to]) {
       const world = running(from);
       deploy(world, to, limit);
