@@ -25,6 +25,7 @@ export const STATE_KINDS = {
   acls: { minimum: 0.01, action: "Delete unused ACLs, use prefixed ones" },
   watches: { minimum: 0.01, action: "Make the client watch fewer znodes, or use one recursive watch" },
   znodes: { minimum: 0.01, action: "Delete unused znodes" },
+  identities: { minimum: 0.1, action: "Make the client add fewer or shorter digest credentials" },
 } as const;
 
 export type StateKind = keyof typeof STATE_KINDS;

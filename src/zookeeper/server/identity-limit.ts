@@ -12,7 +12,7 @@ export class IdentityLimit {
   #bytes = 0;
 
   constructor(pool: StatePool) {
-    this.#limit = pool.add("connections", { bytes: () => this.#bytes });
+    this.#limit = pool.add("identities", { bytes: () => this.#bytes });
   }
 
   get refusal(): string {
