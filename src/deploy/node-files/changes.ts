@@ -118,10 +118,13 @@ export function unitVariables(text: string): Record<string, string> {
 
 function unitMeaning(text: string): Meaning {
   const meaning: Meaning = new Map();
-  for (const line of textLines(text.replace(/^[ \t]*[#;].*\r?\n/gm, "").replace(/\\\r?\n/g, " "))) {
+  const withoutComments = text.replace(/^[ \t]*[#;].*\r?\n/gm, "");
+  const withJoinedLines = withoutComments.replace(/\\\r?\n/g, " ");
+  for (const line of textLines(withJoinedLines)) {
     const [, key, value = ""] = /^\s*(\w+)\s*=\s*(.*?)\s*$/.exec(line) ?? [];
     if (key === undefined || key === "Description" || key === "Documentation") continue;
-    if (key === "Environment") for (const [name, set] of assignments(value)) meaning.set(`Environment ${name}`, set);
+    const variables = key === "Environment" ? assignments(value) : [];
+    if (variables.length > 0) for (const [name, set] of variables) meaning.set(`Environment ${name}`, set);
     else meaning.set(key, meaning.has(key) ? `${meaning.get(key)} ${value}` : value);
   }
   return meaning;
