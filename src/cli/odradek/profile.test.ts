@@ -242,9 +242,11 @@ test.each([
 test("metadata.broker.list does not turn a command away from a local cluster, and the command says so", async () => {
   write("odradek.json", '{"version":1,"nodes":1}');
   const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-  expect(
-    (await target(`status --command-config ${write("kcat", "metadata.broker.list=a:1")}`)).brokers,
-  ).toBeUndefined();
+  const line = `status --command-config ${write("kcat", "metadata.broker.list=a:1")}`;
+  expect((await target(line)).brokers, "with a selected profile").toBe("a:1");
+  expect((await target(`${line} --profile none`)).brokers).toBeUndefined();
+  vi.stubEnv("ODRADEK_PROFILE", "none");
+  expect((await target(line)).brokers).toBeUndefined();
   expect(stderr.mock.calls.join()).toContain("kcat:1: metadata.broker.list has no effect");
   expect((await target(`status --command-config ${write("java", "bootstrap.servers=a:1")}`)).brokers).toBe("a:1");
 });

@@ -30,6 +30,7 @@ import {
   type NodeFiles,
 } from "../../node/installed/files.ts";
 import { addProfileOption } from "../profiles/option.ts";
+import { currentChoice, NO_PROFILE } from "../profiles/store.ts";
 
 /** The options that say which cluster `status`, `doctor` and `zk` look at. */
 export interface SubjectOptions extends BootstrapOptions {
@@ -69,8 +70,8 @@ export async function useConfiguredBrokers(command: Command): Promise<void> {
   if (commandConfig === "" || naming.some((name) => command.getOptionValueSource(name) === "cli")) return;
   const host = realHost({ logLevel: "silent" });
   const brokers = (await readCommandConfig(host, commandConfig)).property(BROKERS_KEY);
-  // Scripts with such a file have always reached the cluster on this machine, and must not turn to another one.
-  if (brokers?.writtenKey !== undefined && (await hasOwnCluster(command, host))) {
+  // Scripts whose file has only metadata.broker.list have always reached the cluster on this machine.
+  if (brokers?.writtenKey !== undefined && (await defaultsToOwnCluster(command, host))) {
     const notice = `${brokers.writtenKey} has no effect beside this machine's cluster. To use it, rename it to ${BROKERS_KEY}`;
     command.configureOutput().writeErr?.(`${printable(placeOf(brokers))}: ${notice}\n`);
     return;
@@ -79,7 +80,9 @@ export async function useConfiguredBrokers(command: Command): Promise<void> {
   command.setOptionValue("bootstrap", brokers?.value.trim());
 }
 
-async function hasOwnCluster(command: Command, host: Host): Promise<boolean> {
+async function defaultsToOwnCluster(command: Command, host: Host): Promise<boolean> {
+  const hasProfile = command.getOptionValue("profile") !== NO_PROFILE && (await currentChoice(host.disk)) !== undefined;
+  if (hasProfile) return false;
   return (await subjectInDirectory(subjectOptions(command, installationDirectory()), host)) !== undefined;
 }
 

@@ -28,7 +28,7 @@ export interface KafkaClientOptions {
   readonly security?: ClientSecurity | undefined;
   /** Reads large responses into the host's pooled buffers, which the caller may release. */
   readonly poolResponses?: boolean | undefined;
-  /** Until the next pause, prefers the broker that last responded, so that one that hangs does not delay a command. */
+  /** Prefers the broker that last responded, so that one that hangs does not delay a command. See `forgetResponder`. */
   readonly keepsBroker?: boolean;
   /** Told why an operation is still being retried, at each retry after the first seconds. */
   readonly onWait?: (cause: Error, retryTimeoutMs: number) => void;
