@@ -6,6 +6,8 @@ import { KafkaClient, type ClusterMetadata } from "../kafka/client/kafka-client.
 import type { ClientSecurity } from "../kafka/client/connection/security.ts";
 import type { Address } from "../lib/network/address.ts";
 import { toError } from "../lib/error.ts";
+import { memberState } from "../zookeeper/client/four-letter-word.ts";
+import type { AdminAccess } from "./security.ts";
 
 export interface Brokers {
   readonly bootstrap: readonly Address[];
@@ -15,7 +17,7 @@ export interface Brokers {
 const POLL_MS = 20;
 const REQUEST_TIMEOUT_MS = 5000;
 
-/** How long a reachable cluster may take to get its replicas in sync, before it counts as ready anyway. */
+/** How long a reachable cluster may take to get its replicas or its members in sync, before it counts as ready anyway. */
 const SYNC_MS_MAX = 10_000;
 
 /** How long to wait before reporting that no broker responds. */
@@ -53,6 +55,24 @@ export async function whenInSync(host: Host, brokers: Brokers, signal: AbortSign
   await poll(host, brokers, { ask: takeSnapshot, signal, untilMs }, ({ topics }) =>
     topics.every(({ partitions }) => !partitions.some(isUnderReplicated)),
   );
+}
+
+/**
+ * Resolves when no ZooKeeper member says that it is still joining, or after SYNC_MS_MAX. Brokers need only a majority,
+ * so they can all be ready before the last member is.
+ */
+export async function whenMembersJoined(
+  host: Host,
+  members: readonly Address[],
+  { zookeeperSecurity }: AdminAccess,
+  signal: AbortSignal,
+): Promise<void> {
+  const untilMs = host.clock.monotonicMs() + SYNC_MS_MAX;
+  while (!signal.aborted && host.clock.monotonicMs() < untilMs) {
+    const states = await Promise.all(members.map((at) => memberState(host, at, REQUEST_TIMEOUT_MS, zookeeperSecurity)));
+    if (!states.some(({ kind }) => kind === "waiting")) return;
+    await sleep(host.timers, POLL_MS, signal);
+  }
 }
 
 interface PollOptions<T> {

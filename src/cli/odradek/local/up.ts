@@ -8,7 +8,7 @@ import { clientsDirectory, type Listen } from "../../../cluster/layout.ts";
 import { openNodeLog } from "../../../cluster/node-log.ts";
 import { describeTaken, takenPorts } from "../../../cluster/ports.ts";
 import { describeExit, type ProcessExit } from "../../../cluster/process-exit.ts";
-import { whenInSync, whenReady } from "../../../cluster/readiness.ts";
+import { whenInSync, whenMembersJoined, whenReady } from "../../../cluster/readiness.ts";
 import { adminAccess, adminConfigOf, refreshCredentials } from "../../../cluster/security.ts";
 import { Supervisor, type SupervisorEvent, type SupervisorOptions } from "../../../cluster/supervisor.ts";
 import { checkSystem } from "../../../cluster/system.ts";
@@ -122,7 +122,8 @@ async function supervise(
 ): Promise<number> {
   const { directory, nodes } = cluster;
   const say = options.json === true ? (): void => undefined : io.out;
-  const { security } = await adminAccess(host, cluster);
+  const access = await adminAccess(host, cluster);
+  const { security } = access;
   const givenUp = new Set<number>();
   let fail: (error: Error) => void;
   const failed = new Promise<never>((_, reject) => (fail = reject));
@@ -159,6 +160,7 @@ async function supervise(
   const stopping = new AbortController();
   const asked = Promise.race([stopRequests(stopping, options.until, () => void supervisor.kill()), failed]);
   const brokers = { bootstrap: nodes.map(({ kafka }) => kafka), security };
+  const members = nodes.map(({ zookeeper }) => zookeeper);
   say(`starting ${nodes.length} nodes in ${directory}`);
   try {
     if (options.registry === true) registry = await openRegistry(cluster, faults, { isNew, options, io });
@@ -170,6 +172,7 @@ async function supervise(
     if (!stopping.signal.aborted) await Promise.race([declareTopics(host, brokers, topics), asked]);
     if (!stopping.signal.aborted && isNew) await Promise.race([faults?.untilTopicsKnown(topics), asked]);
     await Promise.race([whenInSync(host, brokers, stopping.signal), asked]);
+    await Promise.race([whenMembersJoined(host, members, access, stopping.signal), asked]);
     if (!stopping.signal.aborted) await Promise.race([registry?.start(), asked]);
     if (controller !== undefined && !stopping.signal.aborted) {
       if (options.console !== false) webConsole = await openConsole(cluster, control, faults, options, io);
