@@ -114,6 +114,11 @@ describe("changes", () => {
     expect(changes(myid, "2")).toMatchObject([{ losesData: true }]);
   });
 
+  test("include an empty Environment line, which clears a unit's variables", () => {
+    const unit = filesOf(GUIDE)["kafka.service"];
+    expect(changes(unit, `${unit.content}\n[Service]\nEnvironment=\n`)).toMatchObject([{ key: "Environment" }]);
+  });
+
   test("show that a secret differs, but not the secret", () => {
     const secret = filesOf(
       `${GUIDE}settings: {ssl.key.password: hunter1}\nenvironment: {kafka: {O: -Da.password=hunter3}}`,
