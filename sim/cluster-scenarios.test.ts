@@ -197,33 +197,39 @@ test("a follower that truncates part of one fetch response serves the rest of it
   });
 });
 
-test("an ISR change whose response is lost in a controller crash is retried with the next controller", async () => {
-  await Scenario.play({ topics: ["t"], members: 3 }, async (s) => {
-    const controller = await s.controller();
-    const [leader, follower] = s.others(controller);
-    await s.topic("t", { assignments: [[leader, follower, controller]] });
-    const loseFollower = async (value: string): Promise<void> => {
-      s.world.net.partition([s.cluster.node(follower)], [s.cluster.node(leader)]);
-      expect(await s.write(leader, "t", [value], { acks: 1 })).toBe(NONE);
-    };
-    await loseFollower("first");
-    await s.until("the follower is out", () => s.isr("t").length === 2);
-    s.world.net.heal();
-    await s.until("the follower is back", () => s.isr("t").length === 3);
-    const written = s.logLines("Altered ISRs", controller).length;
-    await loseFollower("second");
-    s.world.net.clog(s.cluster.node(controller), s.cluster.node(leader), 60_000);
-    await s.until("the controller has written the ISR", () => s.logLines("Altered ISRs", controller).length > written);
-    expect(s.isr("t").length).toBe(3);
-    s.kill(controller);
-    await s.until("the next controller", () => s.logLines("Controller is ready").length > 1);
-    // The next controller may be the follower that the leader cannot reach.
-    s.world.net.heal();
-    await s.until("the leader has its response", () => !s.isr("t").includes(controller));
-    expect(await s.write(leader, "t", ["alone"])).toBe(NONE);
-    expect((await s.finish()).get("t-0")).toEqual(["first", "second", "alone"]);
-  });
-});
+test.runIf(IS_FULL)(
+  "an ISR change whose response is lost in a controller crash is retried with the next controller",
+  async () => {
+    await Scenario.play({ topics: ["t"], members: 3 }, async (s) => {
+      const controller = await s.controller();
+      const [leader, follower] = s.others(controller);
+      await s.topic("t", { assignments: [[leader, follower, controller]] });
+      const loseFollower = async (value: string): Promise<void> => {
+        s.world.net.partition([s.cluster.node(follower)], [s.cluster.node(leader)]);
+        expect(await s.write(leader, "t", [value], { acks: 1 })).toBe(NONE);
+      };
+      await loseFollower("first");
+      await s.until("the follower is out", () => s.isr("t").length === 2);
+      s.world.net.heal();
+      await s.until("the follower is back", () => s.isr("t").length === 3);
+      const written = s.logLines("Altered ISRs", controller).length;
+      await loseFollower("second");
+      s.world.net.clog(s.cluster.node(controller), s.cluster.node(leader), 60_000);
+      await s.until(
+        "the controller has written the ISR",
+        () => s.logLines("Altered ISRs", controller).length > written,
+      );
+      expect(s.isr("t").length).toBe(3);
+      s.kill(controller);
+      await s.until("the next controller", () => s.logLines("Controller is ready").length > 1);
+      // The next controller may be the follower that the leader cannot reach.
+      s.world.net.heal();
+      await s.until("the leader has its response", () => !s.isr("t").includes(controller));
+      expect(await s.write(leader, "t", ["alone"])).toBe(NONE);
+      expect((await s.finish()).get("t-0")).toEqual(["first", "second", "alone"]);
+    });
+  },
+);
 
 test("an ISR shrinks to one and recovers; below min.insync.replicas only acks=all writes are rejected", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { IS_FULL } from "../test/support/harness/iterations.ts";
 import { QUEUED_REQUESTS_MAX } from "../src/kafka/controller/channel.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { alterPartitionReassignments } from "../src/kafka/protocol/messages/alter-partition-reassignments.ts";
@@ -68,49 +69,53 @@ test("a leader whose restart the controller never saw does not continue, althoug
   });
 });
 
-test("a broker that was unreachable for long gets the current state, deletions included, in a few requests", async () => {
-  const topics = ["kept", "returned", "remade", "added"];
-  await Scenario.play({ topics, recreated: ["remade", "returned"] }, async (s) => {
-    const controller = await s.controller();
-    const [away, other] = s.others(controller);
-    for (const name of ["kept", "returned", "remade", "gone"]) {
-      await create(s, name, [other, away]);
-      expect(await s.write(other, name, ["old"])).toBe(NONE);
-    }
-    const before = controlRequestsAt(s, away);
-    s.world.net.partition([s.cluster.node(controller)], [s.cluster.node(away)]);
+test.runIf(IS_FULL)(
+  "a broker that was unreachable for long gets the current state, deletions included, in a few requests",
+  async () => {
+    const topics = ["kept", "returned", "remade", "added"];
+    await Scenario.play({ topics, recreated: ["remade", "returned"] }, async (s) => {
+      const controller = await s.controller();
+      const [away, other] = s.others(controller);
+      for (const name of ["kept", "returned", "remade", "gone"]) {
+        await create(s, name, [other, away]);
+        expect(await s.write(other, name, ["old"])).toBe(NONE);
+      }
+      const before = controlRequestsAt(s, away);
+      s.world.net.partition([s.cluster.node(controller)], [s.cluster.node(away)]);
 
-    for (let round = 0; round < 20; round++) {
-      await create(s, `brief-${round}`, [other, away]);
-      await move(s, `brief-${round}`, [other]);
-      expect(await deleteAll(s, [`brief-${round}`], 3000)).toEqual([NONE]);
-    }
-    for (const name of ["returned", "remade", "gone"]) await move(s, name, [other]);
-    await move(s, "returned", [other, away]);
-    expect(await deleteAll(s, ["remade", "gone"], 3000)).toEqual([NONE, NONE]);
-    for (const name of ["remade", "added"]) {
-      await create(s, name, [other, away]);
-      expect(await s.write(other, name, ["new"], { acks: 1 })).toBe(NONE);
-    }
+      for (let round = 0; round < 20; round++) {
+        await create(s, `brief-${round}`, [other, away]);
+        await move(s, `brief-${round}`, [other]);
+        expect(await deleteAll(s, [`brief-${round}`], 3000)).toEqual([NONE]);
+      }
+      for (const name of ["returned", "remade", "gone"]) await move(s, name, [other]);
+      await move(s, "returned", [other, away]);
+      expect(await deleteAll(s, ["remade", "gone"], 3000)).toEqual([NONE, NONE]);
+      for (const name of ["remade", "added"]) {
+        await create(s, name, [other, away]);
+        expect(await s.write(other, name, ["new"], { acks: 1 })).toBe(NONE);
+      }
 
-    s.world.net.heal();
-    const isInSync = (name: string): boolean => s.replica(away, name)?.log.endOffset === 1 && s.isr(name).length === 2;
-    await s.until("its first backlog has arrived", () => s.replica(away, "added") !== undefined);
-    expect(controlRequestsAt(s, away) - before).toBeGreaterThan(QUEUED_REQUESTS_MAX);
-    expect(controlRequestsAt(s, away) - before).toBeLessThanOrEqual(QUEUED_REQUESTS_MAX + 6);
-    await s.until("it is in sync", () => topics.every(isInSync));
-    const described = await s.world.settle(s.client.describe(away, null));
-    expect(described.topics.map(({ name }) => String(name)).toSorted()).toEqual(topics.toSorted());
-    const logs = partitionDirectories(filesOfNode(s.cluster.node(away))).filter((name) => !name.endsWith("-delete"));
-    expect(logs.toSorted()).toEqual(topics.map((name) => `${name}-0`).toSorted());
-    expect(Object.fromEntries(await s.finish())).toEqual({
-      "kept-0": ["old"],
-      "returned-0": ["old"],
-      "remade-0": ["new"],
-      "added-0": ["new"],
+      s.world.net.heal();
+      const isInSync = (name: string): boolean =>
+        s.replica(away, name)?.log.endOffset === 1 && s.isr(name).length === 2;
+      await s.until("its first backlog has arrived", () => s.replica(away, "added") !== undefined);
+      expect(controlRequestsAt(s, away) - before).toBeGreaterThan(QUEUED_REQUESTS_MAX);
+      expect(controlRequestsAt(s, away) - before).toBeLessThanOrEqual(QUEUED_REQUESTS_MAX + 6);
+      await s.until("it is in sync", () => topics.every(isInSync));
+      const described = await s.world.settle(s.client.describe(away, null));
+      expect(described.topics.map(({ name }) => String(name)).toSorted()).toEqual(topics.toSorted());
+      const logs = partitionDirectories(filesOfNode(s.cluster.node(away))).filter((name) => !name.endsWith("-delete"));
+      expect(logs.toSorted()).toEqual(topics.map((name) => `${name}-0`).toSorted());
+      expect(Object.fromEntries(await s.finish())).toEqual({
+        "kept-0": ["old"],
+        "returned-0": ["old"],
+        "remade-0": ["new"],
+        "added-0": ["new"],
+      });
     });
-  });
-});
+  },
+);
 
 test("topics can be created again as soon as DeleteTopics has responded, also automatically through another broker", async () => {
   const topics = ["asked", "automatic"];
@@ -142,43 +147,49 @@ test("topics can be created again as soon as DeleteTopics has responded, also au
   });
 });
 
-test("DeleteTopics times out while a registered broker is unresponsive, but does not wait for one that is down", async () => {
-  await Scenario.play({ topics: [] }, async (s) => {
-    const controller = await s.controller();
-    const [away] = s.others(controller);
-    for (const name of ["slow", "blocked"]) await create(s, name, [controller, away]);
-    s.cluster.node(away).pause();
-    expect(await deleteAll(s, ["slow"], 500)).toEqual([REQUEST_TIMED_OUT]);
-    s.cluster.node(away).resume();
-    await s.stop(away);
-    expect(await deleteAll(s, ["blocked"], 1000)).toEqual([NONE]);
-    s.start(away);
-    await s.until("both are deleted", () => s.logLines("Deleted topic").length === 2);
-    await s.finish();
-  });
-});
+test.runIf(IS_FULL)(
+  "DeleteTopics times out while a registered broker is unresponsive, but does not wait for one that is down",
+  async () => {
+    await Scenario.play({ topics: [] }, async (s) => {
+      const controller = await s.controller();
+      const [away] = s.others(controller);
+      for (const name of ["slow", "blocked"]) await create(s, name, [controller, away]);
+      s.cluster.node(away).pause();
+      expect(await deleteAll(s, ["slow"], 500)).toEqual([REQUEST_TIMED_OUT]);
+      s.cluster.node(away).resume();
+      await s.stop(away);
+      expect(await deleteAll(s, ["blocked"], 1000)).toEqual([NONE]);
+      s.start(away);
+      await s.until("both are deleted", () => s.logLines("Deleted topic").length === 2);
+      await s.finish();
+    });
+  },
+);
 
-test("a deletion just after a move, or across the restart of a broker that has done its part, logs no error", async () => {
-  await Scenario.play({ topics: [] }, async (s) => {
-    const controller = await s.controller();
-    const [slow, other] = s.others(controller);
-    const assignments = [
-      [controller, slow],
-      [controller, slow],
-    ];
-    await s.world.settle(ensureTopic(s.client, { name: "moved", partitions: 2, replicas: 2, assignments }));
-    s.world.net.clog(s.cluster.node(controller), s.cluster.node(slow), 1000);
-    await move(s, "moved", [controller]);
-    expect(await deleteAll(s, ["moved"], 3000)).toEqual([NONE]);
+test.runIf(IS_FULL)(
+  "a deletion just after a move, or across the restart of a broker that has done its part, logs no error",
+  async () => {
+    await Scenario.play({ topics: [] }, async (s) => {
+      const controller = await s.controller();
+      const [slow, other] = s.others(controller);
+      const assignments = [
+        [controller, slow],
+        [controller, slow],
+      ];
+      await s.world.settle(ensureTopic(s.client, { name: "moved", partitions: 2, replicas: 2, assignments }));
+      s.world.net.clog(s.cluster.node(controller), s.cluster.node(slow), 1000);
+      await move(s, "moved", [controller]);
+      expect(await deleteAll(s, ["moved"], 3000)).toEqual([NONE]);
 
-    await create(s, "waiting", [other, slow]);
-    await s.stop(slow);
-    expect(await deleteAll(s, ["waiting"], 3000)).toEqual([NONE]);
-    await s.run(500);
-    await s.stop(other);
-    for (const broker of [other, slow]) s.start(broker);
-    await s.until("both are deleted", () => s.logLines("Deleted topic").length === 2);
-    await s.finish();
-    expect(s.logLines("Failed to change replica state")).toEqual([]);
-  });
-});
+      await create(s, "waiting", [other, slow]);
+      await s.stop(slow);
+      expect(await deleteAll(s, ["waiting"], 3000)).toEqual([NONE]);
+      await s.run(500);
+      await s.stop(other);
+      for (const broker of [other, slow]) s.start(broker);
+      await s.until("both are deleted", () => s.logLines("Deleted topic").length === 2);
+      await s.finish();
+      expect(s.logLines("Failed to change replica state")).toEqual([]);
+    });
+  },
+);

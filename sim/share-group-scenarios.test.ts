@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { IS_FULL } from "../test/support/harness/iterations.ts";
 import { ClusterAdmin } from "../src/kafka/client/admin/cluster-admin.ts";
 import { GroupAdmin } from "../src/kafka/client/admin/group-admin.ts";
 import type { KafkaClient } from "../src/kafka/client/kafka-client.ts";
@@ -371,7 +372,7 @@ test("a dead letter that waits survives the loss of both the leader and the coor
     expect(await queue.position(NEXT_COORDINATOR)).toMatchObject({ startOffset: 2, dropped: 2, deadLetters: 2 });
   }));
 
-test("a dead-letter topic that stays offline holds the start offset for only a minute", () =>
+test.runIf(IS_FULL)("a dead-letter topic that stays offline holds the start offset for only a minute", () =>
   Queue.play(async (queue, scenario) => {
     await queue.addDeadLetterTopic([CONTROLLER]);
     await scenario.stop(CONTROLLER);
@@ -389,7 +390,8 @@ test("a dead-letter topic that stays offline holds the start offset for only a m
     expect(await worker.send("reject", "d")).toBe(NONE);
     await scenario.run(1000);
     expect(await queue.position()).toMatchObject({ startOffset: 4, dropped: 4 });
-  }));
+  }),
+);
 
 test("a dead letter goes to another partition if its own has too few in-sync replicas", () =>
   Queue.play(async (queue, scenario) => {

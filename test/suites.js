@@ -29,7 +29,7 @@ const EXHAUSTIVE = [...EXHAUSTIVE_IN_GATE, ...EXHAUSTIVE_IN_FULL];
 const LONG_SIMULATIONS = [
   "sim/{nodes,cluster,groups,queues,backups,ensemble}.test.ts",
   "sim/{operator,recover,moves,registry,address,full-disk,windows,groups,outage,keep-offsets}-scenarios.test.ts",
-  "sim/{admin,consumer-group}-scenarios.test.ts",
+  "sim/{admin,consumer-group,truncation}-scenarios.test.ts",
   "sim/{hostile-requests,missing-files-repair,zookeeper-outages,zookeeper-read-only}.test.ts",
 ];
 
@@ -109,7 +109,7 @@ export const SUITES = [
     vitest: { maxWorkers: "100%", testTimeout: 600_000 },
     minutes: 300,
     gate: [`suite_except sim ${LONG_SIMULATIONS.join(" ")}`],
-    sweeps: ["node dist/sim/main.js --seed 1", "node dist/sim/main.js --world twins --seed 2"],
+    sweeps: ["node dist/sim/main.js --seed 1"],
     full: [
       `${SWEEP} --seed 2..120`,
       `${SWEEP} --world operators --sweep 60`,
@@ -171,7 +171,6 @@ export const SUITES = [
     packages: [...PEERS, "git", "xz-utils", "python3-pip", "python3-venv", ...ARM64_EMULATOR],
     // The example needs Go 1.21, which Debian 12 lacks.
     conda: ["go go-nocgo", "linters actionlint shellcheck"],
-    gate: ["suite install test/install/install.test.ts --testNamePattern='^the packed file (holds|has|runs)'"],
     full: ["actionlint", "shellcheck .ci/{common,run,full}"],
   },
   {
