@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import process from "node:process";
 
 /**
  * Makes a TLS socket decrypt into `nextMemory()`, instead of allocating a buffer for each record. Node offers that
@@ -30,4 +31,15 @@ export function decryptInto(
     },
   });
   handle.useUserBuffer(shared);
+}
+
+/**
+ * Call for a new socket that was not created in a read callback. Node counts its first write as finished only after the
+ * next poll for I/O. If it reads and refuses the client's reply in that poll, it closes without the alert that says why.
+ */
+export function readAfterFirstWrite(socket: Socket): void {
+  const internal = socket as unknown as { _handle?: { readStop?(): void; readStart?(): void } | null };
+  // The socket starts to read in a tick of its own, which comes before this one.
+  process.nextTick(() => internal._handle?.readStop?.());
+  setImmediate(() => internal._handle?.readStart?.());
 }

@@ -1,5 +1,7 @@
 import { createHash, randomBytes } from "node:crypto";
+import { once } from "node:events";
 import type { Socket } from "node:net";
+import { Worker } from "node:worker_threads";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { EXPIRED, TestAuthority } from "../../../../test/support/security/certificates.ts";
 import { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
@@ -307,4 +309,32 @@ test("cipher suites go by Java's names, and restrict the versions too", async ()
   expect(await outcome(gcm)).toBe("connected");
   for (const suite of [...others, "TLS_AES_128_GCM_SHA256"]) expect(await outcome(suite)).toBe("ERR_TLS_HANDSHAKE");
   expect(() => real.host.tls.check(using(gcm, "TLS_TYPO"))).toThrow("the cipher suite TLS_TYPO is not supported");
+});
+
+const ANONYMOUS_CLIENT = `
+  const { parentPort, workerData: { port, replied } } = require("node:worker_threads");
+  require("node:tls")
+    .connect({ host: "127.0.0.1", port, rejectUnauthorized: false })
+    .on("secureConnect", () => setImmediate(() => (Atomics.store(replied, 0, 1), Atomics.notify(replied, 0))))
+    .on("error", ({ code }) => parentPort.postMessage(code))
+    .on("close", () => parentPort.postMessage("closed without an alert"))
+    .resume();`;
+
+test("a server that is busy until the client has replied still says why it refuses", async () => {
+  const replied = new Int32Array(new SharedArrayBuffer(4));
+  const queue = {
+    wait: (begin: () => void) =>
+      void setImmediate(() => {
+        begin();
+        process.nextTick(() => Atomics.wait(replied, 0, 0, 20_000));
+      }),
+  };
+  const options = { credentials: ca.credentials(server), clientAuth: "required", timeoutMs: 20_000, queue } as const;
+  const listener = await real.host.net.listen({ host: "127.0.0.1", port: 0 }, (connection) => {
+    real.host.tls.accept(connection, options).catch(() => undefined);
+  });
+  onTestFinished(() => listener.close());
+  const client = new Worker(ANONYMOUS_CLIENT, { eval: true, workerData: { port: listener.port, replied } });
+  onTestFinished(async () => void (await client.terminate()));
+  expect(await once(client, "message")).toEqual([expect.stringMatching(/ALERT_CERTIFICATE_REQUIRED$/)]);
 });

@@ -11,6 +11,7 @@ import { hostNameError, peerCertificate } from "../../tls/peer-certificate.ts";
 import type { SocketConnection } from "../net.ts";
 import { nodeTls, secureContext } from "./tls-context.ts";
 import { explainTlsError } from "./tls-errors.ts";
+import { readAfterFirstWrite } from "./tls-read.ts";
 import { selfTest } from "./tls-self-test.ts";
 import { trustError } from "./tls-verify.ts";
 
@@ -42,6 +43,7 @@ export const realTls: Tls = {
           rejectUnauthorized: clientAuth === "required",
         });
         secure(socket);
+        if (queue !== undefined) readAfterFirstWrite(socket);
         socket.once(
           "secure",
           guarded(() => {
