@@ -29,7 +29,8 @@ FROM ${BASE} AS root
 # packages are a third of the base, and dpkg's list stays true for vulnerability scanners.
 RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends busybox netcat-openbsd net-tools procps \
   && dpkg --purge --force-depends --force-remove-essential --force-remove-protected \
-    apt libapt-pkg6.0 gpgv libgnutls30 libp11-kit0 libunistring2 libidn2-0 libnettle8 libhogweed6 e2fsprogs 2>/dev/null \
+    apt libapt-pkg6.0 gpgv libgnutls30 libp11-kit0 libunistring2 libidn2-0 libnettle8 libhogweed6 libtasn1-6 \
+    debian-archive-keyring e2fsprogs libext2fs2 libss2 2>/dev/null \
   && dpkg --purge --force-depends --force-remove-essential perl-base 2>/dev/null \
   && rm -rf /usr/lib/*/gconv /var/lib/apt /var/cache/* /var/lib/dpkg/*-old /var/log/*
 COPY --from=build /odradek /opt/odradek
