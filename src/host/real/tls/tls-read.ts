@@ -1,5 +1,4 @@
 import type { Socket } from "node:net";
-import process from "node:process";
 
 /**
  * Makes a TLS socket decrypt into `nextMemory()`, instead of allocating a buffer for each record. Node offers that
@@ -39,7 +38,7 @@ export function decryptInto(
  */
 export function readAfterFirstWrite(socket: Socket): void {
   const internal = socket as unknown as { _handle?: { readStop?(): void; readStart?(): void } | null };
-  // The socket starts to read in a tick of its own, which comes before this one.
-  process.nextTick(() => internal._handle?.readStop?.());
+  // The socket starts to read in the next tick, which comes before microtasks.
+  queueMicrotask(() => internal._handle?.readStop?.());
   setImmediate(() => internal._handle?.readStart?.());
 }
