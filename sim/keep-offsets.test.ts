@@ -151,36 +151,33 @@ test("a partition that ended in a marker ends in one again", async () => {
   expect(readEndTxnMarker(bytes, 0, bytes.length)).toMatchObject({ committed: true });
 });
 
-test.runIf(IS_FULL)(
-  "a repeated run is refused if it has other groups or users, or if a partition has been lost",
-  async () => {
-    const site = await restored(1);
-    await site.stop();
-    for (const change of [
-      ({ topics }) => topics[0].groups[0].offset++,
-      ({ users }) => users.push({ name: "alice", copied: false }),
-    ]) {
-      const { disk } = site.operator.start();
-      const manifest = await site.world.settle(requireManifest(disk, "/backup"));
-      change(manifest);
-      writeFileSync(disk, `/backup/${MANIFEST}`, encodeJson(manifest));
-      await expect(site.restore()).rejects.toThrow(/has or had records.*--metadata-only/s);
-      restoreDisk(site.operator, backup);
-    }
-    expect((await site.restore()).kind).toBe("nothing");
-    const broker = site.cluster.node(1);
-    restoreDisk(
-      broker,
-      copyDisk(broker).filter(({ path }) => !path.includes("ledger-0")),
-    );
-    await expect(site.restore()).rejects.toThrow("has or had records");
-    await site.restore({ topics: ["ledger"] });
-    await site.start();
-    expect(await site.read("ledger")).toBe(LEDGER);
-  },
-);
+test("a repeated run is refused if it has other groups or users, or if a partition has been lost", async () => {
+  const site = await restored(1);
+  await site.stop();
+  for (const change of [
+    ({ topics }) => topics[0].groups[0].offset++,
+    ({ users }) => users.push({ name: "alice", copied: false }),
+  ]) {
+    const { disk } = site.operator.start();
+    const manifest = await site.world.settle(requireManifest(disk, "/backup"));
+    change(manifest);
+    writeFileSync(disk, `/backup/${MANIFEST}`, encodeJson(manifest));
+    await expect(site.restore()).rejects.toThrow(/has or had records.*--metadata-only/s);
+    restoreDisk(site.operator, backup);
+  }
+  expect((await site.restore()).kind).toBe("nothing");
+  const broker = site.cluster.node(1);
+  restoreDisk(
+    broker,
+    copyDisk(broker).filter(({ path }) => !path.includes("ledger-0")),
+  );
+  await expect(site.restore()).rejects.toThrow("has or had records");
+  await site.restore({ topics: ["ledger"] });
+  await site.start();
+  expect(await site.read("ledger")).toBe(LEDGER);
+});
 
-test.runIf(IS_FULL)("the plan warns of a min.insync.replicas above a topic's replicas", async () => {
+test("the plan warns of a min.insync.replicas above a topic's replicas", async () => {
   const site = await usedTarget(1, backup);
   const change = { kind: "set", name: "min.insync.replicas", value: "2" } as const;
   await site.world.settle(site.admin.cluster.alterConfigs({ type: "broker", name: "" }, [change]));
@@ -216,7 +213,7 @@ test("a cluster that has never run is refused until it has been started once", a
   expect((await site.restore()).kind).toBe("restore");
 });
 
-test.runIf(IS_FULL)("a restore that lacks a member or a broker is refused, and succeeds with all of them", async () => {
+test("a restore that lacks a member or a broker is refused, and succeeds with all of them", async () => {
   const site = await stoppedTarget(3);
   const { machines, members, brokers } = site.cluster;
   for (const absent of [[members[0]], [brokers[0]], members, brokers]) {

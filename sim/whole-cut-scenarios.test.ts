@@ -9,7 +9,7 @@ import { TransactionalProducer } from "../src/kafka/client/producer/transactiona
 import { apis } from "../src/kafka/protocol/apis.ts";
 import { PAUSE_MS_MAX } from "../src/kafka/protocol/extensions.ts";
 import { ignoreOperational } from "../src/lib/error.ts";
-import { IS_FULL, shortOrFull } from "../test/support/harness/iterations.ts";
+import { shortOrFull } from "../test/support/harness/iterations.ts";
 import { committedRecords, PRODUCER } from "../test/support/simulated/backup-clusters.ts";
 import { SimulatedBrokers } from "../test/support/simulated/simulated-brokers.ts";
 import { STATE, TransactionCluster } from "../test/support/simulated/transaction-cluster.ts";
@@ -171,7 +171,7 @@ test("a long transaction is left out if nothing follows it", async () => {
   expect([doubt, endOf(cut, "debits")]).toEqual([undefined, 0]);
 });
 
-test.runIf(IS_FULL)("commits behind a long transaction leave a doubt", async () => {
+test("commits behind a long transaction leave a doubt", async () => {
   const { world, startJobs, wholeCut } = await scene();
   const stop = startJobs([500, 5000, 7000]);
   await world.run({ forMs: 1000 });
