@@ -12,6 +12,7 @@ import { headerOf, readLetters } from "./letters.ts";
 import { orUndefined } from "../kafka/client.ts";
 import type { Harness } from "../kafka/harness.ts";
 import { identityOf } from "../kafka/producers.ts";
+import { COMPACTED_TOPIC } from "../kafka/stored-logs.ts";
 import { kafkaClient, consumerOf } from "../kafka/transaction-clients.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import { runClientWorker } from "./client-worker.ts";
@@ -184,12 +185,14 @@ export class QueuesWork {
     const letters = await this.#lettersOf(group);
     for (const leader of this.#leaders()) {
       let mayStartLater = leader.topic === RECREATED.name && group.offsetReset === "latest";
-      for (const record of await this.#read(leader, group.readsCommitted)) {
+      const records = await this.#read(leader, group.readsCommitted);
+      for (const record of records) {
         if (leader.topic === TRIMMED.name && record.offset < this.#trimmedOffset) continue;
         const value = identityOf(must(record.value, "value"));
         stored.add(value);
         if (delivered.has(value)) mayStartLater = false;
         const hasLetter = letters.has([record.topic, record.partition, record.offset, value].join());
+        if (!hasLetter && mayHaveBeenCompacted(record, records)) continue;
         if (!mayStartLater) ledger.checkFinished(value, `offset ${record.offset} of ${leader.log.name}`, hasLetter);
       }
     }
@@ -223,4 +226,11 @@ export class QueuesWork {
     await reader.close();
     return records;
   }
+}
+
+/** Each replica compacts by itself, so an earlier leader may have removed a record that this one still has. */
+function mayHaveBeenCompacted({ topic, key, offset }: ConsumedRecord, records: readonly ConsumedRecord[]): boolean {
+  return (
+    topic === COMPACTED_TOPIC && records.some((later) => later.offset > offset && String(later.key) === String(key))
+  );
 }
