@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
+import { deleteRecords } from "../src/kafka/protocol/messages/delete-records.ts";
 import { Scenario } from "./kafka/scenario.ts";
 
 const PARTITIONS = Array.from({ length: 70 }, (_, index) => index);
@@ -48,5 +49,26 @@ test("a change of leader does not wait for truncations that have not begun", asy
     expect(truncatedOn3(s)).toBeLessThan(PARTITIONS.length);
     s.cluster.node(3).disk.thaw();
     await s.finish();
+  });
+});
+
+test("no offset is used twice if all brokers crash just after DeleteRecords has emptied a partition", async () => {
+  const settings = ["replica.high.watermark.checkpoint.interval.ms=60000"];
+  await Scenario.play({ topics: ["t"], settings }, async (s) => {
+    await s.topic("t", { assignments: [[1, 2, 3]] });
+    await s.write(1, "t", ["a", "b", "c"]);
+    const topics = [{ name: "t", partitions: [{ partitionIndex: 0, offset: 3 }] }];
+    const deleteAll = (leader: number) =>
+      s.world.settle(s.client.send(leader, deleteRecords, 2, { topics, timeoutMs: 5000 }));
+    await deleteAll(1);
+    await s.run(500);
+    for (const broker of [1, 2, 3]) s.kill(broker);
+    for (const broker of [2, 3]) s.start(broker);
+    await s.until("broker 2 leads", () => s.leader("t") === 2);
+    expect(s.replica(2, "t")?.log.endOffset).toBe(3);
+    expect(await s.write(2, "t", ["d"])).toBe(ErrorCode.NONE);
+    // As in Kafka, the crash has undone the deletion, which was not checkpointed yet.
+    await deleteAll(2);
+    expect((await s.finish()).get("t-0")).toEqual(["d"]);
   });
 });

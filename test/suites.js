@@ -29,7 +29,7 @@ const EXHAUSTIVE = [...EXHAUSTIVE_IN_GATE, ...EXHAUSTIVE_IN_FULL];
 const LONG_SIMULATIONS = [
   "sim/{nodes,cluster,groups,queues,backups,ensemble}.test.ts",
   "sim/{operator,recover,moves,registry,address,full-disk,windows,groups,outage,keep-offsets}-scenarios.test.ts",
-  "sim/{admin,consumer-group,truncation}-scenarios.test.ts",
+  "sim/{admin,consumer-group}-scenarios.test.ts",
   "sim/{hostile-requests,missing-files-repair,zookeeper-outages,zookeeper-read-only}.test.ts",
 ];
 

@@ -52,6 +52,13 @@ export class LeaderEpochs {
     this.changed = true;
   }
 
+  /** Makes the history start earlier. The entries that it has take precedence. */
+  prepend(first: LeaderEpochStart): void {
+    const entries = [first, ...this.#entries];
+    this.clear();
+    for (const entry of entries) this.assign(entry.epoch, entry.startOffset);
+  }
+
   /** The greatest epoch not above the given one, and its end offset. Undefined if unknown. */
   endOffsetFor(epoch: number, logEndOffset: number): EpochEnd | undefined {
     if (epoch < 0) return undefined;

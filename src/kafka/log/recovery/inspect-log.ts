@@ -1,4 +1,5 @@
 import { assertNever } from "../../../lib/assert.ts";
+import type { LeaderEpochStart } from "../files/leader-epochs.ts";
 import type { SegmentFile } from "../files/names.ts";
 import { MANIFEST_FILE, NO_MANIFEST, type Manifest } from "../files/side-format.ts";
 import type { Segment } from "../segments/segment.ts";
@@ -103,4 +104,23 @@ export function findUnflushedGaps(log: LoadingLog, { unchanged }: Judgement): Un
     recovered: log.recovered.get(segment),
   }));
   return judgeUnflushedGaps({ segments, startOffset, recoveryPoint, knownOffset, isCompacted, cleanerOffset });
+}
+
+/**
+ * The epoch and offset of the last batch before the epoch history, if the log has one. DeleteRecords shortens the history
+ * at once, but the start offset is checkpointed later, so a crash can bring back records that the history does not cover.
+ */
+export async function findEpochBeforeHistory(
+  log: LoadingLog,
+  startOffset: number,
+  endOffset: number,
+): Promise<LeaderEpochStart | undefined> {
+  const historyStart = log.epochs.entries[0]?.startOffset ?? endOffset;
+  if (log.options.clean || historyStart <= startOffset) return undefined;
+  const segment = log.segments.floor(historyStart - 1);
+  if (segment === undefined || log.isCorrupt(segment)) return undefined;
+  const batch = await segment.locate(historyStart - 1);
+  if (batch === undefined || batch.leaderEpoch < 0) return undefined;
+  const isInPlace = batch.baseOffset >= segment.baseOffset && batch.baseOffset < historyStart;
+  return isInPlace ? { epoch: batch.leaderEpoch, startOffset: batch.baseOffset } : undefined;
 }

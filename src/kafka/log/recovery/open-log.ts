@@ -8,7 +8,13 @@ import { SideFiles } from "../files/side-files.ts";
 import type { LogContext } from "../log-context.ts";
 import { PartitionLog } from "../log.ts";
 import type { Segment } from "../segments/segment.ts";
-import { compareFiles, findOrphans, findRecoveryWork, findUnflushedGaps } from "./inspect-log.ts";
+import {
+  compareFiles,
+  findEpochBeforeHistory,
+  findOrphans,
+  findRecoveryWork,
+  findUnflushedGaps,
+} from "./inspect-log.ts";
 import { completeInterrupted, segmentFilesIn } from "./interrupted.ts";
 import { NO_GAPS } from "./judge-gaps.ts";
 import { planLoad, type LoadPlan } from "./load-plan.ts";
@@ -154,6 +160,9 @@ async function removeOrphans(log: LoadingLog, orphans: readonly SegmentFile[]): 
 async function saveEpochs(log: LoadingLog, startOffset: number, endOffset: number): Promise<void> {
   const { context, epochs, found } = log;
   epochs.truncateFromEnd(endOffset);
+  // A follower that is left without an epoch truncates to its checkpointed high watermark, which lags.
+  const earlier = await findEpochBeforeHistory(log, startOffset, endOffset);
+  if (earlier !== undefined) epochs.prepend(earlier);
   epochs.truncateFromStart(startOffset);
   // The file is written even if the batches have no epochs, so that the next load need not read them.
   if (epochs.changed || log.lacksHistory)

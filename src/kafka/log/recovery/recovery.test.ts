@@ -638,3 +638,31 @@ describe("crashes", () => {
       );
   });
 });
+
+describe("records that a crash brings back after DeleteRecords", () => {
+  async function crashed(startOffset: number, config: Partial<LogConfig> = {}): Promise<LogFixture> {
+    const fixture = new LogFixture(config);
+    for (const leaderEpoch of [1, 2, 2, 2]) fixture.append({ leaderEpoch, bytes: 200 });
+    await fixture.settle(fixture.log.flush());
+    fixture.log.assignEpoch(3, 4);
+    fixture.log.setHighWatermark(4);
+    expect(fixture.log.advanceStartOffset(startOffset)).toBeUndefined();
+    await fixture.settle(fixture.log.close());
+    await fixture.reopen({ clean: false, recoveryPoint: 4, startOffset: 0 });
+    return fixture;
+  }
+
+  test.each([300, 100_000])("end with their own epoch (segments of %i bytes)", async (segmentBytes) => {
+    const { log } = await crashed(4, { segmentBytes });
+    expect([log.startOffset, log.endOffset, log.latestEpoch]).toEqual([0, 4, 2]);
+  });
+
+  test.each([
+    [1, 1],
+    [3, 2],
+  ])("keep an epoch if the rest of the log is truncated (deleted below %i)", async (startOffset, epoch) => {
+    const fixture = await crashed(startOffset);
+    await fixture.settle(fixture.log.truncateTo(startOffset));
+    expect(fixture.log.latestEpoch).toBe(epoch);
+  });
+});

@@ -2,7 +2,14 @@ import { assert, AssertionFailure } from "../../../lib/assert.ts";
 import { closeAll } from "../../../lib/async/close-all.ts";
 import { readFileEagerly, type Disk, type File, type OpenMode } from "../../../host/disk.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
-import { batchBaseOffset, batchLastOffset, batchMagic, batchMaxTimestamp, NO_TIMESTAMP } from "../../records/batch.ts";
+import {
+  batchBaseOffset,
+  batchLastOffset,
+  batchLeaderEpoch,
+  batchMagic,
+  batchMaxTimestamp,
+  NO_TIMESTAMP,
+} from "../../records/batch.ts";
 import { readEntries } from "../indexes/entry-table.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentFileName, stageSuffix, type SegmentFileKind, type SegmentStage } from "../files/names.ts";
@@ -44,6 +51,7 @@ export interface BatchLocation {
   readonly sizeBytes: number;
   /** For a v0/v1 wrapper this is its last offset, because the format does not store the first. */
   readonly baseOffset: number;
+  readonly leaderEpoch: number;
 }
 
 interface Indexes {
@@ -334,7 +342,12 @@ export class Segment implements Cached {
         { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES },
         (buffer, at, sizeBytes, position) => {
           if (batchLastOffset(buffer, at) < offset) return false;
-          found = { position, sizeBytes, baseOffset: batchBaseOffset(buffer, at) };
+          found = {
+            position,
+            sizeBytes,
+            baseOffset: batchBaseOffset(buffer, at),
+            leaderEpoch: batchLeaderEpoch(buffer, at),
+          };
           return true;
         },
       );
