@@ -72,3 +72,12 @@ export const ROWS: readonly Row[] = [
     },
   },
 ];
+
+/** The rows whose clusters run at the same time. */
+export function groupsOf(rows: readonly Row[], size: number): Row[][] {
+  const shared = rows.filter(({ aloneSeconds }) => aloneSeconds === undefined);
+  return [
+    ...Array.from({ length: Math.ceil(shared.length / size) }, (_, at) => shared.slice(at * size, (at + 1) * size)),
+    ...rows.filter((row) => !shared.includes(row)).map((row) => [row]),
+  ];
+}

@@ -12,7 +12,7 @@ import { built } from "../drivers/build.ts";
 import { choices, integer } from "../flags.ts";
 import { aboutThisRun } from "../saved-run.ts";
 import { measureTogether } from "./measure.ts";
-import { ROWS, type Row } from "./rows.ts";
+import { groupsOf, ROWS } from "./rows.ts";
 import { incomplete, tables, writeDocs, type Results } from "./tables.ts";
 
 const SAVED = join(packageRoot, ".cache/bench/outage-rounds.json");
@@ -54,7 +54,7 @@ async function main(signal: AbortSignal): Promise<number> {
     for (const engine of engines) {
       const rows = ROWS.filter(({ id, inject }) => ids.includes(id) && (inject !== undefined || engine === "odradek"));
       const logs = values.logs && join(values.logs, `${engine}-${round}`);
-      for (const group of groups(rows, clusters)) {
+      for (const group of groupsOf(rows, clusters)) {
         const measured = await measureTogether(engine, group, { seconds, logs, signal });
         if (signal.aborted) return 130;
         for (const [{ id }, result] of measured) {
@@ -73,14 +73,6 @@ async function main(signal: AbortSignal): Promise<number> {
     writeDocs(saved);
   }
   return code;
-}
-
-function groups(rows: readonly Row[], size: number): Row[][] {
-  const shared = rows.filter(({ aloneSeconds }) => aloneSeconds === undefined);
-  return [
-    ...Array.from({ length: Math.ceil(shared.length / size) }, (_, at) => shared.slice(at * size, (at + 1) * size)),
-    ...rows.filter((row) => !shared.includes(row)).map((row) => [row]),
-  ];
 }
 
 const interrupted = new AbortController();

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import { measureTogether } from "../../bench/outages/measure.ts";
-import { ROWS } from "../../bench/outages/rows.ts";
+import { groupsOf, ROWS } from "../../bench/outages/rows.ts";
 import { FAULTS } from "../support/outages/faults.ts";
 import { ThreeServers } from "../support/outages/three-servers.ts";
 import { Writers } from "../support/outages/writers.ts";
@@ -32,10 +32,14 @@ test.runIf(unavailable === undefined).each(["power-controller", "frozen-controll
   },
 );
 
-test.runIf(unavailable === undefined)(
-  "the guide's cluster serves running applications through every fault, and keeps every acknowledged record",
-  async ({ signal }) => {
-    const rows = ROWS.filter(({ inject }) => inject !== undefined);
+/** A cluster for each fault at once would saturate two cores. */
+const CLUSTERS_AT_ONCE = 4;
+const faulty = ROWS.filter(({ inject }) => inject !== undefined);
+const groups = groupsOf(faulty, CLUSTERS_AT_ONCE).map((rows) => [rows.map(({ id }) => id).join(", "), rows] as const);
+
+test.runIf(unavailable === undefined).for(groups)(
+  "the guide's cluster serves running applications through the faults %s, and keeps every acknowledged record",
+  async ([, rows], { signal }) => {
     const rounds = await measureTogether("guide", rows, { seconds: 45, logs: undefined, signal });
     const resumed = { write: { isUnfinished: false }, read: { isUnfinished: false } };
     for (const row of rows)
