@@ -44,4 +44,14 @@ export const RELEASES = [
     },
     upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
   },
+  {
+    commit: "4f1596c",
+    format: 6,
+    fixtures: {
+      "volumes-4f1596c.tgz": "system/released-volumes.test.ts",
+      "format-6.tgz": "system/released-site.test.ts",
+      "servers-4f1596c.json": "../src/deploy/saved-state/saved-state.test.ts",
+    },
+    upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
+  },
 ];

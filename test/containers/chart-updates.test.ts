@@ -220,6 +220,7 @@ describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' control
     ["bc76ada", "image"],
     ["0613c27", "chart"],
     ["3b4b217", "image"],
+    ["4f1596c", "chart"],
   ] as const)("a secure cluster of %s is upgraded with its values, the %s first", async ([commit, first]) => {
     const released = await earlierRelease(commit);
     const releasedChart = `${released}/charts/odradek`;

@@ -21,7 +21,7 @@ async function installationOf(commit: string, directory: string): Promise<Buffer
   return readFileSync(archive);
 }
 
-describe.runIf(missing === undefined).each(["5b67834", "75a75f0", "bc76ada", "0613c27", "3b4b217"])(
+describe.runIf(missing === undefined).each(["5b67834", "75a75f0", "bc76ada", "0613c27", "3b4b217", "4f1596c"])(
   "a cluster of %s",
   (commit) => {
     const deployment = Deployment.forSuite(ADDRESSES);

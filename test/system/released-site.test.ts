@@ -5,6 +5,7 @@ import { describe, expect, test } from "vitest";
 import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { storedSite } from "./stored-site.ts";
+import { QUEUE, STATE, writeQueueSite } from "./write-queue-site.ts";
 import { BULK, pay, QUERIES, RECORDS, RETENTION_MS, writeSite } from "./write-site.ts";
 
 /**
@@ -21,6 +22,13 @@ import { BULK, pay, QUERIES, RECORDS, RETENTION_MS, writeSite } from "./write-si
  * released-volumes.test.ts has what needs several brokers.
  */
 const FIXTURE = join(packageRoot, "test/fixtures/format-5.tgz");
+/**
+ * The same from 0.8.0, with:
+ * - mails: the share group "mailers" has rejected three jobs, whose letters are in dlq.mails. `groups retry` has queued
+ *   "finished" again, has postponed "postponed", and has not seen "new".
+ * - backup, remote: the compacted topic "state", in which one snapshot has replaced files, and a later one has not
+ */
+const QUEUE_FIXTURE = join(packageRoot, "test/fixtures/format-6.tgz");
 const TAKE_JOBS = "consume jobs --share-group workers --max 2 --profile alice";
 const lines = (text: string) => text.trimEnd().split("\n").toSorted();
 
@@ -28,9 +36,13 @@ test.runIf(process.env["WRITE_FIXTURE"] === "3b4b217")("writes the site's fixtur
   await writeSite(await earlierRelease("3b4b217"), FIXTURE);
 });
 
-async function unpacked() {
+test.runIf(process.env["WRITE_FIXTURE"] === "4f1596c")("writes the queue's fixture", { timeout: 600_000 }, async () => {
+  await writeQueueSite(await earlierRelease("4f1596c"), QUEUE_FIXTURE);
+});
+
+async function unpacked(fixture = FIXTURE) {
   const site = await storedSite(packageRoot);
-  await site.unpack(FIXTURE);
+  await site.unpack(fixture);
   const expected = JSON.parse(
     readFileSync(site.at("expected.json"), "utf8").replaceAll(/localhost:\d+/g, site.bootstrap),
   );
@@ -104,5 +116,38 @@ describe("a site of format 5", { timeout: 180_000 }, () => {
     expect(await odradek("consume jobs --group readers --max 1")).toBe("j2\n");
     expect(await odradek("groups config workers")).toMatch(/share.auto.offset.reset\W+earliest/);
     expect(await odradek(TAKE_JOBS)).toBe("j1\nj2\n");
+  });
+});
+
+describe("a site of format 6", { timeout: 180_000 }, () => {
+  test("opens with its dead letters, the position of its retries, and its backup's snapshots", async () => {
+    const { start, odradek, expectSame, records } = await unpacked(QUEUE_FIXTURE);
+    await start();
+    await expectSame([QUEUE]);
+    await odradek("groups retry mailers --execute");
+    expect(await odradek("consume mails --share-group mailers --max 2")).toBe("postponed\nnew\n");
+    await odradek("restore backup --topic state --as again --skip-deleted");
+    expect(lines(await odradek(`${STATE} again`))).toEqual(records);
+  });
+
+  test("comes back from its remote copy alone", async () => {
+    const { at, start, odradek, expectSame, records } = await unpacked(QUEUE_FIXTURE);
+    for (const lost of ["odradek-data", "backup"]) rmSync(at(lost), { recursive: true });
+    await odradek(`backup backup --download ${at("remote")}`);
+    await expectSame(QUERIES.backup);
+    await start("--secure", "--nodes=1");
+    await odradek("restore backup --skip-deleted --keep-records");
+    expect(lines(await odradek(`${STATE} state`))).toEqual(records);
+    await odradek("groups retry mailers --execute");
+    expect(await odradek("consume mails --share-group mailers --max 2")).toBe("postponed\nnew\n");
+  });
+
+  test("has a backup that goes on, and keeps every key when it is pruned", async () => {
+    const { at, start, odradek, records } = await unpacked(QUEUE_FIXTURE);
+    await start();
+    await odradek("produce state --key later", "value\n");
+    expect(await odradek(`backup backup --keep 1ms --remote ${at("remote")}`)).toContain("Copied 1 new record");
+    await odradek("restore backup --topic state --as again --skip-deleted");
+    expect(lines(await odradek(`${STATE} again`))).toEqual([...records, "later\tvalue"].toSorted());
   });
 });

@@ -29,7 +29,7 @@ import { NODES, VolumeCluster } from "./volume-cluster.ts";
  *
  * WRITE_FIXTURE=COMMIT stores them as fixtures/volumes-COMMIT.tgz. Never write an existing fixture again.
  */
-const COMMITS = ["bc76ada", "0613c27", "3b4b217"];
+const COMMITS = ["bc76ada", "0613c27", "3b4b217", "4f1596c"];
 const hasFormat = (format: number, commit: string) =>
   RELEASES.some((one) => one.commit === commit && one.format >= format);
 const fixtureOf = (commit: string) => join(packageRoot, `test/fixtures/volumes-${commit}.tgz`);
@@ -164,7 +164,9 @@ async function expectUsable(
   await register(cluster, "note", "more");
   expect(await cluster.json("schemas show order")).toMatchObject({ id: 3, version: 3 });
 
-  const setAside = await cluster.json("set-aside list --log-dir volume-2/kafka");
+  // A repair may keep the corrupt segment that it has replaced.
+  const entries = await cluster.json("set-aside list --log-dir volume-2/kafka");
+  const setAside = entries.filter(({ topic, reason }) => topic !== "damaged" || reason !== "damaged");
   expect(setAside).toMatchObject([{ topic: "diverged", reason: "truncated", startOffset: 1, endOffset: 3 }]);
   await cluster.odradek("topics create rescued --partitions 1");
   await cluster.odradek(`set-aside restore ${setAside[0].path} --topic rescued`);

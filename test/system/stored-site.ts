@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { Kafka, logLevel } from "kafkajs";
@@ -10,7 +10,9 @@ import { eventually, run, ServerProcess } from "../support/harness/processes.ts"
 const PLACED = [
   ...["server", "zookeeper"].map((name) => `odradek-data/node-1/config/${name}.properties`),
   ...["admin", "alice"].map((name) => `config/odradek/profiles/${name}.properties`),
-  ...["properties", "librdkafka.properties", "kafkajs.json"].map((kind) => `odradek-data/clients/admin.${kind}`),
+  ...["properties", "application.properties", "librdkafka.properties", "kafkajs.json"].map(
+    (kind) => `odradek-data/clients/admin.${kind}`,
+  ),
   "odradek-data/node-1/logs/.zookeeper-session",
 ];
 
@@ -39,6 +41,7 @@ export async function storedSite(release: string) {
   };
   const edit = (path: string, change: (text: string) => string): void =>
     writeFileSync(at(path), change(readFileSync(at(path), "utf8")));
+  const placed = () => PLACED.filter((path) => existsSync(at(path)));
   const placeholders = [
     ["@DIRECTORY@", place.directory],
     ...[0, 3, 6, 9].map((above) => [`@PORT+${above}@`, String(place.kafkaPort + above)]),
@@ -72,14 +75,14 @@ export async function storedSite(release: string) {
         retry: { retries: 10 },
       }),
     async pack(fixture: string): Promise<void> {
-      for (const path of PLACED)
+      for (const path of placed())
         for (const [name, value] of placeholders) edit(path, (text) => text.replaceAll(value, name));
       const plain = ["--owner=0", "--group=0", "--numeric-owner", "--exclude=.odradek-ballast*"];
       expect(await run("tar", ["-czSf", fixture, ...plain, "-C", place.directory, "."])).toMatchObject({ code: 0 });
     },
     async unpack(fixture: string): Promise<void> {
       expect(await run("tar", ["-xzf", fixture, "-C", place.directory])).toMatchObject({ code: 0 });
-      for (const path of PLACED)
+      for (const path of placed())
         for (const [name, value] of placeholders) edit(path, (text) => text.replaceAll(name, value));
     },
   };

@@ -16,7 +16,7 @@ export const QUERIES = {
 };
 
 /** Nothing expires, so that the fixture opens in any year. */
-async function startLasting(site: StoredSite): Promise<void> {
+export async function startLasting(site: StoredSite): Promise<void> {
   await site.start("--secure", "--nodes=1");
   await site.stop();
   const validity = { notBefore: new Date("2020-01-01"), notAfter: new Date("2120-01-01") };
@@ -94,7 +94,7 @@ async function writeBackupsAndMarks({ odradek, attempt, at }: StoredSite): Promi
   await odradek("restore backup --metadata-only --topic bulk");
 }
 
-/** Has a release write the site that released-site.test.ts describes. */
+/** Has a release write the site of format 5 that released-site.test.ts describes. */
 export async function writeSite(release: string, fixture: string): Promise<void> {
   const site = await storedSite(release);
   await startLasting(site);

@@ -73,6 +73,21 @@ test("an adopted cluster returns with each server's own settings, which no other
   expect(withKeptSettings(kept, surveyOf(kept, { running: clusterFile("", "0=a") })).spec).toBe(kept);
 });
 
+test("the file of release 0.8.0 opens whole, and gives new servers its listeners and settings", async () => {
+  const stored = await readFile(new URL("../../../test/fixtures/servers-4f1596c.json", import.meta.url));
+  const open = (more: string) => withSavedState({ readFile: () => Promise.resolve(stored) }, clusterFile(more));
+  const [plain, secure] = [await open(""), await open("security: true")];
+  expect(plain.saved).toEqual(JSON.parse(String(stored)));
+  expect(securingOf(secure, surveyOf(secure).servers)).toMatchObject({
+    plaintextPort: 9092,
+    securePort: 9093,
+    plaintextListeners: new Map([["b", { bound: "PLAINTEXT://:9092", advertised: "PLAINTEXT://b.test:9092" }]]),
+  });
+  expect(withSafeMinIsr(plain, surveyOf(plain)).heldMinIsr).toBe(1);
+  const lost = adopted(clusterFile(), (id) => `num.partitions=${id + 1}`);
+  expect(filesOf(withKeptSettings(plain, surveyOf(plain)).spec)).toEqual(filesOf(lost));
+});
+
 test("servers at other addresses do not advertise the earlier ones' names", async () => {
   const lost = adopted(clusterFile(), (id) => `advertised.listeners=SASL_PLAINTEXT://kafka${id}.test:9092`);
   const findingsWith = async (more: string) => {
