@@ -238,7 +238,13 @@ describe.runIf(classPath !== "")("carrying groups over to Kafka 4", () => {
       "the dead letter is written",
       async () => (await recordsAt(client, { topic: "dlq.jobs", partition: 0, offset: 0 })).next > 0,
     );
-    await retryDeadLetters(admin, { group: "mailers", execute: true, timeoutMs: 30_000, onJob: () => undefined });
+    await retryDeadLetters(admin, {
+      group: "mailers",
+      execute: true,
+      timeoutMs: 30_000,
+      onJob: () => undefined,
+      onNotice: () => undefined,
+    });
     expect(await takeJobs(client, { groupId: "mailers", topic: "jobs", count: 1 })).toMatchObject([
       { ...job, offset: 4 },
     ]);

@@ -9,6 +9,8 @@ import { partitionName } from "../partitions.ts";
 
 /** Their list fits the default of offset.metadata.max.bytes. */
 const RANGES_MAX = 120;
+/** The position must outlast every letter: without it, a run looks like the first, and repeats finished jobs. */
+const RETENTION_MS = 100 * 365 * 86_400_000;
 
 /** How far `groups retry` has come in one partition of a dead-letter topic. */
 export interface Progress {
@@ -36,12 +38,17 @@ export async function saveProgress(
   if (ranges.length > RANGES_MAX)
     throw new OperationalError(
       "INVALID_REQUEST",
-      `too many jobs of ${partitionName(at)} were skipped. Remove the cause, or give them up with odradek groups reset ` +
-        `${shellWord(name)} --topic ${at.topic}:${at.partition} --to-offset ${offset} --execute`,
+      `too many jobs of ${partitionName(at)} were skipped. Remove the cause, or give them up with ` +
+        `${moveCommand(group, at, offset)}. Then run this command again`,
     );
   const metadata = ranges.map(({ first, count }) => `${first}+${count}`).join();
-  const code = must((await groups.resetOffsets(name, [{ ...at, offset, metadata }]))[0], "the commit's result");
+  const codes = await groups.resetOffsets(name, [{ ...at, offset, metadata }], { retentionMs: RETENTION_MS });
+  const code = must(codes[0], "the commit's result");
   if (code !== ErrorCode.NONE) throw brokerError(`failed to record the progress in group ${name}`, code);
+}
+
+export function moveCommand(group: string, { topic, partition }: TopicPartition, offset: number): string {
+  return `odradek groups reset ${shellWord(progressGroupOf(group))} --topic ${topic}:${partition} --to-offset ${offset} --execute`;
 }
 
 function progressGroupOf(group: string): string {

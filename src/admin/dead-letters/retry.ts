@@ -18,7 +18,7 @@ import { isShareGroup } from "../share-groups.ts";
 import { partitionsIn } from "../transactions.ts";
 import { originOf, type Origin } from "./origin.ts";
 import { jobOf } from "./originals.ts";
-import { readProgress, saveProgress, type Progress } from "./progress.ts";
+import { moveCommand, readProgress, saveProgress, type Progress } from "./progress.ts";
 import { deadLetterTopicName, isCompacted } from "./topic.ts";
 
 /** Repeated letters are close together, so older ones can be forgotten. */
@@ -36,6 +36,7 @@ export interface RetryRequest {
   readonly execute: boolean;
   readonly timeoutMs: number;
   readonly onJob: (job: RecordPlace, outcome: RetryOutcome) => void;
+  readonly onNotice: (text: string) => void;
 }
 
 interface Letter {
@@ -84,17 +85,22 @@ class RetryRun {
   }
 
   async run(topic: string): Promise<void> {
-    const { group } = this.#request;
+    const { group, onNotice } = this.#request;
     this.#sources = new Set((await this.#admin.shareGroups.offsetsOrErrors(group)).map(partitionName));
     const stored = await readProgress(this.#admin, group);
     // All ends are fixed first, because a job that fails again adds a letter.
     const partitions = await partitionsIn(this.#admin, { topic });
     const ranges = await Promise.all(partitions.map(async (at) => ({ at, ...(await this.#rangeOf(at)) })));
+    const shortened = ranges.filter(({ at, end }) => (stored.get(partitionName(at))?.offset ?? 0) > end);
+    if (shortened.length > 0) throw pastTheEnd(group, shortened);
+    if (ranges.some(({ at, start, end }) => start < end && !stored.has(partitionName(at))))
+      onNotice(`no earlier retry is recorded, so this one begins with the oldest dead letters in ${topic}`);
     for (const { at, start, end } of ranges) {
-      const found = stored.get(partitionName(at));
-      const isValid = found !== undefined && start <= found.offset && found.offset <= end;
-      const postponed = new Set(isValid ? [...found.postponed].filter((offset) => offset >= start) : []);
-      await this.#retryPartition(at, { offset: isValid ? found.offset : start, postponed }, end);
+      const { offset, postponed } = stored.get(partitionName(at)) ?? { offset: start, postponed: [] };
+      if ([offset, ...postponed].some((due) => due < start))
+        onNotice(`dead letters before ${placeText({ ...at, offset: start })} were deleted without a retry`);
+      const left = new Set([...postponed].filter((due) => due >= start));
+      await this.#retryPartition(at, { offset: Math.max(offset, start), postponed: left }, end);
     }
   }
 
@@ -209,6 +215,15 @@ class RetryRun {
   async #save(at: TopicPartition, progress: Progress): Promise<void> {
     if (this.#request.execute) await saveProgress(this.#admin, this.#request.group, at, progress);
   }
+}
+
+function pastTheEnd(group: string, shortened: readonly { at: TopicPartition; end: number }[]): OperationalError {
+  return new OperationalError(
+    "OFFSET_OUT_OF_RANGE",
+    "nothing was queued: the dead-letter topic has become shorter since the last retry, so it is unknown which letters are new. " +
+      "Set the offset of the first new one, and run this command again. If none is new: " +
+      shortened.map(({ at, end }) => moveCommand(group, at, end)).join("; "),
+  );
 }
 
 function notReturned(place: RecordPlace): OperationalError {

@@ -33,11 +33,18 @@ export interface GroupMetadata extends Committer {
   readonly groupId: string;
 }
 
+export interface CommitOptions extends RetryOptions {
+  /** Replaces the broker's offsets.retention.minutes. The leader epochs are then not stored. */
+  readonly retentionMs?: number;
+}
+
 export interface FetchOffsetsOptions extends RetryOptions {
   /** Rejects with UNSTABLE_OFFSET_COMMIT while a transaction that commits one of the offsets is open (KIP-447). */
   readonly requireStable?: boolean;
 }
 
+/** The OffsetCommit versions that have a retention time. Kafka 4 still serves them. */
+const WITH_RETENTION = { first: 2, last: 4 };
 /** The first OffsetFetch version that has `requireStable`. */
 const STABLE_FROM = 7;
 /** The first OffsetFetch version that takes a list of groups. */
@@ -52,7 +59,7 @@ export async function commitOffsets(
   groupId: string,
   offsets: readonly OffsetToCommit[],
   { memberId, generation, instanceId }: Committer,
-  options: RetryOptions = {},
+  { retentionMs, ...options }: CommitOptions = {},
 ): Promise<number[]> {
   const { response } = await client.sendToCoordinator(
     groupId,
@@ -62,13 +69,14 @@ export async function commitOffsets(
       generationIdOrMemberEpoch: generation,
       memberId,
       groupInstanceId: instanceId ?? null,
+      retentionTimeMs: retentionMs ?? -1,
       topics: offsetsPerTopic(offsets),
     }),
     // Search all partitions, since unknown ones carry their own error instead of the coordinator's.
     ({ topics }) =>
       topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode)).find(isCoordinatorMoving) ??
       ErrorCode.NONE,
-    options,
+    retentionMs === undefined ? options : { ...options, versions: WITH_RETENTION },
   );
   const codes = new Map(
     response.topics.flatMap(({ name, partitions }) =>

@@ -6,6 +6,7 @@ import { queueCommands } from "../../../../test/support/commands/queue-commands.
 import { packageRoot } from "../../../../test/support/harness/package-root.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
 import { deletePartitionRecords } from "../../../admin/partitions.ts";
+import { GroupAdmin } from "../../../kafka/client/admin/group-admin.ts";
 
 const MANUAL = readFileSync(`${packageRoot}/docs/develop/dead-letters.md`, "utf8");
 const RETRY = "groups retry mailers --execute";
@@ -23,8 +24,9 @@ const JOBS = [
   { key: null, value: "", headers: [{ key: "language", value: "en" }] },
 ];
 
-async function setUp() {
+async function setUp(...settings: string[]) {
   const brokers = await SimulatedBrokers.start(1, [
+    ...settings,
     "offsets.topic.num.partitions=1",
     ...["num.partitions", "replication.factor", "min.isr"].map((key) => `transaction.state.log.${key}=1`),
   ]);
@@ -80,6 +82,33 @@ test.each([true, false])(
     expect(await take()).toEqual(JOBS.slice(0, 1));
   },
 );
+
+test("the position outlasts the retention of offsets", async () => {
+  const { brokers, run, output, fail } = await setUp(
+    "offsets.retention.minutes=1",
+    "offsets.retention.check.interval.ms=1000",
+  );
+  await fail(JOBS.slice(0, 1));
+  expect(await run(RETRY)).toMatchObject({ code: 0, stderr: expect.stringContaining("no earlier retry is recorded") });
+  await output("groups reset ordinary --topic mails --to-earliest --execute");
+  await brokers.world.run({ forMs: 65_000 });
+  expect(await output("groups list")).not.toContain("ordinary");
+  expect(await run(RETRY)).toEqual({ code: 0, stdout: "queued 0 jobs again\n", stderr: "" });
+});
+
+test("a position outside the dead letters is reported, and repeats no job", async () => {
+  const { brokers, run, output, produce } = await setUp();
+  await produce("dlq.mails", [letter({}, "finished")]);
+  const position = { topic: "dlq.mails", partition: 0, offset: 2 };
+  await brokers.world.settle(new GroupAdmin(brokers.client()).resetOffsets("mailers.retry", [position]));
+  const refused = await run(RETRY);
+  expect(refused).toMatchObject({ code: 1, stdout: "" });
+  await output(/groups reset .*--execute/.exec(refused.stderr)[0]);
+  expect(await output(RETRY)).toBe("queued 0 jobs again\n");
+  await produce("dlq.mails", [letter({}, "expired")]);
+  await output("topics trim dlq.mails --all");
+  expect((await run(RETRY)).stderr).toContain("before offset 2 of dlq.mails-0 were deleted without a retry");
+});
 
 test("a job whose record is gone comes from its copy, or is reported", async () => {
   const { run, output, fail, take, deleteBefore } = await setUp();

@@ -28,7 +28,9 @@ export async function retryJobs(group: string, options: RetryJobsOptions, io: Ad
         placeText(job) + (outcome.kind === "copy" ? " is gone: using the dead letter's copy, without headers" : ""),
       );
   };
-  await withCluster(options, io, (admin) => retryDeadLetters(admin, { group, execute, timeoutMs, onJob }));
+  await withCluster(options, io, (admin) =>
+    retryDeadLetters(admin, { group, execute, timeoutMs, onJob, onNotice: io.err }),
+  );
   const { original, copy, skipped } = counts;
   const jobs = original + copy;
   if (json) io.out(JSON.stringify({ group, executed: execute, jobs, withoutHeaders: copy, skipped }));

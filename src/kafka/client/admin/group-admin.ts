@@ -11,7 +11,14 @@ import { leaveGroup } from "../../protocol/messages/leave-group.ts";
 import { listGroups } from "../../protocol/messages/list-groups.ts";
 import { offsetDelete } from "../../protocol/messages/offset-delete.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
-import { commitOffsets, fetchOffsets, perTopic, type OffsetToCommit, type PartitionOffset } from "../group-offsets.ts";
+import {
+  commitOffsets,
+  fetchOffsets,
+  perTopic,
+  type CommitOptions,
+  type OffsetToCommit,
+  type PartitionOffset,
+} from "../group-offsets.ts";
 import { brokerError, isCoordinatorMoving, retryCause, type KafkaClient, type RetryOptions } from "../kafka-client.ts";
 
 export interface ListedGroup {
@@ -152,8 +159,8 @@ export class GroupAdmin {
   }
 
   /** Overwrites the offsets of a group that has no members. Returns error codes in the order of `offsets`. */
-  resetOffsets(groupId: string, offsets: readonly OffsetToCommit[]): Promise<number[]> {
-    return commitOffsets(this.#client, groupId, offsets, { memberId: "", generation: -1 });
+  resetOffsets(groupId: string, offsets: readonly OffsetToCommit[], options: CommitOptions = {}): Promise<number[]> {
+    return commitOffsets(this.#client, groupId, offsets, { memberId: "", generation: -1 }, options);
   }
 
   /**
