@@ -20,6 +20,7 @@ import {
   type ResetWarning,
 } from "./reset-plan.ts";
 import { describeShareGroups, isShareGroup } from "./share-groups.ts";
+import { offsetsAtTime } from "./time-search.ts";
 
 /** The logic of the consumer group commands. Source: core/…/admin/ConsumerGroupCommand.scala of Apache Kafka 2.7.1. */
 
@@ -338,6 +339,13 @@ export interface PlannedReset extends TopicPartition {
   readonly offset: Long;
 }
 
+interface ResetOptions {
+  readonly execute: boolean;
+  readonly kind?: GroupKind | undefined;
+  /** Like Apache's scripts, goes to the end whenever the broker finds no record for a time. */
+  readonly trustsTimeSearch?: boolean;
+}
+
 export interface GroupReset {
   readonly group: string;
   /** The group's state if it is still active, in which case nothing is reset; otherwise undefined. */
@@ -358,7 +366,7 @@ export async function resetGroup(
   group: string,
   scope: ResetScope,
   scenario: ResetScenario,
-  { execute, kind }: { readonly execute: boolean; readonly kind?: GroupKind | undefined },
+  { execute, kind, trustsTimeSearch = false }: ResetOptions,
 ): Promise<GroupReset> {
   const found = await findGroup(admin, group);
   const actualKind = found?.kind ?? kind ?? "consumer";
@@ -381,7 +389,7 @@ export async function resetGroup(
     scope.kind === "plan"
       ? { kind: "planned" as const, offsets: new Map(planned.map((one) => [nameOf(one), one.offset])) }
       : scenario;
-  const facts = await partitionOffsetsOf(admin, [...partitions].toSorted(byTopicPartition), wanted);
+  const facts = await partitionOffsetsOf(admin, [...partitions].toSorted(byTopicPartition), wanted, trustsTimeSearch);
   const { rows, warnings, uncommitted } = planReset(
     wanted,
     facts.map((fact) => ({ ...fact, committed: committed.get(nameOf(fact))?.offset })),
@@ -416,24 +424,26 @@ export function wrongKindError(group: string, actual: GroupKind): OperationalErr
 }
 
 async function partitionOffsetsOf(
-  { cluster }: Admin,
+  { cluster, client }: Admin,
   partitions: readonly TopicPartition[],
   scenario: ResetScenario,
+  trustsTimeSearch: boolean,
 ): Promise<PartitionOffsets[]> {
   const needs = requiredOffsets(scenario);
   const offsets = async (at: OffsetSpec, needed: boolean): Promise<readonly (number | undefined)[]> => {
     if (!needed || partitions.length === 0) return [];
-    const ends = await cluster.offsets(partitions, at);
+    const ends =
+      typeof at === "number" && !trustsTimeSearch
+        ? await offsetsAtTime(client, partitions, at)
+        : await cluster.offsets(partitions, at);
     return ends.map(({ topic, partition, code, offset }) => {
       if (code !== ErrorCode.NONE) throw brokerError(`the offsets of ${topic}-${partition}`, code);
       return offset < 0 ? undefined : offset;
     });
   };
-  const [starts, ends, times] = await Promise.all([
-    offsets("earliest", needs.start),
-    offsets("latest", needs.end),
-    offsets(scenario.kind === "to-time" ? scenario.time : "latest", needs.time),
-  ]);
+  const [starts, ends] = await Promise.all([offsets("earliest", needs.start), offsets("latest", needs.end)]);
+  // The search comes last, so that a record that arrives after it is not skipped.
+  const times = await offsets(scenario.kind === "to-time" ? scenario.time : "latest", needs.time);
   return partitions.map(({ topic, partition }, index) => ({
     topic,
     partition,

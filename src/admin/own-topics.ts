@@ -1,13 +1,14 @@
 import type { TopicDescription } from "../kafka/client/admin/cluster-admin.ts";
-import { fetchPartition } from "../kafka/client/fetch/fetch-partition.ts";
-import { readFetched } from "../kafka/client/fetch/fetched-batches.ts";
+import { brokerError } from "../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { isInternalTopic } from "../kafka/protocol/internal-topics.ts";
-import { ignoreOperational } from "../lib/error.ts";
+import { must } from "../lib/assert.ts";
+import { errorCode, isOperational } from "../lib/error.ts";
 import { SCHEMAS_TOPIC } from "../schemas/topic.ts";
 import type { Admin } from "./admin.ts";
+import { recordsAt } from "./records-at.ts";
 
 const REGISTRY_KEY = /"keytype": ?"(?:SCHEMA|CONFIG|MODE|NOOP|CONTEXT|DELETE_SUBJECT|CLEAR_SUBJECT)"/;
-const FETCH_BYTES = 4096;
 
 export function isOwnTopic(name: string): boolean {
   return isInternalTopic(name) || name === SCHEMAS_TOPIC;
@@ -16,25 +17,41 @@ export function isOwnTopic(name: string): boolean {
 /**
  * The names of the topics in which the cluster or a schema registry keeps its state. A registry's topic can have any
  * name, so a compacted topic with one partition is also judged by its first record, if this user may read that.
+ * `unchecked` has those whose first record is out of reach for now.
  */
-export async function ownTopicsAmong(admin: Admin, topics: readonly TopicDescription[]): Promise<Set<string>> {
+export async function ownTopicsAmong(
+  admin: Admin,
+  topics: readonly TopicDescription[],
+): Promise<{ own: Set<string>; unchecked: Set<string> }> {
   const own = new Set(topics.filter(({ name, internal }) => internal || isOwnTopic(name)).map(({ name }) => name));
   const resources = topics
-    .filter(({ name, partitions }) => !own.has(name) && partitions.length === 1 && partitions[0]?.leader !== -1)
+    .filter(({ name, partitions }) => !own.has(name) && partitions.length === 1)
     .map(({ name }) => ({ type: "topic" as const, name }));
   const described = await admin.cluster.describeConfigs(resources, { synonyms: false, keys: ["cleanup.policy"] });
+  const offline = new Set(topics.filter(({ partitions }) => partitions[0]?.leader === -1).map(({ name }) => name));
+  const unchecked = new Set<string>();
   for (const { resource, entries } of described) {
     if (!entries.some(({ value }) => value === "compact")) continue;
-    const key = await firstKey(admin, resource.name).catch(ignoreOperational);
-    if (REGISTRY_KEY.test(key ?? "")) own.add(resource.name);
+    const { name } = resource;
+    try {
+      if (offline.has(name)) unchecked.add(name);
+      else if (REGISTRY_KEY.test((await firstKey(admin, name)) ?? "")) own.add(name);
+    } catch (error) {
+      if (!isOperational(error)) throw error;
+      if (errorCode(error) !== "TOPIC_AUTHORIZATION_FAILED") unchecked.add(name);
+    }
   }
-  return own;
+  return { own, unchecked };
 }
 
-/** A topic that is only compacted starts at offset 0. */
-async function firstKey({ client }: Admin, topic: string): Promise<string | undefined> {
+async function firstKey({ client, cluster }: Admin, topic: string): Promise<string | undefined> {
   const at = { topic, partition: 0 };
-  const query = { ...at, offset: 0, bytesMax: FETCH_BYTES, readCommitted: false, channel: "own-topics" };
-  const { bytes } = await fetchPartition(client, query);
-  return bytes && readFetched({ ...at, bytes, from: 0, aborted: undefined }).records[0]?.key?.toString();
+  const start = must((await cluster.offsets([at], "earliest"))[0], "the start offset");
+  if (start.code !== ErrorCode.NONE) throw brokerError(`failed to read topic ${topic}`, start.code);
+  // Compaction can leave batches without records.
+  for (let { offset } = start; ;) {
+    const { records, next } = await recordsAt(client, { ...at, offset });
+    if (records.length > 0 || next === offset) return records[0]?.key?.toString();
+    offset = next;
+  }
 }

@@ -227,8 +227,14 @@ class Lane {
       : { partition, from: next, to: this.#to };
   }
 
-  receive({ records, from: offset, next, problem, exhausted, bytes, isCut }: FetchResult): void {
+  receive({ records, from: offset, next, problem, emptyUpTo, bytes, isCut }: FetchResult): void {
     const { backward, matches } = this.#options;
+    const exhausted = emptyUpTo !== undefined;
+    if (exhausted && emptyUpTo < this.#to) {
+      // A new leader holds back records until it knows that they are committed.
+      this.problem = "OFFSET_NOT_AVAILABLE";
+      return;
+    }
     const reached = exhausted ? this.#to : next;
     this.bytesMax = Math.min(PARTITION_BYTES_MAX, isCut ? Math.max(FIRST_BYTES_MIN, 2 * bytes) : 4 * this.bytesMax);
     if (reached <= this.fetchOffset) {

@@ -1,7 +1,5 @@
-import { fetchPartition } from "../kafka/client/fetch/fetch-partition.ts";
-import { readFetched } from "../kafka/client/fetch/fetched-batches.ts";
 import { brokerError } from "../kafka/client/kafka-client.ts";
-import type { OffsetSpec } from "../kafka/client/partition-offsets.ts";
+import type { OffsetResult } from "../kafka/client/partition-offsets.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { must } from "../lib/assert.ts";
@@ -10,6 +8,7 @@ import { lineIf } from "../lib/text/wording.ts";
 import type { Admin } from "./admin.ts";
 import { isOwnTopic } from "./own-topics.ts";
 import { deletePartitionRecords, partitionName } from "./partitions.ts";
+import { lastRecordIn, offsetsAtTime } from "./time-search.ts";
 import { partitionsIn } from "./transactions.ts";
 
 /** Deletes the oldest records of a topic. */
@@ -19,7 +18,7 @@ export type TrimPoint =
   | { readonly kind: "time"; readonly ms: number }
   | { readonly kind: "end" };
 
-interface TrimRequest {
+export interface TrimRequest {
   readonly topic: string;
   /** By default all. */
   readonly partition?: number | undefined;
@@ -31,14 +30,26 @@ interface Extent extends TopicPartition {
   readonly endOffset: number;
 }
 
+/** Why records before a partition's cut may be newer than the requested time. */
+const DOUBTS = {
+  undated: "has records without a timestamp, whose age is unknown: use --before-offset",
+  newer: "has a newer record before the offset that its broker found for that time: use --before-offset",
+  unreadable:
+    "would be emptied, and its broker cannot prove that every record is older: " +
+    "get Read on the topic, or use --before-offset or --all",
+} as const;
+
+interface TimeCut {
+  /** Of the first record at or after the requested time, or the end. */
+  readonly offset: number;
+  readonly doubt?: keyof typeof DOUBTS;
+}
+
 interface TrimSurvey {
   readonly nowMs: number;
-  /** The partitions in which the last record before the requested time has no timestamp, and so may be new. */
-  readonly undated: readonly TopicPartition[];
   /** Undefined if this user may not read it. The broker then enforces it. */
   readonly cleanupPolicy: string | undefined;
-  /** `offsetAtTime` is that of the first record at or after the requested time, if there is one. */
-  readonly partitions: readonly (Extent & { readonly offsetAtTime: number | undefined })[];
+  readonly partitions: readonly (Extent & { readonly cut: TimeCut | undefined })[];
 }
 
 export interface TrimStep extends Extent {
@@ -56,54 +67,58 @@ export async function surveyTrim(admin: Admin, request: TrimRequest): Promise<Tr
   const { cluster, client } = admin;
   const { topic, before } = request;
   const partitions = await partitionsIn(admin, request);
-  const offsetsAt = async (at: OffsetSpec): Promise<(number | undefined)[]> =>
-    (await cluster.offsets(partitions, at)).map((result) => {
-      if (result.code === ErrorCode.NONE) return result.offset < 0 ? undefined : result.offset;
-      throw brokerError(`nothing was deleted: failed to list the offsets of ${partitionName(result)}`, result.code);
-    });
-  const starts = await offsetsAt("earliest");
+  const starts = (await cluster.offsets(partitions, "earliest")).map(offsetOf);
   // The ends are read before the search, so that a record that arrives after it is never deleted.
-  const ends = await offsetsAt("latest");
-  const atTime = before.kind === "time" ? await offsetsAt(before.ms) : [];
+  const ends = (await cluster.offsets(partitions, "latest")).map(offsetOf);
+  const extents = partitions.map((at, index) => ({
+    ...at,
+    startOffset: must(starts[index], "the start offset"),
+    endOffset: must(ends[index], "the end offset"),
+  }));
+  const cuts = before.kind === "time" ? await cutsAt(admin, extents, before.ms) : [];
   const [configs] = await cluster.describeConfigs([{ type: "topic", name: topic }], { synonyms: false });
-  const undated: TopicPartition[] = [];
-  for (const [index, offset] of atTime.entries()) {
-    const at = must(partitions[index], "the partition");
-    const last = (offset ?? ends[index] ?? 0) - 1;
-    if (last >= (starts[index] ?? 0) && (await lacksTimestamp(admin, at, last))) undated.push(at);
-  }
   return {
-    undated,
     nowMs: client.host.clock.wallMs(),
     cleanupPolicy: configs?.entries.find(({ name }) => name === "cleanup.policy")?.value ?? undefined,
-    partitions: partitions.map((at, index) => ({
-      ...at,
-      startOffset: must(starts[index], "the start offset"),
-      endOffset: must(ends[index], "the end offset"),
-      offsetAtTime: atTime[index],
-    })),
+    partitions: extents.map((extent, index) => ({ ...extent, cut: cuts[index] })),
   };
 }
 
-/** False if this user may not read the record. */
-async function lacksTimestamp({ client }: Admin, at: TopicPartition, offset: number): Promise<boolean> {
-  const query = { ...at, offset, bytesMax: 1, readCommitted: false, channel: "trim" };
-  const bytes = (await fetchPartition(client, query).catch(ignoreCodes("TOPIC_AUTHORIZATION_FAILED")))?.bytes;
-  const record = bytes && readFetched({ ...at, bytes, from: offset, aborted: undefined }).records[0];
-  return record !== undefined && record.timestamp < 0;
+function offsetOf(result: Omit<OffsetResult, "timestamp" | "leaderEpoch">): number {
+  if (result.code === ErrorCode.NONE) return result.offset;
+  throw brokerError(`nothing was deleted: failed to list the offsets of ${partitionName(result)}`, result.code);
+}
+
+async function cutsAt({ client }: Admin, extents: readonly Extent[], timeMs: number): Promise<TimeCut[]> {
+  const results = await offsetsAtTime(client, extents, timeMs, { isExhaustive: true });
+  const cuts: TimeCut[] = [];
+  for (const [index, { startOffset, endOffset, ...at }] of extents.entries()) {
+    const result = must(results[index], "the search's result");
+    if (result.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) {
+      cuts.push({ offset: endOffset, doubt: "unreadable" });
+      continue;
+    }
+    const offset = offsetOf(result) < 0 ? endOffset : Math.min(result.offset, endOffset);
+    const deleted = { ...at, from: startOffset, to: offset };
+    const last = await lastRecordIn(client, deleted).catch(ignoreCodes("TOPIC_AUTHORIZATION_FAILED"));
+    if (last === undefined) cuts.push({ offset });
+    else if (last.timestamp < 0) cuts.push({ offset, doubt: "undated" });
+    else cuts.push(last.timestamp < timeMs ? { offset } : { offset, doubt: "newer" });
+  }
+  return cuts;
 }
 
 export function planTrim({ topic, before }: TrimRequest, survey: TrimSurvey): TrimPlan {
   const obstacles = [
     ...topicObstacles(topic, survey),
     ...pointObstacles(before, survey),
-    ...survey.undated.map(
-      (at) => `${partitionName(at)} has records without a timestamp, whose age is unknown: use --before-offset`,
+    ...survey.partitions.flatMap(({ cut, ...at }) =>
+      cut?.doubt === undefined ? [] : `${partitionName(at)} ${DOUBTS[cut.doubt]}`,
     ),
   ];
   if (obstacles.length > 0) return { obstacles, steps: [] };
-  const steps = survey.partitions.map(({ offsetAtTime, ...extent }) => {
-    const wanted = before.kind === "offset" ? before.offset : (offsetAtTime ?? extent.endOffset);
+  const steps = survey.partitions.map(({ cut, ...extent }) => {
+    const wanted = before.kind === "offset" ? before.offset : (cut?.offset ?? extent.endOffset);
     return { ...extent, newStartOffset: Math.max(extent.startOffset, Math.min(wanted, extent.endOffset)) };
   });
   return { obstacles, steps };

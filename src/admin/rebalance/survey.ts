@@ -1,6 +1,7 @@
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { replicasOn } from "../../kafka/client/admin/log-dirs.ts";
 import { listReassignments, type Reassignment } from "../../kafka/client/admin/reassignments.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { sharedMachines } from "../health/machines.ts";
 import { comparePartitions, partitionName } from "../partitions.ts";
@@ -61,6 +62,28 @@ export async function surveyCluster(client: KafkaClient, timeoutMs: number): Pro
     partitions: partitions.map((one) => ({ ...one, bytes: sizes.get(partitionName(one)) ?? 0 })),
     moving: [...moving].map(([name, one]) => moveOf(one, sizes.get(name) ?? 0)).toSorted(comparePartitions),
   };
+}
+
+/** Metadata leaves out the topics that this user may not describe, so only a broker's disks show that it is empty. */
+export async function requireNoHiddenReplicas(client: KafkaClient, drained: readonly number[]): Promise<void> {
+  for (const id of drained) {
+    const hidden = await hiddenTopicsOn(client, id);
+    if (hidden.length > 0)
+      throw impossible(
+        `broker ${id} still holds replicas of ${someOf(hidden)}: drain it as a user who may describe every topic`,
+      );
+  }
+}
+
+async function hiddenTopicsOn(client: KafkaClient, broker: number): Promise<string[]> {
+  const { brokers, topics } = await client.retry({ again: () => false }, () => client.metadata(null));
+  if (!brokers.some(({ nodeId }) => nodeId === broker)) return [];
+  const unlisted = new Set((await replicasOn(client, broker)).map(({ topic }) => topic));
+  for (const { name } of topics) unlisted.delete(name ?? "");
+  if (unlisted.size === 0) return [];
+  return (await client.metadata([...unlisted])).topics
+    .filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
+    .map(({ name }) => name ?? "");
 }
 
 export function moveOf({ topic, partition, replicas, adding, removing }: Reassignment, bytes = 0): Move {

@@ -1,7 +1,7 @@
 import type { Admin } from "../../admin/admin.ts";
 import { alterConfigs } from "../../admin/configs.ts";
 import { electPartitionLeaders, partitionName } from "../../admin/partitions.ts";
-import { readLayout } from "../../admin/rebalance/survey.ts";
+import { readLayout, requireNoHiddenReplicas } from "../../admin/rebalance/survey.ts";
 import { brokerAddresses, brokersOf, hostOfBroker } from "../../deploy/cluster-file/brokers.ts";
 import { holdersOf } from "../../deploy/plan/only-copies.ts";
 import { MIN_ISR } from "../../deploy/plan/replicas.ts";
@@ -62,6 +62,7 @@ export function moveReplicas(
       const brokers = step.brokers.filter((id) => partitions.some(({ replicas }) => replicas.includes(id)));
       const goal = { kind: "drain", brokers, factorMax: spec.nodes.length } as const;
       if (brokers.length > 0) await reachGoal(admin, goal, moveOptions, tunnelled);
+      await requireNoHiddenReplicas(admin.client, step.brokers);
     }
   });
 }

@@ -314,6 +314,7 @@ async function reset(
   const results: GroupReset[] = [];
   for (const group of groups) {
     const result = await resetGroup(admin, group, scope, scenario ?? { kind: "to-current" }, {
+      trustsTimeSearch: true,
       execute,
       kind: "consumer",
     });

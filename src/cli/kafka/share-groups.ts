@@ -192,7 +192,11 @@ async function resetOffsets(admin: Admin, options: GivenOptions, io: AdminIo): P
   // With --from-file the offsets come from the plan, and the scenario is ignored.
   const scenario = resetScenario(argumentOf, io.host.clock.wallMs(), io.err) ?? { kind: "to-current" };
   const scope = await scopeOf(options, io);
-  const reset = await resetGroup(admin, group, scope, scenario, { execute: options.has("execute"), kind: "share" });
+  const reset = await resetGroup(admin, group, scope, scenario, {
+    execute: options.has("execute"),
+    kind: "share",
+    trustsTimeSearch: true,
+  });
   if (reset.active !== undefined) {
     io.err(`Share group '${group}' is not empty.`);
     return ScriptExit.failed;

@@ -24,16 +24,22 @@ export function timeNotices(given: GivenTime, nowMs: number): string[] {
 
 export function zoneNotices({ option, text, ms }: GivenTime): string[] {
   if (new Date(ms).getTimezoneOffset() === 0) return [];
-  const local = dateFormat("yyyy-MM-dd'T'HH:mm:ss.SSSXXX", option);
-  if (lacksZone(text)) {
-    // Date reads a time without a zone as local.
-    const meantMs = Date.parse(new Date(ms).toISOString().replace("Z", ""));
+  if (lacksZone(text))
     return [
-      `${option} ${text} has no zone, so it is read as UTC. For this machine's local time, write ${local(meantMs)}`,
+      `${option} ${text} has no zone, so it is read as UTC. For this machine's local time, write ${localTimeText(asLocalTime(ms))}`,
     ];
-  }
   const isLocal = parseTime(text) === undefined && parseLocalTime(text) !== undefined;
-  return lineIf(isLocal, `${option} ${text} is read in this machine's zone, as ${local(ms)}`);
+  return lineIf(isLocal, `${option} ${text} is read in this machine's zone, as ${localTimeText(ms)}`);
+}
+
+/** The instant at which this machine's clock shows what a clock in UTC shows at `ms`. */
+export function asLocalTime(ms: number): number {
+  // Date reads a time without a zone as local.
+  return Date.parse(new Date(ms).toISOString().replace("Z", ""));
+}
+
+export function localTimeText(ms: number): string {
+  return dateFormat("yyyy-MM-dd'T'HH:mm:ss.SSSXXX", "the time")(ms);
 }
 
 /** Prints the notices for each option that takes a time. Call it after the commands are declared. */

@@ -1,5 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import type { TopicRange } from "../../admin/record-scan.ts";
+import { offsetsAtTime } from "../../admin/time-search.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
 import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { partitionOffsets, type OffsetOptions, type OffsetSpec } from "../../kafka/client/partition-offsets.ts";
@@ -37,7 +38,10 @@ export async function offsetsAt(
   options: OffsetOptions,
 ): Promise<number[]> {
   const queries = partitions.map(({ topic, partition }) => ({ topic, partition, at }));
-  const results = await partitionOffsets(client, queries, options);
+  const results =
+    typeof at === "number"
+      ? await offsetsAtTime(client, partitions, at, options)
+      : await partitionOffsets(client, queries, options);
   const failed = results.find(({ code }) => code !== ErrorCode.NONE);
   if (failed !== undefined) throw brokerError(`cannot read ${partitionName(failed)}`, failed.code);
   return results.map(({ offset }) => offset);

@@ -1,8 +1,9 @@
 import type { Admin } from "../../admin/admin.ts";
+import { offsetsAtTime } from "../../admin/time-search.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { partitionOffsets, type OffsetSpec } from "../../kafka/client/partition-offsets.ts";
+import type { OffsetSpec } from "../../kafka/client/partition-offsets.ts";
 import { Producer, type RecordToSend, type Sent } from "../../kafka/client/producer/producer.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
@@ -52,6 +53,7 @@ export const PAGE_MS_MAX = 700;
 export const TAIL_RECORDS_MAX = 250;
 export const TAIL_INTERVAL_MS = 250;
 export const PRODUCE_BYTES_MAX = 1 << 20;
+const TIME_SEARCH_MS_MAX = 10_000;
 const TAIL_BYTES_MAX = 16 << 20;
 /** Long enough for a new topic's leaders to start, and short enough to show the rest of a topic that has lost one. */
 export const LEADER_WAIT_MS = 400;
@@ -228,11 +230,13 @@ async function startAt(
 ): Promise<readonly OffsetRange[]> {
   if (start.kind === "offset") return logs.map((log) => ({ ...log, from: clamp(start.offset, log) }));
   if (start.kind !== "time") return logs;
-  const found = await partitionOffsets(
-    client,
-    logs.map(({ partition }) => ({ topic, partition, at: start.time })),
-    { readCommitted, retryTimeoutMs: LEADER_WAIT_MS },
-  );
+  const partitions = logs.map(({ partition }) => ({ topic, partition }));
+  const untilMs = client.host.clock.monotonicMs() + TIME_SEARCH_MS_MAX;
+  const found = await offsetsAtTime(client, partitions, start.time, {
+    readCommitted,
+    retryTimeoutMs: LEADER_WAIT_MS,
+    untilMs,
+  });
   return logs.map((log, index) => {
     const { code, offset } = must(found[index], "offset");
     if (code !== ErrorCode.NONE) problems.push({ partition: log.partition, problem: errorName(code) });

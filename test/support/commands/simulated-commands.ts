@@ -1,3 +1,4 @@
+import { PassThrough } from "node:stream";
 import { Command } from "commander";
 import { PrintedIo } from "./admin-io.ts";
 import { writeFailureFiles } from "./failure-files.ts";
@@ -60,9 +61,12 @@ export async function simulatedCommands(brokerCount = 1) {
   ]);
   const { host } = clientNode;
   const wordsOf = await world.settle(writeFailureFiles(host.disk, "/files"));
-  const odradek = async (line: string, { port = 9092, input = "a" } = {}) => {
+  const odradek = async (line: string, { port = 9092, input = "a", isTerminal = false } = {}) => {
     const printed = new PrintedIo(host);
-    const io = Object.assign(new PrintedToolIo(host), printed, { input: oneLine(input) });
+    const io = Object.assign(new PrintedToolIo(host), printed, {
+      input: oneLine(input),
+      terminal: isTerminal ? new PassThrough() : undefined,
+    });
     let code;
     const parser = new Command("odradek").exitOverride();
     for (const add of CLIENTS)

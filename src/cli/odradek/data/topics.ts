@@ -194,14 +194,19 @@ export async function deleteTopics(
       matches: patterns === undefined ? named(names) : (name) => patterns.some((pattern) => pattern.test(name)),
       internal: true,
     });
-    const spared = patterns === undefined ? new Set<string>() : await ownTopicsAmong(admin, matching);
+    const { own: spared, unchecked } = await ownTopicsAmong(admin, patterns === undefined ? [] : matching);
     for (const name of spared)
       io.err(`kept topic ${name}, which belongs to the cluster or a schema registry: a pattern never deletes it`);
     const found = matching.filter(({ name }) => !spared.has(name));
-    const outcomes =
-      dryRun || found.length === 0 ? undefined : await cluster.deleteTopics(found.map(({ name }) => name));
+    const deletable = found.map(({ name }) => name).filter((name) => !unchecked.has(name));
+    const outcomes = dryRun || deletable.length === 0 ? undefined : await cluster.deleteTopics(deletable);
     const results = found
       .map(({ name }) => {
+        if (unchecked.has(name))
+          return {
+            name,
+            error: "it can't be read, and may belong to a schema registry. Give its name without --regex",
+          };
         const outcome = outcomes && must(outcomes.get(name), `the result for topic ${name}`);
         return {
           name,

@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import type { Admin } from "../../../admin/admin.ts";
 import type { Goal, Plan } from "../../../admin/rebalance/plan.ts";
-import { planFor } from "../../../admin/rebalance/survey.ts";
+import { planFor, requireNoHiddenReplicas } from "../../../admin/rebalance/survey.ts";
 import { counted } from "../../../lib/text/wording.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { planLines } from "../../print/plan.ts";
@@ -45,6 +45,7 @@ async function preview(admin: Admin, goal: Goal, options: RebalanceOptions, io: 
 
 async function execute(admin: Admin, goal: Goal, options: RebalanceOptions, io: AdminIo): Promise<void> {
   const result = await reachGoal(admin, goal, options, io);
+  await requireNoHiddenReplicas(admin.client, options.drain ?? []);
   warnOfUnknownBrokers(result, options, io);
   if (options.json === true) return io.out(JSON.stringify({ executed: true, ...result }));
   if (options.drain === undefined) return io.out("The cluster is balanced.");

@@ -25,8 +25,11 @@ export interface FetchResult extends FetchedRecords {
   readonly bytes: number;
   /** Whether fetched batches were dropped, because too much had been decompressed. */
   readonly isCut: boolean;
-  /** Whether the leader has nothing at or after the offset. If false, an empty result means that it did not fit. */
-  readonly exhausted: boolean;
+  /**
+   * Set if the leader returned nothing at all: it has no records from the offset up to this one, the end of what it lets
+   * clients read. Otherwise an empty result means that the records did not fit.
+   */
+  readonly emptyUpTo: number | undefined;
   /** Set if the first batch belongs to a transaction. */
   readonly transaction: { readonly producerId: number; readonly timestamp: Long } | undefined;
 }
@@ -81,7 +84,7 @@ async function fetchFrom(
   const request = buildFetch(query);
   const { response } = await client.send(leader, fetch, () => request, { channel: CHANNEL, versions: FETCH_VERSIONS });
   const reported = readFetch(query, response);
-  const exhausted = reported.every((result) => (result?.bytes.length ?? 0) === 0);
+  const isEmpty = reported.every((result) => (result?.bytes.length ?? 0) === 0);
   // A quota empties the response. The connection holds back the next request for long enough.
   const isThrottled = response.throttleTimeMs > 0 && response.responses.length === 0;
   if (isThrottled) return wanted.map((one) => [one, unread(one, undefined)]);
@@ -105,7 +108,9 @@ async function fetchFrom(
     );
     budgetBytes -= decompressedBytes;
     const bytesRead = bytes.length - (rest?.bytes.length ?? 0);
-    return [one, { ...read, from, bytes: bytesRead, isCut: rest !== undefined, exhausted, transaction }];
+    const readableEnd = options.readCommitted ? result.lastStableOffset : result.highWatermark;
+    const emptyUpTo = isEmpty ? readableEnd : undefined;
+    return [one, { ...read, from, bytes: bytesRead, isCut: rest !== undefined, emptyUpTo, transaction }];
   });
 }
 
@@ -118,7 +123,7 @@ function unread({ offset: next }: Wanted, problem: string | undefined): FetchRes
     problem,
     bytes: 0,
     isCut: false,
-    exhausted: false,
+    emptyUpTo: undefined,
     transaction: undefined,
   };
 }
