@@ -4,6 +4,13 @@ const handOver = (title: string) => ({ file: "hand-over-scenarios", title }) as 
 /** The deliberate faults of demotion, which are part of `MUTATIONS`. */
 export const OUTAGE_MUTATIONS = [
   {
+    name: "a woken leader acknowledges its backlog",
+    file: "kafka/replication/partition.ts",
+    find: "doubt?.isInDoubt() !== true",
+    replace: "true",
+    by: { file: "pause-scenarios", title: "a leader that was replaced in a pause refuses its backlog" },
+  },
+  {
     name: "demotion leaves the controller in place",
     file: "kafka/controller/core.ts",
     find: "yield* deposeIfDemoted(state);",

@@ -22,6 +22,7 @@ import type {
   IsrPort,
   IsrProposal,
   IsrSubject,
+  LeadershipDoubt,
   PartitionChange,
 } from "./ports.ts";
 import { WriteProgress } from "./write-progress.ts";
@@ -59,6 +60,7 @@ export interface PartitionOptions {
   readonly lagMsMax: number;
   readonly isr: IsrPort;
   readonly demotions?: Demotions | undefined;
+  readonly doubt?: LeadershipDoubt | undefined;
   readonly traffic?: BrokerTraffic;
 }
 
@@ -326,6 +328,25 @@ export class Partition implements FollowedReplica, IsrSubject {
       return this.#acknowledgements.add(requiredOffset, settle);
     settle(this.isLeader ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER);
     return () => undefined;
+  }
+
+  /**
+   * For an acks=1 write. Returns undefined if it may be acknowledged now. A leader that may have been replaced waits until
+   * its followers have the records, until it learns of its successor, or until the doubt is over.
+   */
+  confirmLeadership(requiredOffset: number): Promise<ErrorCode> | undefined {
+    const { doubt } = this.#options;
+    if (doubt?.isInDoubt() !== true) return undefined;
+    return new Promise((resolve) => {
+      const stopWaiting = doubt.whenOver(() => {
+        cancel();
+        resolve(ErrorCode.NONE);
+      });
+      const cancel = this.acknowledge(requiredOffset, (error) => {
+        stopWaiting();
+        resolve(error);
+      });
+    });
   }
 
   /**

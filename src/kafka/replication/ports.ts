@@ -105,3 +105,10 @@ export interface ControllerSender {
     isNotController: (response: Decoded<A["response"]>) => boolean,
   ): Promise<Decoded<A["response"]>>;
 }
+
+/** The time after a pause of this broker in which it may have been replaced as leader without knowing it. */
+export interface LeadershipDoubt {
+  isInDoubt(): boolean;
+  /** Returns a function that cancels the call. */
+  whenOver(callback: () => void): () => void;
+}

@@ -116,7 +116,8 @@ function afterWrite(
   if (options.acks !== -1) {
     writes.leaderOnlyEnd = Math.max(writes.leaderOnlyEnd, requiredOffset);
     if (partition.replicaCount > 1) partition.traffic.broker.hasLeaderOnlyWrites = true;
-    return done;
+    const confirming = options.acks === 1 ? partition.confirmLeadership(requiredOffset) : undefined;
+    return confirming?.then((outcome) => (outcome === ErrorCode.NONE ? done : failedProduce(outcome))) ?? done;
   }
   writes.awaitedEnd = Math.max(writes.awaitedEnd, requiredOffset);
   const replicated = (): Produced =>

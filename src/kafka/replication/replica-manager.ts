@@ -20,7 +20,7 @@ import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FollowerSessions } from "./follower-sessions.ts";
 import { LostLogs } from "./lost-logs.ts";
 import { Partition, type Demotions, type Leadership } from "./partition.ts";
-import type { Followers, IsrPort } from "./ports.ts";
+import type { Followers, IsrPort, LeadershipDoubt } from "./ports.ts";
 import type { RepairCluster, RepairConfig } from "./repair/context.ts";
 import { Repairs } from "./repair/repairs.ts";
 import type { ReplicaThrottle } from "./throttle.ts";
@@ -54,6 +54,7 @@ export interface ReplicaManagerOptions {
   readonly lagMsMax: number;
   readonly isr: IsrPort;
   readonly demotions?: Demotions;
+  readonly doubt?: LeadershipDoubt;
   readonly followers: Followers;
   readonly cluster: RepairCluster;
   readonly repairs: RepairConfig;
@@ -388,6 +389,7 @@ export class ReplicaManager {
       lagMsMax,
       isr,
       demotions: this.#options.demotions,
+      doubt: this.#options.doubt,
       traffic,
     });
     this.#partitions.set(log.name, partition);

@@ -10,6 +10,8 @@ export interface HealthTiming {
   readonly settleMs: number;
   /** How long it may take until a leader that its followers cannot reach is replaced. */
   readonly handOverMs: number;
+  /** After two ticks that are this far apart, the broker may have been replaced. */
+  readonly pauseMs: number;
   readonly disk: DiskWatchLimits;
 }
 
@@ -23,6 +25,7 @@ export function healthTiming(sessionTimeoutMs: number): HealthTiming {
     silentMs: stalledMs - tickMs,
     settleMs,
     handOverMs: 1.5 * timeoutMs,
+    pauseMs: timeoutMs / 2,
     disk: { slowMs: timeoutMs / 3, stalledMs, holdMs: 2 * timeoutMs },
   };
 }

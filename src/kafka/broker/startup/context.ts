@@ -10,6 +10,7 @@ import type { Authorizer } from "../../network/authorizer.ts";
 import type { AclStore } from "../../security/acl/acl-store.ts";
 import type { Faults } from "../../znodes/demotion-policy.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import type { PauseWatch } from "../health/pause-watch.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 import type { BrokerSasl } from "../security/listener-sasl.ts";
@@ -47,6 +48,7 @@ export interface StartupContext {
   /** Each phase adds the kinds of state that it keeps for clients. */
   readonly statePool: StatePool;
   readonly saturation: SaturationWatch;
+  readonly pauses: PauseWatch;
   readonly membership: Readonly<Membership>;
 }
 

@@ -107,6 +107,7 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
     if (fullBroker.tick(elapsedMs, isFull ? view() : undefined)) registerAgain();
     evict();
     context.saturation.tick(nowMs);
+    context.pauses.tick();
     membership.isIsolated = replacement.isIsolated;
     ticks.set(nowMs + timing.tickMs);
   };
@@ -123,6 +124,7 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
       ticks.set(undefined);
       health.close();
       replacement.close();
+      context.pauses.close();
       failures.close();
     },
   };

@@ -74,6 +74,7 @@ export function createReplication(
     logs: storage.logs,
     lagMsMax: config.replicaLagTimeMaxMs,
     isr,
+    doubt: context.pauses,
     demotions: {
       inSyncMin,
       followersToDrop: (partition) => leaders.followersToDrop(partition, membership.faults, membership.reportedFaults),

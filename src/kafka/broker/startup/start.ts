@@ -20,6 +20,7 @@ import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { NO_FAULTS } from "../../znodes/demotion-policy.ts";
 import { backupFamilies } from "../backup-metrics.ts";
+import { PauseWatch } from "../health/pause-watch.ts";
 import { healthTiming } from "../health/timing.ts";
 import { Advertiser } from "../lifecycle/advertiser.ts";
 import type { ListenerSet } from "../lifecycle/listener-set.ts";
@@ -129,6 +130,15 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     membership,
     statePool,
     saturation: new SaturationWatch(options.host.cpuTimes),
+    pauses: new PauseWatch({
+      clock: host.clock,
+      log,
+      brokerId,
+      zookeeper,
+      tasks: connection.tasks,
+      sessionTimeoutMs: options.config.zookeeperSessionTimeoutMs,
+      membership,
+    }),
   };
   shutdown.add(() => context.tls.close());
 
