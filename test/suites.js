@@ -75,7 +75,7 @@ export const SUITES = [
       "src/{host/{real,tls},cluster}/**/*.test.ts",
       "{src/host/sim/{world,determinism},bench/{processes,profile}}.test.ts",
       "src/cli/{deploy/sudo-password,io/output,odradek/{servers/init,subject},server/process}.test.ts",
-      "src/kafka/{log/real-disk,log/work/record-work,network/server}.test.ts",
+      "src/kafka/{log/real-disk,log/work/record-work,network/{server,last-requests}}.test.ts",
     ],
     vitest: { maxWorkers: "100%" },
   },

@@ -79,6 +79,7 @@ export interface Connection {
    * called if the connection closes first.
    */
   write(bytes: Buffer, taken?: () => void): boolean;
+  /** Holds back `data` and `end`. */
   pause(): void;
   resume(): void;
   /** Closes gracefully, after sending the queued bytes. */

@@ -282,7 +282,13 @@ export class SocketConnection implements Connection {
       // Writes queued since then are flushed at the end of this turn and may fill the buffer again.
       if (this.#writes.length === 0) this.#drained();
     });
-    socket.on("end", () => (handlers.end === undefined ? this.end() : handlers.end()));
+    const ended = (): void => {
+      // TLS may decrypt the peer's close together with its last bytes, which a paused receiver has yet to handle.
+      if (socket.isPaused()) socket.once("resume", ended);
+      else if (handlers.end === undefined) this.end();
+      else if (!socket.destroyed) handlers.end();
+    };
+    socket.on("end", ended);
     socket.on("close", () => handlers.close(this.#error));
     if (socket.destroyed) process.nextTick(() => handlers.close(this.#error));
     socket.resume();

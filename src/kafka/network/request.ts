@@ -114,6 +114,9 @@ export type Requirement<A extends Api> = "none" | "byHandler" | RequiredActions<
  */
 type RetryWindow<A extends Api> = (request: Decoded<A["request"]>) => number;
 
+/** Whether the client expects no response, and so never sends the request again. */
+type OneWay<A extends Api> = (request: Decoded<A["request"]>) => boolean;
+
 /** One served API, with its message types erased. */
 export interface Route {
   readonly api: Api;
@@ -122,6 +125,7 @@ export interface Route {
   /** From this version on, a request is handled without waiting for earlier responses on its connection. */
   readonly pipelinedFrom: number;
   readonly retryWindowOf: RetryWindow<Api> | undefined;
+  readonly isOneWay: OneWay<Api> | undefined;
   /** Where the requests wait on a busy broker. Only those that carry records do. */
   readonly queue: keyof BulkQueues | undefined;
   readonly limits: RequestLimits;
@@ -139,6 +143,7 @@ export interface Route {
 interface RouteOptions<A extends Api> {
   readonly pipelinedFrom?: number;
   readonly retryWindowOf?: RetryWindow<A>;
+  readonly isOneWay?: OneWay<A>;
   readonly queue?: keyof BulkQueues;
   readonly firstVersion?: number;
   readonly purposeOf?: Purpose<A>;
@@ -158,6 +163,7 @@ export function route<A extends Api>(
     versions: { first: options.firstVersion ?? first, last },
     pipelinedFrom: options.pipelinedFrom ?? Infinity,
     retryWindowOf: options.retryWindowOf,
+    isOneWay: options.isOneWay,
     queue: options.queue,
     limits: requestLimitsOf(api),
     requires,

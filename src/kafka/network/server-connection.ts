@@ -156,6 +156,8 @@ export class ServerConnection implements ConnectionLife {
    * Source: Selector.close (closingChannels).
    */
   #isClosed = false;
+  /** That request has been reached. Of those behind it, only the ones that are never sent again are handled. */
+  #mayHaveResent = false;
   #closeWatchers: Set<() => void> | undefined;
   /** Set while the client is throttled: no request begins until it fires (KIP-219). */
   #muteTimer: Timer | undefined;
@@ -215,7 +217,7 @@ export class ServerConnection implements ConnectionLife {
         this.#options.unsent?.forget(this);
         this.#reader.close();
         this.#session?.close();
-        if (this.#ended || this.#slots.some((slot) => slot.retryWindow < Infinity)) this.#dropPending();
+        this.#mayHaveResent = this.#slots.some((slot) => slot.retryWindow < Infinity);
         for (const release of this.#unreleased) release(false);
         for (const onClose of this.#closeWatchers ?? []) onClose();
         this.#options.onClose();
@@ -475,6 +477,10 @@ export class ServerConnection implements ConnectionLife {
     const { route, version, header, body } = request;
     const { api } = route;
     const { frame } = received;
+    if (this.#mayHaveResent && route.isOneWay?.(body ?? {}) !== true) {
+      this.#isPreparing = false;
+      return false;
+    }
     if (!this.#hasRequested) this.#options.onClient?.(this.#options.connection, header.clientId ?? "");
     this.#hasRequested = true;
     const context: RequestContext = {
@@ -533,7 +539,7 @@ export class ServerConnection implements ConnectionLife {
     };
     this.#slots.push(slot);
     this.#inFlightBytes += frame.length;
-    if (this.#isClosed && (!slot.pipelined || slot.retryWindow < Infinity)) this.#dropPending();
+    if (this.#isClosed && (!slot.pipelined || slot.retryWindow < Infinity)) this.#mayHaveResent = true;
     try {
       // An ApiVersions request of an unknown version gets a version 0 response; its body is not read (KIP-511).
       const reply = this.#isPreparing

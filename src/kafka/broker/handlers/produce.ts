@@ -115,7 +115,13 @@ export function produceRoute(services: ProduceServices): Route {
       return appends.reply(waiting);
     },
     // The log's tail retains the appended bytes until they are written, so the frame can be released.
-    { pipelinedFrom: BATCHES_FROM, retryWindowOf, queue: "produce", releasesFrame: true },
+    {
+      pipelinedFrom: BATCHES_FROM,
+      retryWindowOf,
+      isOneWay: ({ acks }) => acks === 0,
+      queue: "produce",
+      releasesFrame: true,
+    },
   );
 }
 
