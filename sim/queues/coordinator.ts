@@ -34,7 +34,7 @@ export class Coordinators {
     if (broker === undefined || convergence.running.length < cluster.brokers.length) return undefined;
     const state = cluster.running(broker)?.groups.core.shares.read(key);
     if (typeof state !== "object") return undefined;
-    const batch = state.stateBatches.find(
+    const batch = [...state.stateBatches].find(
       ({ firstOffset, lastOffset }) => firstOffset <= offset && offset <= lastOffset,
     );
     if (batch?.awaitedLetter !== undefined) return true;

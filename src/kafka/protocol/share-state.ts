@@ -33,6 +33,11 @@ export interface StateBatch {
   readonly awaitedLetter?: number;
 }
 
+/** An array, or what `withPackedBatches` makes of it. */
+export interface StateBatches extends Iterable<StateBatch> {
+  readonly length: number;
+}
+
 /** What has happened in a partition since its start offset was last set by an operator. */
 export interface ShareTotals {
   /** The deliveries other than a record's first. */
@@ -50,7 +55,7 @@ export interface ShareProgress extends ShareTotals {
   /** Every record below it is finished. */
   readonly startOffset: number;
   /** They ascend from the start offset without overlap. An offset in none of them has not been delivered. */
-  readonly stateBatches: readonly StateBatch[];
+  readonly stateBatches: StateBatches;
 }
 
 /** The leader that wrote a state. A later leader finds from this where its own log differs. */

@@ -79,31 +79,36 @@ export class DeadLetterOutbox {
 
   /** Records that are dropped meanwhile share the next round. */
   async #work(window: ShareWindow): Promise<void> {
-    let due = window.awaitingLetters();
-    while (due.length > 0 && this.#isCurrent(window)) {
+    const awaiting = window.awaitingLetters();
+    let from = 0;
+    // A function, because a list of scattered records is too large to keep during a write.
+    const due = (): OffsetRange[] => awaiting({ from, to: Infinity });
+    while (due().length > 0 && this.#isCurrent(window)) {
       const outcome = await this.#writeFirst(window, due);
       if (outcome === undefined) break;
-      const { endOffset, problem } = outcome;
-      const settled = clip(due, 0, endOffset);
-      due = clip(due, endOffset, Infinity);
-      window.settleLetters(settled, problem === undefined ? "dead_lettered" : "dead_letter_failed");
-      const offsets = { from: settled[0]?.from ?? 0, to: settled.at(-1)?.to ?? 0 };
-      if (problem !== undefined) this.#options.writer.reportLoss(this.#options.source, problem, offsets);
-      this.#options.onProgress();
+      this.#settle(window, awaiting({ from, to: outcome.endOffset }), outcome.problem);
+      from = Math.max(from, outcome.endOffset);
     }
     this.#isBusy = false;
     this.#options.onProgress();
   }
 
+  #settle(window: ShareWindow, settled: readonly OffsetRange[], problem: LetterProblem | undefined): void {
+    window.settleLetters(settled, problem === undefined ? "dead_lettered" : "dead_letter_failed");
+    const offsets = { from: settled[0]?.from ?? 0, to: settled.at(-1)?.to ?? 0 };
+    if (problem !== undefined) this.#options.writer.reportLoss(this.#options.source, problem, offsets);
+    this.#options.onProgress();
+  }
+
   /** Resolves with undefined if the window has been closed or replaced. */
-  async #writeFirst(window: ShareWindow, due: readonly OffsetRange[]): Promise<LetterOutcome | undefined> {
+  async #writeFirst(window: ShareWindow, due: () => OffsetRange[]): Promise<LetterOutcome | undefined> {
     const { host, saved, sequence, source, writer } = this.#options;
     const backoff = new Backoff(RETRY.firstMs, RETRY.maxMs);
     let attemptsLeft = host.clock.monotonicMs() - this.#gaveUpMs < OUTAGE_MS ? 1 : ATTEMPTS_MAX;
     while (this.#isCurrent(window)) {
       // A replaced leader fails this write. And while it fails, an outage of the whole cluster uses up no attempts.
       if ((await saved.save(sequence.next(), SAVE_TIMEOUT_MS)) !== ErrorCode.NONE) continue;
-      const outcome = await writer.write(source, this.#failures, () => window.lettersOf(due, LETTERS_PER_BATCH));
+      const outcome = await writer.write(source, this.#failures, () => window.lettersOf(due(), LETTERS_PER_BATCH));
       if (!this.#isCurrent(window)) break;
       const { problem } = outcome;
       if (problem === undefined) [this.#failures, this.#gaveUpMs] = [0, -Infinity];
@@ -123,9 +128,4 @@ export class DeadLetterOutbox {
   #isCurrent(window: ShareWindow): boolean {
     return !this.#isClosed && this.#options.saved.window === window;
   }
-}
-
-function clip(ranges: readonly OffsetRange[], from: number, to: number): OffsetRange[] {
-  const parts = ranges.map((range) => ({ from: Math.max(range.from, from), to: Math.min(range.to, to) }));
-  return parts.filter((part) => part.from < part.to);
 }

@@ -28,7 +28,7 @@ export async function openWindow(stored: ShareState, opening: Opening): Promise<
   }
   const { log } = partition;
   const validEndOffset = commonEndOffset(stored, log);
-  const storedEndOffset = Math.max(stored.startOffset, (stored.stateBatches.at(-1)?.lastOffset ?? -1) + 1);
+  const storedEndOffset = Math.max(stored.startOffset, ([...stored.stateBatches].at(-1)?.lastOffset ?? -1) + 1);
   const mayBeReplaced = stored.leaderEpoch > partition.leaderEpoch;
   if (storedEndOffset > validEndOffset && !mayBeReplaced) {
     const hasNothingToDeliver = log.endOffset <= Math.min(stored.startOffset, validEndOffset);

@@ -13,6 +13,8 @@ import {
 
 /** Not even a batch is finished beyond this width, so that the state can always be stored. */
 const WINDOW_WIDTH_MAX = STATE_BATCHES_MAX - 1;
+/** Each range of a delivery is an object until the response is sent, so scattered records come back in parts. */
+const REDELIVERED_RANGES_MAX = 1000;
 
 export type WindowRules = Pick<
   ShareGroupSettings,
@@ -56,6 +58,7 @@ export function selectRecords(spans: Spans, pieces: readonly LogPiece[], demand:
         append(selected, { from, to, state: FINISHED });
         continue;
       }
+      if (state.deliveries > 0 && selected.length >= REDELIVERED_RANGES_MAX) return selected;
       // Records that keep failing do not share a delivery with others, which they could use up too.
       if (demand.sharesResponse && isLoneLastAttempt(state, rules)) return selected;
       const portion = portionOf(state, rules);

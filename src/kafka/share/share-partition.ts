@@ -40,16 +40,18 @@ export interface ShareEnvironment {
   readonly sequence: Sequence;
   settingsOf(groupId: string): ShareGroupSettings;
   onEvent(share: SharePartition, event: RecordEvent, offsets: OffsetRange): void;
-  onResized(addedSpans: number): void;
+  onResized(addedBytes: number): void;
   onClosed(share: SharePartition): void;
 }
 
-export interface DeliveryRequest extends Demand, ReadDemand {
+export interface DeliveryRequest extends Omit<Demand, "finishesBatch">, ReadDemand {
   readonly settings: ShareGroupSettings;
   /** Where in the `Sequence` the fetch arrived. */
   readonly arrivedAt: number;
   /** False once the member has disconnected. */
   isWanted(): boolean;
+  /** The limits that apply now. Other deliveries may have used up the memory since the fetch arrived. */
+  fitToMemory(): { readonly finishesBatch: boolean; readonly settings: ShareGroupSettings };
 }
 
 export interface Delivery {
@@ -76,7 +78,7 @@ export class SharePartition {
   #expiry: { readonly atMs: number; readonly timer: Timer } | undefined;
   #outbox: DeadLetterOutbox | undefined;
   #sessions = 0;
-  #countedSpans = 0;
+  #countedBytes = 0;
   #isClosed = false;
 
   constructor(environment: ShareEnvironment, key: SharePartitionKey, partition: Partition) {
@@ -173,7 +175,7 @@ export class SharePartition {
     this.#expiry?.timer.cancel();
     this.#outbox?.close();
     this.saved.close();
-    this.#countSpans(0);
+    this.#countBytes(0);
     this.#environment.onClosed(this);
     for (const wake of this.#watchers) wake();
   }
@@ -187,10 +189,12 @@ export class SharePartition {
     await batches.skipToFirstRecord(this.partition.log.work);
     const isCurrent = !this.#isClosed && this.saved.window === window;
     if (!isCurrent || !request.isWanted()) return ErrorCode.NONE;
+    const { memberId, recordsMax, sharesResponse } = request;
+    const { finishesBatch, settings } = request.fitToMemory();
     const acquired = window.acquire(
       batches.pieces,
-      request,
-      request.settings,
+      { memberId, recordsMax, finishesBatch, sharesResponse },
+      settings,
       this.#environment.host.clock.monotonicMs(),
     );
     this.#afterChange();
@@ -212,7 +216,7 @@ export class SharePartition {
     const { window } = this.saved;
     window?.dropBelow(this.partition.log.startOffset);
     for (const { event, offsets } of window?.events.splice(0) ?? []) this.#environment.onEvent(this, event, offsets);
-    this.#countSpans(window?.spanCount ?? 0);
+    this.#countBytes(window?.bytes ?? 0);
     const expiryMs = window?.nextExpiryMs ?? Infinity;
     this.#expireAt(expiryMs);
     this.saved.saveChanges();
@@ -255,9 +259,9 @@ export class SharePartition {
     if (this.#nextAvailable(settings) < this.#endOffset(settings)) for (const wake of this.#watchers) wake();
   }
 
-  #countSpans(spans: number): void {
-    this.#environment.onResized(spans - this.#countedSpans);
-    this.#countedSpans = spans;
+  #countBytes(bytes: number): void {
+    this.#environment.onResized(bytes - this.#countedBytes);
+    this.#countedBytes = bytes;
   }
 
   #nextAvailable(settings: ShareGroupSettings): number {

@@ -7,8 +7,7 @@ import type { RecordEvent } from "./share-window.ts";
 import { sizeOf, type OffsetRange } from "./spans.ts";
 
 /** Estimated memory. */
-export const SHARE_PARTITION_BYTES = 2400;
-const SPAN_BYTES = 140;
+export const SHARE_PARTITION_BYTES = 2600;
 
 /** The share partitions that are in use on this broker. */
 export class SharePartitions {
@@ -19,7 +18,7 @@ export class SharePartitions {
   readonly #byPartition = new Map<Partition, Map<string, SharePartition>>();
   readonly #abandoning: Condition;
   #size = 0;
-  #spans = 0;
+  #windowBytes = 0;
 
   constructor(options: Pick<ShareEnvironment, "host" | "logger" | "store" | "letters" | "settingsOf">) {
     this.#abandoning = new Condition(options.host, options.logger, { level: "warn", recurring: true });
@@ -27,7 +26,7 @@ export class SharePartitions {
       ...options,
       sequence: this.sequence,
       onEvent: (share, event, offsets) => this.#record(share, event, offsets),
-      onResized: (addedSpans) => (this.#spans += addedSpans),
+      onResized: (addedBytes) => (this.#windowBytes += addedBytes),
       onClosed: (share) => this.#remove(share),
     };
   }
@@ -37,7 +36,7 @@ export class SharePartitions {
   }
 
   get bytes(): number {
-    return this.#size * SHARE_PARTITION_BYTES + this.#spans * SPAN_BYTES;
+    return this.#size * SHARE_PARTITION_BYTES + this.#windowBytes;
   }
 
   find(groupId: string, partition: Partition): SharePartition | undefined {

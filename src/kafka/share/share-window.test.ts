@@ -123,6 +123,32 @@ test("the state of the largest batch can be stored, however it is acknowledged",
   expect(window.snapshot().stateBatches).toHaveLength(STATE_BATCHES_MAX - 1);
 });
 
+test("scattered acknowledgements fit the memory that the delivery has counted, and come back in parts", () => {
+  const [window, log] = [empty(), logOf(3000)];
+  take(window, log);
+  const { bytes } = window;
+  const types = Array.from({ length: 3000 }, (_, at) => [release, accept][at % 2]);
+  window.acknowledge("a", [batch(0, 2999, ...types)], RULES, 0);
+  expect(window.bytes).toBeLessThan(bytes);
+  const loaded = new ShareWindow(window.snapshot(), 3000);
+  const parts = [take(loaded, log), take(loaded, log)].map((ranges) => ranges.split(" "));
+  expect(parts.map(({ length }) => length)).toEqual([1000, 500]);
+  expect(parts.flat()).toEqual(Array.from({ length: 1500 }, (_, at) => `${2 * at}-${2 * at}#2`));
+});
+
+test("records that are renewed one by one share locks, which end a little late but never early", () => {
+  const window = empty();
+  take(window, logOf(900));
+  for (let at = 0; at < 900; at++) window.acknowledge("a", [batch(at, at, renew)], RULES, at);
+  expect(window.bytes).toBeLessThan(20_000);
+  for (let at = 0; at < 900; at++) {
+    window.expireLocks(RULES.lockDurationMs + at, RULES);
+    const stillLocked = at + 1 - window.countAvailable({ from: 0, to: 900 }, RULES);
+    expect(stillLocked).toBeGreaterThanOrEqual(0);
+    expect(stillLocked).toBeLessThan(32);
+  }
+});
+
 const steps = fc.record({
   kind: fc.constantFrom(
     "take",
@@ -222,7 +248,7 @@ test("the window agrees with a model of each record, and delivers all that are l
         wait(rules.lockDurationMs);
       }
       expect(records.filter(({ isDone, piece }) => !isDone && piece.hasRecords)).toEqual([]);
-      expect([window.startOffset, window.spanCount]).toEqual([records.length, 1]);
+      expect([window.startOffset, window.bytes]).toEqual([records.length, 0]);
     },
   );
   fc.assert(property, { numRuns: shortOrFull(60, 3000) });

@@ -2,6 +2,7 @@ import { assert, must } from "../../lib/assert.ts";
 import type { DropCause } from "../protocol/dead-letters.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { AcknowledgeType } from "../protocol/messages/share-fetch.ts";
+import { withPackedBatches } from "../protocol/packed-share-state.ts";
 import { AWAITED_LETTERS, DeliveryState, type ShareProgress, type StateBatch } from "../protocol/share-state.ts";
 import type { DeadLetter } from "../records/dead-letter-batch.ts";
 import { refused, type Refusal } from "../records/validate.ts";
@@ -15,6 +16,7 @@ import {
   type WindowRules,
 } from "./selection.ts";
 import {
+  ALL_OFFSETS,
   FINISHED,
   isAvailable,
   sizeOf,
@@ -24,6 +26,19 @@ import {
   type RecordState,
   type Span,
 } from "./spans.ts";
+
+/** Estimated memory: a span in the window and in the write that saves it, and a state with its lock. */
+const SPAN_BYTES = 5;
+const STATE_BYTES = 140;
+/** An acknowledgement cannot be refused, and may make a span of each locked record, here and at the coordinator. */
+const LOCKED_RECORD_BYTES = 10;
+
+/** In a window with more states, a renewal is rounded up to a step of the lock's duration, so that renewals share states. */
+const EXACT_RENEWAL_STATES_MAX = 32;
+const RENEWAL_STEPS = 32;
+
+/** Finds the records in a range that were waiting for their dead letters at one moment. */
+type AwaitingLetters = (range: OffsetRange) => OffsetRange[];
 
 export interface AcquiredRecords {
   readonly firstOffset: number;
@@ -54,7 +69,7 @@ export class ShareWindow {
   readonly events: { readonly event: RecordEvent; readonly offsets: OffsetRange }[] = [];
   /** Whether anything worth saving has happened since `snapshot`. */
   hasChanged = false;
-  readonly #spans: Spans;
+  #spans: Spans;
   #redeliveries: number;
   #dropped: number;
   #deadLetters: number;
@@ -63,25 +78,27 @@ export class ShareWindow {
 
   /** What `stored` says of `validEndOffset` and later offsets is dropped, because other records will take them. */
   constructor(stored: ShareProgress, validEndOffset: number) {
-    this.#spans = new Spans(Math.min(stored.startOffset, validEndOffset));
+    this.#spans = Spans.undeliveredFrom(Math.min(stored.startOffset, validEndOffset));
     this.#redeliveries = stored.redeliveries;
     this.#dropped = stored.dropped;
     this.#deadLetters = stored.deadLetters;
-    const spans = stored.stateBatches.map((batch) => ({
+    const spans = Array.from(stored.stateBatches, (batch) => ({
       from: batch.firstOffset,
       to: Math.min(batch.lastOffset + 1, validEndOffset),
       state: loadedState(batch),
     }));
     this.#apply(spans.filter((span) => sizeOf(span) > 0));
-    this.#awaitedLetters = totalSize(this.awaitingLetters());
+    this.#awaitedLetters = totalSize(this.awaitingLetters()(ALL_OFFSETS));
   }
 
   get startOffset(): number {
     return this.#spans.startOffset;
   }
 
-  get spanCount(): number {
-    return this.#spans.all.length;
+  /** Estimated memory, with room for the acknowledgements that are still to come. */
+  get bytes(): number {
+    const { count, states, lockedRecords } = this.#spans;
+    return count * SPAN_BYTES + states.length * STATE_BYTES + lockedRecords * LOCKED_RECORD_BYTES;
   }
 
   get awaitsLetters(): boolean {
@@ -90,7 +107,7 @@ export class ShareWindow {
 
   /** Infinity if no record is locked. */
   get nextExpiryMs(): number {
-    return this.#spans.all.reduce((first, { state }) => Math.min(first, state.lock?.expiresMs ?? Infinity), Infinity);
+    return this.#spans.states.reduce((first, state) => Math.min(first, state.lock?.expiresMs ?? Infinity), Infinity);
   }
 
   /** The first offset from `offset` on that may be delivered. Infinity if the window is full. */
@@ -154,7 +171,7 @@ export class ShareWindow {
       const refusal = this.#refusalOf(memberId, batch, rules);
       if (refusal !== undefined) return refusal;
     }
-    const renewed = { memberId, expiresMs: nowMs + rules.lockDurationMs };
+    const renewed = { memberId, expiresMs: this.#renewedExpiryMs(nowMs, rules) };
     const changes: Span[] = [];
     for (const batch of batches) {
       for (const acknowledgement of acknowledgementsOf(batch, this.#firstKeptOffset)) {
@@ -187,8 +204,9 @@ export class ShareWindow {
   }
 
   /** The dropped records that have no dead letter yet. Only `settleLetters` changes them. */
-  awaitingLetters(): OffsetRange[] {
-    return this.#spans.all.filter(({ state }) => state.dropCause !== undefined);
+  awaitingLetters(): AwaitingLetters {
+    const spans = this.#spans;
+    return (range) => spans.within(range).filter(({ state }) => state.dropCause !== undefined);
   }
 
   lettersOf(awaiting: readonly OffsetRange[], countMax: number): DeadLetter[] {
@@ -214,7 +232,7 @@ export class ShareWindow {
   /** A delivery in progress is left out, so that a broker's failure does not count against the record's limit. */
   snapshot(): ShareProgress {
     const stateBatches: StateBatch[] = [];
-    for (const { from, to, state } of this.#spans.all) {
+    for (const { from, to, state } of this.#spans.within(ALL_OFFSETS)) {
       const deliveryCount = state.lock === undefined ? state.deliveries : state.deliveries - 1;
       if (!state.isFinished && deliveryCount === 0) continue;
       const deliveryState = state.isFinished ? DeliveryState.finished : DeliveryState.available;
@@ -225,13 +243,13 @@ export class ShareWindow {
       );
     }
     this.hasChanged = false;
-    return {
+    return withPackedBatches({
       startOffset: this.startOffset,
       stateBatches,
       redeliveries: this.#redeliveries,
       dropped: this.#dropped,
       deadLetters: this.#deadLetters,
-    };
+    });
   }
 
   get #firstKeptOffset(): number {
@@ -262,6 +280,13 @@ export class ShareWindow {
     return undefined;
   }
 
+  #renewedExpiryMs(nowMs: number, { lockDurationMs }: WindowRules): number {
+    const expiryMs = nowMs + lockDurationMs;
+    if (this.#spans.states.length <= EXACT_RENEWAL_STATES_MAX) return expiryMs;
+    const stepMs = Math.ceil(lockDurationMs / RENEWAL_STEPS);
+    return Math.ceil(expiryMs / stepMs) * stepMs;
+  }
+
   #acknowledged(span: Span, type: number, renewed: Lock, rules: WindowRules): RecordState {
     if (type === AcknowledgeType.renew) return { ...span.state, lock: renewed };
     if (type === AcknowledgeType.release) return this.#unlocked(span, "released", rules);
@@ -271,7 +296,7 @@ export class ShareWindow {
   }
 
   #endLocks(ends: (lock: Lock) => boolean, event: RecordEvent, rules: WindowRules): void {
-    const ended = this.#spans.all.filter(({ state }) => state.lock !== undefined && ends(state.lock));
+    const ended = this.#spans.within(ALL_OFFSETS).filter(({ state }) => state.lock !== undefined && ends(state.lock));
     this.#change(ended.map((span) => ({ ...span, state: this.#unlocked(span, event, rules) })));
   }
 
@@ -299,7 +324,7 @@ export class ShareWindow {
   }
 
   #apply(changes: readonly Span[]): void {
-    if (changes.length > 0) this.#spans.replace(changes);
+    if (changes.length > 0) this.#spans = this.#spans.with(changes);
   }
 }
 

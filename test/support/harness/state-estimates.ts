@@ -241,7 +241,7 @@ function shareSessions(count: number, partitions: number): State {
   return sessions;
 }
 
-/** In each window, every other record was released. Nothing is read or saved. */
+/** In each window, every other record was released. Nothing is read or saved, but a write is kept. */
 function sharePartitions(count: number, records: number): State {
   const settings = { deliveryLimit: 5, lockDurationMs: 1, recordLocksMax: 2000 } as ShareGroupSettings;
   const shares = new SharePartitions({
@@ -257,6 +257,7 @@ function sharePartitions(count: number, records: number): State {
   const acknowledgeTypes = range(records).map((offset) =>
     offset % 2 === 0 ? AcknowledgeType.release : AcknowledgeType.accept,
   );
+  const writes: object[] = [];
   for (const partition of range(count)) {
     const window = new ShareWindow(
       { startOffset: 0, stateBatches: [], redeliveries: 0, dropped: 0, deadLetters: 0 },
@@ -269,13 +270,13 @@ function sharePartitions(count: number, records: number): State {
       0,
     );
     window.acknowledge("m", [{ firstOffset: 0, lastOffset: records - 1, acknowledgeTypes }], settings, 0);
-    window.snapshot();
+    writes.push(window.snapshot());
     const share = shares.open({ groupId: "g", topicId: ZERO_UUID, partition }, { watch, log } as unknown as Partition);
     share.saved.window = window;
     share.addSession();
     share.releaseAll("m");
   }
-  return shares;
+  return { core: [shares, writes], bytes: shares.bytes };
 }
 
 function acls(each: number, name = usual): State {
@@ -334,7 +335,7 @@ const STATES: Record<string, () => State> = {
   "share sessions": () => shareSessions(COUNT, 1),
   "share sessions with many partitions": () => shareSessions(100, 48),
   "led share partitions": () => sharePartitions(750, 1),
-  "led share partitions with scattered records": () => sharePartitions(20, 500),
+  "led share partitions with scattered records": () => sharePartitions(20, 5000),
   "resources with one ACL": () => acls(1),
   "resources with ten ACLs": () => acls(10),
   "resources with many ACLs": () => acls(100),

@@ -22,8 +22,6 @@ import { ShareView, type ShareServices } from "../share-fetch/share-view.ts";
 
 /** A client that is refused a session tries again at once, so its response is delayed, by at most this long. */
 const REFUSAL_DELAY_MS_MAX = 5000;
-/** While the memory for client state is used up, windows shrink to this width, and queues go on more slowly. */
-const SCARCE_RECORD_LOCKS = 100;
 
 type Request = Decoded<typeof shareFetch.request>;
 type Response = Input<typeof shareFetch.response>;
@@ -121,23 +119,22 @@ async function updatedSession(
 }
 
 function limitsOf(
-  { services, context }: ShareView,
+  { services }: ShareView,
   { groupId }: ShareSession,
   request: Request,
   quotaBytes: number,
   lease: FetchLease,
 ): FetchLimits {
   const settings = services.settingsOf(groupId);
-  const hasMemory = services.limit.admits(context, "ongoing");
   const bytesMax = Math.min(request.maxBytes, quotaBytes, services.fetchBytesMax, lease.bytesMax);
   return {
     recordsMax: request.maxRecords,
-    finishesBatch: hasMemory && request.shareAcquireMode === AcquireMode.batchOptimized,
+    finishesBatch: request.shareAcquireMode === AcquireMode.batchOptimized,
     bytesMin: Math.min(request.minBytes, bytesMax),
     bytesMax,
     waitMsMax: request.maxWaitMs,
     lease,
-    settings: hasMemory ? settings : { ...settings, recordLocksMax: SCARCE_RECORD_LOCKS },
+    settings,
   };
 }
 

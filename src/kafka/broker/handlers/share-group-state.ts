@@ -1,8 +1,15 @@
+import type { Decoded } from "../../../codec/schema.ts";
 import { onCluster } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { readShareGroupState, writeShareGroupState } from "../../protocol/messages/share-group-state.ts";
-import { STATE_BATCHES_MAX, UNRESOLVED_START_OFFSET, type ShareStateStore } from "../../protocol/share-state.ts";
+import { isValidProgress, withPackedBatches } from "../../protocol/packed-share-state.ts";
+import {
+  STATE_BATCHES_MAX,
+  UNRESOLVED_START_OFFSET,
+  type ShareStateStore,
+  type ShareStateWrite,
+} from "../../protocol/share-state.ts";
 
 const NO_STATE = { stateEpoch: -1, startOffset: UNRESOLVED_START_OFFSET, stateBatches: [] };
 /** Once a response has this many batches, its other partitions get a temporary error. */
@@ -13,6 +20,7 @@ const ITEMS = { batch: 0.1, append: 4 } as const;
 const PIPELINED = { pipelinedFrom: 0 };
 
 type Stores = Readonly<Record<"local" | "relayed", ShareStateStore>>;
+type WrittenPartition = Decoded<typeof writeShareGroupState.request>["topics"][number]["partitions"][number];
 
 /** ReadShareGroupState 0 and WriteShareGroupState 0 to 1, from the leaders of partitions. See protocol/share-state.ts. */
 export function shareGroupStateRoutes(stores: Stores): Route[] {
@@ -37,7 +45,18 @@ function readRoute({ local, relayed }: Stores): Route {
         topicId,
         partitions: await pace.map(partitions, ({ partition }) => read(topicId, partition), 1),
       });
-      return { results: await pace.map(topics, readTopic, 1) };
+      const packed = await pace.map(topics, readTopic, 1);
+      // Long requests take turns, so that few large responses are unpacked at a time.
+      if (pace.spend(RESPONSE_BATCHES_MAX - batchesLeft)) await pace.pause();
+      const results = await pace.map(
+        packed,
+        async ({ topicId, partitions }) => ({
+          topicId,
+          partitions: await pace.map(partitions, (one) => ({ ...one, stateBatches: [...one.stateBatches] })),
+        }),
+        1,
+      );
+      return { results };
     },
     PIPELINED,
   );
@@ -55,11 +74,17 @@ function writeRoute({ local, relayed }: Stores): Route {
           pace.spend(ITEMS.append + write.stateBatches.length * ITEMS.batch);
           return {
             partition,
-            errorCode: await (isRelayed ? relayed : local).write({ groupId, topicId, partition }, write),
+            errorCode: await (isRelayed ? relayed : local).write({ groupId, topicId, partition }, takeWrite(write)),
           };
         }),
       })),
     }),
     PIPELINED,
   );
+}
+
+/** Takes the batches out of the request, which stays in memory until the write is replicated. */
+function takeWrite(written: WrittenPartition): ShareStateWrite {
+  const write = { ...written, stateBatches: written.stateBatches.splice(0) };
+  return isValidProgress(write) ? withPackedBatches(write) : write;
 }

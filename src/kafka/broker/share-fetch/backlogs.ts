@@ -1,6 +1,6 @@
 import type { Timers } from "../../../host/clock.ts";
 import { forEachInTurns } from "../../../host/wait.ts";
-import { countFinished, unpackBatches, unpackEpochs } from "../../coordinators/group/share/packed-state.ts";
+import { countFinished, unpackBatches, unpackEpochs } from "../../protocol/packed-share-state.ts";
 import type { SharePosition } from "../../coordinators/group/share/types.ts";
 import { DeliveryState } from "../../protocol/share-state.ts";
 import { commonEndOffset, type LogOutline } from "../../share/log-outline.ts";

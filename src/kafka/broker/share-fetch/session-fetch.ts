@@ -12,6 +12,8 @@ import type { ShareView } from "./share-view.ts";
 const SAVE_TIMEOUT_MS = 5000;
 /** Only a write shows that an operator has changed the offsets, so even a partition with no records gets one this often. */
 const IDLE_SAVE_MS = 60_000;
+/** While the memory for client state is used up, windows shrink to this width, and queues go on more slowly. */
+const SCARCE_RECORD_LOCKS = 100;
 
 export interface FetchLimits {
   readonly recordsMax: number;
@@ -42,11 +44,11 @@ export class SessionFetch {
   readonly results = new Map<SessionPartition, Delivery | ErrorCode>();
   readonly #view: ShareView;
   readonly #session: ShareSession;
-  readonly #limits: FetchLimits;
   readonly #epoch: number;
   readonly #arrivedAt: number;
   readonly #deadlineMs: number;
   readonly #sleeper: Sleeper;
+  #limits: FetchLimits;
   #targets: Target[] = [];
   #hasNews = false;
   #hasAnswer = false;
@@ -64,6 +66,7 @@ export class SessionFetch {
 
   /** No lock starts before `acknowledging` has settled, because the response waits for that too. */
   async run(acknowledging: Promise<unknown>): Promise<void> {
+    this.#fitToMemory();
     await this.#findTargets();
     const wake = (): void => {
       this.#hasNews = true;
@@ -107,6 +110,15 @@ export class SessionFetch {
 
   /** False once the session has ended, or has had a later request on another connection. */
   readonly #isWanted = (): boolean => this.#session.isOpen && this.#session.epoch === this.#epoch;
+
+  readonly #fitToMemory = (): FetchLimits => {
+    const { services, context } = this.#view;
+    if (!services.limit.admits(context, "ongoing")) {
+      const settings = { ...this.#limits.settings, recordLocksMax: SCARCE_RECORD_LOCKS };
+      this.#limits = { ...this.#limits, finishesBatch: false, settings };
+    }
+    return this.#limits;
+  };
 
   async #findTargets(): Promise<void> {
     const { services, context } = this.#view;
@@ -221,20 +233,20 @@ export class SessionFetch {
     { target, recordsMax, bytesMax }: Read,
     { minOneMessage, sharesResponse }: Pick<DeliveryRequest, "minOneMessage" | "sharesResponse">,
   ): Promise<Delivery | undefined> {
-    const { lease, settings, finishesBatch } = this.#limits;
+    const { lease, settings } = this.#limits;
     this.#session.nextIndex = target.index + 1;
     lease.fileReads.count++;
     const delivery = await target.share
       .deliver({
         memberId: this.#session.memberId,
         recordsMax,
-        finishesBatch,
         bytesMax,
         minOneMessage,
         sharesResponse,
         settings,
         arrivedAt: this.#arrivedAt,
         isWanted: this.#isWanted,
+        fitToMemory: this.#fitToMemory,
       })
       .finally(() => lease.fileReads.count--);
     if (typeof delivery === "number") this.#fail(target, delivery);

@@ -16,7 +16,8 @@ type SessionRequest = Decoded<typeof shareAcknowledge.request>;
 const MEMBER_ID_CHARS_MAX = 36;
 
 export interface NamedPartition extends TopicIdPartition {
-  readonly batches: readonly AcknowledgementBatch[];
+  /** The request's own list, which `acknowledgeAll` empties. */
+  readonly batches: AcknowledgementBatch[];
   readonly isRepeated: boolean;
 }
 
@@ -70,7 +71,10 @@ export async function acknowledgeAll(
 ): Promise<Acknowledged[]> {
   const results = await view.context.pace.map(named, async (one): Promise<Acknowledged> => {
     const { topicId, partition } = one;
-    const outcome = (await acknowledge(view, session, one, request.isRenewAck)) ?? ErrorCode.NONE;
+    const saving = acknowledge(view, session, one, request.isRenewAck);
+    // The request stays in memory while it waits for the coordinator or for records, and may have a batch for each job.
+    one.batches.length = 0;
+    const outcome = (await saving) ?? ErrorCode.NONE;
     if (typeof outcome === "number") return { topicId, partition, errorCode: outcome, errorMessage: null };
     return { topicId, partition, errorCode: outcome.error, errorMessage: outcome.message };
   });

@@ -1,7 +1,9 @@
 import { must } from "../../../lib/assert.ts";
+import { Slots } from "../../../lib/async/slots.ts";
 import type { NegotiatedConnection } from "../../client/connection/api-negotiation.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { readShareGroupState, writeShareGroupState } from "../../protocol/messages/share-group-state.ts";
+import { withPackedBatches } from "../../protocol/packed-share-state.ts";
 import {
   STATE_BATCHES_MAX,
   type SharePartitionKey,
@@ -23,6 +25,8 @@ export type StateResult = ShareState | ErrorCode;
 
 /** Each state in a response may have STATE_BATCHES_MAX batches. */
 const READS_PER_REQUEST = 50;
+/** A batch is about seven times as large on the wire as it is packed. */
+const FULL_WRITES_AT_ONCE = 4;
 
 /** The calls of one request: all for one group, and all reads or all writes. */
 interface Bundle {
@@ -43,9 +47,12 @@ export function shareStateProtocol(timeoutMs: number): PeerProtocol<StateCall, S
     exchange: async (connection, calls) => {
       if (!connection.served.has(writeShareGroupState.key))
         return new Map(calls.map(({ key }) => [textOf(key), ErrorCode.UNSUPPORTED_VERSION]));
-      const sending = bundlesOf(calls).map((bundle) =>
-        (bundle.isWrite ? sendWrites : sendReads)(connection, bundle, timeoutMs),
-      );
+      const fullWrites = new Slots(FULL_WRITES_AT_ONCE);
+      const sending = bundlesOf(calls).map((bundle) => {
+        if (!bundle.isWrite) return sendReads(connection, bundle, timeoutMs);
+        const send = () => sendWrites(connection, bundle, timeoutMs);
+        return bundle.fill >= 1 ? fullWrites.run(send) : send();
+      });
       return new Map((await Promise.all(sending)).flat());
     },
   };
@@ -89,7 +96,7 @@ async function sendReads(
   return response.results.flatMap(({ topicId, partitions }) =>
     partitions.map((result): [string, StateResult] => [
       textOf({ groupId, topicId, partition: result.partition }),
-      result.errorCode === ErrorCode.NONE ? result : (result.errorCode as ErrorCode),
+      result.errorCode === ErrorCode.NONE ? withPackedBatches(result) : (result.errorCode as ErrorCode),
     ]),
   );
 }
@@ -99,13 +106,16 @@ async function sendWrites(
   { groupId, isRelayed, calls }: Bundle,
   timeoutMs: number,
 ): Promise<[string, StateResult][]> {
-  const topics = calls.map(({ key, write }) => ({
-    topicId: key.topicId,
-    partitions: [{ partition: key.partition, ...must(write, "a write") }],
-  }));
-  const { response } = await connection.send(writeShareGroupState, () => ({ groupId, topics, isRelayed }), {
-    timeoutMs,
-  });
+  const topicOf = ({ key, write }: StateCall) => {
+    const state = must(write, "a write");
+    return {
+      topicId: key.topicId,
+      partitions: [{ partition: key.partition, ...state, stateBatches: [...state.stateBatches] }],
+    };
+  };
+  // No variable keeps the unpacked batches while the response is awaited.
+  const request = () => ({ groupId, topics: calls.map(topicOf), isRelayed });
+  const { response } = await connection.send(writeShareGroupState, request, { timeoutMs });
   return response.results.flatMap(({ topicId, partitions }) =>
     partitions.map(({ partition, errorCode }): [string, StateResult] => [
       textOf({ groupId, topicId, partition }),

@@ -4,7 +4,7 @@ import { must } from "../../../../lib/assert.ts";
 import { STATE_BATCHES_MAX } from "../../../protocol/share-state.ts";
 import { decodeRecord, encodeRecord } from "../group-records.ts";
 import { shareStateOf, stateValue } from "./records.ts";
-import { isValidProgress } from "./packed-state.ts";
+import { isValidProgress } from "../../../protocol/packed-share-state.ts";
 
 const batch = (firstOffset: number, lastOffset = firstOffset, deliveryState = 2, deliveryCount = 1) => ({
   firstOffset,

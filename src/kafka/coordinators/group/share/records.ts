@@ -3,7 +3,14 @@ import type { TopicIdentity } from "../../../log/files/topic-identity.ts";
 import { NO_TOTALS, UNRESOLVED_START_OFFSET, type ShareState } from "../../../protocol/share-state.ts";
 import { decode, encode } from "../../record-codec.ts";
 import type { CommittedOffset, StoredGroup, StoredRecord } from "../types.ts";
-import { countFinished, packBatches, packEpochs, packLetters, unpackBatches, unpackEpochs } from "./packed-state.ts";
+import {
+  countFinished,
+  packBatches,
+  packEpochs,
+  packLetters,
+  unpackBatches,
+  unpackEpochs,
+} from "../../../protocol/packed-share-state.ts";
 import {
   SHARE_PROTOCOL_TYPE,
   STATE_EPOCHS,

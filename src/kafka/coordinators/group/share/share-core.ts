@@ -1,5 +1,6 @@
 import { assertNever } from "../../../../lib/assert.ts";
 import { ErrorCode, errorName } from "../../../protocol/error-codes.ts";
+import { withPackedBatches } from "../../../protocol/packed-share-state.ts";
 import type { SharePartitionKey, ShareState, ShareStateWrite } from "../../../protocol/share-state.ts";
 import { fits } from "../../record-codec.ts";
 import { shareAppendError } from "../append-errors.ts";
@@ -83,17 +84,18 @@ export class ShareCore {
 
   read(key: SharePartitionKey): ShareState | ErrorCode {
     const found = this.#state(key);
-    return typeof found === "number" ? found : shareStateOf(found.value);
+    return typeof found === "number" ? found : withPackedBatches(shareStateOf(found.value));
   }
 
   write(key: SharePartitionKey, write: ShareStateWrite, isLeaderConfirmed: boolean, ticket: number, now: Now): void {
     const found = this.#state(key);
     if (typeof found === "number") return this.#respond(ticket, found);
-    const error = checkWrite(found, write, isLeaderConfirmed);
+    const unpacked = { ...write, stateBatches: [...write.stateBatches] };
+    const error = checkWrite(found, unpacked, isLeaderConfirmed);
     if (error !== ErrorCode.NONE) return this.#respond(ticket, error);
     const { group, entry } = found;
     const identity = this.#context.shares.identityOf(entry.topic);
-    const value = stateValue({ ...write, stateEpoch: write.nextStateEpoch }, identity, now.wallMs);
+    const value = stateValue({ ...unpacked, stateEpoch: write.nextStateEpoch }, identity, now.wallMs);
     appendChanges(this.#context, { kind: "share", cause: "write", group, changes: [{ entry, value }], ticket });
   }
 

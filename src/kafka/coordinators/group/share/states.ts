@@ -8,7 +8,7 @@ import type { CommittedOffset, StoredRecord } from "../types.ts";
 import { BARE_SUFFIX, startOffsetOf, stateValue, suffixOf } from "./records.ts";
 import type { ShareScope } from "./scope.ts";
 import type { ShareGroup } from "./share-group.ts";
-import { isValidProgress, isValidWriter, unpackBatches } from "./packed-state.ts";
+import { isValidProgress, isValidWriter, unpackBatches } from "../../../protocol/packed-share-state.ts";
 import type { SharePosition, StartOffset, StoredShareState } from "./types.ts";
 
 /** The states of a group's share partitions. A change takes effect in memory only when its append has succeeded. */

@@ -1,3 +1,4 @@
+import { packBytes, pushVarint, VarintReader } from "../../lib/bytes/packed-varints.ts";
 import {
   AWAITED_LETTERS,
   DeliveryState,
@@ -6,13 +7,39 @@ import {
   UNRESOLVED_START_OFFSET,
   type ShareProgress,
   type StateBatch,
+  type StateBatches,
   type StateWriter,
-} from "../../../protocol/share-state.ts";
+} from "./share-state.ts";
 
 const DELIVERY_COUNT_MAX = 0x7fff;
 /** Kafka has five delivery states. */
 const STATE_VALUES = 8;
-const VARINT_BASE = 0x80;
+/** So few batches are not worth packing. */
+const PLAIN_BATCHES_MAX = 8;
+
+/** A valid state in a form that may wait in memory: a batch takes about three bytes instead of an object. */
+export function withPackedBatches<T extends ShareProgress>(progress: T): Omit<T, "stateBatches"> & ShareProgress {
+  if (progress.stateBatches.length <= PLAIN_BATCHES_MAX) return progress;
+  return { ...progress, stateBatches: new PackedBatches(progress) };
+}
+
+class PackedBatches implements StateBatches {
+  readonly length: number;
+  readonly #startOffset: number;
+  readonly #batches: string;
+  readonly #letters: string;
+
+  constructor(progress: ShareProgress) {
+    this.length = progress.stateBatches.length;
+    this.#startOffset = progress.startOffset;
+    this.#batches = packBatches(progress);
+    this.#letters = packLetters(progress);
+  }
+
+  [Symbol.iterator](): Iterator<StateBatch> {
+    return unpackBatches(this.#startOffset, this.#batches, this.#letters).values();
+  }
+}
 
 export function isValidProgress({
   startOffset,
@@ -40,7 +67,7 @@ export function isValidWriter({ leaderEpoch, epochStarts }: StateWriter): boolea
 }
 
 /** `to` is exclusive. */
-export function countFinished(batches: readonly StateBatch[], from = 0, to = Infinity): number {
+export function countFinished(batches: StateBatches, from = 0, to = Infinity): number {
   let count = 0;
   for (const { firstOffset, lastOffset, deliveryState } of batches)
     if (deliveryState === DeliveryState.finished)
@@ -48,12 +75,8 @@ export function countFinished(batches: readonly StateBatch[], from = 0, to = Inf
   return count;
 }
 
-/**
- * Packs each batch as three unsigned varints: the gap before it, its length minus one, and its count and state.
- * The bytes are kept as a Latin-1 string, because a small Buffer would keep a whole slab alive.
- */
+/** Packs each batch as three unsigned varints: the gap before it, its length minus one, and its count and state. */
 export function packBatches({ startOffset, stateBatches }: ShareProgress): string {
-  if (stateBatches.length === 0) return "";
   const bytes: number[] = [];
   let nextOffset = startOffset;
   for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of stateBatches) {
@@ -62,13 +85,13 @@ export function packBatches({ startOffset, stateBatches }: ShareProgress): strin
     pushVarint(bytes, deliveryCount * STATE_VALUES + deliveryState);
     nextOffset = lastOffset + 1;
   }
-  return Buffer.from(bytes).toString("latin1");
+  return packBytes(bytes);
 }
 
 /** One byte for each batch, or none if no batch awaits dead letters. */
 export function packLetters({ stateBatches }: ShareProgress): string {
-  if (stateBatches.every(({ awaitedLetter = 0 }) => awaitedLetter === 0)) return "";
-  return Buffer.from(stateBatches.map(({ awaitedLetter = 0 }) => awaitedLetter)).toString("latin1");
+  const letters = [...stateBatches].map(({ awaitedLetter = 0 }) => awaitedLetter);
+  return letters.every((letter) => letter === 0) ? "" : packBytes(letters);
 }
 
 export function unpackBatches(startOffset: number, packed: string, packedLetters = ""): StateBatch[] {
@@ -94,7 +117,7 @@ export function packEpochs({ epochStarts }: StateWriter): string {
     pushVarint(bytes, epoch);
     pushVarint(bytes, startOffset);
   }
-  return Buffer.from(bytes).toString("latin1");
+  return packBytes(bytes);
 }
 
 export function unpackEpochs(packed: string): StateWriter["epochStarts"] {
@@ -102,34 +125,4 @@ export function unpackEpochs(packed: string): StateWriter["epochStarts"] {
   const epochStarts = [];
   while (varints.hasMore) epochStarts.push({ epoch: varints.read(), startOffset: varints.read() });
   return epochStarts;
-}
-
-class VarintReader {
-  readonly #packed: string;
-  #position = 0;
-
-  constructor(packed: string) {
-    this.#packed = packed;
-  }
-
-  get hasMore(): boolean {
-    return this.#position < this.#packed.length;
-  }
-
-  read(): number {
-    let value = 0;
-    for (let scale = 1; this.hasMore; scale *= VARINT_BASE) {
-      const byte = this.#packed.charCodeAt(this.#position++);
-      value += (byte % VARINT_BASE) * scale;
-      if (byte < VARINT_BASE) break;
-    }
-    return value;
-  }
-}
-
-/** The codec's varints have 32 bits, and a gap in a compacted log can be wider. */
-function pushVarint(bytes: number[], value: number): void {
-  let rest = value;
-  for (; rest >= VARINT_BASE; rest = Math.floor(rest / VARINT_BASE)) bytes.push(VARINT_BASE + (rest % VARINT_BASE));
-  bytes.push(rest);
 }
