@@ -1,7 +1,7 @@
 import type { Timers } from "../../../host/clock.ts";
 import { forEachInTurns } from "../../../host/wait.ts";
-import { countFinished, unpackBatches, unpackEpochs } from "../../protocol/packed-share-state.ts";
 import type { SharePosition } from "../../coordinators/group/share/types.ts";
+import { countFinished, unpackBatches, unpackEpochs } from "../../protocol/packed-share-state.ts";
 import { DeliveryState } from "../../protocol/share-state.ts";
 import { commonEndOffset, type LogOutline } from "../../share/log-outline.ts";
 import { partitionKey } from "../leader-queries.ts";

@@ -1,10 +1,10 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { must } from "../../../../lib/assert.ts";
+import { isValidProgress } from "../../../protocol/packed-share-state.ts";
 import { STATE_BATCHES_MAX } from "../../../protocol/share-state.ts";
 import { decodeRecord, encodeRecord } from "../group-records.ts";
 import { shareStateOf, stateValue } from "./records.ts";
-import { isValidProgress } from "../../../protocol/packed-share-state.ts";
 
 const batch = (firstOffset: number, lastOffset = firstOffset, deliveryState = 2, deliveryCount = 1) => ({
   firstOffset,

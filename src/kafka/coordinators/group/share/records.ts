@@ -1,8 +1,5 @@
 import { array, bytes, int32, int64, list, message, string, struct } from "../../../../codec/notation.ts";
 import type { TopicIdentity } from "../../../log/files/topic-identity.ts";
-import { NO_TOTALS, UNRESOLVED_START_OFFSET, type ShareState } from "../../../protocol/share-state.ts";
-import { decode, encode } from "../../record-codec.ts";
-import type { CommittedOffset, StoredGroup, StoredRecord } from "../types.ts";
 import {
   countFinished,
   packBatches,
@@ -11,6 +8,9 @@ import {
   unpackBatches,
   unpackEpochs,
 } from "../../../protocol/packed-share-state.ts";
+import { NO_TOTALS, UNRESOLVED_START_OFFSET, type ShareState } from "../../../protocol/share-state.ts";
+import { decode, encode } from "../../record-codec.ts";
+import type { CommittedOffset, StoredGroup, StoredRecord } from "../types.ts";
 import {
   SHARE_PROTOCOL_TYPE,
   STATE_EPOCHS,

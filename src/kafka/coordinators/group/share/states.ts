@@ -1,6 +1,7 @@
 import { sumOf } from "../../../../lib/collections/lists.ts";
 import { isOtherTopic } from "../../../log/files/topic-identity.ts";
 import { ErrorCode } from "../../../protocol/error-codes.ts";
+import { isValidProgress, isValidWriter, unpackBatches } from "../../../protocol/packed-share-state.ts";
 import { NO_TOTALS, NO_WRITER, type ShareStateWrite } from "../../../protocol/share-state.ts";
 import type { GroupContext, ShareAppend, StateChange } from "../context.ts";
 import type { OffsetEntry } from "../group-offsets.ts";
@@ -8,7 +9,6 @@ import type { CommittedOffset, StoredRecord } from "../types.ts";
 import { BARE_SUFFIX, startOffsetOf, stateValue, suffixOf } from "./records.ts";
 import type { ShareScope } from "./scope.ts";
 import type { ShareGroup } from "./share-group.ts";
-import { isValidProgress, isValidWriter, unpackBatches } from "../../../protocol/packed-share-state.ts";
 import type { SharePosition, StartOffset, StoredShareState } from "./types.ts";
 
 /** The states of a group's share partitions. A change takes effect in memory only when its append has succeeded. */
