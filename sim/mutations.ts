@@ -53,6 +53,7 @@ export interface Scenario {
     | "failover-scenarios"
     | "full-disk-scenarios"
     | "hand-over-scenarios"
+    | "pause-scenarios"
     | "recover"
     | "recover-scenarios"
     | "kafka-incidents"

@@ -141,6 +141,10 @@ def stuck_writers(topics, count, seconds):
     return topics
 
 
+def last_acknowledged(count):
+    return [one for writer in writers.values() for one in writer.acknowledged[-count:]]
+
+
 def stop_writers():
     for writer in writers.values():
         writer.stopping.set()
@@ -186,7 +190,7 @@ def read(ends):
 
 COMMANDS = {
     command.__name__: command
-    for command in (send, flush, end, forget_producers, start_writers, stuck_writers, stop_writers, read)
+    for command in (send, flush, end, forget_producers, start_writers, stuck_writers, last_acknowledged, stop_writers, read)
 }
 for line in sys.stdin:
     command, *arguments = json.loads(line)

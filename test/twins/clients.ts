@@ -75,6 +75,11 @@ export class Clients {
     return this.#call("stuck_writers", topics, RECORDS_PER_SECOND, withinMs / 1000);
   }
 
+  /** Returns the ids of the last second's worth of records that each topic has acknowledged. */
+  lastAcknowledged(): Promise<number[]> {
+    return this.#call("last_acknowledged", RECORDS_PER_SECOND);
+  }
+
   /** Returns the ids that were acknowledged since the start, once the in-sync replicas have all that their leader has. */
   stopWriters(): Promise<Record<Topic, number[]>> {
     return this.#call("stop_writers");

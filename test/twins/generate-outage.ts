@@ -38,6 +38,32 @@ export function generateOutage(seed: number): History {
   };
 }
 
+/** Pauses of a leader that are shorter than both engines' sessions, between them, and longer than both. */
+export function generatePauses(seed: number): History {
+  const random = new Prng(seed);
+  const servers = [1, 2, 3];
+  const layout: Layout = { servers, directories: 1, controller: random.pick(servers), hasDefaultTimeouts: true };
+  const drawn = Array.from({ length: STREAMS - 1 }, (_, at) => drawStream(random, layout, `t${at}`));
+  const topic = "paused";
+  const paused: Stream = {
+    topic,
+    replicas: random.shuffle([...servers]),
+    directories: [0, 0, 0],
+    minIsr: 1,
+    acks: "1",
+  };
+  const lengths = [random.between(3, 6), random.between(7, 17), random.between(18, 25)];
+  return {
+    layout,
+    steps: [
+      ...[paused, ...drawn].map((stream): Step => ({ kind: "place", ...stream })),
+      { kind: "startWriters" },
+      ...lengths.flatMap((seconds): Step[] => [{ kind: "pauseLeader", topic, seconds }, { kind: "settle" }]),
+      { kind: "audit", handedOver: [] },
+    ],
+  };
+}
+
 function drawStream(random: Prng, { servers, directories }: Layout, topic: Topic): Stream {
   const replicas = random.shuffle([...servers]).slice(0, random.pick([1, 2, 2, 2, 3, 3, 3]));
   return {

@@ -1,6 +1,6 @@
 import { must } from "../../src/lib/assert.ts";
 import { Prng } from "../../src/lib/prng.ts";
-import { generateOutage } from "./generate-outage.ts";
+import { generateOutage, generatePauses } from "./generate-outage.ts";
 import type { History, PlannedRecord, Signal, Step, Topic, Write } from "./history.ts";
 
 const SERVERS = [1, 2, 3];
@@ -13,10 +13,11 @@ const HELD = { "min.compaction.lag.ms": "3600000", "retention.bytes": "-1", "ret
 const CLEANING = { "cleanup.policy": "compact", "min.compaction.lag.ms": "0" };
 
 /** Few seeds that have every kind of fault between them, as generate.test.ts checks. */
-export const DEFAULT_SEEDS = [1, 2, 3, 49, 62, 130, 190, 224, 378];
+export const DEFAULT_SEEDS = [1, 2, 3, 12, 49, 62, 130, 190, 224, 378];
 
-/** An even seed gives an outage, and an odd one an operator's history. Depends only on the seed. */
+/** A multiple of 12 gives pauses, another even seed an outage, and an odd one an operator's history. */
 export function generateHistory(seed: number): History {
+  if (seed % 12 === 0) return generatePauses(seed);
   if (seed % 2 === 0) return generateOutage(seed);
   const controller = new Prng(seed).fork("controller").pick(SERVERS);
   return { layout: { servers: SERVERS, directories: 1, controller }, steps: new HistoryGenerator(seed).generate() };

@@ -30,6 +30,8 @@ export interface Layout {
   readonly directories: number;
   /** The first one. */
   readonly controller: number;
+  /** Whether each engine has its own defaults for the session and a follower's lag, instead of the same short ones. */
+  readonly hasDefaultTimeouts?: true;
 }
 
 export interface History {
@@ -59,6 +61,8 @@ export type OutageStep =
   /** All servers lose power, and all but the `flushed` ones their last records. The `exposed` topics may lose those. */
   | { kind: "blackout"; flushed: number[]; exposed: Topic[] }
   | { kind: "resumeWriters" }
+  /** Freezes the leader of the topic, as a snapshot of its virtual machine does. */
+  | { kind: "pauseLeader"; topic: Topic; seconds: number }
   /** Lets the fault last, and then reports which of these topics take no writes. */
   | { kind: "probe"; topics: Topic[] }
   /** Undoes `cutLink`, `fill` and `stopZooKeeper`. */

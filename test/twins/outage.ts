@@ -25,6 +25,8 @@ export class Outage {
   readonly #report: Report;
   readonly #streams: (Stream & { readonly acknowledged: number[] })[] = [];
   readonly #cures: (() => Promise<void>)[] = [];
+  /** The last records that a leader acknowledged before a pause. Its followers may not have copied them. */
+  readonly #beforePause = new Set<number>();
 
   constructor(servers: Servers, clients: Clients, admin: Admin, report: Report) {
     this.#servers = servers;
@@ -53,6 +55,8 @@ export class Outage {
         return this.#blackout(step.flushed, step.exposed);
       case "resumeWriters":
         return this.#clients.startWriters(this.#streams);
+      case "pauseLeader":
+        return this.#pauseLeader(step.topic, step.seconds);
       case "probe":
         return this.#probe(step.topics);
       case "heal":
@@ -140,6 +144,17 @@ export class Outage {
     await this.#servers.cutPower(servers);
   }
 
+  async #pauseLeader(topic: Topic, seconds: number): Promise<void> {
+    const leader = this.#servers.cluster.broker(await this.#admin.leaderOf(topic));
+    leader.pause();
+    // By then the writers have read its last responses, and no other broker has taken over.
+    await sleep(2000);
+    for (const id of await this.#clients.lastAcknowledged()) this.#beforePause.add(id);
+    await sleep(seconds * 1000 - 2000);
+    leader.resume();
+    await this.#awaitWrites();
+  }
+
   async #probe(topics: readonly Topic[]): Promise<void> {
     const { cluster, kind } = this.#servers;
     await sleep(FAULT_MS);
@@ -152,15 +167,22 @@ export class Outage {
   async #audit(handedOver: readonly Topic[]): Promise<void> {
     await this.#stopWriters();
     const results = await this.#clients.read(await this.#admin.ends(this.#topics));
+    const acks1 = { acknowledged: 0, lost: 0 };
     for (const stream of this.#streams) {
       const { topic, acknowledged } = stream;
       const { records, reachedEnd } = must(results[topic], topic);
       if (!reachedEnd) throw new Unavailable("cannot be read to its end", [topic]);
       const served = new Set(records.map(({ id }) => id));
-      const ids = acknowledged.filter((id) => !served.has(id));
+      const lost = acknowledged.filter((id) => !served.has(id));
+      if (stream.acks === "1") {
+        acks1.acknowledged += acknowledged.length;
+        acks1.lost += lost.length;
+      }
+      const ids = inFlightMax(stream) > 0 ? lost.filter((id) => !this.#beforePause.has(id)) : lost;
       // How many Apache loses depends on timing, so we are held to its best case.
       if (ids.length > (handedOver.includes(topic) ? inFlightMax(stream) : 0))
         this.#report({ problem: `${topic} lacks acknowledged records`, ids, isInexcusable: true });
     }
+    console.info(`${this.#servers.kind} lost ${acks1.lost} of ${acks1.acknowledged} acks=1 records`);
   }
 }

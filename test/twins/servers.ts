@@ -30,6 +30,7 @@ const SETTINGS = {
   "num.io.threads": 3,
   "odradek.scrubber.period.ms": 20_000,
 };
+const DEFAULT_TIMEOUTS = { "zookeeper.session.timeout.ms": undefined, "replica.lag.time.max.ms": undefined };
 /** Makes a pass outlast a clean shutdown. */
 const SLOW_CLEANER = { "log.cleaner.io.max.bytes.per.second": 30_000 };
 
@@ -63,11 +64,14 @@ export class Servers {
   }
 
   static async plan({ kind, installation, classPath, javaOptions }: Engine, layout: Layout): Promise<Servers> {
-    const member = await (kind === "odradek" ? startMember(installation) : startApacheZooKeeper({ classPath }));
+    const member = await (kind === "odradek"
+      ? startMember(installation)
+      : startApacheZooKeeper({ classPath, sessionMsMax: 40_000 }));
     const network = await ServerNetwork.create(layout.servers.length);
     const zookeeper = { connect: `${network.bridgeAddress}:${member.port}`, stop: () => member.stop() };
     const kinds = layout.servers.map(() => kind);
-    const options = { settings: SETTINGS, javaOptions, installation, zookeeper, network };
+    const settings = { ...SETTINGS, ...(layout.hasDefaultTimeouts && DEFAULT_TIMEOUTS) };
+    const options = { settings, javaOptions, installation, zookeeper, network };
     return new Servers({ cluster: await KafkaCluster.plan(kinds, classPath, options), kind, layout, network, member });
   }
 

@@ -33,6 +33,8 @@ export interface ApacheOptions {
   readonly dataDir?: string;
   /** Selects a version other than Debian's. */
   readonly classPath?: string;
+  /** The default is 20 ticks. */
+  readonly sessionMsMax?: number;
 }
 
 /**
@@ -47,7 +49,8 @@ export async function startApacheZooKeeper(options: ApacheOptions = {}): Promise
   const config = join(directory.path, "zoo.cfg");
   writeFileSync(
     config,
-    `dataDir=${dataDir}\nclientPort=${port}\ntickTime=500\nadmin.enableServer=false\n4lw.commands.whitelist=*\n`,
+    `dataDir=${dataDir}\nclientPort=${port}\ntickTime=500\nadmin.enableServer=false\n4lw.commands.whitelist=*\n` +
+      `maxSessionTimeout=${options.sessionMsMax ?? 10_000}\n`,
   );
   let server: ServerProcess | undefined;
   const start = async (): Promise<void> => {

@@ -30,7 +30,7 @@ interface BrokerPlace {
   readonly installation: string;
   readonly javaOptions: readonly string[];
   /** Overrides the settings that all test brokers share. */
-  readonly settings: Settings;
+  readonly settings: Partial<Settings>;
 }
 
 export type Settings = Readonly<Record<string, string | number | boolean>>;
@@ -43,7 +43,8 @@ export interface SharedZooKeeper {
 }
 
 export interface ClusterOptions {
-  readonly settings?: Settings;
+  /** A key whose value is undefined has the broker's own default. */
+  readonly settings?: Partial<Settings>;
   /** Defaults to a standalone Apache ZooKeeper server. */
   readonly zookeeper?: SharedZooKeeper;
   /** The built copy of Odradek that our brokers run. Defaults to this one. */
@@ -103,7 +104,8 @@ export class ClusterBroker implements BrokerAt {
     };
     writeFileSync(
       this.#config,
-      Object.entries(settings)
+      Object.entries<Settings[string] | undefined>(settings)
+        .filter(([, value]) => value !== undefined)
         .map(([key, value]) => `${key}=${value}\n`)
         .join(""),
     );
