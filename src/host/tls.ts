@@ -1,3 +1,4 @@
+import type { X509Certificate } from "node:crypto";
 import type { Secret } from "../lib/config/key.ts";
 import type { Connection } from "./net.ts";
 
@@ -78,6 +79,17 @@ export interface TlsConnectOptions {
   readonly verifiesHostName: boolean;
   /** The time limit of the handshake. */
   readonly timeoutMs: number;
+  /** Is given the server's certificate and its issuers, even if they are refused. */
+  readonly onChain?: (chain: readonly X509Certificate[]) => void;
+}
+
+/** How a client secures its connections. */
+export interface ClientTls {
+  /** Read for each new connection, so that a getter can supply reloaded certificates. */
+  readonly credentials: TlsCredentials;
+  readonly verifiesHostName: boolean;
+  /** Looks for renewed stores. Await it before a new connection. */
+  readonly refresh?: () => Promise<void>;
 }
 
 export interface SecuredConnection {

@@ -99,6 +99,7 @@ export class SimTls implements Tls {
       const chain = parseCertificates(hello.chain);
       const [leaf] = chain;
       if (leaf === undefined) throw tlsError("ERR_TLS_HANDSHAKE", peer, "it sent no certificate");
+      options.onChain?.(chain);
       const problem = this.#verify(chain, "server", credentials);
       if (problem !== undefined) throw refusalOf(problem, peer);
       const wrongName = options.verifiesHostName ? hostNameError(leaf, serverName, peer) : undefined;

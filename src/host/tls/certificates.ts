@@ -1,5 +1,6 @@
 import {
   createPrivateKey,
+  createPublicKey,
   generateKeyPair,
   hash,
   randomBytes,
@@ -63,6 +64,15 @@ export function createAuthority(request: CertificateRequest, issuer?: KeyAndCert
   return create(request, issuer, true);
 }
 
+/** Like `createAuthority`, for an existing key. With the same subject, either certificate verifies all that the key signs. */
+export function reissueAuthority(
+  { key }: KeyAndCertificate,
+  request: CertificateRequest,
+  issuer?: KeyAndCertificate,
+): Promise<KeyAndCertificate> {
+  return create(request, issuer, true, createPrivateKey(key));
+}
+
 /** Makes a certificate that serves both a server and a client, as a broker's must. */
 export function issueCertificate(issuer: KeyAndCertificate, request: CertificateRequest): Promise<KeyAndCertificate> {
   return create(request, issuer, false);
@@ -73,8 +83,10 @@ async function create(
   { subject, hosts = [], notBefore, notAfter }: CertificateRequest,
   issuer: KeyAndCertificate | undefined,
   isAuthority: boolean,
+  key?: KeyObject,
 ): Promise<KeyAndCertificate> {
-  const { publicKey, privateKey } = await promisify(generateKeyPair)("ec", { namedCurve: CURVE });
+  const privateKey = key ?? (await promisify(generateKeyPair)("ec", { namedCurve: CURVE })).privateKey;
+  const publicKey = createPublicKey(privateKey);
   const parent = issuer && new X509Certificate(issuer.certificate);
   const signingKey = issuer === undefined ? privateKey : createPrivateKey(issuer.key);
   if (signingKey.asymmetricKeyType !== "ec")

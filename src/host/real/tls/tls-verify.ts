@@ -13,7 +13,8 @@ import {
 } from "../../tls/chain-problems.ts";
 import { tlsError } from "../../tls/errors.ts";
 import { subjectOf } from "../../tls/peer-certificate.ts";
-import { CHAIN_LENGTH_MAX } from "../../tls/trust.ts";
+import { namesIssuer, parseCertificates, pathOf } from "../../tls/trust.ts";
+import { issuersAsSent, linkedIssuers } from "./tls-peer.ts";
 
 /** OpenSSL's verdicts on chains that Java may accept. */
 const DISPUTED = ["DEPTH_ZERO_SELF_SIGNED_CERT", "CERT_SIGNATURE_FAILURE", "INVALID_PURPOSE", "CERT_HAS_EXPIRED"];
@@ -27,7 +28,9 @@ export function trustError(
   // Node publishes OpenSSL's verdict only for the sockets of its own servers.
   const error = (socket as unknown as { ssl: { verifyError(): Error | null | undefined } }).ssl.verifyError();
   if (!error && credentials.allowsWeak !== true) return undefined;
-  const chain = chainOf(certificate);
+  const linked = [certificate, ...linkedIssuers(socket, credentials)];
+  // A chain that OpenSSL has accepted must be checked whole.
+  const chain = error || isComplete(linked, credentials) ? linked : [certificate, ...issuersAsSent(socket)];
   const refusal = (problem: ChainProblem | undefined): Error | undefined => problem && refusalOf(problem, peer);
   // OpenSSL accepts SHA-1 only together with MD5 and keys of any size, so those are refused here.
   if (!error && credentials.trusted === undefined) return refusal(weakProblem(chain, true));
@@ -41,10 +44,7 @@ export function trustError(
   );
 }
 
-/** Node links the certificates in the order in which the peer sent them. */
-function chainOf(certificate: X509Certificate): X509Certificate[] {
-  const chain = [certificate];
-  for (const { issuerCertificate: next } of chain)
-    if (next !== undefined && chain.length < CHAIN_LENGTH_MAX) chain.push(next);
-  return chain;
+function isComplete(chain: readonly X509Certificate[], { trusted }: TlsCredentials): boolean {
+  if (trusted === undefined) return chain.some((one) => namesIssuer(one, one));
+  return pathOf(chain, parseCertificates(trusted)).isAnchored;
 }

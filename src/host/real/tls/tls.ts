@@ -11,6 +11,7 @@ import { hostNameError, peerCertificate } from "../../tls/peer-certificate.ts";
 import type { SocketConnection } from "../net.ts";
 import { nodeTls, secureContext } from "./tls-context.ts";
 import { explainTlsError } from "./tls-errors.ts";
+import { linkedIssuers, presentedCertificate } from "./tls-peer.ts";
 import { readAfterFirstWrite } from "./tls-read.ts";
 import { selfTest } from "./tls-self-test.ts";
 import { trustError } from "./tls-verify.ts";
@@ -47,7 +48,7 @@ export const realTls: Tls = {
         socket.once(
           "secure",
           guarded(() => {
-            const certificate = socket.getPeerX509Certificate();
+            const certificate = presentedCertificate(socket);
             if (certificate === undefined && clientAuth === "required")
               fail(tlsError("ERR_TLS_CERTIFICATE_REQUIRED", peer, "it sent no certificate"));
             else
@@ -73,7 +74,7 @@ export const realTls: Tls = {
     });
   },
 
-  connect(connection, { credentials, serverName, verifiesHostName, timeoutMs }) {
+  connect(connection, { credentials, serverName, verifiesHostName, timeoutMs, onChain }) {
     const peer = formatAddress({ host: serverName, port: connection.remotePort });
     return handshake(connection, { peer, side: "client", timeoutMs }, ({ tcp, secure, fail, finish, guarded }) => {
       const socket = nodeTls().connect({
@@ -88,13 +89,13 @@ export const realTls: Tls = {
       socket.once(
         "secureConnect",
         guarded(() => {
-          const certificate = socket.getPeerX509Certificate();
+          const certificate = presentedCertificate(socket);
           if (certificate === undefined) return fail(tlsError("ERR_TLS_HANDSHAKE", peer, "it sent no certificate"));
-          finish(
-            certificate,
+          const error =
             trustError(socket, certificate, { credentials, peer, role: "server" }) ??
-              (verifiesHostName ? hostNameError(certificate, serverName, peer) : undefined),
-          );
+            (verifiesHostName ? hostNameError(certificate, serverName, peer) : undefined);
+          onChain?.([certificate, ...linkedIssuers(socket, credentials)]);
+          finish(certificate, error);
         }),
       );
     });
