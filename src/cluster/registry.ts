@@ -29,7 +29,8 @@ export async function listenForLocalRegistry(
   const advertise = options.host === undefined || isWildcardAddress(host) ? first.kafka.host : host;
   const read = (path: string): Promise<Buffer> => realDisk.readFile(path, USER_FILE_BYTES_MAX);
   const config = adminConfigOf(directory);
-  const pem = isSecure ? String(await read(`${securityDirectory(first.directory)}/${NODE_IDENTITY_FILE}`)) : undefined;
+  const keyStore = `${securityDirectory(first.directory)}/${NODE_IDENTITY_FILE}`;
+  const pem = isSecure ? String(await read(keyStore)) : undefined;
   const properties = isSecure ? [...decodeProperties(await read(config), config).values()] : [];
   return listenForRegistry({
     ...options,
@@ -44,7 +45,7 @@ export async function listenForLocalRegistry(
       topic: DEFAULT_TOPIC,
       mayBeNew: options.mayBeNew,
       replicationFactor: Math.min(3, nodes.length),
-      identity: pem === undefined ? undefined : { key: pem, cert: pem },
+      identity: pem === undefined ? undefined : { key: pem, cert: pem, source: [["ssl.keystore.location", keyStore]] },
       anonymous: isSecure ? "none" : "write",
       allowedHosts: isLoopback(host) && !isSecure ? [advertise, ...allowHost] : undefined,
     },

@@ -2,6 +2,7 @@ import fs from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { temporaryDirectory } from "../../test/support/harness/processes.ts";
+import { TestAuthority } from "../../test/support/security/certificates.ts";
 import { existingCluster, openCluster } from "./cluster-directory.ts";
 import { freshen } from "./fresh.ts";
 import { refreshCredentials } from "./security.ts";
@@ -71,6 +72,19 @@ test("a start renews a certificate only if it expires soon or lacks a name", asy
 
   await refreshCredentials(cluster, Date.now() + 800 * DAY_MS);
   expect(certificates().map((text, at) => text === second[at])).toEqual([false, false]);
+});
+
+test("a start renews the authority in its last 30 days, and keeps its key and the user's own authorities", async () => {
+  const { directory, cluster, secrets, read } = await secureCluster();
+  const added = (await TestAuthority.create()).root.certificate;
+  fs.appendFileSync(join(directory, "node-1/security/ca.pem"), added);
+  const authorityOn = async (day: number) =>
+    (await refreshCredentials(cluster, Date.now() + day * DAY_MS))!.secrets.authority;
+  expect(await authorityOn(3600)).toEqual(secrets.authority);
+  const { key, certificate } = await authorityOn(3630);
+  expect([key === secrets.authority.key, certificate === secrets.authority.certificate]).toEqual([true, false]);
+  expect(await authorityOn(7000)).toEqual({ key, certificate });
+  expect([read("clients/ca.pem"), read("node-1/security/ca.pem")]).toEqual([certificate, certificate + added]);
 });
 
 test("a moved directory and damaged secrets are explained", async () => {

@@ -15,8 +15,14 @@ import { formatAddress } from "../lib/network/address.ts";
 import { errorCode, ignoreOperational, OperationalError } from "../lib/error.ts";
 import { decodeProperties } from "../lib/java/properties.ts";
 import { clientFiles, clientPaths, ZOOKEEPER_IDENTITY_FILE, type ClientSetup } from "../node/security/client-files.ts";
-import { createSecrets, issueIdentity, type ClusterSecrets } from "../node/security/credentials.ts";
-import { NODE_IDENTITY_FILE, nodeSecretFiles, type SecureFile } from "../node/security/settings.ts";
+import { createSecrets, issueIdentity, renewedAuthority, type ClusterSecrets } from "../node/security/credentials.ts";
+import {
+  AUTHORITY_FILE,
+  authorityFile,
+  NODE_IDENTITY_FILE,
+  nodeSecretFiles,
+  type SecureFile,
+} from "../node/security/settings.ts";
 import { loadZooKeeperSecurity, type ZooKeeperSecurity } from "../zookeeper/client/security.ts";
 import type { Cluster } from "./cluster.ts";
 import { clientsDirectory, securityDirectory, type ClusterPlan, type NodePlan } from "./layout.ts";
@@ -27,7 +33,10 @@ const SECRETS_FILE = "odradek.secrets.json";
 const LOOPBACK = ["localhost", "127.0.0.1", "::1"];
 
 const secretsFile = z.object({
-  authority: z.object({ key: z.string(), certificate: z.string() }),
+  authority: z.object({
+    key: z.string(),
+    certificate: z.string().check(z.refine((pem) => new X509Certificate(pem).ca)),
+  }),
   brokerPassword: z.string(),
   adminPassword: z.string(),
   encoderSecret: z.string(),
@@ -57,7 +66,7 @@ export async function adminAccess(host: Host, { directory, isSecure }: Cluster):
 /** Writes what a new cluster's nodes need before their configuration can be read. */
 export async function createCredentials(plan: ClusterPlan, nodes: readonly NodePlan[]): Promise<void> {
   const secrets = await createSecrets(Date.now());
-  await writeFiles(plan.directory, [{ name: SECRETS_FILE, text: `${JSON.stringify(secrets)}\n`, mode: 0o600 }]);
+  await writeSecrets(plan.directory, secrets);
   await Promise.all(
     nodes.map(async ({ directory }) => {
       // The data would otherwise be open to the machine's other users.
@@ -72,14 +81,21 @@ export async function createCredentials(plan: ClusterPlan, nodes: readonly NodeP
  * Before a start: replaces the certificates that expire soon or lack a name from their node's files, and brings the
  * client files up to date. Undefined for a cluster that is not secure.
  */
-export async function refreshCredentials(cluster: Cluster, nowMs = Date.now()): Promise<ClientSetup | undefined> {
+export async function refreshCredentials(
+  cluster: Cluster,
+  nowMs = Date.now(),
+  warn?: (line: string) => void,
+): Promise<ClientSetup | undefined> {
   if (!cluster.isSecure) return undefined;
-  const secrets = await readSecrets(`${cluster.directory}/${SECRETS_FILE}`);
+  const secrets = await currentSecrets(cluster, nowMs, warn);
   for (const { directory, kafka, zookeeper, listens } of cluster.nodes) {
     const hosts = await namesOf([kafka, zookeeper, ...listens].map(({ host }) => host));
     const home = securityDirectory(directory);
     if (isCurrent(await readIdentity(`${home}/${NODE_IDENTITY_FILE}`), hosts, nowMs)) continue;
-    await writeFiles(home, nodeSecretFiles(secrets, await issueIdentity(secrets, hosts, nowMs)));
+    const files = nodeSecretFiles(secrets, await issueIdentity(secrets, hosts, nowMs));
+    // The user may have added other authorities.
+    const isTrusted = (await readText(`${home}/${AUTHORITY_FILE}`))?.includes(secrets.authority.certificate) === true;
+    await writeFiles(home, isTrusted ? files.filter(({ name }) => name !== AUTHORITY_FILE) : files);
   }
   const directory = clientsDirectory(cluster.directory);
   const brokers = cluster.nodes.map(({ kafka }) => formatAddress(kafka));
@@ -88,6 +104,32 @@ export async function refreshCredentials(cluster: Cluster, nowMs = Date.now()): 
   const identity = isCurrent(own, [], nowMs) ? own : await issueIdentity(secrets, [], nowMs);
   await writeFiles(directory, clientFiles(setup, identity));
   return setup;
+}
+
+/** Renews the authority if it is due. It is stored last, so that the next start repeats an interrupted renewal. */
+async function currentSecrets(
+  { directory, nodes }: Cluster,
+  nowMs: number,
+  warn?: (line: string) => void,
+): Promise<ClusterSecrets> {
+  const stored = await readSecrets(`${directory}/${SECRETS_FILE}`);
+  const authority = await renewedAuthority(stored, nowMs);
+  if (authority === undefined) return stored;
+  const [secrets, former] = [{ ...stored, authority }, stored.authority.certificate];
+  for (const home of nodes.map((node) => securityDirectory(node.directory))) {
+    const others = ((await readText(`${home}/${AUTHORITY_FILE}`)) ?? "").replace(former, "");
+    await writeFiles(home, [authorityFile(secrets, [others])]);
+  }
+  await writeSecrets(directory, secrets);
+  warn?.(
+    `the certificate authority was renewed: give every client the new ${clientPaths(clientsDirectory(directory)).ca}, ` +
+      `because copies of the old one are valid only until ${new X509Certificate(former).validTo}`,
+  );
+  return secrets;
+}
+
+function writeSecrets(directory: string, secrets: ClusterSecrets): Promise<void> {
+  return writeFiles(directory, [{ name: SECRETS_FILE, text: `${JSON.stringify(secrets)}\n`, mode: 0o600 }]);
 }
 
 /** Members check the address that a peer connects from, so a name brings its addresses along. */

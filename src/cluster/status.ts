@@ -2,9 +2,11 @@ import type { BackupAges } from "../admin/health/backup-age.ts";
 import { isFull } from "../admin/health/facts.ts";
 import { healthLevel, isOffline, isUnderReplicated, partitionsWhere } from "../admin/health/predicates.ts";
 import { BrokerProbes } from "../admin/health/survey-brokers.ts";
+import { notingCertificates } from "../admin/health/survey-security.ts";
 import { readZnodes } from "../admin/health/survey-zookeeper.ts";
 import { takeSnapshot, type ClusterSnapshot } from "../admin/health/snapshot.ts";
 import type { Host } from "../host/host.ts";
+import { expiryNotices, type ExpiryNotice } from "../host/tls/expiry.ts";
 import { KafkaClient } from "../kafka/client/kafka-client.ts";
 import type { Address } from "../lib/network/address.ts";
 import { memberState, type MemberMode } from "../zookeeper/client/four-letter-word.ts";
@@ -35,6 +37,8 @@ export interface ClusterStatus {
   readonly retentionSuspended: readonly string[] | undefined;
   /** Only if the cluster expects scheduled backups. */
   readonly backup: BackupAges | undefined;
+  /** Only if there are any. */
+  readonly expiringCertificates: readonly ExpiryNotice[] | undefined;
 }
 
 export interface ReachableNode {
@@ -47,12 +51,13 @@ const TIMEOUT_MS = 2000;
 
 /** Queries members and brokers over the wire; one that does not respond counts as down. */
 export async function clusterStatus(
-  host: Host,
+  on: Host,
   nodes: readonly ReachableNode[],
   pids: Readonly<Record<string, number>>,
   timeoutMs = TIMEOUT_MS,
   { security, zookeeperSecurity }: AdminAccess = {},
 ): Promise<ClusterStatus> {
+  const { host, certificates } = notingCertificates(on);
   const probes = new BrokerProbes(host, timeoutMs, security);
   const [responses, members, cluster] = await Promise.all([
     Promise.all(nodes.map(({ kafka }) => probes.ask(kafka))),
@@ -87,6 +92,7 @@ export async function clusterStatus(
     hasController: (cluster?.controllerId ?? -1) >= 0,
     partitions: cluster?.topics.flatMap(({ partitions }) => partitions),
   });
+  const expiring = expiryNotices(certificates(), "up");
   return {
     healthy: level === "healthy",
     nodes: states,
@@ -94,6 +100,7 @@ export async function clusterStatus(
     offline: cluster && partitionsWhere(cluster.topics, isOffline),
     retentionSuspended: serving && (await probes.suspendedTopics(serving.kafka, cluster?.topics ?? [])),
     backup: znodes?.backup,
+    expiringCertificates: expiring.length === 0 ? undefined : expiring,
   };
 }
 

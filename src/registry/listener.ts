@@ -1,5 +1,4 @@
 import { ServedPort } from "../host/real/sockets/served-port.ts";
-import type { TlsIdentity } from "../host/tls.ts";
 import { formatAddress } from "../lib/network/address.ts";
 import { errorCode, OperationalError, plainMessage, relayed, toError } from "../lib/error.ts";
 import type { FromRegistry, RegistrySettings, ToRegistry } from "./messages.ts";
@@ -68,10 +67,6 @@ export async function listenForRegistry(options: ListenerOptions): Promise<Regis
       return port.close();
     },
   };
-}
-
-export function pemOf(identity: TlsIdentity | undefined): RegistrySettings["identity"] {
-  return identity && { key: identity.key.reveal(), cert: identity.chain.join("\n") };
 }
 
 function cannotStart(code: OperationalError["code"], reason: string): OperationalError {

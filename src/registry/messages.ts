@@ -21,12 +21,20 @@ export interface RegistrySettings {
   readonly replicationFactor: number | undefined;
   /** Creates a missing topic without a warning. */
   readonly mayBeNew?: boolean | undefined;
-  /** The server's key and certificates in PEM format. Undefined for plain HTTP. */
-  readonly identity: { readonly key: string; readonly cert: string } | undefined;
+  /** Undefined for plain HTTP. */
+  readonly identity: RegistryIdentity | undefined;
   /** What needs no login. */
   readonly anonymous: Access;
   /** Undefined accepts every name in the Host header. */
   readonly allowedHosts: readonly string[] | undefined;
+}
+
+/** The server's key and certificates, in PEM format. */
+export interface RegistryIdentity {
+  readonly key: string;
+  readonly cert: string;
+  /** The client properties that name their files, if those can be read again. */
+  readonly source: RegistrySettings["properties"] | undefined;
 }
 
 export type ToRegistry =

@@ -106,7 +106,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   ],
 
   schemas: ["lib", "host"],
-  registry: ["lib", "host", "kafka/protocol", "kafka/records", "kafka/client", "kafka/security/sasl", "schemas"],
+  registry: ["lib", "host", "kafka/protocol", "kafka/records", "kafka/client", "kafka/security", "schemas"],
   admin: [
     "marks",
     "lib",

@@ -1,10 +1,8 @@
-import { RENEWAL_MS } from "../../host/tls/peer-certificate.ts";
-import { counted, someOf } from "../../lib/text/wording.ts";
+import { expiryNotices, type ExpiryNotice } from "../../host/tls/expiry.ts";
+import { someOf } from "../../lib/text/wording.ts";
 import { problem, warning, type Finding } from "../finding.ts";
-import type { CertificateFacts, SecurityFacts } from "../health/facts.ts";
+import type { SecurityFacts } from "../health/facts.ts";
 import { servicesOf, type Facts } from "./facts.ts";
-
-const DAY_MS = 24 * 60 * 60 * 1000;
 
 export function checkSecurity(facts: Facts): Finding[] {
   const ofFiles = servicesOf(facts).flatMap(({ security }) => security ?? []);
@@ -12,14 +10,11 @@ export function checkSecurity(facts: Facts): Finding[] {
   const isLocal = facts.nodes.some((node) => node.isLocal);
   // A node's own ports would otherwise be listed twice: as it binds them, and as others reach them.
   const plaintext = (ofFiles.length > 0 ? ofFiles : all).flatMap((one) => one.plaintext);
-  const byCertificate = new Map<string, CertificateFacts[]>();
-  for (const certificate of all.flatMap((one) => one.certificates)) {
-    const key = `${certificate.expiresMs} ${certificate.subject}`;
-    byCertificate.set(key, [...(byCertificate.get(key) ?? []), certificate]);
-  }
+  const certificates = all.flatMap((one) => one.certificates);
+  const renewer = isLocal ? "up" : facts.cluster?.security?.renewer;
   return [
     ...plaintextFindings(plaintext, isLocal),
-    ...[...byCertificate.values()].flatMap((uses) => expiryFindings(uses, isLocal)),
+    ...expiryNotices(certificates, renewer).map(expiryFinding),
     ...all.flatMap(configFindings),
   ];
 }
@@ -39,23 +34,8 @@ function plaintextFindings(ports: readonly string[], isLocal: boolean): Finding[
   ];
 }
 
-function expiryFindings(uses: readonly CertificateFacts[], isLocal: boolean): Finding[] {
-  const [first] = uses;
-  if (first === undefined || first.remainingMs > RENEWAL_MS) return [];
-  const what = `The certificate ${first.subject} of ${someOf([...new Set(uses.map(({ where }) => where))])}`;
-  const date = new Date(first.expiresMs).toISOString().slice(0, 10);
-  const fix = isLocal
-    ? 'Restart the cluster: "odradek up" renews the certificates that it issued.'
-    : 'Replace it. For a cluster.yaml with "security: true", run "odradek deploy".';
-  return first.remainingMs < 0
-    ? [problem("certificate-expired", `${what} expired on ${date}.`, fix)]
-    : [
-        warning(
-          "certificate-expires",
-          `${what} expires in ${counted(Math.ceil(first.remainingMs / DAY_MS), "day")}, on ${date}.`,
-          fix,
-        ),
-      ];
+function expiryFinding({ expired, message, fix }: ExpiryNotice): Finding {
+  return expired ? problem("certificate-expired", message, fix) : warning("certificate-expires", message, fix);
 }
 
 function configFindings({ unsignedTokens = [], storeErrors = [], tlsProblems = [] }: SecurityFacts): Finding[] {

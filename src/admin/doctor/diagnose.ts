@@ -35,6 +35,12 @@ function needsBroker({ cluster }: Facts): string | undefined {
   return cluster?.topics === undefined ? "no broker responds" : undefined;
 }
 
+/** An expired certificate may be the reason that no broker responds. */
+function needsFilesOrCertificates(facts: Facts): string | undefined {
+  const hasExpired = facts.cluster?.security?.certificates.some(({ remainingMs }) => remainingMs < 0) === true;
+  return hasExpired || needsSettings(facts) === undefined ? undefined : needsBroker(facts);
+}
+
 function needsReports({ cluster }: Facts): string | undefined {
   if (cluster === undefined || !isRunning(cluster)) return "no server responds";
   return areConfigsHidden(cluster) ? CONFIGS_HIDDEN : undefined;
@@ -92,7 +98,7 @@ const CHECKS: readonly Check[] = [
   {
     name: "security",
     title: "Encryption and certificates",
-    skip: (facts) => (needsSettings(facts) === undefined ? undefined : needsBroker(facts)),
+    skip: needsFilesOrCertificates,
     run: checkSecurity,
   },
 ];

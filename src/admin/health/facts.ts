@@ -1,5 +1,6 @@
 import type { MemoryPressure } from "../../host/memory-pressure.ts";
 import type { Saturation } from "../../host/saturation.ts";
+import type { CertificateFacts, Renewer } from "../../host/tls/expiry.ts";
 import type { PartitionDescription } from "../../kafka/client/admin/cluster-admin.ts";
 import type { HealthReport } from "../../kafka/znodes/health.ts";
 import type { Address } from "../../lib/network/address.ts";
@@ -71,6 +72,7 @@ export interface SecurityFacts {
   /** The ports on network addresses that work without TLS, each with its service's name. */
   readonly plaintext: readonly string[];
   readonly certificates: readonly CertificateFacts[];
+  readonly renewer?: Renewer | undefined;
   /** Only from a node's files: the listeners that accept unsigned tokens, and why a store could not be read. */
   readonly unsignedTokens?: readonly string[] | undefined;
   readonly storeErrors?: readonly string[] | undefined;
@@ -84,15 +86,6 @@ export interface TlsProblemFacts {
   readonly fails: boolean;
   readonly reason: string;
   readonly action: string;
-}
-
-export interface CertificateFacts {
-  /** The address that presented it, or its use in a node's files. */
-  readonly where: string;
-  readonly subject: string;
-  readonly expiresMs: number;
-  /** Negative if it has expired. */
-  readonly remainingMs: number;
 }
 
 export interface MemberFacts {

@@ -1,28 +1,43 @@
+import type { X509Certificate } from "node:crypto";
 import type { Host } from "../../host/host.ts";
+import { certificateFacts, neededCertificates, ownCertificates, type CertificateFacts } from "../../host/tls/expiry.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
+import { errorCode } from "../../lib/error.ts";
 import { formatAddress, isLoopback, type Address } from "../../lib/network/address.ts";
-import type { CertificateFacts, MemberFacts } from "./facts.ts";
+import type { MemberFacts } from "./facts.ts";
 import type { Znodes } from "./survey-zookeeper.ts";
 import type { ClusterTarget } from "./target.ts";
 
-/** A host that notes the certificate of every server that it connects to. */
+/** A host that notes the certificates of both sides of its connections, and their authorities. */
 export function notingCertificates(inner: Host): { host: Host; certificates: () => CertificateFacts[] } {
-  const seen = new Map<string, CertificateFacts>();
+  const seen = new Map<string, CertificateFacts[]>();
   const tls: Host["tls"] = {
     check: (credentials) => inner.tls.check(credentials),
     selfTest: (server, client) => inner.tls.selfTest(server, client),
     accept: (connection, options) => inner.tls.accept(connection, options),
     connect: async (connection, options) => {
       const where = formatAddress({ host: options.serverName, port: connection.remotePort });
-      const secured = await inner.tls.connect(connection, options);
-      if (secured.peer !== undefined) {
-        const { subject, expiresMs } = secured.peer;
-        seen.set(where, { where, subject, expiresMs, remainingMs: expiresMs - inner.clock.wallMs() });
+      const { credentials } = options;
+      const client = credentials.identity?.keyStore?.path ?? "this client";
+      let chain: readonly X509Certificate[] = [];
+      const note = (matters: (certificate: CertificateFacts) => boolean): void => {
+        const wallMs = inner.clock.wallMs();
+        seen.set(where, certificateFacts(where, neededCertificates(chain, credentials), wallMs).filter(matters));
+        if (credentials.identity !== undefined)
+          seen.set(client, ownCertificates(client, credentials, wallMs).filter(matters));
+      };
+      try {
+        const secured = await inner.tls.connect(connection, { ...options, onChain: (sent) => (chain = sent) });
+        // What has expired was evidently not needed.
+        note(({ remainingMs }) => remainingMs >= 0);
+        return secured;
+      } catch (error) {
+        if (errorCode(error) === "ERR_TLS_EXPIRED") note(() => true);
+        throw error;
       }
-      return secured;
     },
   };
-  const certificates = (): CertificateFacts[] => [...seen.values()].toSorted((a, b) => (a.where < b.where ? -1 : 1));
+  const certificates = (): CertificateFacts[] => [...seen.keys()].toSorted().flatMap((where) => seen.get(where) ?? []);
   return { host: { ...inner, tls }, certificates };
 }
 

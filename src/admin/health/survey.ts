@@ -120,7 +120,11 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     controllerId: controllerId === undefined || controllerId < 0 ? undefined : controllerId,
     kraft,
     topics,
-    security: { plaintext: plaintextPorts(target, members, metadata, znodes), certificates: certificates() },
+    security: {
+      plaintext: plaintextPorts(target, members, metadata, znodes),
+      certificates: [...certificates(), ...(target.storedCertificates ?? [])],
+      renewer: target.renewer,
+    },
   };
 }
 

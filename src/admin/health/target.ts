@@ -1,3 +1,4 @@
+import type { CertificateFacts, Renewer } from "../../host/tls/expiry.ts";
 import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
 import type { Address } from "../../lib/network/address.ts";
 import type { ConnectString } from "../../zookeeper/client/connect-string.ts";
@@ -14,4 +15,7 @@ export interface ClusterTarget {
   readonly servers?: readonly ServerLine[];
   /** Brokers that ought to run, whether or not the cluster knows them. */
   readonly brokerIds?: readonly number[];
+  readonly renewer?: Renewer;
+  /** Certificates in the operator's files, which no connection shows. */
+  readonly storedCertificates?: readonly CertificateFacts[];
 }

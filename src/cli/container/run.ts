@@ -12,13 +12,13 @@ import { logStyleOf } from "../../host/real/log-settings.ts";
 import { REDIRECTS_VARIABLE } from "../../host/real/http/redirects.ts";
 import type { Broker } from "../../kafka/broker/broker.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../../kafka/config/load.ts";
-import { clientTlsOf } from "../../kafka/security/tls/client-properties.ts";
 import type { Address } from "../../lib/network/address.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { ObservedBroker } from "../../node/observed-broker.ts";
 import { ObservedMember } from "../../node/observed-member.ts";
 import { runNode } from "../../node/run-node.ts";
-import { listenForRegistry, pemOf } from "../../registry/listener.ts";
+import { readIdentity } from "../../registry/identity.ts";
+import { listenForRegistry } from "../../registry/listener.ts";
 import { DEFAULT_TOPIC } from "../../registry/messages.ts";
 import { loadZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
@@ -224,7 +224,7 @@ async function serveBeside(
         environment: {},
         topic: DEFAULT_TOPIC,
         replicationFactor: followsBrokers ? undefined : loaded.config.offsetsTopicReplicationFactor,
-        identity: isSecure ? pemOf((await clientTlsOf(host, nodeProperties)).credentials.identity) : undefined,
+        identity: isSecure ? await readIdentity(host, nodeProperties) : undefined,
         anonymous: isSecure ? "none" : "write",
         allowedHosts: undefined,
       },

@@ -107,7 +107,7 @@ export function lacksVault({ spec, vault }: Site): boolean {
   return spec.security && vault === undefined;
 }
 
-function targetOf({ spec, access }: Site): ClusterTarget {
+function targetOf({ spec, access, vault }: Site): ClusterTarget {
   const { ports, paths } = spec;
   const servers = membersOf(spec).map(({ address }) => ({ host: address, port: ports.zookeeper }));
   return {
@@ -115,6 +115,8 @@ function targetOf({ spec, access }: Site): ClusterTarget {
     zookeeper: servers.length === 0 ? undefined : { servers, chroot: paths.chroot },
     ...(access && { security: access.kafka, zookeeperSecurity: access.zookeeper }),
     brokerIds: brokersOf(spec).map(({ id }) => id),
+    renewer: "deploy",
+    storedCertificates: vault?.storedCertificates ?? [],
   };
 }
 

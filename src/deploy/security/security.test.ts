@@ -145,7 +145,8 @@ test("the operator's directory is private, and is read back", async () => {
   const host = { disk: { readFile: (file) => readFile(file) }, clock: { wallMs: () => NOW } };
   expect(await readVault(host, spec)).toBeUndefined();
   writeVault(spec, vault);
-  expect(await readVault(host, spec)).toEqual({ ...vault, isNew: false });
+  const storedCertificates = [expect.objectContaining({ where: path("admin.zookeeper.pem"), isGenerated: true })];
+  expect(await readVault(host, spec)).toEqual({ ...vault, storedCertificates, isNew: false });
   expect(readFileSync(path(".gitignore"), "utf8")).toBe("*\n");
   const readable = ["", ...readdirSync(path())].filter((name) => (statSync(path(name)).mode & 0o077) !== 0);
   expect([".gitignore", "ca.pem"]).toEqual(expect.arrayContaining(readable));

@@ -4,6 +4,8 @@ import { z } from "zod";
 import type { Host } from "../../host/host.ts";
 import { tlsVersions } from "../../host/tls.ts";
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
+import { certificateFacts, type CertificateFacts } from "../../host/tls/expiry.ts";
+import { parseCertificates } from "../../host/tls/trust.ts";
 import { clientSasl } from "../../kafka/client/connection/sasl-login.ts";
 import { plainLogin } from "../../kafka/security/sasl/plain.ts";
 import { formatAddress } from "../../lib/network/address.ts";
@@ -22,6 +24,8 @@ export interface Vault {
   readonly secrets: ClusterSecrets;
   /** The administrator's certificate for ZooKeeper. */
   readonly admin: KeyAndCertificate;
+  /** The one in the directory, which clients use until a deploy writes `admin` there. */
+  readonly storedCertificates?: readonly CertificateFacts[];
   /** Whether it has been made by this run, and is not on disk yet. */
   readonly isNew: boolean;
   /** What `secrets` replaces, until no server accepts that any more. */
@@ -90,8 +94,14 @@ export async function readVault(host: Pick<Host, "disk" | "clock">, spec: Cluste
     throw fileError(`${join(directory, SECRETS_FILE)} is damaged. ${missingVaultAdvice(spec)}`);
   }
   const { previous, ...secrets } = stored;
-  const admin = await currentIdentity(secrets, await read(ZOOKEEPER_IDENTITY_FILE), [], host.clock.wallMs());
-  return { secrets, admin, isNew: false, previous };
+  const [pem, nowMs] = [await read(ZOOKEEPER_IDENTITY_FILE), host.clock.wallMs()];
+  const admin = await currentIdentity(secrets, pem, [], nowMs);
+  const storedCertificates = certificateFacts(
+    join(directory, ZOOKEEPER_IDENTITY_FILE),
+    parseCertificates(certificatesIn(pem)),
+    nowMs,
+  );
+  return { secrets, admin, storedCertificates, isNew: false, previous };
 }
 
 export async function newVault(nowMs: number): Promise<Vault> {

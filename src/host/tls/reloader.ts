@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { ignoreOperational, toError } from "../../lib/error.ts";
-import type { Timer } from "../clock.ts";
+import type { Timer, Timers } from "../clock.ts";
 import { Condition } from "../condition.ts";
 import type { Host } from "../host.ts";
 import type { Logger, LogFields } from "../log.ts";
@@ -16,7 +16,13 @@ export interface ReloaderOptions<T> {
   inputs(): { readonly settings: string; readonly paths: readonly string[] };
   /** `previous` is undefined the first time. If a later call rejects, the previous value stays in use. */
   load(previous: T | undefined): Promise<T>;
+  /** While this is true, changes are not looked for. */
+  readonly keeps?: (current: T) => boolean;
+  /** For an owner that never closes it: no timer is set, so only `refresh` looks, and a failure is logged once. */
+  readonly isOnDemand?: boolean;
 }
+
+const NO_TIMERS: Timers = { after: () => ({ cancel: () => undefined }), soon: () => undefined };
 
 /** Keeps TLS credentials in step with their settings and files. */
 export class Reloader<T> {
@@ -34,6 +40,10 @@ export class Reloader<T> {
     this.#options = options;
     this.#current = current;
     this.#loaded = loaded;
+    if (options.isOnDemand === true) {
+      this.#failing = new Condition({ clock: options.host.clock, timers: NO_TIMERS }, options.log);
+      return;
+    }
     // A key and its certificate are rarely replaced in the same instant.
     this.#failing = new Condition(options.host, options.log, { lasting: true, graceMs: 1.5 * RELOAD_CHECK_MS });
     this.#schedule();
@@ -68,7 +78,8 @@ export class Reloader<T> {
   }
 
   async #reload(): Promise<void> {
-    const { host, log, fields } = this.#options;
+    const { host, log, fields, keeps } = this.#options;
+    if (keeps?.(this.#current) === true) return;
     const fingerprint = await fingerprintOf(this.#options);
     if (fingerprint === this.#failed?.fingerprint && host.clock.monotonicMs() < this.#failed.untilMs) return;
     try {
@@ -92,6 +103,13 @@ export class Reloader<T> {
 }
 
 const RETRY_MS = 60_000;
+
+/** False if a store is a pipe or a device, which yields its content only once. */
+export async function canBeReread(disk: Host["disk"], paths: readonly string[]): Promise<boolean> {
+  for (const path of paths)
+    if (path.includes("\0") || (await disk.stat(path).catch(ignoreOperational))?.kind === "other") return false;
+  return true;
+}
 
 /** Compares content, because copies and swapped links can keep a file's size and time. */
 async function fingerprintOf<T>(options: ReloaderOptions<T>): Promise<string> {

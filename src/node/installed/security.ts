@@ -1,9 +1,9 @@
 import { X509Certificate } from "node:crypto";
-import type { CertificateFacts, SecurityFacts, TlsProblemFacts } from "../../admin/health/facts.ts";
+import type { SecurityFacts, TlsProblemFacts } from "../../admin/health/facts.ts";
 import { networkPorts } from "../../admin/health/survey-security.ts";
 import type { Host } from "../../host/host.ts";
 import type { TlsCredentials } from "../../host/tls.ts";
-import { peerCertificate } from "../../host/tls/peer-certificate.ts";
+import { certificateFacts, type CertificateFacts } from "../../host/tls/expiry.ts";
 import { OwnStoreError } from "../../host/tls/remedies.ts";
 import { checkOwnPort, type PortUse } from "../../host/tls/self-check.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
@@ -11,6 +11,7 @@ import { listenerConfig } from "../../kafka/config/listener-keys.ts";
 import { listenerUse, loadListenerCredentials } from "../../kafka/config/listener-tls-use.ts";
 import { usesSasl, usesTls } from "../../kafka/protocol/security-protocol.ts";
 import { handlerClasses } from "../../kafka/security/sasl/login-keys.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { portUse, tlsSettings } from "../../zookeeper/security/member-security.ts";
@@ -99,8 +100,7 @@ async function certificatesOf(
   for (const [where, load, port] of uses) {
     try {
       const credentials = await load();
-      for (const { subject, expiresMs } of chainOf(credentials).map(peerCertificate))
-        certificates.push({ where, subject, expiresMs, remainingMs: expiresMs - host.clock.wallMs() });
+      pushAll(certificates, certificateFacts(where, chainOf(credentials), host.clock.wallMs()));
       if (credentials === undefined || port === undefined) continue;
       const { failure, cautions } = await checkOwnPort(host, credentials, port);
       for (const problem of [...(failure === undefined ? [] : [failure]), ...cautions])

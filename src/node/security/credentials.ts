@@ -1,5 +1,12 @@
-import { randomBytes } from "node:crypto";
-import { createAuthority, issueCertificate, type KeyAndCertificate } from "../../host/tls/certificates.ts";
+import { randomBytes, X509Certificate } from "node:crypto";
+import {
+  createAuthority,
+  issueCertificate,
+  reissueAuthority,
+  type KeyAndCertificate,
+} from "../../host/tls/certificates.ts";
+import { GENERATED_AUTHORITY } from "../../host/tls/expiry.ts";
+import { peerCertificate, RENEWAL_MS } from "../../host/tls/peer-certificate.ts";
 
 /** The two users that a secure cluster starts with. Both are super users. */
 export const BROKER_USER = "broker";
@@ -32,13 +39,23 @@ const SUBJECT = "CN=odradek";
 
 export async function createSecrets(nowMs: number): Promise<ClusterSecrets> {
   // Its own name lets one trust store hold the authorities of several clusters.
-  const subject = `CN=Odradek CA ${randomBytes(4).toString("hex")}`;
+  const subject = GENERATED_AUTHORITY + randomBytes(4).toString("hex");
   return {
     authority: await createAuthority({ subject, ...validity(nowMs, AUTHORITY_DAYS) }),
     brokerPassword: newPassword(),
     adminPassword: newPassword(),
     encoderSecret: newPassword(),
   };
+}
+
+/** Undefined unless it expires soon. Copies of its former certificate keep working until they expire. */
+export async function renewedAuthority(
+  { authority }: ClusterSecrets,
+  nowMs: number,
+): Promise<KeyAndCertificate | undefined> {
+  const { subject, expiresMs } = peerCertificate(new X509Certificate(authority.certificate));
+  const isDue = subject.startsWith(GENERATED_AUTHORITY) && expiresMs - nowMs <= RENEWAL_MS;
+  return isDue ? reissueAuthority(authority, { subject, ...validity(nowMs, AUTHORITY_DAYS) }) : undefined;
 }
 
 export async function createReplacement(nowMs: number): Promise<ClusterSecrets> {

@@ -1,8 +1,8 @@
 import { createHmac } from "node:crypto";
 import type { Host } from "../../host/host.ts";
+import type { ClientTls } from "../../host/tls.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { clientSasl } from "../../kafka/client/connection/sasl-login.ts";
-import type { ClientTls } from "../../kafka/client/connection/security.ts";
 import { OPERATION_CODES } from "../../kafka/protocol/acls.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { metadata } from "../../kafka/protocol/messages/metadata.ts";

@@ -3,9 +3,13 @@ import { createServer as createHttpsServer } from "node:https";
 import type { Socket } from "node:net";
 import { getRequestListener } from "@hono/node-server";
 import type { Host } from "../../host/host.ts";
+import type { ClientTls } from "../../host/tls.ts";
+import { watchExpiry } from "../../host/tls/expiry-watch.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { clientSecurityOf } from "../../kafka/client/connection/security-properties.ts";
+import { must } from "../../lib/assert.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
+import { followIdentity, pemOf } from "../identity.ts";
 import type { RegistrySettings } from "../messages.ts";
 import { Registry, type SchemaWork } from "../registry.ts";
 import { Store } from "../store/store.ts";
@@ -31,7 +35,10 @@ export interface RegistryServer {
 /** Resolves when all schemas are loaded. It listens nowhere: the caller passes it connections. */
 export async function openServer(host: Host, settings: RegistrySettings, work: SchemaWork): Promise<RegistryServer> {
   const { bootstrap, clientId, environment, topic } = settings;
-  const server = createServer(settings.identity);
+  const own = settings.identity && (await followIdentity(host, settings.identity));
+  const { server, renew } = own === undefined ? { server: createHttpServer(TIMEOUTS) } : createSecureServer(host, own);
+  // Ends connections on which nothing moves, such as one whose client does not read its response.
+  server.setTimeout(TIMEOUTS.keepAliveTimeout);
   const properties = new Map(settings.properties);
   const security = await clientSecurityOf({ ...host, environment }, properties);
   const client = new KafkaClient({ host, bootstrap, clientId, security, requestTimeoutMs: 5000, random: host.random });
@@ -51,6 +58,14 @@ export async function openServer(host: Host, settings: RegistrySettings, work: S
     server.on("request", (request, response) => void listener(request, response));
     // Node.js starts to enforce its header and request timeouts at this event.
     server.emit("listening");
+    const stopWatching = watchExpiry(
+      host,
+      () => [
+        ["the registry", own?.credentials],
+        ["the registry's Kafka client", security.tls?.credentials],
+      ],
+      () => Promise.all([renew?.(), security.tls?.refresh?.()]),
+    );
     let connections = 0;
     return {
       accept: (socket) => {
@@ -60,6 +75,7 @@ export async function openServer(host: Host, settings: RegistrySettings, work: S
         server.emit("connection", socket);
       },
       close: () => {
+        stopWatching();
         server.close();
         return store.close();
       },
@@ -70,12 +86,24 @@ export async function openServer(host: Host, settings: RegistrySettings, work: S
   }
 }
 
-function createServer(identity: RegistrySettings["identity"]): Server {
+/** After `renew`, new connections get the certificate that is in the files. */
+function createSecureServer({ log }: Host, own: ClientTls): { server: Server; renew?: () => Promise<void> } {
+  const server = createHttpsServer(TIMEOUTS);
+  let { identity } = own.credentials;
+  const apply = (): void => server.setSecureContext(pemOf(must(identity, "the registry's key")));
+  const renew = async (): Promise<void> => {
+    await own.refresh?.();
+    if (identity === own.credentials.identity) return;
+    ({ identity } = own.credentials);
+    try {
+      apply();
+    } catch (error) {
+      log.warn("Changed TLS certificates can't be used; keeping the previous ones", { reason: toError(error).message });
+    }
+  };
   try {
-    const server =
-      identity === undefined ? createHttpServer(TIMEOUTS) : createHttpsServer({ ...TIMEOUTS, ...identity });
-    // Ends connections on which nothing moves, such as one whose client does not read its response.
-    return server.setTimeout(TIMEOUTS.keepAliveTimeout);
+    apply();
+    return { server, renew };
   } catch (error) {
     throw new OperationalError(
       "ERR_TLS_STORE",

@@ -1,7 +1,8 @@
 import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import type { Connection, ConnectOptions } from "../../host/net.ts";
-import type { TlsCredentials } from "../../host/tls.ts";
+import type { ClientTls } from "../../host/tls.ts";
+import { followStores, type StoresHost } from "../../host/tls/client-stores.ts";
 import { weakCertificateKeys } from "../../host/tls/keys.ts";
 import type { ConfigValues } from "../../lib/config/key.ts";
 import { ConfigReading } from "../../lib/config/read.ts";
@@ -11,12 +12,12 @@ import { systemProperties, type Environment } from "../../lib/java/java-options.
 import type { Properties } from "../../lib/java/properties.ts";
 import type { DigestLogin } from "../security/digest-md5.ts";
 import { loginIn, slipsIn } from "../security/logins.ts";
-import { loadCredentials } from "../security/stores.ts";
+import { loadCredentials, pathsOf, type TlsSettings } from "../security/stores.ts";
 import { zookeeperTlsKeys } from "./tls-keys.ts";
 
 /** How a client connects to members and proves who it is. */
 export interface ZooKeeperSecurity {
-  readonly tls?: { readonly credentials: TlsCredentials; readonly verifiesHostName: boolean } | undefined;
+  readonly tls?: ClientTls | undefined;
   readonly sasl?: DigestLogin | undefined;
 }
 
@@ -44,7 +45,7 @@ const KEY_OF_PROPERTY: Readonly<Record<string, Key>> = {
  * the JAAS section Client. Throws a ConfigError, ERR_JAAS, ERR_TLS_STORE or ERR_TLS_SETTINGS.
  */
 export async function loadZooKeeperSecurity(
-  host: Pick<Host, "disk" | "tls" | "log">,
+  host: StoresHost,
   properties: Properties,
   environment: Environment,
 ): Promise<ZooKeeperSecurity> {
@@ -73,17 +74,14 @@ export async function loadZooKeeperSecurity(
   };
 }
 
-async function loadTls(
-  host: Pick<Host, "disk" | "tls">,
-  values: ConfigValues<typeof clientKeys>,
-): Promise<ZooKeeperSecurity["tls"]> {
+async function loadTls(host: StoresHost, values: ConfigValues<typeof clientKeys>): Promise<ZooKeeperSecurity["tls"]> {
   if (!values.zookeeperSslClientEnable) return undefined;
   if (values.zookeeperSslCrlEnable || values.zookeeperSslOcspEnable)
     throw new OperationalError(
       "ERR_TLS_SETTINGS",
       "certificates are not checked for revocation: remove zookeeper.ssl.crl.enable and zookeeper.ssl.ocsp.enable",
     );
-  const credentials = await loadCredentials(host, {
+  const settings: TlsSettings = {
     keyStore: {
       setting: "zookeeper.ssl.keystore.location",
       path: values.zookeeperSslKeystoreLocation,
@@ -98,8 +96,13 @@ async function loadTls(
     protocol: values.zookeeperSslProtocol,
     enabledProtocols: values.zookeeperSslEnabledProtocols,
     cipherSuites: values.zookeeperSslCipherSuites,
+  };
+  return followStores(host, {
+    name: "zookeeper.ssl",
+    paths: pathsOf(settings),
+    verifiesHostName: values.zookeeperSslEndpointIdentificationAlgorithm !== "",
+    load: () => loadCredentials(host, settings),
   });
-  return { credentials, verifiesHostName: values.zookeeperSslEndpointIdentificationAlgorithm !== "" };
 }
 
 /** Whether a member will know the client by a name that an ACL can hold. */
@@ -113,7 +116,7 @@ export function connectToMember(
   options: ConnectOptions,
   { tls }: ZooKeeperSecurity = {},
 ): Promise<Connection> {
-  const connecting = host.net.connect(options);
+  const connecting = tls?.refresh?.().then(() => host.net.connect(options)) ?? host.net.connect(options);
   if (tls === undefined) return connecting;
   return connecting.then(async (plain) => {
     const secured = await host.tls.connect(plain, { ...tls, serverName: options.host, timeoutMs: options.timeoutMs });

@@ -34,7 +34,7 @@ export const securityFileKeys = {
   portUnification: lenient(false, { doc: "Whether members accept both TLS and plaintext from each other" }),
   sslQuorumReloadCertFiles: lenient(false, {
     importance: "low",
-    doc: "Whether new connections use renewed key stores and trust stores, on the client ports too",
+    doc: "Whether new connections use renewed stores at once, and not only when the certificate expires; on the client ports too",
   }),
   "quorum.auth.enableSasl": lenient(false, { doc: "Whether members can authenticate each other with SASL" }),
   "quorum.auth.serverRequireSasl": lenient(false, { doc: "Whether a member accepts only authenticated peers" }),

@@ -2,6 +2,7 @@ import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import { isWildcardAddress } from "../../host/net.ts";
 import type { ClientAuth } from "../../host/tls.ts";
+import { watchExpiry } from "../../host/tls/expiry-watch.ts";
 import type { PortUse } from "../../host/tls/self-check.ts";
 import type { Secret } from "../../lib/config/key.ts";
 import { OperationalError } from "../../lib/error.ts";
@@ -17,12 +18,8 @@ export interface MemberSecurity {
   /** Of the clients' SASL users; undefined if the JAAS file has no section for them. */
   readonly passwords: ReadonlyMap<string, Secret> | undefined;
   readonly quorum: QuorumSecurity | undefined;
-}
-
-/** Stops reloading the stores. */
-export function closeMemberSecurity({ clientTls, quorum }: MemberSecurity): void {
-  clientTls?.credentials.close();
-  quorum?.tls?.credentials.close();
+  /** Stops reloading and watching the stores. */
+  close(): void;
 }
 
 /**
@@ -34,7 +31,12 @@ export async function withMemberSecurity<T>(
   config: MemberConfig,
   start: (security: MemberSecurity) => Promise<T>,
 ): Promise<T> {
-  const opened: CredentialSource[] = [];
+  const opened = new Map<string, CredentialSource>();
+  let stopWatching: (() => void) | undefined;
+  const close = (): void => {
+    stopWatching?.();
+    for (const source of opened.values()) source.close();
+  };
   const open: OpenStores = async (prefix) => {
     const source = await credentialSource(
       host,
@@ -42,20 +44,23 @@ export async function withMemberSecurity<T>(
       portUse(config, prefix),
       config.sslQuorumReloadCertFiles,
     );
-    opened.push(source);
+    opened.set(prefix === "ssl" ? "ZooKeeper's client port" : "ZooKeeper's quorum", source);
     return source;
   };
   try {
-    return await start(await load(host, config, open));
+    const loaded = await load(host, config, open);
+    if (opened.size > 0)
+      stopWatching = watchExpiry(host, () => [...opened].map(([use, { current }]) => [use, current]));
+    return await start({ ...loaded, close });
   } catch (error) {
-    for (const source of opened) source.close();
+    close();
     throw error;
   }
 }
 
 type OpenStores = (prefix: "ssl" | "sslQuorum") => Promise<CredentialSource>;
 
-async function load(host: Host, config: MemberConfig, open: OpenStores): Promise<MemberSecurity> {
+async function load(host: Host, config: MemberConfig, open: OpenStores): Promise<Omit<MemberSecurity, "close">> {
   const location = config.javaSecurityAuthLoginConfig;
   const jaas =
     location === undefined

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { EXPIRED, TestAuthority } from "../../../test/support/security/certificates.ts";
+import { replaceTextFile } from "../../host/durable-file.ts";
 import { World } from "../../host/sim/world.ts";
 import { credentialSource } from "./stores.ts";
 
@@ -33,4 +34,26 @@ test("a member warns about its own certificate, and keeps it if the next one wou
     expect.stringMatching(/Reloaded TLS certificates/),
     expect.stringMatching(/keeping the previous ones[^]*is not for m1/),
   ]);
+});
+
+test("without reloading, a member keeps its stores until its certificate's last minutes", async () => {
+  const world = new World({ seed: 1 });
+  const { host } = world.addNode("m1");
+  const first = await ca.issue("CN=member", ["m1"], {
+    notBefore: new Date(0),
+    notAfter: new Date(host.clock.wallMs() + 400_000),
+  });
+  const install = (own) => world.settle(replaceTextFile(host.disk, "/", "own.pem", own.key + own.certificate));
+  await install(first);
+  const settings = {
+    keyStore: { setting: "ssl.keyStore.location", path: "/own.pem" },
+    trustStore: {},
+    protocol: "TLS",
+  };
+  const source = await world.settle(credentialSource(host, settings, { clientAuth: "none" }, false));
+  await install(valid);
+  for (const { certificate } of [first, valid]) {
+    await world.run({ forMs: 60_000 });
+    expect(source.current.identity.chain).toEqual([certificate]);
+  }
 });

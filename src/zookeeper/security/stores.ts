@@ -1,7 +1,8 @@
 import type { Host } from "../../host/host.ts";
 import { tlsVersions, type TlsCredentials } from "../../host/tls.ts";
 import { loadTrustedOrDefault, type TrustHost } from "../../host/tls/default-trust.ts";
-import { Reloader } from "../../host/tls/reloader.ts";
+import { ownCertificates } from "../../host/tls/expiry.ts";
+import { canBeReread, Reloader } from "../../host/tls/reloader.ts";
 import { OwnStoreError } from "../../host/tls/remedies.ts";
 import { checkOwnPort, failsAlike, logSelfCheck, type PortUse } from "../../host/tls/self-check.ts";
 import { loadIdentity } from "../../host/tls/stores.ts";
@@ -24,8 +25,12 @@ export interface TlsSettings {
   readonly cipherSuites: readonly string[] | undefined;
 }
 
-export function isSet(store: Store): store is Store & { readonly path: string } {
+function isSet(store: Store): store is Store & { readonly path: string } {
   return store.path !== undefined && store.path !== "";
+}
+
+export function pathsOf({ keyStore, trustStore }: TlsSettings): string[] {
+  return [keyStore, trustStore].filter(isSet).map(({ path }) => path);
 }
 
 /** Throws ERR_TLS_STORE or ERR_TLS_SETTINGS. */
@@ -48,9 +53,13 @@ export async function loadCredentials(
 
 export type CredentialSource = Pick<Reloader<TlsCredentials>, "current" | "close">;
 
+/** Allows for peers whose clocks are ahead. */
+const LAST_MINUTES_MS = 5 * 60_000;
+
 /**
- * The credentials for new connections. With `reloads`, they follow the stores' files. A member never connects to itself,
- * so a failed handshake with its own stores does not stop the start.
+ * The credentials for new connections. They follow the stores' files: always with `reloads`, and otherwise once they are
+ * about to stop working. A member never connects to itself, so a failed handshake with its own stores does not stop the
+ * start.
  */
 export async function credentialSource(
   host: Pick<Host, "disk" | "tls" | "clock" | "timers" | "log">,
@@ -70,8 +79,11 @@ export async function credentialSource(
     logSelfCheck(host.log, {}, check);
     return next;
   };
-  if (!reloads) return { current: await load(), close: () => undefined };
-  const paths = [settings.keyStore, settings.trustStore].filter(isSet).map(({ path }) => path);
+  const paths = pathsOf(settings);
+  if (!reloads && !(await canBeReread(host.disk, paths))) return { current: await load(), close: () => undefined };
+  const keeps = (current: TlsCredentials): boolean =>
+    !reloads &&
+    ownCertificates("", current, host.clock.wallMs()).every(({ remainingMs }) => remainingMs > LAST_MINUTES_MS);
   const fields = { stores: use.isForPeers ? "ssl.quorum" : "ssl" };
-  return Reloader.start({ host, log: host.log, fields, inputs: () => ({ settings: "", paths }), load });
+  return Reloader.start({ host, log: host.log, fields, inputs: () => ({ settings: "", paths }), load, keeps });
 }

@@ -19,7 +19,7 @@ import { WatchLimit, ZnodeLimit } from "./tree-limits.ts";
 import { LOOSE_WATCH_BYTES_MAX } from "../protocol/limits.ts";
 import { OpCode, Perms } from "../protocol/op-codes.ts";
 import { Handshakes } from "../security/handshakes.ts";
-import { closeMemberSecurity, type MemberSecurity } from "../security/member-security.ts";
+import type { MemberSecurity } from "../security/member-security.ts";
 import { permits, type AclPolicy } from "../tree/acl.ts";
 import { clientOperation, createSessionOperation } from "../tree/operations.ts";
 import type { QuotaNumbers } from "../tree/quota.ts";
@@ -231,7 +231,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   }
 
   async close(): Promise<void> {
-    closeMemberSecurity(this.#security);
+    this.#security.close();
     await this.#rebinding.run(async () => {
       this.#idleTicker.stop();
       await this.#listener?.close();

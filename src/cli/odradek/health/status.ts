@@ -17,6 +17,7 @@ import { runningCluster, UNIDENTIFIED_REASON } from "../../../cluster/cluster-lo
 import { adminAccess } from "../../../cluster/security.ts";
 import { clusterStatus, type ClusterStatus } from "../../../cluster/status.ts";
 import type { RegistryFacts } from "../../../deploy/schema-registry/health.ts";
+import { expiryNotices, type ExpiryNotice } from "../../../host/tls/expiry.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import { isOwnTopic } from "../../../admin/own-topics.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
@@ -101,6 +102,7 @@ export async function surveyedStatus(
     up: error === undefined,
     error: error === undefined ? null : portErrorText(error),
   }));
+  const expiring = expiryNotices(cluster.security?.certificates ?? [], target.renewer);
   if (options.json === true) {
     const partitionLists = { underReplicated: underReplicated ?? null, offline: offline ?? null };
     const clusterId = cluster.clusterId ?? null;
@@ -115,6 +117,7 @@ export async function surveyedStatus(
         ...partitionLists,
         retentionSuspended,
         backup: cluster.backup,
+        expiringCertificates: expiring.length === 0 ? undefined : expiring,
         causes: causes.length === 0 ? undefined : causes,
         ...more?.json,
       }),
@@ -157,6 +160,7 @@ export async function surveyedStatus(
       io.out(line);
     for (const line of backupAgeLines(cluster.backup)) io.out(line);
     for (const line of suspensionReminder(retentionSuspended)) io.out(line);
+    for (const line of expiryLines(expiring)) io.out(line);
   }
   if (!healthy) for (const line of hints(cluster)) io.err(line);
   return healthy ? ExitCode.ok : ExitCode.failed;
@@ -202,7 +206,14 @@ async function localStatus(directory: string, options: StatusOptions, io: AdminI
   return told.healthy ? ExitCode.ok : ExitCode.failed;
 }
 
-function lines({ nodes, underReplicated, offline, retentionSuspended, backup }: ClusterStatus): string[] {
+function lines({
+  nodes,
+  underReplicated,
+  offline,
+  retentionSuspended,
+  backup,
+  expiringCertificates,
+}: ClusterStatus): string[] {
   const rows = nodes.map(({ id, pid, member, broker, controller, build, fullDirectories }) => [
     String(id),
     pid === undefined ? "-" : String(pid),
@@ -215,7 +226,12 @@ function lines({ nodes, underReplicated, offline, retentionSuspended, backup }: 
     ...partitionLines({ underReplicated, offline }),
     ...backupAgeLines(backup),
     ...suspensionReminder(retentionSuspended),
+    ...expiryLines(expiringCertificates),
   ];
+}
+
+function expiryLines(notices: readonly ExpiryNotice[] = []): string[] {
+  return notices.flatMap(({ message, fix }) => [message, `  ${fix}`]);
 }
 
 function partitionLines({ underReplicated, offline }: Pick<ClusterStatus, "underReplicated" | "offline">): string[] {

@@ -96,7 +96,7 @@ export async function up(options: UpOptions, io: CommandIo): Promise<number> {
     const cluster = await withSettings(await openCluster(directory, options), settings);
     for (const warning of cluster.warnings) io.err(warning);
     await expectFree(cluster.nodes.flatMap(({ listens }) => listens));
-    await refreshCredentials(cluster);
+    await refreshCredentials(cluster, Date.now(), io.err);
     return await supervise(cluster, { startedMs, isNew, host, lock, options, io });
   } finally {
     await lock.release();

@@ -5,12 +5,11 @@ import { portsToTry } from "../../../host/real/sockets/served-port.ts";
 import type { ClientSecurity } from "../../../kafka/client/connection/security.ts";
 import { clientSecurityOf } from "../../../kafka/client/connection/security-properties.ts";
 import { loadConnectionConfig } from "../../../kafka/config/load.ts";
-import { clientTlsOf } from "../../../kafka/security/tls/client-properties.ts";
-import type { TlsIdentity } from "../../../host/tls.ts";
 import { isLoopback } from "../../../lib/network/address.ts";
 import { OperationalError, UsageError } from "../../../lib/error.ts";
-import { listenForRegistry, pemOf } from "../../../registry/listener.ts";
-import { DEFAULT_REGISTRY_PORT, type Access } from "../../../registry/messages.ts";
+import { readIdentity } from "../../../registry/identity.ts";
+import { listenForRegistry } from "../../../registry/listener.ts";
+import { DEFAULT_REGISTRY_PORT, type Access, type RegistryIdentity } from "../../../registry/messages.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { nodePropertiesOf } from "../../../node/installed/files.ts";
 import { ExitCode } from "../../io/command-io.ts";
@@ -55,7 +54,7 @@ export async function serveRegistry(options: RegistryOptions, io: AdminIo): Prom
       environment,
       topic,
       replicationFactor,
-      identity: pemOf(identity),
+      identity,
       anonymous,
       allowedHosts: isLoopback(host) && anonymous !== "none" ? allowHost : undefined,
     },
@@ -86,15 +85,15 @@ async function identityOf(
   { tlsCert, tlsKey }: RegistryOptions,
   nodeProperties: ReadonlyMap<string, string> | undefined,
   { host }: AdminIo,
-): Promise<TlsIdentity | undefined> {
+): Promise<RegistryIdentity | undefined> {
   if (tlsCert === undefined) {
     if (tlsKey !== undefined) throw new UsageError("--tls-key needs --tls-cert");
-    return nodeProperties && (await clientTlsOf(host, nodeProperties)).credentials.identity;
+    return nodeProperties && readIdentity(host, nodeProperties);
   }
   const files = new Map([["ssl.certificate.location", tlsCert]]);
   if (tlsKey !== undefined && tlsKey !== tlsCert) files.set("ssl.key.location", tlsKey);
   try {
-    return (await clientTlsOf(host, files)).credentials.identity;
+    return await readIdentity(host, files);
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error;
     const message = error.message.replaceAll("ssl.certificate.location", "--tls-cert");

@@ -41,5 +41,5 @@ export function services(context: ConsoleContext): Services {
   context.closed.addEventListener("abort", () =>
     [monitor, jobs, znodes].forEach((service) => void service?.close().catch(ignoreOperational)),
   );
-  return { monitor, checkup: new Checkup(host, target), jobs, znodes };
+  return { monitor, checkup: new Checkup(host, isLocal ? { ...target, renewer: "up" } : target), jobs, znodes };
 }

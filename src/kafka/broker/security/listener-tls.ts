@@ -1,9 +1,10 @@
 import type { Host } from "../../../host/host.ts";
+import type { ClientTls } from "../../../host/tls.ts";
+import { watchExpiry, type CredentialUses } from "../../../host/tls/expiry-watch.ts";
 import { Reloader } from "../../../host/tls/reloader.ts";
 import { problemText } from "../../../host/tls/remedies.ts";
 import { checkOwnPort, failsAlike, logSelfCheck, type PortUse, type SelfCheck } from "../../../host/tls/self-check.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import type { ClientTls } from "../../client/connection/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { listenerConfig } from "../../config/listener-keys.ts";
 import { listenerUse, loadListenerCredentials } from "../../config/listener-tls-use.ts";
@@ -23,6 +24,8 @@ export class BrokerTls {
   readonly #host: Host;
   readonly #settings: BrokerSettings;
   readonly #listeners = new Map<string, Reloader<Loaded>>();
+  #startWatch: (() => () => void) | undefined;
+  #stopWatch: (() => void) | undefined;
 
   private constructor(host: Host, settings: BrokerSettings) {
     this.#host = host;
@@ -66,6 +69,7 @@ export class BrokerTls {
       },
     });
     this.#listeners.set(listenerName, reloader);
+    this.#stopWatch ??= this.#startWatch?.();
   }
 
   remove(listenerName: string): void {
@@ -88,7 +92,18 @@ export class BrokerTls {
     for (const [listenerName, { current }] of this.#listeners) yield [listenerName, current.credentials];
   }
 
+  /** Logs the listeners' certificates, and that for ZooKeeper, if they expire soon. It begins once there is one. */
+  watchExpiry(zookeeper: ClientTls | undefined): void {
+    const uses: CredentialUses = () => [
+      ...[...this.credentials()].map(([name, credentials]) => [`the listener ${name}`, credentials] as const),
+      ["the broker's ZooKeeper client", zookeeper?.credentials],
+    ];
+    this.#startWatch = () => watchExpiry(this.#host, uses, zookeeper?.refresh);
+    if (zookeeper !== undefined || this.#listeners.size > 0) this.#stopWatch = this.#startWatch();
+  }
+
   close(): void {
+    this.#stopWatch?.();
     for (const reloader of this.#listeners.values()) reloader.close();
   }
 

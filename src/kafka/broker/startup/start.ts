@@ -141,6 +141,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     }),
   };
   shutdown.add(() => context.tls.close());
+  context.tls.watchExpiry(options.zookeeperSecurity?.tls);
 
   const producers = new ProducerMemory(host, statePool, context.config.odradekProducerIdMinIdleMs);
   const partitionLimit = new PartitionLimit(host, statePool, context.metadata, () => producers.logCount);

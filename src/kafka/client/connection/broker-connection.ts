@@ -93,6 +93,7 @@ export class BrokerConnection {
   static async connect(host: Host, options: BrokerConnectionOptions): Promise<BrokerConnection> {
     const { tls, sasl } = options.security ?? {};
     const timeoutMs = options.connectTimeoutMs;
+    if (tls?.refresh !== undefined) await tls.refresh();
     let connection = await host.net.connect({ host: options.host, port: options.port, timeoutMs });
     if (tls !== undefined) {
       const { credentials, verifiesHostName } = tls;

@@ -1,5 +1,5 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
-import type { TlsCredentials } from "../../../host/tls.ts";
+import type { ClientTls } from "../../../host/tls.ts";
 import { isTlsError } from "../../../host/tls/errors.ts";
 import { errorCode } from "../../../lib/error.ts";
 import type { Api } from "../../protocol/api.ts";
@@ -9,12 +9,6 @@ import type { SecurityProtocol } from "../../protocol/security-protocol.ts";
 export interface ClientSecurity {
   readonly tls?: ClientTls | undefined;
   readonly sasl?: ClientSasl | undefined;
-}
-
-export interface ClientTls {
-  /** Read for each new connection, so that a getter can supply reloaded certificates. */
-  readonly credentials: TlsCredentials;
-  readonly verifiesHostName: boolean;
 }
 
 export type Send = <A extends Api>(

@@ -1,5 +1,5 @@
-import type { Host } from "../../../host/host.ts";
-import type { TlsCredentials } from "../../../host/tls.ts";
+import type { ClientTls, TlsCredentials } from "../../../host/tls.ts";
+import { followStores, type StoresHost } from "../../../host/tls/client-stores.ts";
 import { ALLOW_WEAK } from "../../../host/tls/keys.ts";
 import { Secret } from "../../../lib/config/key.ts";
 import { OperationalError } from "../../../lib/error.ts";
@@ -10,6 +10,7 @@ import { authoritySource } from "../../../host/tls/authority-source.ts";
 /** librdkafka's names for a client's files and PEM texts. Its other names are the same as Java's. */
 const LIBRDKAFKA_KEY_FILES = ["ssl.key.location", "ssl.certificate.location"];
 const LIBRDKAFKA_KEY_TEXTS = ["ssl.key.pem", "ssl.certificate.pem"];
+const FILE_KEYS = ["ssl.keystore.location", "ssl.truststore.location", "ssl.ca.location", ...LIBRDKAFKA_KEY_FILES];
 
 /** Restrictions of librdkafka's that can't be applied, and so must not be ignored. */
 const REFUSED = ["ssl.crl.location", "ssl.curves.list", "ssl.sigalgs.list", "ssl.providers", "ssl.engine.location"];
@@ -36,10 +37,7 @@ export const clientTlsKeys: readonly string[] = [
 ];
 
 /** Reads a client's TLS properties by Java's or librdkafka's names. Throws ERR_CONFIG, or as `loadCredentials` does. */
-export async function clientTlsOf(
-  host: Pick<Host, "disk" | "tls">,
-  properties: ReadonlyMap<string, string>,
-): Promise<{ readonly credentials: TlsCredentials; readonly verifiesHostName: boolean }> {
+export async function clientTlsOf(host: StoresHost, properties: ReadonlyMap<string, string>): Promise<ClientTls> {
   const text = (key: string): string | undefined => {
     const value = properties.get(key)?.trim();
     // librdkafka's word for no host name verification.
@@ -71,17 +69,19 @@ export async function clientTlsOf(
     sslEndpointIdentificationAlgorithm: text("ssl.endpoint.identification.algorithm") ?? "https",
     odradekSslAllowWeakCertificates: text(ALLOW_WEAK)?.toLowerCase() === "true",
   };
-  const credentials = await loadCredentials(host, ssl, {
-    keyStore: [
-      ...LIBRDKAFKA_KEY_FILES.flatMap((key) => fileSource(key, text(key))),
-      ...LIBRDKAFKA_KEY_TEXTS.flatMap((key) => pemSource(key, secret(key))),
-    ],
-    trustStore: [
-      ...(await authoritySource(host.disk, "ssl.ca.location", text("ssl.ca.location"))),
-      ...pemSource("ssl.ca.pem", secret("ssl.ca.pem")),
-    ],
-  });
-  return { credentials, verifiesHostName: verifiesHostName(ssl) };
+  const load = async (): Promise<TlsCredentials> =>
+    loadCredentials(host, ssl, {
+      keyStore: [
+        ...LIBRDKAFKA_KEY_FILES.flatMap((key) => fileSource(key, text(key))),
+        ...LIBRDKAFKA_KEY_TEXTS.flatMap((key) => pemSource(key, secret(key))),
+      ],
+      trustStore: [
+        ...(await authoritySource(host.disk, "ssl.ca.location", text("ssl.ca.location"))),
+        ...pemSource("ssl.ca.pem", secret("ssl.ca.pem")),
+      ],
+    });
+  const paths = FILE_KEYS.flatMap((key) => text(key) || []);
+  return followStores(host, { name: "ssl", paths, verifiesHostName: verifiesHostName(ssl), load });
 }
 
 function problemOf(key: string, value: string): string | undefined {

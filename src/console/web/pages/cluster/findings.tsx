@@ -1,10 +1,25 @@
 import type { ReactNode } from "react";
-import { Badge, Loaded, useApi } from "../../ui/index.ts";
+import { Badge, Loaded, Notice, useApi } from "../../ui/index.ts";
 import { useOverviewText } from "./overview-texts.ts";
 import { Pulse, SLOW } from "./parts.tsx";
 
 /** The doctor's fix for these speaks of servers and systemd, which a local cluster does not have. */
 const FIXED_BY_STARTING = new Set(["member-down", "broker-down", "unreachable"]);
+
+/** An expiry stops a healthy cluster all at once, so the most urgent is repeated at the top of the page. */
+export function CertificateNotice(): ReactNode {
+  const { findingTitles } = useOverviewText();
+  const finding = useApi("GET /findings", {}, SLOW).data?.findings.find(({ code }) => code.startsWith("certificate-"));
+  if (finding === undefined) return null;
+  const { severity, code, message, fix } = finding;
+  return (
+    <Notice tone={severity === "problem" ? "bad" : "warn"}>
+      {findingTitles[code] !== undefined && <strong>{findingTitles[code]}</strong>}
+      <div lang="en">{message}</div>
+      <div lang="en">{fix}</div>
+    </Notice>
+  );
+}
 
 export function Findings({ isLocal }: { readonly isLocal: boolean }): ReactNode {
   const t = useOverviewText();

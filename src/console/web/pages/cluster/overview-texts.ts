@@ -193,6 +193,8 @@ export const useOverviewText = messages({
       "backup-overdue": "备份已逾期",
       "backup-remote-overdue": "备份的异地副本已逾期",
       "backup-age-unknown": "无法得知上次备份的时间",
+      "certificate-expires": "证书即将过期",
+      "certificate-expired": "证书已过期",
       "heap-almost-full": "堆内存即将耗尽",
       "state-near-limit": "客户端状态接近内存上限",
       "state-at-limit": "客户端状态已达内存上限",

@@ -12,7 +12,7 @@ import {
   type Tone,
 } from "../../ui/index.ts";
 import { Backups } from "./backups.tsx";
-import { Findings } from "./findings.tsx";
+import { CertificateNotice, Findings } from "./findings.tsx";
 import { NodePicture } from "./node-picture.tsx";
 import { useOverviewText } from "./overview-texts.ts";
 import { LIVE, Pulse, type Overview } from "./parts.tsx";
@@ -45,6 +45,7 @@ function Panels({ overview }: Props): ReactNode {
   return (
     <div className="stack">
       <Verdict overview={overview} />
+      <CertificateNotice />
       <Backups />
       <section aria-label={t.nodes}>
         {nodes.length === 0 ? <Empty title={t.noNodes}>{t.noNodesHint}</Empty> : <NodePicture overview={overview} />}
