@@ -1,4 +1,5 @@
 import { brokerError } from "../../kafka/client/kafka-client.ts";
+import { RETRY_GROUP_SUFFIX } from "../../kafka/protocol/dead-letters.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
@@ -9,8 +10,6 @@ import { partitionName } from "../partitions.ts";
 
 /** Their list fits the default of offset.metadata.max.bytes. */
 const RANGES_MAX = 120;
-/** The position must outlast every letter: without it, a run looks like the first, and repeats finished jobs. */
-const RETENTION_MS = 100 * 365 * 86_400_000;
 
 /** How far `groups retry` has come in one partition of a dead-letter topic. */
 export interface Progress {
@@ -42,7 +41,7 @@ export async function saveProgress(
         `${moveCommand(group, at, offset)}. Then run this command again`,
     );
   const metadata = ranges.map(({ first, count }) => `${first}+${count}`).join();
-  const codes = await groups.resetOffsets(name, [{ ...at, offset, metadata }], { retentionMs: RETENTION_MS });
+  const codes = await groups.resetOffsets(name, [{ ...at, offset, metadata }]);
   const code = must(codes[0], "the commit's result");
   if (code !== ErrorCode.NONE) throw brokerError(`failed to record the progress in group ${name}`, code);
 }
@@ -52,7 +51,7 @@ export function moveCommand(group: string, { topic, partition }: TopicPartition,
 }
 
 function progressGroupOf(group: string): string {
-  return `${group}.retry`;
+  return group + RETRY_GROUP_SUFFIX;
 }
 
 const RANGE_COUNT_MAX = 999;

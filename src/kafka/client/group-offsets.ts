@@ -35,7 +35,7 @@ export interface GroupMetadata extends Committer {
 
 export interface CommitOptions extends RetryOptions {
   /** Replaces the broker's offsets.retention.minutes. The leader epochs are then not stored. */
-  readonly retentionMs?: number;
+  readonly retentionMs?: number | undefined;
 }
 
 export interface FetchOffsetsOptions extends RetryOptions {

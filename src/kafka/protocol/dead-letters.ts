@@ -29,3 +29,15 @@ export const DeadLetterMessage = {
 
 /** Why a share group gives up on a record. `abandoned`: it has reached the delivery limit. */
 export type DropCause = keyof typeof DeadLetterMessage;
+
+/** `groups retry` keeps its position in a consumer group that has the share group's name and this suffix. */
+export const RETRY_GROUP_SUFFIX = ".retry";
+const CENTURY_MS = 100 * 365 * 86_400_000;
+
+/**
+ * How long the offsets last that a tool writes for this group; undefined for the broker's default. A retry's position must
+ * outlast every letter: without it, a run looks like the first, and repeats finished jobs.
+ */
+export function offsetRetentionMsOf(groupId: string): number | undefined {
+  return groupId.endsWith(RETRY_GROUP_SUFFIX) ? CENTURY_MS : undefined;
+}

@@ -90,9 +90,11 @@ test("the position outlasts the retention of offsets", async () => {
   );
   await fail(JOBS.slice(0, 1));
   expect(await run(RETRY)).toMatchObject({ code: 0, stderr: expect.stringContaining("no earlier retry is recorded") });
-  await output("groups reset ordinary --topic mails --to-earliest --execute");
+  for (const group of ["ordinary", "moved.retry"])
+    await output(`groups reset ${group} --topic mails --to-earliest --execute`);
   await brokers.world.run({ forMs: 65_000 });
   expect(await output("groups list")).not.toContain("ordinary");
+  expect(await output("groups list")).toContain("moved.retry");
   expect(await run(RETRY)).toEqual({ code: 0, stdout: "queued 0 jobs again\n", stderr: "" });
 });
 

@@ -3,6 +3,7 @@ import { Pace } from "../../../host/request-pacer.ts";
 import { must } from "../../../lib/assert.ts";
 import { errorCode as codeOf } from "../../../lib/error.ts";
 import { encodeAssignment } from "../../protocol/consumer-protocol.ts";
+import { offsetRetentionMsOf } from "../../protocol/dead-letters.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { consumerGroupDescribe } from "../../protocol/messages/consumer-group-describe.ts";
 import { deleteGroups } from "../../protocol/messages/delete-groups.ts";
@@ -11,14 +12,7 @@ import { leaveGroup } from "../../protocol/messages/leave-group.ts";
 import { listGroups } from "../../protocol/messages/list-groups.ts";
 import { offsetDelete } from "../../protocol/messages/offset-delete.ts";
 import type { TopicPartition } from "../../protocol/topic-partition.ts";
-import {
-  commitOffsets,
-  fetchOffsets,
-  perTopic,
-  type CommitOptions,
-  type OffsetToCommit,
-  type PartitionOffset,
-} from "../group-offsets.ts";
+import { commitOffsets, fetchOffsets, perTopic, type OffsetToCommit, type PartitionOffset } from "../group-offsets.ts";
 import { brokerError, isCoordinatorMoving, retryCause, type KafkaClient, type RetryOptions } from "../kafka-client.ts";
 
 export interface ListedGroup {
@@ -159,7 +153,8 @@ export class GroupAdmin {
   }
 
   /** Overwrites the offsets of a group that has no members. Returns error codes in the order of `offsets`. */
-  resetOffsets(groupId: string, offsets: readonly OffsetToCommit[], options: CommitOptions = {}): Promise<number[]> {
+  resetOffsets(groupId: string, offsets: readonly OffsetToCommit[]): Promise<number[]> {
+    const options = { retentionMs: offsetRetentionMsOf(groupId) };
     return commitOffsets(this.#client, groupId, offsets, { memberId: "", generation: -1 }, options);
   }
 

@@ -2,6 +2,7 @@ import type { ShareStartOffset } from "../../../kafka/client/admin/share-group-a
 import { encodeRecord } from "../../../kafka/coordinators/group/group-records.ts";
 import { shareGroupRecords } from "../../../kafka/coordinators/group/share/records.ts";
 import type { StoredRecord } from "../../../kafka/coordinators/group/types.ts";
+import { offsetRetentionMsOf } from "../../../kafka/protocol/dead-letters.ts";
 import { GROUP_METADATA_TOPIC, partitionForKey } from "../../../kafka/protocol/internal-topics.ts";
 import { BatchBuilder } from "../../../kafka/records/batch-builder.ts";
 import { Codec, NO_LEADER_EPOCH } from "../../../kafka/records/batch.ts";
@@ -80,7 +81,9 @@ function* recordsOf(topics: readonly SourceTopic[], wallMs: number): Generator<S
         starts.push({ groupId, topic, partition, startOffset: offset });
         continue;
       }
-      const value = { offset, metadata, leaderEpoch: NO_LEADER_EPOCH, commitWallMs: wallMs, expireWallMs: undefined };
+      const retentionMs = offsetRetentionMsOf(groupId);
+      const expireWallMs = retentionMs === undefined ? undefined : wallMs + retentionMs;
+      const value = { offset, metadata, leaderEpoch: NO_LEADER_EPOCH, commitWallMs: wallMs, expireWallMs };
       yield { kind: "offset", groupId, topic, partition, value };
     }
   }
