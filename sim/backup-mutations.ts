@@ -23,8 +23,8 @@ export const BACKUP_MUTATIONS = [
   {
     name: "a backup prunes a file of which the cluster has deleted only a part",
     file: "backup/prune/expiry.ts",
-    find: "files[index + 1]?.offset ?? next",
-    replace: "files[index]?.offset ?? next",
+    find: "files[index + 1]?.offset",
+    replace: "files[index]?.offset",
     by: "backups",
   },
   {
@@ -46,6 +46,20 @@ export const BACKUP_MUTATIONS = [
     file: "backup/prune/snapshot-rules.ts",
     find: "ageMs >= keepMs",
     replace: "true",
+    by: "backup-year",
+  },
+  {
+    name: "a snapshot takes lost records for compacted ones",
+    file: "backup/prune/proof.ts",
+    find: "if (isReleased)",
+    replace: "if (true)",
+    by: "backup-year",
+  },
+  {
+    name: "a backup prunes what a mistaken policy has deleted",
+    file: "backup/prune/holds.ts",
+    find: "if (!doubts)",
+    replace: "if (true)",
     by: "backup-year",
   },
   {

@@ -7,6 +7,7 @@ import { isOperational, toError } from "../src/lib/error.ts";
 import { Prng } from "../src/lib/prng.ts";
 import { MemoryStorage } from "../test/support/simulated/memory-remote.ts";
 import { AgingCluster, BYTES_PER_DAY, DAY_MS, inZooKeeper } from "./backups/aging-cluster.ts";
+import { Mishaps } from "./backups/mishaps.ts";
 import { drill, type BackedUp } from "./backups/site-drill.ts";
 import { partOf, type Fault } from "./fault-plan.ts";
 import { kafkaClient } from "./kafka/transaction-clients.ts";
@@ -16,7 +17,16 @@ import { Violation } from "./zookeeper/violation.ts";
 
 /** The `backup-year` world: a cluster ages through daily backups, and is restored from its remote copy on random days. */
 
-export const YEAR_KINDS = ["power-loss", "full-disk", "cut-upload", "wrong-clock", "configs", "drill"] as const;
+export const YEAR_KINDS = [
+  "power-loss",
+  "full-disk",
+  "cut-upload",
+  "wrong-clock",
+  "configs",
+  "lost-segments",
+  "wrong-policy",
+  "drill",
+] as const;
 type YearKind = (typeof YEAR_KINDS)[number];
 
 const YEAR_DAYS = 365;
@@ -49,6 +59,7 @@ async function run(seed: string, { print, onEvent, ...part }: RunOptions<YearKin
   const source = new AgingCluster(site);
   await source.prepare();
   const storage = new MemoryStorage(operator);
+  const mishaps = new Mishaps(source);
   const plan = new Map(partOf(drawYear(seed), part).map(({ round, kind }) => [round, kind]));
   const completed: BackedUp[] = [];
   for (let day = 1; day <= days; day++) {
@@ -57,11 +68,19 @@ async function run(seed: string, { print, onEvent, ...part }: RunOptions<YearKin
     await source.liveOneDay();
     const wallMs = site.admin.client.host.clock.wallMs();
     const before = { wallMs, state: new Map(source.state), transfers: source.transfers.length };
-    const failure = await runUnderLoad(source, storage, kind);
+    const notices: string[] = [];
+    const failure = await runUnderLoad(source, storage, kind, notices);
+    const holds = notices.filter((line) => line.includes("--release"));
+    const falseAlarm = holds.find((line) => !mishaps.hasStruck || !line.endsWith("--topic accounts"));
+    if (falseAlarm !== undefined)
+      throw new Violation("nothing of a healthy topic is held", `on day ${day}: ${falseAlarm}`);
     const mayFail = kind === "power-loss" || kind === "full-disk" || kind === "cut-upload";
     if (failure === undefined) completed.push(before);
     else if (!mayFail) throw new Violation("a healthy run succeeds", `on day ${day}: ${failure}`);
     if (kind === "drill") await drill(source, storage, before, completed.at(-1 - UNTIL_RUNS) ?? before);
+    if (kind === "lost-segments") await mishaps.loseSegments();
+    if (kind === "wrong-policy") await mishaps.setWrongPolicy();
+    await mishaps.correctPolicyIfDue();
 
     // The history covers up to twice --keep, and more after failed runs. The rest is snapshots.
     const bytesMax = 3 * KEEP_DAYS * BYTES_PER_DAY + 4 * source.diskBytes;
@@ -77,6 +96,7 @@ async function runUnderLoad(
   source: AgingCluster,
   storage: MemoryStorage,
   trouble: YearKind | undefined,
+  notices: string[],
 ): Promise<string | undefined> {
   const { world, operator } = source.site;
   const { disk, clock } = operator;
@@ -94,7 +114,7 @@ async function runUnderLoad(
   await world.run({ forMs: draws.below(200) });
   const host = operator.up ? operator.host : operator.start();
   const finish = (reason: string | undefined): void => void ([isOver, failure] = [true, reason]);
-  backUpAndUpload(source, storage).then(finish, (error: unknown) =>
+  backUpAndUpload(source, storage, notices).then(finish, (error: unknown) =>
     isOperational(error) ? finish(toError(error).message) : host.fail(toError(error)),
   );
   await world.run({ until: () => isOver || disk.calls >= lastCall, withinMs: 120_000 });
@@ -105,7 +125,11 @@ async function runUnderLoad(
   return failure;
 }
 
-async function backUpAndUpload({ site, day }: AgingCluster, storage: MemoryStorage): Promise<string | undefined> {
+async function backUpAndUpload(
+  { site, day }: AgingCluster,
+  storage: MemoryStorage,
+  notices: string[],
+): Promise<string | undefined> {
   const { host } = site.operator;
   const admin = adminOf(kafkaClient(site.cluster, site.operator, `backup-${day}`), BACKUP.timeoutMs);
   const zookeeper: ZooKeeperAccess = { required: true, run: (step) => inZooKeeper(site, host, step) };
@@ -115,6 +139,7 @@ async function backUpAndUpload({ site, day }: AgingCluster, storage: MemoryStora
     remote: storage.folder(),
     keepMs: KEEP_DAYS * DAY_MS,
     wholeTransactions: true,
+    onNotice: (line: string): void => void notices.push(line),
   };
   const beforeSnapshots = async (): Promise<void> => void (await uploadLocked(host, options));
   const { problems, transactions } = await backUp(admin, { ...options, beforeSnapshots });

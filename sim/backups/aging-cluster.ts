@@ -23,7 +23,7 @@ export const GROUP = "billing";
 
 const VALUE_BYTES = 6000;
 const UPDATES_PER_DAY = 6;
-export const BYTES_PER_DAY = (UPDATES_PER_DAY + 1) * VALUE_BYTES;
+export const BYTES_PER_DAY = (UPDATES_PER_DAY + 2) * VALUE_BYTES;
 
 export function inZooKeeper<T>({ cluster }: OffsetsSite, host: Host, step: Step<T>): Promise<T> {
   const connect = must(cluster.brokerProperties(cluster.node(1)).get("zookeeper.connect"), "the ensemble").value;
@@ -36,12 +36,15 @@ export function passTime({ cluster }: OffsetsSite, ms: number): void {
 
 /**
  * The applications of a cluster that lives for many days. `events` expires by the cluster's dynamic default, `state` is
- * compacted, and each transfer is a transaction over `debit` and `credit`.
+ * compacted, and each transfer is a transaction over `debit` and `credit`. `accounts` is compacted too, and gets a key
+ * each day that is never written again.
  */
 export class AgingCluster {
   readonly site: OffsetsSite;
   /** The newest value of each key in `state`. */
   readonly state = new Map<string, string>();
+  /** The offset of each such key in `accounts`. */
+  readonly accounts = new Map<string, number>();
   readonly transfers: string[] = [];
   day = 0;
   retentionDays = 0;
@@ -62,12 +65,17 @@ export class AgingCluster {
   async prepare(): Promise<void> {
     const { site } = this;
     // Timers do not follow the steps of the clock, so deleted segments would stay for weeks.
-    await this.#set({ type: "broker", name: "" }, { "log.segment.delete.delay.ms": "0" });
+    await this.setConfigs({ type: "broker", name: "" }, { "log.segment.delete.delay.ms": "0" });
     await create(site, "events", 1, { "segment.bytes": "13000" });
     await create(site, "state", 1, {
       "cleanup.policy": "compact",
       "segment.bytes": "40000",
       "delete.retention.ms": String(10 * DAY_MS),
+    });
+    await create(site, "accounts", 1, {
+      "cleanup.policy": "compact",
+      "segment.bytes": "13000",
+      "min.compaction.lag.ms": String(4 * DAY_MS),
     });
     for (const name of ["debit", "credit"]) await create(site, name, 1, { "retention.ms": "-1" });
     await this.changeConfigs();
@@ -77,8 +85,8 @@ export class AgingCluster {
 
   async changeConfigs(): Promise<void> {
     this.retentionDays = this.#draws.between(11, 20);
-    await this.#set({ type: "broker", name: "" }, { "log.retention.ms": String(this.retentionDays * DAY_MS) });
-    await this.#set(
+    await this.setConfigs({ type: "broker", name: "" }, { "log.retention.ms": String(this.retentionDays * DAY_MS) });
+    await this.setConfigs(
       { type: "topic", name: "state" },
       {
         "min.cleanable.dirty.ratio": this.#draws.pick(["0.01", "0.5"]),
@@ -87,7 +95,7 @@ export class AgingCluster {
     );
   }
 
-  async #set(resource: ConfigResource, configs: Configs): Promise<void> {
+  async setConfigs(resource: ConfigResource, configs: Configs): Promise<void> {
     const { world, admin } = this.site;
     deepStrictEqual((await world.settle(admin.cluster.alterConfigs(resource, changesBetween({}, configs)))).code, 0);
   }
@@ -113,6 +121,9 @@ export class AgingCluster {
     const large = (text: string): string => text.padEnd(VALUE_BYTES, ".");
     await this.#producer.begin();
     this.offset = await this.#send("events", "day", large(String(this.day)));
+    const account = `account ${this.day}`;
+    this.accounts.set(account, await this.#send("accounts", account, "open"));
+    await this.#send("accounts", "total", large(String(this.day)));
     for (let count = 0; count < UPDATES_PER_DAY; count++) {
       // The higher keys change rarely, so their values outlive many snapshots.
       const key = String(this.#draws.below(this.#draws.chance(1, 20) ? 12 : 4));

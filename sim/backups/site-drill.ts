@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { adminOf } from "../../src/admin/admin.ts";
-import { describeBroker, readSettings, valuesFrom } from "../../src/backup/cluster-reads.ts";
+import { describeBroker, readBounds, readSettings, valuesFrom } from "../../src/backup/cluster-reads.ts";
 import { downloadBackup } from "../../src/backup/remote/download.ts";
 import { readConsumerOffset } from "../../src/kafka/znodes/operations.ts";
+import { must } from "../../src/lib/assert.ts";
 import { restore } from "../../src/restore/client/restore.ts";
 import { MemoryStorage } from "../../test/support/simulated/memory-remote.ts";
 import { kafkaClient } from "../kafka/transaction-clients.ts";
@@ -19,8 +20,8 @@ export interface BackedUp {
 
 /** The source's disks count as two thirds full at their worst. */
 const DISK_RATIO = 1.5;
-/** What a restore reckons for the small files of five logs, and a snapshot's slack. */
-const FIXED_BYTES = (5 * 32 + 64) * 1024;
+/** What a restore reckons for the small files of six logs, and the slack of two snapshots. */
+const FIXED_BYTES = (6 * 32 + 2 * 64) * 1024;
 /** However few its records, a segment takes a block for them and one for its time index, in the source too. */
 const SEGMENT_BLOCKS_BYTES = 2 * 4096;
 
@@ -60,6 +61,20 @@ export async function drill(
   const until = { topics: ["state"], newName: "earlier", untilMs: earlier.wallMs, skipDeleted: true };
   await world.settle(restore(admin, { ...BACKUP, ...until }));
   check("--until gives the state of that time", await stateOf(target, "earlier"), Object.fromEntries(earlier.state));
+
+  const missingAccounts = async (topic: string, start: number): Promise<string[]> => {
+    const found = await stateOf(target, topic);
+    return [...source.accounts].filter(([key, offset]) => offset >= start && !(key in found)).map(([key]) => key);
+  };
+  const reading = readBounds(source.site.admin, [{ topic: "accounts", partition: 0 }], { readCommitted: true });
+  const { start } = must((await source.site.world.settle(reading))[0], "the partition's offsets");
+  check(
+    "--skip-deleted returns the keys that were lost above the log's start",
+    await missingAccounts("accounts", start),
+    [],
+  );
+  await world.settle(restore(admin, { ...BACKUP, topics: ["accounts"], newName: "all" }));
+  check("a backup keeps the keys that its source has lost", await missingAccounts("all", 0), []);
 }
 
 async function restoreSite(source: AgingCluster, { files }: MemoryStorage): Promise<OffsetsSite> {

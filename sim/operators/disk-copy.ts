@@ -36,3 +36,18 @@ export function restoreDisk(node: SimNode, copy: DiskCopy): void {
   }
   files.names = [];
 }
+
+/** Removes some of a stopped broker's segments of a partition, other than the last one with records. */
+export function loseSegments(node: SimNode, partition: string, isLost: (index: number) => boolean): void {
+  const copy = copyDisk(node);
+  const lost = copy
+    .filter(({ path, content }) => path.includes(`/${partition}/`) && path.endsWith(".log") && content?.length !== 0)
+    .map(({ path }) => path)
+    .toSorted()
+    .slice(0, -1)
+    .filter((_, index) => isLost(index));
+  restoreDisk(
+    node,
+    copy.filter(({ path }) => !lost.includes(path)),
+  );
+}

@@ -1,5 +1,8 @@
+import { shellWord } from "../lib/text/shell-word.ts";
 import { counted, someOf } from "../lib/text/wording.ts";
-import type { Manifest, PartitionCopy, TopicCopy } from "./format/manifest.ts";
+import type { Manifest, OffsetSpan, TopicCopy } from "./format/manifest.ts";
+import { isPrunable } from "./prune/expiry.ts";
+import { hasStoppedCompacting, heldCopies, heldLoss } from "./prune/holds.ts";
 
 /** What a manifest records about possible loss, in the words that a backup, a check and a restore share. */
 
@@ -8,10 +11,46 @@ export function possibleLosses({ reports = [] }: Manifest, copies: readonly Topi
     ...partitions.flatMap(({ missed }, index) => (missed === undefined ? [] : missedLine(name, index, missed))),
     ...(partitions.some(({ mayLackTombstones }) => mayLackTombstones === true) ? [tombstonesLine(name)] : []),
   ]);
-  return [...new Set([...reports.flatMap(({ warnings }) => warnings), ...ofTopics])];
+  return [...new Set([...reports.flatMap(({ warnings }) => warnings), ...ofTopics, ...copies.flatMap(lostLines)])];
 }
 
-export function missedLine(topic: string, partition: number, missed: NonNullable<PartitionCopy["missed"]>): string {
+function lostLines({ name, partitions }: TopicCopy): string[] {
+  return partitions.flatMap((partition, index) => {
+    const lost = heldLoss(partition);
+    if (lost === undefined) return [];
+    const cause =
+      partition.mayLackTombstones === true ? "Their tombstones may have been missed" : "They may have been lost";
+    return (
+      `${name}-${index}: the source lacked ${counted(lost.offsets, "record")} at offsets ${lost.first} to ${lost.last} ` +
+      `that no later record or tombstone replaces. ${cause}, and the backup keeps them.`
+    );
+  });
+}
+
+/** What pruning holds back of these topics, or of all, and how to release it. */
+export function holdLines(manifest: Manifest, root: string, topics: readonly string[] | undefined): string[] {
+  const truncated = new Set(heldCopies(manifest));
+  const reasonsOf = (copy: TopicCopy): string[] => {
+    const { name, number } = copy;
+    if (truncated.has(copy))
+      return [`Copy ${number} of topic ${name} is not pruned, because it may have records that the cluster has lost.`];
+    if (copy.retiredMs !== undefined) return [];
+    if (!isPrunable(copy) || !hasStoppedCompacting(copy)) return lostLines(copy);
+    return [`Topic ${name} is no longer compacted. That may be a mistake, so the backup keeps what retention deletes.`];
+  };
+  return manifest.topics
+    .filter(({ name }) => topics?.includes(name) ?? true)
+    .flatMap((copy) => {
+      const reasons = reasonsOf(copy);
+      if (reasons.length === 0) return [];
+      const advice =
+        `To read these records, restore with --topic ${copy.name} --copy ${copy.number} --as NAME. To release their ` +
+        `space, run odradek backup ${shellWord(root)} --release --topic ${copy.name}`;
+      return [...reasons, advice];
+    });
+}
+
+export function missedLine(topic: string, partition: number, missed: OffsetSpan): string {
   const { offsets, first, last } = missed;
   return (
     `${topic}-${partition}: ${offsets > last - first ? "" : `${offsets} of the `}offsets ${first} to ${last} were ` +

@@ -22,6 +22,10 @@ export function hasCompaction(configs: Configs | undefined): boolean {
   return configs?.["cleanup.policy"]?.includes("compact") === true;
 }
 
+export function effectiveConfigs({ configs, inherited }: Pick<TopicCopy, "configs" | "inherited">): Configs {
+  return { ...inherited, ...configs };
+}
+
 export function wasDescribed({ configs, inherited }: Pick<TopicCopy, "configs" | "inherited">): boolean {
   return Object.keys({ ...configs, ...inherited }).length > 0;
 }

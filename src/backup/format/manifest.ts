@@ -58,6 +58,9 @@ const recordFile = z.object({
 /** The source's offset behind a record, and the number of records that were copied before that offset. */
 const boundary = z.object({ offset: count, position: count });
 
+/** A number of offsets, and the first and last of them. */
+const offsetSpan = z.object({ offsets: count, first: count, last: count });
+
 const snapshot = z.object({
   files: z.array(recordFile),
   end: boundary,
@@ -65,6 +68,8 @@ const snapshot = z.object({
   sourceEnd: count,
   /** As pruning counts time. */
   ageMs: z.optional(count),
+  /** Whether there is proof for each record that it leaves out. Missing in 0.8.0. */
+  proven: z.optional(z.boolean()),
 });
 
 const partitionCopy = z.object({
@@ -78,8 +83,14 @@ const partitionCopy = z.object({
   reason: z.optional(z.string()),
   /** While the copy is incomplete: when the last run that completed it began. */
   completedMs: z.optional(count),
-  /** How many offsets were deleted before a run copied them, and the first and last of them. */
-  missed: z.optional(z.object({ offsets: count, first: count, last: count })),
+  /** The offsets that were deleted before a run copied them. */
+  missed: z.optional(offsetSpan),
+  /** The values that the source lacked at the last snapshot, although nothing had replaced them. */
+  lost: z.optional(offsetSpan),
+  /** What was `lost` when the operator released it. The next snapshot leaves it out. */
+  released: z.optional(offsetSpan),
+  /** From this offset on, `sourceStart` does not prove that records were deleted on purpose. */
+  heldFrom: z.optional(count),
   /** Whether a run has copied a transactional record. Missing up to 0.7.0. */
   hasTransactions: z.optional(z.boolean()),
   mayLackTombstones: z.optional(z.boolean()),
@@ -143,6 +154,8 @@ const topicCopy = z.object({
   prunedMs: z.optional(count),
   /** Whether any run has found the topic compacted. Missing up to 0.6.0. */
   wasCompacted: z.optional(z.boolean()),
+  /** Whether the copy is pruned although its topic was truncated, or is no longer compacted. */
+  released: z.optional(z.boolean()),
   replicationFactor: count,
   configs: settings,
   /** Some of the values that the topic had from its brokers. */
@@ -217,7 +230,14 @@ const versionSchema = z.extend(z.pick(manifestSchema, { problems: true, users: t
   readMs: readTimes,
   topics: z.array(
     z.extend(
-      z.omit(topicCopy, { retiredMs: true, prunedMs: true, wasCompacted: true, groups: true, zookeeperGroups: true }),
+      z.omit(topicCopy, {
+        retiredMs: true,
+        prunedMs: true,
+        wasCompacted: true,
+        released: true,
+        groups: true,
+        zookeeperGroups: true,
+      }),
       {
         partitions: count,
       },
@@ -231,6 +251,7 @@ const versionSchema = z.extend(z.pick(manifestSchema, { problems: true, users: t
 const envelope = z.object({ format: z.literal(FORMAT), version: z.int(), sha256: z.unknown(), content: z.unknown() });
 
 export type RecordFile = z.infer<typeof recordFile>;
+export type OffsetSpan = z.infer<typeof offsetSpan>;
 export type Snapshot = z.infer<typeof snapshot>;
 export type PartitionCopy = z.infer<typeof partitionCopy>;
 export type TopicCopy = z.infer<typeof topicCopy>;

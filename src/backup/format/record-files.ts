@@ -61,6 +61,15 @@ export async function visitBatches(
     }
 }
 
+/** Verifies the files as it goes. A batch is valid until the next one is requested. */
+export async function* readBatchesOf(
+  host: Host,
+  directory: string,
+  files: readonly RecordFile[],
+): AsyncGenerator<Buffer> {
+  for (const file of files) for await (const chunk of readRecordFile(host, directory, file)) yield* batchesIn(chunk);
+}
+
 export function* batchesIn(bytes: Buffer): Generator<Buffer> {
   for (let at = 0; ;) {
     const size = wholeBatchSize(bytes, at, bytes.length);

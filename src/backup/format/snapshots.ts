@@ -25,7 +25,8 @@ export function usableSnapshots({ snapshots = [], next }: PartitionCopy, endOffs
 }
 
 /** The partition with the snapshot in place of its first files. The records behind the snapshot keep their positions. */
-export function fromSnapshot(partition: PartitionCopy, { files, end }: Snapshot): PartitionCopy {
+export function fromSnapshot(partition: PartitionCopy, snapshot: Snapshot): PartitionCopy {
+  const { files, end } = snapshot;
   const prunedRecords = end.position - recordsIn(files);
   assert(prunedRecords >= 0, "a snapshot has only records that were copied");
   return {
@@ -33,7 +34,7 @@ export function fromSnapshot(partition: PartitionCopy, { files, end }: Snapshot)
     files: [...files, ...partition.files.filter(({ offset }) => offset >= end.offset)],
     prunedRecords,
     compactedEnd: end,
-    snapshots: partition.snapshots?.filter((other) => other.end.offset > end.offset),
+    snapshots: partition.snapshots?.slice(partition.snapshots.indexOf(snapshot) + 1),
   };
 }
 

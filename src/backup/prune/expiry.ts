@@ -5,6 +5,7 @@ import type { Manifest, PartitionCopy, RecordFile, TopicCopy } from "../format/m
 import { recordsIn } from "../format/snapshots.ts";
 import { copiesBeingRestored, newestFragments } from "../unfinished-restores.ts";
 import { hasOwnConfigs } from "../topic-configs.ts";
+import { deletedBefore, heldCopies } from "./holds.ts";
 
 /**
  * Decides which record files a backup gives up, without I/O. A file's time begins when a complete run finds that the
@@ -23,7 +24,7 @@ export function copiesToAge(
   selected: readonly string[] | undefined,
 ): TopicCopy[] {
   const substitutes = newestFragments(manifest).map(({ substitute }) => substitute);
-  const needed = new Set([...copiesBeingRestored(manifest, settings), ...substitutes]);
+  const needed = new Set([...copiesBeingRestored(manifest, settings), ...substitutes, ...heldCopies(manifest)]);
   return manifest.topics.filter(({ name }) => selected?.includes(name) ?? true).filter((copy) => !needed.has(copy));
 }
 
@@ -37,7 +38,7 @@ export function ageFiles(copies: readonly TopicCopy[], elapsedMs: number, keepMs
     for (const partition of topic.partitions) {
       for (const snapshot of partition.snapshots ?? []) snapshot.ageMs = canExpire ? (snapshot.ageMs ?? 0) + stepMs : 0;
       for (const [index, file] of partition.files.entries()) {
-        const isGone = topic.retiredMs !== undefined || isBeforeSourceStart(partition, index);
+        const isGone = topic.retiredMs !== undefined || isFileDeleted(partition, index);
         if (canExpire && isGone) file.goneForMs = file.goneForMs === undefined ? 0 : file.goneForMs + stepMs;
         else file.goneForMs = undefined;
       }
@@ -70,9 +71,9 @@ export function isPrunable(topic: TopicCopy): boolean {
   return hasOwnConfigs(topic) && !isRetentionSuspended(topic.configs);
 }
 
-export function isBeforeSourceStart({ files, next, sourceStart = 0 }: PartitionCopy, index: number): boolean {
-  const end = files[index + 1]?.offset ?? next;
-  return end <= sourceStart;
+export function isFileDeleted(partition: PartitionCopy, index: number): boolean {
+  const end = partition.files[index + 1]?.offset ?? partition.next;
+  return end <= deletedBefore(partition);
 }
 
 function hasLiveRecords({ retiredMs, partitions }: TopicCopy): boolean {
@@ -85,7 +86,7 @@ function dropFromStart(partition: PartitionCopy, isExpired: (file: RecordFile) =
   const { files, prunedRecords = 0 } = partition;
   const firstKept = files.findIndex((file) => file === files.at(-1) || !isExpired(file));
   if (firstKept <= 0) return;
-  assert(isBeforeSourceStart(partition, firstKept - 1), "the source has none of the pruned records");
+  assert(isFileDeleted(partition, firstKept - 1), "the source has none of the pruned records");
   const dropped = files.splice(0, firstKept);
   const first = prunedRecords + recordsIn(dropped);
   partition.prunedRecords = first;

@@ -7,6 +7,7 @@ import { LOST_CONFIGS } from "../../marks/suspended-retention.ts";
 
 const DAY_MS = 86_400_000;
 const BACK_UP = "backup /b --keep 2d --json";
+const RELEASE = "backup /b --release --topic t";
 
 /** Topic t has "c". The backup also has "a b", in a file that the last run found gone. All timestamps are of 1970. */
 async function withGoneFile({ target = 0, configs = {} } = {}) {
@@ -104,6 +105,41 @@ test.each([
   expect(await prunedAfter(1, 1, 1)).toEqual([0, 0, afterwards]);
   expect(recordFiles()).toHaveLength(files);
   await source.succeed("backup /b --check");
+});
+
+test("a topic that was once compacted is not pruned until it is released", async () => {
+  const { source, prunedAfter } = await withGoneFile({ configs: { "cleanup.policy": "compact,delete" } });
+  expect((await source.succeed(RELEASE)).stdout).toContain("has no held records");
+  await source.succeed("topics alter t --set cleanup.policy=delete");
+  expect(await prunedAfter(1, 1, 1, 1)).toEqual([0, 0, 0, 0]);
+  expect((await source.succeed(BACK_UP)).stderr).toContain(RELEASE);
+  expect((await source.odradek("backup /b --release")).stderr).toContain("needs --topic");
+  expect((await source.odradek("backup /b --release --topic u")).stderr).toContain("has no such topic");
+  await source.succeed(RELEASE);
+  expect(await prunedAfter(1, 1, 1)).toEqual([0, 0, 2]);
+  expect((await source.succeed(BACK_UP)).stderr).toBe("");
+});
+
+test("what a topic deleted before it became compacted is pruned", async () => {
+  const { source, prunedAfter } = await withGoneFile();
+  await source.succeed("topics alter t --set cleanup.policy=compact");
+  expect(await prunedAfter(1, 1)).toEqual([0, 2]);
+});
+
+test.each([
+  ["stays until it is released, if the topic keeps its records for ever", "-1", 0],
+  ["is pruned, if the topic has a retention", "9999999999999", 3],
+])("the copy from before a lost disk %s", async (_, retention, unasked) => {
+  const { source, brokers, world, prunedAfter } = await withGoneFile({ configs: { "retention.ms": retention } });
+  await brokers.stop(1);
+  brokers.replace(1);
+  await brokers.start(1);
+  await world.run({ forMs: 2000 });
+  await source.write("t", "new");
+  expect(await prunedAfter(1, 1, 1)).toEqual([0, 0, unasked]);
+  expect((await source.succeed(BACK_UP)).stderr.includes(RELEASE)).toBe(unasked === 0);
+  await source.succeed(RELEASE);
+  expect(await prunedAfter(1, 1, 1)).toEqual([0, 0, 3 - unasked]);
 });
 
 test("warns of a --keep that looks like months", async () => {

@@ -17,8 +17,10 @@ import type { TopicConfigs } from "../save/configs.ts";
 import type { Store, Upkeep } from "../save/store.ts";
 import type { Transfer } from "../transfer.ts";
 import { dropExpired, mayHaveLostAll } from "./expiry.ts";
-import { dropDamagedSnapshot } from "./failures.ts";
+import { dropDamagedSnapshot, reportFailure } from "./failures.ts";
+import { deletedBefore } from "./holds.ts";
 import { mergeFiles } from "./merge-files.ts";
+import { proveSnapshot } from "./prove-snapshot.ts";
 import { matureSnapshot, snapshotsToKeep } from "./snapshot-rules.ts";
 import { takeSnapshots } from "./take-snapshots.ts";
 
@@ -55,6 +57,7 @@ async function prune(run: CompleteRun, keepMs: number): Promise<Pruned> {
   const { transfer, store, copies } = run;
   const { manifest } = store;
   const before = contentsOf(manifest);
+  await proveSnapshots(run);
   if (!mayHaveLostAll(manifest)) {
     await replaceWithSnapshots(run, keepMs);
     dropExpired(manifest, copies, keepMs);
@@ -65,6 +68,24 @@ async function prune(run: CompleteRun, keepMs: number): Promise<Pruned> {
   if (after.bytes !== before.bytes) await store.checkpoint();
   await deleteUnlistedFiles(transfer.host.disk, store);
   return { records: Math.max(0, before.records - after.records), bytes: before.bytes - after.bytes };
+}
+
+/** A snapshot without proof is dropped, and taken again from the history. */
+async function proveSnapshots({ transfer, store, copies }: CompleteRun): Promise<void> {
+  let hasChanged = false;
+  for (const topic of copies.filter(({ retiredMs }) => retiredMs === undefined))
+    for (const [index, partition] of topic.partitions.entries())
+      for (const snapshot of partition.snapshots?.filter(({ proven }) => proven !== true) ?? []) {
+        const directory = partitionDirectory(store.root, topic, index);
+        const history = { directory, files: partition.files, start: deletedBefore(partition) };
+        const isProven = await proveSnapshot(transfer.host, history, snapshot)
+          .catch(dropDamagedSnapshot(transfer, directory, partition))
+          .catch(reportFailure(transfer, `check a snapshot of ${topic.name}-${index}`));
+        if (isProven === true) snapshot.proven = true;
+        if (isProven === false) partition.snapshots &&= partition.snapshots.filter((other) => other !== snapshot);
+        hasChanged = true;
+      }
+  if (hasChanged) await store.checkpoint();
 }
 
 /** A partition gives up its first files only for a snapshot that is intact, and that the remote has too. */
@@ -87,7 +108,7 @@ async function replaceWithSnapshots({ transfer, store, copies, remote }: Complet
           dropDamagedSnapshot(transfer, directory, partition)(error);
         }
       }
-      if (mature !== undefined && isReady) topic.partitions[index] = fromSnapshot(partition, mature);
+      if (mature?.proven === true && isReady) topic.partitions[index] = fromSnapshot(partition, mature);
     }
 }
 

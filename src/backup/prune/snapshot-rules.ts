@@ -1,6 +1,6 @@
 import type { PartitionCopy, RecordFile, Snapshot } from "../format/manifest.ts";
 import { bytesIn, fromSnapshot, usableSnapshots } from "../format/snapshots.ts";
-import { isBeforeSourceStart } from "./expiry.ts";
+import { isFileDeleted } from "./expiry.ts";
 
 /** Decides, without I/O, when a compacted partition gets a snapshot, and which snapshots it keeps. */
 
@@ -14,10 +14,11 @@ const SPACING_SHARE = 0.5;
 export function newestFiles(partition: PartitionCopy): RecordFile[] {
   const snapshot = partition.snapshots?.at(-1);
   const newest = snapshot === undefined ? partition : fromSnapshot(partition, snapshot);
-  return newest.files.filter((_, index) => !isBeforeSourceStart(newest, index));
+  return newest.files.filter((_, index) => !isFileDeleted(newest, index));
 }
 
 export function needsSnapshot(partition: PartitionCopy, sourceBytes: number): boolean {
+  if (partition.released !== undefined) return newestFiles(partition).length > 0;
   const expectedBytes = sourceBytes + (partition.surplusBytes ?? 0);
   return bytesIn(newestFiles(partition)) > SIZE_RATIO_MAX * expectedBytes + SLACK_BYTES;
 }

@@ -1,15 +1,17 @@
 import { expect, test } from "vitest";
-import { copyDisk, restoreDisk } from "../../../sim/operators/disk-copy.ts";
+import { copyDisk, loseSegments, restoreDisk } from "../../../sim/operators/disk-copy.ts";
 import { IS_FULL, shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { backupClusters } from "../../../test/support/simulated/backup-clusters.ts";
 import { MemoryStorage } from "../../../test/support/simulated/memory-remote.ts";
 import { adminOf } from "../../admin/admin.ts";
+import { encodeJson, requireManifest } from "../format/manifest.ts";
 import { downloadBackup } from "../remote/download.ts";
 import { uploadBackup } from "../remote/upload.ts";
 import { backUp } from "../save/backup.ts";
 
 const DAY_MS = 86_400_000;
 const BACK_UP = "backup /b --keep 4d --json";
+const RELEASE = "backup /b --release --topic t";
 const VALUE_BYTES = 30_000;
 const CONFIGS =
   "cleanup.policy=compact segment.bytes=50000 min.cleanable.dirty.ratio=0.01 delete.retention.ms=999999999";
@@ -133,12 +135,12 @@ test("a snapshot is not used before the backup has the records that replaced its
   await world.run({ forMs: 500 });
   await source.write("t", "A2 y2");
   for (let day = 0; day < 2; day++) await write();
-  expect((await world.settle(running)).code).toBe(0);
+  expect(await world.settle(running)).toMatchObject({ code: 0, stderr: expect.not.stringContaining("lacked") });
   await target.succeed("restore /b --skip-deleted --topic t --as first");
   expect(await values(target, "first")).toBe("A x0 B x1 C x2 D x3 y");
   await source.succeed("backup /b");
   await target.succeed("restore /b --skip-deleted");
-  expect(await values(target)).toBe("B C D y A2 y2 E x4 F x5");
+  expect(await values(target)).toBe("A B C D x3 y A2 y2 E x4 F x5");
 });
 
 test("a partition that was wiped, written again and compacted gets a new copy", async () => {
@@ -177,6 +179,97 @@ test.each([
   }
   await fill(8);
   expect((await source.succeed(BACK_UP)).stderr.includes("was recreated or truncated")).toBe(isWiped);
+});
+
+/** Each of the keys A to F was written once, and backed up. Then the source lost the segments of some. */
+async function withLostKeys(lost: string) {
+  const clusters = await withCompactedTopic();
+  const { source, brokers, world } = clusters;
+  for (const key of "ABCDEF") await source.write("t", key + ".".repeat(1.5 * VALUE_BYTES));
+  await source.succeed(BACK_UP);
+  await brokers.stop(1);
+  loseSegments(brokers.node(1), "t-0", (index) => lost.includes("ABCDEF"[index]));
+  await brokers.start(1);
+  await world.run({ forMs: 2000 });
+  /** Returns what the last run printed. */
+  const outlastKeep = async () => {
+    for (let run = 0; run < 2; run++) await source.succeed("backup /b --keep 1ms");
+    return (await source.succeed("backup /b --keep 1ms")).stderr;
+  };
+  return { ...clusters, outlastKeep };
+}
+
+test.each([
+  ["BCD", "1 to 3", " --skip-deleted", "A E F"],
+  ["ABC", "0 to 2", "", "D E F"],
+])("the lost keys %s are kept and reported until they are released", async (lost, offsets, flag, left) => {
+  const { source, target, values, outlastKeep } = await withLostKeys(lost);
+  expect(await outlastKeep()).toMatch(new RegExp(`lacked 3 records at offsets ${offsets}.*${RELEASE}`, "s"));
+  expect((await source.succeed("backup /b --check")).stderr).toContain("lacked 3 records");
+  expect(await source.odradek("restore /b --topic t")).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("copy the missing keys"),
+  });
+  await target.succeed(`restore /b${flag}`);
+  expect(await values(target)).toBe("A B C D E F");
+  await source.succeed(RELEASE);
+  expect(await outlastKeep()).toBe("");
+  await target.succeed("restore /b --topic t --as released");
+  expect(await values(target, "released")).toBe(left);
+});
+
+test("an aborted record does not replace a lost value, and a committed one does", async () => {
+  const { source, target, world, values, outlastKeep } = await withLostKeys("BCD");
+  const producer = await source.openTransaction("t", "B2", "B");
+  await world.settle(producer.abort());
+  await source.write("t", "C2");
+  expect(await outlastKeep()).toContain("lacked 2 records");
+  await target.succeed("restore /b");
+  expect(await values(target)).toBe("A B D E F C2");
+});
+
+test("a value whose tombstone came and went between two runs is kept, and the report names that cause", async () => {
+  const { source, write } = await withCompactedTopic(0);
+  await source.succeed("topics alter t --set delete.retention.ms=0");
+  for (const key of "uvw") await source.write("t", key + ".".repeat(1.5 * VALUE_BYTES));
+  await source.succeed(BACK_UP);
+  await source.send(
+    "t",
+    ["u", "v", "w"].map((key) => ({ key: Buffer.from(key), value: null, timestamp: 0 })),
+  );
+  for (let day = 0; day < 7; day++) await write();
+  expect((await source.succeed(BACK_UP)).stderr).toMatch(/lacked 3 records.*tombstones may have been missed/);
+});
+
+/** Leaves the snapshots as 0.8.0 wrote them. */
+async function forgetProofs({ world, operator, put }: Awaited<ReturnType<typeof backupClusters>>) {
+  const manifest = await world.settle(requireManifest(operator.host.disk, "/b"));
+  const { snapshots = [] } = manifest.topics[0].partitions[0];
+  expect(snapshots).toHaveLength(1);
+  snapshots[0].proven = undefined;
+  put("/b/backup.json", encodeJson(manifest));
+}
+
+test("a snapshot of 0.8.0 that lacks lost keys is not restored, and does not replace the history", async () => {
+  const clusters = await withLostKeys("BCD");
+  const { source, target, values, outlastKeep } = clusters;
+  for (const command of [BACK_UP, RELEASE, BACK_UP]) await source.succeed(command);
+  await forgetProofs(clusters);
+  await target.succeed("restore /b --skip-deleted");
+  expect(await values(target)).toBe("A B C D E F");
+  expect(await outlastKeep()).toContain("lacked 3 records");
+  await target.succeed("restore /b --topic t --as later");
+  expect(await values(target, "later")).toBe("A B C D E F");
+});
+
+test("a snapshot of 0.8.0 of a healthy topic is restored, and replaces the history", async () => {
+  const clusters = await withCompactedTopic();
+  const { source, target, days, values } = clusters;
+  await days(5);
+  await forgetProofs(clusters);
+  await target.succeed("restore /b --skip-deleted");
+  expect(await values(target)).toBe("A B C D x3 E x4");
+  expect((await source.succeed("backup /b --keep 1ms")).stdout).toContain("Pruned 3 records");
 });
 
 test("a damaged snapshot is taken again", async () => {

@@ -3,11 +3,16 @@ import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { batchLastOffset, isBatchChecksumValid, wholeBatchSize } from "../../kafka/records/batch.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { DECOMPRESSED_BYTES_MAX } from "../format/record-files.ts";
+import { batchesIn, DECOMPRESSED_BYTES_MAX } from "../format/record-files.ts";
+import { committedBatches } from "../save/committed-batches.ts";
 import type { Transfer } from "../transfer.ts";
 
 export function changedMeanwhile(): OperationalError {
   return new OperationalError("ERR_BACKUP", "its leader or its records changed meanwhile");
+}
+
+function noBatchAt(offset: number): OperationalError {
+  return new OperationalError("ERR_BACKUP", `the broker returns no valid batch at offset ${offset}`);
 }
 
 /** A cursor over the offsets at which a live partition has records. It holds those of one response at a time. */
@@ -40,6 +45,24 @@ export class SurvivingOffsets {
     }
   }
 
+  /** The committed batches from an offset up to the present end. A batch is valid until the next one is requested. */
+  async *committedFrom(start: number): AsyncGenerator<Buffer> {
+    const { admin, host, requestBytes: bytesMax } = this.#transfer;
+    for (let from = start, end = Infinity; from < end;) {
+      const query = { ...this.#query, offset: from, bytesMax, readCommitted: true };
+      const { bytes, aborted, lastStableOffset } = await fetchPartition(admin.client, query);
+      if (bytes === undefined) throw changedMeanwhile();
+      if (bytes.length === 0) return;
+      end = Math.min(end, lastStableOffset);
+      const { chunks, next } = committedBatches(bytes, aborted, { from, end });
+      for (const chunk of chunks) yield* batchesIn(chunk);
+      host.buffers.release(bytes);
+      if (next <= from) throw noBatchAt(from);
+      from = next;
+      await this.#transfer.pace(bytes.length);
+    }
+  }
+
   async #fetch(): Promise<void> {
     const { admin, host, requestBytes: bytesMax } = this.#transfer;
     const from = this.#next;
@@ -59,8 +82,7 @@ export class SurvivingOffsets {
     }
     this.#pending = offsets.toReversed();
     host.buffers.release(bytes);
-    if (this.#next <= from)
-      throw new OperationalError("ERR_BACKUP", `the broker returns no valid batch at offset ${from}`);
+    if (this.#next <= from) throw noBatchAt(from);
     await this.#transfer.pace(bytes.length);
   }
 }

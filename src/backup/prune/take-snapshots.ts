@@ -1,18 +1,20 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { replicasOn } from "../../kafka/client/admin/log-dirs.ts";
+import type { KeyMap } from "../../kafka/log/cleaner/key-map.ts";
 import { retainRecords } from "../../kafka/log/cleaner/retain.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import { batchBaseOffset, batchLastOffset, batchRecordCount } from "../../kafka/records/batch.ts";
+import { batchLastOffset, batchRecordCount } from "../../kafka/records/batch.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { assert, must } from "../../lib/assert.ts";
+import { Slots } from "../../lib/async/slots.ts";
 import { grouped, maxOf, sumOf } from "../../lib/collections/lists.ts";
 import { errorCode } from "../../lib/error.ts";
 import { readBounds, type Bounds } from "../cluster-reads.ts";
 import { endPositionOf } from "../copies.ts";
 import { partitionDirectory, type PartitionCopy, type RecordFile, type TopicCopy } from "../format/manifest.ts";
 import { batchesIn, DECOMPRESSED_BYTES_MAX, readRecordFile } from "../format/record-files.ts";
-import { allFilesOf, bytesIn, recordsIn } from "../format/snapshots.ts";
+import { allFilesOf, bytesIn } from "../format/snapshots.ts";
 import { orFailure } from "../save/attempts.ts";
 import type { TopicConfigs } from "../save/configs.ts";
 import { compareLastRecord } from "../save/compare-records.ts";
@@ -22,6 +24,7 @@ import { hasCompaction } from "../topic-configs.ts";
 import type { Transfer } from "../transfer.ts";
 import { isPrunable } from "./expiry.ts";
 import { dropDamagedSnapshot, reportFailure } from "./failures.ts";
+import { newKeyMap, Proof } from "./proof.ts";
 import { needsSnapshot, newestFiles } from "./snapshot-rules.ts";
 import { changedMeanwhile, SurvivingOffsets } from "./surviving-offsets.ts";
 
@@ -31,6 +34,14 @@ interface Compacted extends SourcePartition {
 }
 
 type Oversized = Compacted & { readonly sourceBytes: number };
+
+interface SnapshotRun {
+  readonly transfer: Transfer;
+  readonly store: Store;
+  /** The lanes take turns with one map, so that its limit is the run's. */
+  readonly keys: KeyMap;
+  readonly turns: Slots;
+}
 
 /** Gives a snapshot to each compacted partition that has outgrown its source. Returns whether it wrote any file. */
 export async function takeSnapshots(
@@ -52,8 +63,9 @@ export async function takeSnapshots(
   const oversized = await findOversized(transfer, compacted);
   if (oversized.length === 0) return false;
   await before?.();
+  const run = { transfer, store, keys: newKeyMap(transfer.host), turns: new Slots(1) };
   await transfer.inLanes(oversized, (source, channel) =>
-    takeSnapshot(transfer, store, source, channel)
+    takeSnapshot(run, source, channel)
       .catch(dropDamagedSnapshot(transfer, source.directory, source.copy))
       .catch(reportFailure(transfer, `take a snapshot of ${partitionName(source)}`)),
   );
@@ -81,19 +93,48 @@ async function findOversized(transfer: Transfer, partitions: readonly Compacted[
 }
 
 /** The manifest names the snapshot only once it is complete. */
-async function takeSnapshot(transfer: Transfer, store: Store, source: Oversized, channel: string): Promise<void> {
+async function takeSnapshot(run: SnapshotRun, source: Oversized, channel: string): Promise<void> {
+  const { transfer } = run;
   const { admin, options } = transfer;
   const { copy } = source;
-  const { start } = await stableBounds(transfer, source);
-  const files = await writeSurvivors(transfer, store, source, new SurvivingOffsets(transfer, source, start, channel));
+  const proof = await compareWithSource(run, source, channel);
+  const savesNothing = proof.dropped.size === 0;
+  const files = savesNothing ? newestFiles(copy) : await writeSurvivors(run, source, proof);
   const { end: sourceEnd } = await stableBounds(transfer, source);
   const continuity = await compareLastRecord(admin.client, source, { channel, retryTimeoutMs: options.timeoutMs });
   if (sourceEnd < copy.next || continuity === "different") throw changedMeanwhile();
 
-  const savesNothing = recordsIn(files) === recordsIn(newestFiles(copy));
+  const { snapshots = [] } = copy;
+  const proven = snapshots.every((earlier) => earlier.proven === true);
   const end = { offset: must(copy.last, "the last batch").offset + 1, position: endPositionOf(copy) };
-  if (!savesNothing) copy.snapshots = [...(copy.snapshots ?? []), { files, end, sourceEnd }];
+  if (!savesNothing) copy.snapshots = [...snapshots, { files, end, sourceEnd, proven }];
+  copy.lost = proof.lost;
+  copy.released = undefined;
   copy.surplusBytes = Math.max(0, bytesIn(files) - source.sourceBytes);
+}
+
+async function compareWithSource(
+  { transfer, keys, turns }: SnapshotRun,
+  source: Compacted,
+  channel: string,
+): Promise<Proof> {
+  const { host } = transfer;
+  const { directory, copy, tombstonesMs } = source;
+  const { start } = await stableBounds(transfer, source);
+  const { heldFrom = start, released } = copy;
+  const proof = new Proof(host, { directory, files: newestFiles(copy), start: Math.min(start, heldFrom), released });
+  const survivors = new SurvivingOffsets(transfer, source, start, channel);
+  const startMs = host.clock.monotonicMs();
+  await proof.findMissing(async (first, last) => {
+    // The next run recognizes the partition by its last batch.
+    if (last === copy.last?.offset) return () => true;
+    const offsets = await survivors.between(first, last);
+    // By now, the source may have removed the tombstone of a value that this snapshot already has.
+    const keepsTombstones = host.clock.monotonicMs() - startMs >= tombstonesMs;
+    return (record) => offsets.has(record.offset) || (keepsTombstones && record.valueLength < 0);
+  });
+  await turns.run(() => proof.settle(keys, () => survivors.committedFrom(copy.next)));
+  return proof;
 }
 
 async function stableBounds({ admin }: Transfer, source: SourcePartition): Promise<Bounds> {
@@ -104,26 +145,19 @@ async function stableBounds({ admin }: Transfer, source: SourcePartition): Promi
 
 /** Takes the records from the backup, so that a snapshot has none that an earlier one lacks, whichever replica leads. */
 async function writeSurvivors(
-  { host }: Transfer,
-  store: Store,
-  { directory, copy, tombstonesMs }: Compacted,
-  survivors: SurvivingOffsets,
+  { transfer: { host }, store }: SnapshotRun,
+  { directory, copy }: Compacted,
+  { dropped }: Proof,
 ): Promise<RecordFile[]> {
-  const startMs = host.clock.monotonicMs();
   const generation = 1 + maxOf(allFilesOf(copy).map((file) => file.generation ?? 0));
   const written: PartitionCopy = { next: 0, complete: false, files: [] };
   const writer = store.writerFor(directory, written, generation);
   const reader = new RecordReader();
-  const remainderOf = async (batch: Buffer): Promise<Buffer | undefined> => {
-    // The next run recognizes the partition by its last batch.
-    if (batchLastOffset(batch, 0) === copy.last?.offset) return batch;
-    const offsets = await survivors.between(batchBaseOffset(batch, 0), batchLastOffset(batch, 0));
-    // By now, the source may have removed the tombstone of a value that this snapshot already has.
-    const keepsTombstones = host.clock.monotonicMs() - startMs >= tombstonesMs;
-    if (offsets.size === 0 && !keepsTombstones) return undefined;
-    const filter = {
-      keep: (record: RecordReader) => offsets.has(record.offset) || (keepsTombstones && record.valueLength < 0),
-    };
+  let nextIndex = 0;
+  const remainderOf = (batch: Buffer): Buffer | undefined => {
+    let index = nextIndex;
+    nextIndex += batchRecordCount(batch, 0);
+    const filter = { keep: () => !dropped.has(index++) };
     const { bytes, problem } = retainRecords(reader, batch, 0, batch.length, filter, DECOMPRESSED_BYTES_MAX);
     return problem === undefined ? bytes : batch;
   };
@@ -132,7 +166,7 @@ async function writeSurvivors(
       for await (const chunk of readRecordFile(host, directory, file)) {
         const chunks: Buffer[] = [];
         for (const batch of batchesIn(chunk)) {
-          const remainder = await remainderOf(batch);
+          const remainder = remainderOf(batch);
           if (remainder !== undefined) chunks.push(remainder);
         }
         const lastBatch = chunks.at(-1);

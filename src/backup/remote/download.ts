@@ -33,6 +33,7 @@ interface Downloaded {
 }
 
 const IN_EMPTY_DIRECTORY = new Set(["lost+found", LOCK, STAGING]);
+const MARK = /^download-\w+(-\d+)?\.tmp$/;
 
 /** Fetches the remote's only backup, or describes its several. The manifest comes last, so a part is never taken for a backup. */
 export async function downloadBackup(host: Host, options: RemoteOptions): Promise<Downloaded | { choices: Choice[] }> {
@@ -62,7 +63,7 @@ async function downloadLocked(
   const { disk } = host;
   const { directory: root } = options;
   const manifest = await fetchManifest(host, root, folder, upload);
-  const claim = await claimDirectory(disk, root, manifest);
+  await claimDirectory(disk, root, manifest);
   const files = filesOf(root, upload, manifest);
   const directories = new Set(files.map(({ path }) => posix.dirname(path)));
   for (const directory of directories) await makeDirectoryDurably(disk, directory);
@@ -82,29 +83,43 @@ async function downloadLocked(
   });
 
   for (const directory of directories) await disk.syncDirectory(directory);
+  const unfinished = problems.length > 0 ? unfinishedMark(manifest) : undefined;
+  if (unfinished !== undefined) await createMark(disk, root, unfinished);
   // Also if some files are damaged, so that the other topics can be restored.
   const encoded = encodeJson(manifest);
   for (const name of [MANIFEST, MANIFEST_COPY]) await writeJson(disk, root, name, encoded);
-  await disk.remove(claim);
+  for (const { name } of await disk.readDirectory(root))
+    if (MARK.test(name) && name !== unfinished) await disk.remove(`${root}/${name}`);
   const downloaded = { path: folder.path, bytes: recordBytesOf(missing) };
   return { downloaded, backup: summaryOf(manifest), complete: isComplete(manifest), problems };
 }
 
-/** Creates the file by which a repeated download recognizes its own directory, and returns its path. */
-async function claimDirectory(disk: Disk, root: string, manifest: Manifest): Promise<string> {
+/** Creates the file by which a repeated download recognizes its own directory. */
+async function claimDirectory(disk: Disk, root: string, manifest: Manifest): Promise<void> {
   const refusal = (what: string): Error =>
     new OperationalError("ERR_BACKUP", `${root} already holds ${what}. Download into a new or empty directory`);
   const claim = `download-${manifest.id}.tmp`;
   const present = await readManifest(disk, root);
+  const names = (await disk.readDirectory(root)).map(({ name }) => name);
   if (present === undefined) {
-    const names = (await disk.readDirectory(root)).map(({ name }) => name);
     const other = names.find((name) => !IN_EMPTY_DIRECTORY.has(name));
     if (other !== undefined && !names.includes(claim)) throw refusal(other);
-  } else if (!isDeepStrictEqual(present, manifest))
-    throw refusal(present.id === manifest.id ? "another run of this backup" : "another backup");
-  await syncFile(disk, `${root}/${claim}`);
+  } else {
+    if (present.id !== manifest.id) throw refusal("another backup");
+    const continuesDownload = names.includes(unfinishedMark(present)) && present.startedMs <= manifest.startedMs;
+    if (!continuesDownload && !isDeepStrictEqual(present, manifest)) throw refusal("another run of this backup");
+  }
+  await createMark(disk, root, claim);
+}
+
+/** Stays beside the manifest of a download that lacks files. It names the run, so a backup into the directory voids it. */
+function unfinishedMark({ id, startedMs }: Manifest): string {
+  return `download-${id}-${startedMs}.tmp`;
+}
+
+async function createMark(disk: Disk, root: string, name: string): Promise<void> {
+  await syncFile(disk, `${root}/${name}`);
   await disk.syncDirectory(root);
-  return `${root}/${claim}`;
 }
 
 /** A JSON file is always fetched again: its checksum does not say which upload it is from. */

@@ -176,15 +176,21 @@ test("a download overwrites no other files, and asks which of several backups to
 });
 
 test("a download names a damaged file and fetches the rest, and an upload replaces a missing one", async () => {
-  const { source, storage, upload, download } = await withUpload();
+  const { source, storage, backUp, upload, download, filesIn } = await withUpload();
   const damaged = [...storage.files.keys()].filter((path) => /records-2-|backup\.json/.test(path));
   for (const path of damaged) storage.files.set(path, flipped(storage.files.get(path)));
   expect(await download("/d")).toMatchObject({ problems: [expect.stringMatching(/2-u.* is corrupt/)] });
   await source.succeed("backup /d --check --topic t");
+  await download("/used");
+  await source.succeed("backup /used --topic t");
   for (const path of damaged) storage.files.delete(path);
+  await source.write("t", "c");
+  await backUp();
   const { bytes } = await upload();
   expect(await download("/d")).toMatchObject({ problems: [], downloaded: { bytes } });
   await source.succeed("backup /d --check");
+  expect(filesIn("/d")).toEqual(filesIn("/b"));
+  await expect(download("/used")).rejects.toThrow("already holds another run");
 });
 
 test("an upload or a download that another upload overtakes stops, and can be repeated", async () => {

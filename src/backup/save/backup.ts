@@ -14,7 +14,7 @@ import {
 } from "../format/manifest.ts";
 import { newestVersion } from "../format/metadata.ts";
 import { whatIsGone } from "../history.ts";
-import { fragmentLine, heldGroupsLine, tombstonesLine } from "../losses.ts";
+import { fragmentLine, heldGroupsLine, holdLines, tombstonesLine } from "../losses.ts";
 import { ageFiles, copiesToAge } from "../prune/expiry.ts";
 import { shrink, type Pruned } from "../prune/prune.ts";
 import { currentFragments } from "../unfinished-restores.ts";
@@ -84,6 +84,7 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
     if (isRunComplete) await options.ageReport?.complete("local", manifest.startedMs);
     const run = { ...options, transfer, store, copies: aging, configs, copiedBytes: copied.bytes };
     const pruned = isRunComplete ? await shrink(run) : undefined;
+    if (keepMs !== undefined) for (const line of holdLines(manifest, store.root, options.topics)) transfer.notice(line);
     const hasTransactions = manifest.topics.some(({ partitions }) =>
       partitions.some((copy) => copy.hasTransactions === true),
     );

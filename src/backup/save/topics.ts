@@ -4,7 +4,8 @@ import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
-import { wasDescribed } from "../topic-configs.ts";
+import { doubtsLogStart, updateHolds } from "../prune/holds.ts";
+import { effectiveConfigs, wasDescribed } from "../topic-configs.ts";
 import type { Transfer } from "../transfer.ts";
 import { readApart } from "./attempts.ts";
 import { findBeingRestored } from "./being-restored.ts";
@@ -63,8 +64,10 @@ export async function surveyTopics(
     const isRecent = isSame || (earlier === undefined && latest.size > 0 && options.topics === undefined);
     for (const [index, { start }] of bounds.entries())
       copy.partitions[index] ??= { next: isRecent ? 0 : Math.max(0, start), complete: false, files: [] };
+    const doubtedStart = doubtsLogStart(copy);
     const tombstonesMs = updateConfigs(copy, topic, configs);
     for (const one of findWork(transfer, copy, topic, isSame ? evidence : [], startedMs - tombstonesMs)) work.push(one);
+    updateHolds(copy, doubtedStart);
     copy.seenMs = startedMs;
     copy.retiredMs = undefined;
     if (topic.id !== ZERO_UUID) copy.topicId = topic.id;
@@ -98,13 +101,17 @@ function beginCopy(transfer: Transfer, manifest: Manifest, topic: CutTopic, earl
   const copy = newCopy(manifest.topics.length + 1, topic.name);
   manifest.topics.push(copy);
   if (earlier === undefined) return copy;
-  earlier.retiredMs ??= manifest.startedMs;
   // For a run that cannot read the configs.
   if (earlier.topicId === topic.id) {
     copy.configs = earlier.configs;
     copy.inherited = earlier.inherited;
     copy.wasCompacted = earlier.wasCompacted;
+    copy.released = earlier.released;
   }
+  // Without topic IDs, only a run that found the topic deleted can tell its recreation from a truncation.
+  const wasDeleted = earlier.retiredMs !== undefined && earlier.topicId !== topic.id;
+  earlier.released = wasDeleted ? true : undefined;
+  earlier.retiredMs ??= manifest.startedMs;
   if (earlier.prunedMs !== undefined) return copy;
   transfer.notice(
     `Topic ${topic.name} was recreated or truncated since the last run, so it is copied again. The earlier copy ` +
@@ -115,7 +122,7 @@ function beginCopy(transfer: Transfer, manifest: Manifest, topic: CutTopic, earl
 
 /** Returns how long the topic keeps a tombstone. */
 function updateConfigs(copy: TopicCopy, { name, partitions }: CutTopic, { settings, moving }: TopicConfigs): number {
-  const stored = { ...copy.inherited, ...copy.configs };
+  const stored = effectiveConfigs(copy);
   const found = settings.get(name);
   // The temporary configs of an unfinished refill must not replace the topic's own.
   const keepsStored = hasRestoreMark(found?.overrides ?? {}) && wasDescribed(copy);

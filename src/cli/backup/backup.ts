@@ -18,6 +18,7 @@ import { conclude, contentsText, metadataText, summaryText, transfer, withProgre
 
 export interface BackupArguments extends MonitoringArguments, RemoteArguments {
   readonly keep?: number;
+  readonly release?: boolean;
   readonly dryRun?: boolean;
   readonly wholeTransactions?: boolean;
   readonly check?: boolean;

@@ -6,7 +6,7 @@ type Groups = Readonly<Record<string, string>>;
 
 const BY_COMMAND: Readonly<Record<string, Groups>> = {
   backup: {
-    "Take a backup:": "--topic --throttle --keep --dry-run --whole-transactions",
+    "Take a backup:": "--topic --throttle --keep --dry-run --release --whole-transactions",
     "Keep a copy elsewhere:": "--remote --download --rclone-config",
     "Inspect a backup:": "--check --list --versions",
     "Monitor scheduled backups:": "--max-age --stop-monitoring",

@@ -1,6 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { readBounds, type Bounds } from "../../backup/cluster-reads.ts";
-import { batchesIn, readRecordFile } from "../../backup/format/record-files.ts";
+import { batchesIn, readBatchesOf } from "../../backup/format/record-files.ts";
 import { isSameRecord } from "../../backup/save/compare-records.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch/fetch-partition.ts";
@@ -166,7 +166,7 @@ class StoredRecords {
   constructor(transfer: Transfer, target: TargetPartition) {
     this.#target = target;
     this.position = target.firstSequence;
-    this.#batches = storedBatches(transfer, target);
+    this.#batches = readBatchesOf(transfer.host, target.directory, target.files);
   }
 
   /** Moves forward to the first record at or behind `offset`, and returns it. */
@@ -187,15 +187,6 @@ class StoredRecords {
   async close(): Promise<void> {
     await this.#batches.return(undefined);
   }
-}
-
-/** Verifies the files as it goes. A batch is valid until the next one is requested. */
-export async function* storedBatches(
-  { admin }: Transfer,
-  { directory, files }: TargetPartition,
-): AsyncGenerator<Buffer> {
-  for (const file of files)
-    for await (const chunk of readRecordFile(admin.client.host, directory, file)) yield* batchesIn(chunk);
 }
 
 function recordsOf({ topic, partition }: TargetPartition, bytes: Buffer, from: number): readonly ConsumedRecord[] {

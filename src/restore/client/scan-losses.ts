@@ -1,5 +1,5 @@
 import { partitionName } from "../../admin/partitions.ts";
-import { DECOMPRESSED_BYTES_MAX } from "../../backup/format/record-files.ts";
+import { DECOMPRESSED_BYTES_MAX, readBatchesOf } from "../../backup/format/record-files.ts";
 import { hasCompaction } from "../../backup/topic-configs.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
@@ -9,7 +9,6 @@ import { judgeLoss } from "../plan/refill.ts";
 import { nextPosition, type LiveTopic, type Loss, type LossScan, type Survey } from "../plan/survey.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
 import { storedOffset, type RestoreOptions } from "../select/selection.ts";
-import { storedBatches } from "./comparison.ts";
 
 /** Reads and verifies the copy of each partition that may be refilled. Throws a DamagedFile. */
 export async function scanLosses(
@@ -59,7 +58,7 @@ async function scanLoss(
   const selected = new SelectedRecords(candidates, Infinity, start);
   const reader = new RecordReader();
   let lacksKeys = false;
-  for await (const batch of storedBatches(transfer, loss.target)) {
+  for await (const batch of readBatchesOf(transfer.host, loss.target.directory, loss.target.files)) {
     if (needsKeys) {
       reader.open(batch, 0, batch.length, DECOMPRESSED_BYTES_MAX);
       for (let position = selected.end; reader.next(); position++)

@@ -2,6 +2,7 @@ import { partitionName } from "../../admin/partitions.ts";
 import { copyOptions } from "../../backup/copies.ts";
 import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
 import { possibleLosses } from "../../backup/losses.ts";
+import { heldLoss } from "../../backup/prune/holds.ts";
 import { hasCompaction, type Configs } from "../../backup/topic-configs.ts";
 import type { Findings } from "../../backup/transfer.ts";
 import { must } from "../../lib/assert.ts";
@@ -35,7 +36,7 @@ export function planRefills(planning: Planning): Map<string, Configs> {
       const { loss, doubtful } = live;
       offsets.reportHeldBack(live);
       if (loss === undefined) {
-        if (doubtful === undefined) plan.notices.push(intactLine(live));
+        if (doubtful === undefined) reportWithoutTruncation(plan, live);
         else plan.problems.push(doubtfulLine(live, doubtful));
         offsets.stageIntact(topic, live);
       } else if (judgeLoss(plan, { topic, found, live, loss }, options)) {
@@ -119,6 +120,20 @@ function conflictWithEarlierRun({ target, copy, overlap, first }: Loss, skipsDel
   if (!skipsDeleted && overlap.skippedRecords > 0)
     return "its refill has left out the records that the source had deleted. Add --skip-deleted";
   return undefined;
+}
+
+/** A partition that has its last record may still have lost earlier ones. */
+function reportWithoutTruncation({ notices, problems }: Findings, live: LivePartition): void {
+  for (const copy of live.intact) {
+    const stored = copy.partitions[live.partition];
+    const lost = stored && heldLoss(stored);
+    if (lost === undefined) continue;
+    return void problems.push(
+      `${partitionName(live)} is left as it is, but a backup run found that it lacked ${counted(lost.offsets, "record")} ` +
+        `before its end. Restore with ${copyOptions(copy)} --as NAME, and copy the missing keys.`,
+    );
+  }
+  notices.push(intactLine(live));
 }
 
 function intactLine(live: LivePartition): string {

@@ -1,6 +1,7 @@
 import { DamagedFile, partitionDirectory } from "../../backup/format/manifest.ts";
 import { visitBatches } from "../../backup/format/record-files.ts";
 import { fromSnapshot, usableSnapshots } from "../../backup/format/snapshots.ts";
+import { proveSnapshot } from "../../backup/prune/prove-snapshot.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
 import { must } from "../../lib/assert.ts";
 import { sumOf } from "../../lib/collections/lists.ts";
@@ -11,7 +12,7 @@ import type { RestoreOptions, SelectedTopic } from "./selection.ts";
 export async function withSnapshots(
   reader: BackupReader,
   history: SelectedTopic,
-  { directory }: RestoreOptions,
+  { directory: root }: RestoreOptions,
 ): Promise<SelectedTopic> {
   const stored = [...history.copy.partitions];
   const partitions = [...history.partitions];
@@ -21,18 +22,21 @@ export async function withSnapshots(
     if (snapshot === undefined) continue;
     const compacted = fromSnapshot(partition, snapshot);
     const selected = all.sameSelectionOf(compacted);
+    const directory = partitionDirectory(root, history.copy, index);
+    const range = { directory, files: partition.files, start: all.sourceStart, end: all.cutOffset };
+    const noticeUnused = (reason: string): void =>
+      reader.notice(`${reason}. So ${history.name}-${index} also gets the records that compaction had removed.`);
     try {
-      await visitBatches(
-        reader.host,
-        partitionDirectory(directory, history.copy, index),
-        compacted.files,
-        selected.visit,
-      );
+      if (!(await proveSnapshot(reader.host, range, snapshot))) {
+        noticeUnused(`The snapshot in ${directory} lacks records that the source may have lost`);
+        continue;
+      }
+      await visitBatches(reader.host, directory, compacted.files, selected.visit);
       stored[index] = compacted;
       partitions[index] = selected;
     } catch (error) {
       if (!(error instanceof DamagedFile)) throw error;
-      reader.notice(`${error.message}. So ${history.name}-${index} also gets the records that compaction had removed.`);
+      noticeUnused(error.message);
     }
   }
   const removed = sumOf(history.partitions, ({ records }) => records) - sumOf(partitions, ({ records }) => records);

@@ -146,11 +146,18 @@ export async function backupClusters({ source = 1, target = 1, settings = [], ta
           partition,
         ),
       /** Returns the producer, which has written the value to partition 0. */
-      openTransaction: async (topic: string, value: string) => {
+      openTransaction: async (topic: string, value: string, key?: string) => {
         const producer = new TransactionalProducer(client, PRODUCER);
         await world.settle(producer.init());
         await world.settle(producer.begin());
-        await world.settle(producer.send({ topic, partition: 0, key: null, value: Buffer.from(value) }));
+        await world.settle(
+          producer.send({
+            topic,
+            partition: 0,
+            key: key === undefined ? null : Buffer.from(key),
+            value: Buffer.from(value),
+          }),
+        );
         return producer;
       },
       values: async (topic: string, partition = 0) =>

@@ -5,6 +5,7 @@ import { backup, check, versions, type BackupArguments } from "../../backup/back
 import { list } from "../../backup/list.ts";
 import { stopMonitoring } from "../../backup/monitoring.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
+import { release } from "../../backup/release.ts";
 import { download } from "../../backup/remote.ts";
 import { durationWithUnit } from "../../options/quantities.ts";
 import { NO_PROFILE } from "../../profiles/store.ts";
@@ -32,6 +33,21 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
     )
     .addOption(
       new Option("--dry-run", "only print what --keep would prune").conflicts([...WITHOUT_A_RUN, "stopMonitoring"]),
+    )
+    .addOption(
+      new Option("--release", "only let --keep prune the held records of --topic; needs no cluster")
+        .implies({ profile: NO_PROFILE })
+        .conflicts([
+          ...WITHOUT_A_RUN,
+          "file",
+          "throttle",
+          "keep",
+          "dryRun",
+          "wholeTransactions",
+          "remote",
+          "maxAge",
+          "stopMonitoring",
+        ]),
     )
     .addOption(
       new Option("--whole-transactions", "delay transactions for a moment, so that none is copied in part").conflicts([
@@ -98,6 +114,7 @@ export function addBackup(program: Command, directory: string, run: RunAdmin): v
           throw new UsageError("--rclone-config needs --remote or --download");
         if (options.download !== undefined) return download(path, options.download, options, io);
         if (file !== undefined) return withDeployer((deployer) => deployer.backup(path, { ...options, file }, io));
+        if (options.release === true) return release(path, options, io);
         if (options.check === true) return check(path, options, io);
         if (options.list === true) return list(path, options, io);
         if (options.versions === true) return versions(path, options, io);

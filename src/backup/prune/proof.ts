@@ -1,0 +1,145 @@
+import type { Host } from "../../host/host.ts";
+import { SECRET_BYTES } from "../../kafka/log/cleaner/key-hash.ts";
+import { KeyMap } from "../../kafka/log/cleaner/key-map.ts";
+import { batchBaseOffset, batchLastOffset, batchRecordCount } from "../../kafka/records/batch.ts";
+import { RecordReader } from "../../kafka/records/record-reader.ts";
+import { assert } from "../../lib/assert.ts";
+import { BitSet } from "../../lib/collections/bit-set.ts";
+import type { OffsetSpan, RecordFile } from "../format/manifest.ts";
+import { DECOMPRESSED_BYTES_MAX, readBatchesOf, visitBatches } from "../format/record-files.ts";
+import { recordsIn } from "../format/snapshots.ts";
+
+/**
+ * Decides which stored records a snapshot may leave out. A record that the source lacks may have been lost there, so a
+ * value goes only if a later stored record has its key. A record's index is its number within the stored files.
+ */
+
+/** Holds about two million keys. More take further rounds, each of which reads the files twice. */
+const KEY_MAP_BYTES = 64 * 1024 * 1024;
+const LOAD_FACTOR = 0.75;
+
+export interface StoredRange {
+  readonly directory: string;
+  readonly files: readonly RecordFile[];
+  /** The records before this offset were deleted, and need no proof. */
+  readonly start: number;
+  /** The records from this offset on prove nothing. */
+  readonly end?: number | undefined;
+  /** The operator has given up the missing values at these offsets. */
+  readonly released?: OffsetSpan | undefined;
+}
+
+/** Is asked about each batch in order, and returns which of its records stay in any case. */
+export type Survivors = (first: number, last: number) => Promise<(record: RecordReader) => boolean>;
+
+type RecordVisitor = (record: RecordReader, index: number) => void;
+
+export function newKeyMap({ random }: Host): KeyMap {
+  return new KeyMap(random.bytes(SECRET_BYTES));
+}
+
+export class Proof {
+  /** The indexes of the records that may be left out. Valid after `settle`. */
+  readonly dropped: BitSet;
+  /** The missing values that nothing has replaced. */
+  lost: OffsetSpan | undefined;
+  readonly #host: Host;
+  readonly #range: StoredRange;
+  readonly #reader = new RecordReader();
+  readonly #unsettled: BitSet;
+  readonly #records: number;
+  #missing = 0;
+
+  constructor(host: Host, range: StoredRange) {
+    this.#host = host;
+    this.#range = range;
+    this.#records = recordsIn(range.files);
+    this.dropped = new BitSet(this.#records);
+    this.#unsettled = new BitSet(this.#records);
+  }
+
+  get dropsAllMissing(): boolean {
+    return this.dropped.size === this.#missing;
+  }
+
+  async findMissing(survivors: Survivors): Promise<void> {
+    const { directory, files, start } = this.#range;
+    let firstIndex = 0;
+    for await (const batch of readBatchesOf(this.#host, directory, files)) {
+      const survives = await survivors(batchBaseOffset(batch, 0), batchLastOffset(batch, 0));
+      firstIndex = this.#visitBatch(batch, 0, batch.length, firstIndex, (record, index) => {
+        if (survives(record)) return;
+        this.#missing++;
+        this.dropped.add(index);
+        if (record.offset < start) return;
+        if (record.keyLength < 0) this.#settleLost(record, index);
+        else this.#unsettled.add(index);
+      });
+    }
+  }
+
+  /** `uncopied` yields the source's committed batches behind the files. A value that they replace stays, but is not lost. */
+  async settle(keys: KeyMap, uncopied?: () => AsyncIterable<Buffer>, bytesMax = KEY_MAP_BYTES): Promise<void> {
+    while (this.#unsettled.size > 0) {
+      const before = this.#unsettled.size;
+      Array.from(keys.reset({ bytesMax, loadFactor: LOAD_FACTOR, firstOffset: 0, endOffset: before }));
+      // A full map refuses new keys, so each key in it ends up with the index of its last record.
+      await this.#visitKeyed((record, index) => {
+        if (this.#unsettled.has(index) || keys.get(record) >= 0) keys.put(record, index);
+      });
+      for await (const batch of uncopied?.() ?? [])
+        this.#visitBatch(batch, 0, batch.length, 0, (record) => this.#markReplaced(keys, record));
+      await this.#visitKeyed((record, index) => this.#settleRecord(record, index, keys.get(record)));
+      assert(this.#unsettled.size < before, "each round settles a key");
+    }
+  }
+
+  /** The mark is the number of records, added to the key's last index. */
+  #markReplaced(keys: KeyMap, record: RecordReader): void {
+    const entry = record.keyLength < 0 ? -1 : keys.get(record);
+    if (entry >= 0 && entry < this.#records) keys.put(record, entry + this.#records);
+  }
+
+  #settleRecord(record: RecordReader, index: number, entry: number): void {
+    if (entry < 0) return;
+    const isReplacedInSource = entry >= this.#records;
+    const lastIndex = entry % this.#records;
+    const isMissing = this.#unsettled.delete(index);
+    if (record.valueLength < 0) return;
+    if (index < lastIndex) {
+      // Without the key's last record, which may be a tombstone, this older value would count again.
+      if (!this.dropped.has(index)) this.dropped.delete(lastIndex);
+    } else if (isReplacedInSource) this.dropped.delete(index);
+    else if (isMissing) this.#settleLost(record, index);
+  }
+
+  #settleLost({ offset }: RecordReader, index: number): void {
+    const { released } = this.#range;
+    const isReleased = released !== undefined && offset >= released.first && offset <= released.last;
+    if (isReleased) return this.dropped.add(index);
+    this.dropped.delete(index);
+    const lost = (this.lost ??= { offsets: 0, first: offset, last: offset });
+    lost.offsets++;
+    lost.first = Math.min(lost.first, offset);
+    lost.last = Math.max(lost.last, offset);
+  }
+
+  async #visitKeyed(visit: RecordVisitor): Promise<void> {
+    const { directory, files, end = Infinity } = this.#range;
+    const visitIfKeyed: RecordVisitor = (record, index) => {
+      if (record.keyLength >= 0 && record.offset < end) visit(record, index);
+    };
+    let firstIndex = 0;
+    await visitBatches(this.#host, directory, files, (buffer, at, size) => {
+      firstIndex = this.#visitBatch(buffer, at, size, firstIndex, visitIfKeyed);
+    });
+  }
+
+  /** Returns the index behind the batch. Records that cannot be decoded are not visited, and so they stay. */
+  #visitBatch(buffer: Buffer, at: number, size: number, firstIndex: number, visit: RecordVisitor): number {
+    const reader = this.#reader;
+    reader.open(buffer, at, size, DECOMPRESSED_BYTES_MAX);
+    for (let index = firstIndex; reader.next(); index++) visit(reader, index);
+    return firstIndex + batchRecordCount(buffer, at);
+  }
+}
