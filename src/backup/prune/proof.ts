@@ -17,6 +17,8 @@ import { recordsIn } from "../format/snapshots.ts";
 /** Holds about two million keys. More take further rounds, each of which reads the files twice. */
 const KEY_MAP_BYTES = 64 * 1024 * 1024;
 const LOAD_FACTOR = 0.75;
+/** Shares differ a little in size, and each should fit into the map. */
+const SHARE_MARGIN = 1.05;
 
 export interface StoredRange {
   readonly directory: string;
@@ -33,6 +35,19 @@ export interface StoredRange {
 export type Survivors = (first: number, last: number) => Promise<(record: RecordReader) => boolean>;
 
 type RecordVisitor = (record: RecordReader, index: number) => void;
+
+interface Share {
+  readonly number: number;
+  readonly of: number;
+}
+
+/** By the key's FNV-1a hash. An uneven spread costs only time. */
+function isInShare({ buffer, keyAt, keyLength }: RecordReader, { number, of }: Share): boolean {
+  if (of === 1) return true;
+  let hash = 0x811c_9dc5 | 0;
+  for (let at = keyAt; at < keyAt + keyLength; at++) hash = Math.imul(hash ^ (buffer[at] as number), 0x0100_0193);
+  return (hash >>> 8) % of === number;
+}
 
 export function newKeyMap({ random }: Host): KeyMap {
   return new KeyMap(random.bytes(SECRET_BYTES));
@@ -80,17 +95,24 @@ export class Proof {
 
   /** `uncopied` yields the source's committed batches behind the files. A value that they replace stays, but is not lost. */
   async settle(keys: KeyMap, uncopied?: () => AsyncIterable<Buffer>, bytesMax = KEY_MAP_BYTES): Promise<void> {
-    while (this.#unsettled.size > 0) {
-      const before = this.#unsettled.size;
-      Array.from(keys.reset({ bytesMax, loadFactor: LOAD_FACTOR, firstOffset: 0, endOffset: before }));
+    const unsettled = this.#unsettled;
+    const round = async (share: Share): Promise<void> => {
+      Array.from(keys.reset({ bytesMax, loadFactor: LOAD_FACTOR, firstOffset: 0, endOffset: unsettled.size }));
       // A full map refuses new keys, so each key in it ends up with the index of its last record.
-      await this.#visitKeyed((record, index) => {
-        if (this.#unsettled.has(index) || keys.get(record) >= 0) keys.put(record, index);
+      await this.#visitKeyed(share, (record, index) => {
+        if (unsettled.has(index) || keys.get(record) >= 0) keys.put(record, index);
       });
       for await (const batch of uncopied?.() ?? [])
         this.#visitBatch(batch, 0, batch.length, 0, (record) => this.#markReplaced(keys, record));
-      await this.#visitKeyed((record, index) => this.#settleRecord(record, index, keys.get(record)));
-      assert(this.#unsettled.size < before, "each round settles a key");
+      await this.#visitKeyed(share, (record, index) => this.#settleRecord(record, index, keys.get(record)));
+    };
+    while (unsettled.size > 0) {
+      const before = unsettled.size;
+      await round({ number: 0, of: 1 });
+      assert(unsettled.size < before, "a round over all keys settles one");
+      // A look-up misses the processor's cache, so each further round looks up only its share of the keys.
+      const shares = Math.ceil((SHARE_MARGIN * unsettled.size) / (before - unsettled.size));
+      for (let number = 0; number < shares && unsettled.size > 0; number++) await round({ number, of: shares });
     }
   }
 
@@ -124,10 +146,10 @@ export class Proof {
     lost.last = Math.max(lost.last, offset);
   }
 
-  async #visitKeyed(visit: RecordVisitor): Promise<void> {
+  async #visitKeyed(share: Share, visit: RecordVisitor): Promise<void> {
     const { directory, files, end = Infinity } = this.#range;
     const visitIfKeyed: RecordVisitor = (record, index) => {
-      if (record.keyLength >= 0 && record.offset < end) visit(record, index);
+      if (record.keyLength >= 0 && record.offset < end && isInShare(record, share)) visit(record, index);
     };
     let firstIndex = 0;
     await visitBatches(this.#host, directory, files, (buffer, at, size) => {
