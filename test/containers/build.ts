@@ -1,12 +1,10 @@
-import { createHash } from "node:crypto";
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import process from "node:process";
 import { rootFilesystem } from "../servers/root-filesystem.ts";
 import { succeed } from "../servers/shell.ts";
 import { cachedRuntime } from "../support/deploy/pinned-runtime.ts";
-import { CACHE } from "../support/harness/cache.ts";
-import { checkoutFiles } from "../support/harness/checkout.ts";
+import { artifact } from "../support/harness/artifacts.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { Engine, IMAGE } from "./engine.ts";
 
@@ -31,13 +29,17 @@ export async function writeBase(archive: string): Promise<void> {
   await succeed(["tar", "-C", await rootFilesystem([]), ...excluded, "-cf", archive, "."], { timeoutMs: BUILD_MS_MAX });
 }
 
-/** The path of this checkout's image, as `docker save` writes it. The last one is cached, since each test file needs it. */
+/** The path of this checkout's image, as `docker save` writes it. */
 export async function imageArchive(): Promise<string> {
   const given = process.env["ODRADEK_TEST_IMAGE"];
   if (given !== undefined) return resolve(given);
-  const folder = resolve(CACHE, "image");
-  const archive = join(folder, `${await sourceHash()}.tar`);
-  if (existsSync(archive)) return archive;
+  return artifact(
+    { name: "image", extension: ".tar", otherInputs: readFileSync(import.meta.filename, "utf8") },
+    buildImage,
+  );
+}
+
+async function buildImage(directory: string): Promise<void> {
   // Another engine than the tests', whose containers must never have a route out.
   const engine = new Engine();
   try {
@@ -45,21 +47,12 @@ export async function imageArchive(): Promise<string> {
     await addStandIns(engine);
     const build = ["docker", "build", "-f", "Containerfile", "-t", IMAGE, "."];
     await engine.online(() => engine.succeed(build, { cwd: packageRoot, timeoutMs: BUILD_MS_MAX }));
-    mkdirSync(folder, { recursive: true });
-    for (const name of readdirSync(folder)) rmSync(join(folder, name));
-    await engine.succeed(["docker", "save", "--output", `${archive}.partial`, IMAGE], { timeoutMs: BUILD_MS_MAX });
-    renameSync(`${archive}.partial`, archive);
+    await engine.succeed(["docker", "save", "--output", join(directory, "image.tar"), IMAGE], {
+      timeoutMs: BUILD_MS_MAX,
+    });
   } finally {
     await engine.close();
   }
-  return archive;
-}
-
-async function sourceHash(): Promise<string> {
-  const hash = createHash("sha256").update(readFileSync(import.meta.filename));
-  for (const path of await checkoutFiles())
-    if (!path.startsWith("test/")) hash.update(`${path}\0`).update(readFileSync(join(packageRoot, path)));
-  return hash.digest("hex").slice(0, 16);
 }
 
 /** The builder is the base with the pinned Node.js, and with this machine's npm, its registry and its certificates. */

@@ -1,8 +1,7 @@
-import { cpSync, mkdirSync, writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { cpSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { writeTarball } from "../../src/deploy/tarball.ts";
-import { cachedRuntime } from "../support/deploy/pinned-runtime.ts";
+import { serverTarball } from "../support/deploy/server-tarball.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually } from "../support/harness/processes.ts";
 import { BASE_PATH, BUILD_MS_MAX, writeBase } from "./build.ts";
@@ -38,9 +37,8 @@ describe.runIf(await canHost("the image under Podman", ["podman", "slirp4netns"]
     mkdirSync(context);
     for (const name of ["Containerfile", ".dockerignore", "container"])
       cpSync(join(packageRoot, name), join(context, name), { recursive: true });
-    const runtime = await cachedRuntime();
-    const tarball = await writeTarball({ packageRoot, runtime, directory: join(context, "release") });
-    const values = ["BASE=localhost/base", "BUILDER=localhost/base", `TARBALL=${relative(context, tarball.path)}`];
+    cpSync(await serverTarball(), join(context, "release/odradek.tgz"));
+    const values = ["BASE=localhost/base", "BUILDER=localhost/base", "TARBALL=release/odradek.tgz"];
     const options = ["--isolation=chroot", "--format=docker", "--pull-never", "--layers=false", "-t", IMAGE];
     await host.online(() => podman("build", ...options, ...values.map((value) => `--build-arg=${value}`), context));
   }, BUILD_MS_MAX);
@@ -51,6 +49,14 @@ describe.runIf(await canHost("the image under Podman", ["podman", "slirp4netns"]
     } finally {
       await host.close();
     }
+  });
+
+  test("the image is under 80 MB as it is pushed", async () => {
+    await podman("push", "--quiet", IMAGE, `oci:${host.path("pushed")}`);
+    const blobs = host.path("pushed/blobs/sha256");
+    const bytes = readdirSync(blobs).reduce((sum, name) => sum + statSync(join(blobs, name)).size, 0);
+    console.log(`The pushed image has ${(bytes / 1e6).toFixed(2)} MB`);
+    expect(bytes).toBeLessThan(80_000_000);
   });
 
   test("builds the image from a server tarball, and it serves the host from a folder of root and stops cleanly", async () => {

@@ -1,5 +1,6 @@
-import { mkdirSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { artifact, buildIdentity } from "../support/harness/artifacts.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run, temporaryDirectory, type Finished } from "../support/harness/processes.ts";
 
@@ -40,7 +41,11 @@ export class Project {
 
   /** Packs the checkout into this project, and returns the file's path and what it holds. */
   async pack(): Promise<{ readonly tarball: string; readonly files: readonly string[] }> {
-    const [{ filename, files }] = JSON.parse(await this.#npm("pack", "--json", packageRoot));
+    const report = await artifact({ name: "package", extension: ".json", otherInputs: buildIdentity() }, async (to) =>
+      writeFileSync(join(to, "report.json"), await this.#npm("pack", "--json", "--pack-destination", to, packageRoot)),
+    );
+    const [{ filename, files }] = JSON.parse(readFileSync(report, "utf8"));
+    cpSync(join(dirname(report), filename), join(this.path, filename));
     return { tarball: join(this.path, filename), files: files.map(({ path }: { path: string }) => path) };
   }
 

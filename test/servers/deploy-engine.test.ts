@@ -1,8 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { writeTarball } from "../../src/deploy/tarball.ts";
-import { packageRoot } from "../support/harness/package-root.ts";
-import { cachedRuntime } from "../support/deploy/pinned-runtime.ts";
+import { serverTarball } from "../support/deploy/server-tarball.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
@@ -25,7 +23,7 @@ describe.runIf(missing === undefined)("a cluster that was set up by hand", () =>
 
   test("is adopted with its data, and keeps its programs", async () => {
     const site = deployment();
-    const { path } = await writeTarball({ packageRoot, runtime: await cachedRuntime(), directory: site.path });
+    const path = await serverTarball();
     await site.setUpByHand((server) =>
       server.succeed("tar -xz -C /opt; mv /opt/odradek-* /opt/kafka", readFileSync(path)),
     );

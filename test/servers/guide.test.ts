@@ -1,11 +1,9 @@
 import { readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from "vitest";
-import { writeTarball } from "../../src/deploy/tarball.ts";
 import { docsBlock } from "../support/harness/docs-blocks.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
-import { cachedRuntime } from "../support/deploy/pinned-runtime.ts";
-import { temporaryDirectory } from "../support/harness/processes.ts";
+import { serverTarball } from "../support/deploy/server-tarball.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import type { BareServer } from "./bare-server.ts";
 import { BOOTSTRAP, PARTITIONS, Producer, waitForBrokers, waitForHealth } from "./clients.ts";
@@ -81,10 +79,8 @@ describe.runIf(missing === undefined)("three bare servers", () => {
     await network.remove();
   });
 
-  test("step 1: the tarball unpacks to /opt/kafka", async ({ onTestFinished }) => {
-    const release = temporaryDirectory();
-    onTestFinished(() => release.remove());
-    const { path } = await writeTarball({ packageRoot, runtime: await cachedRuntime(), directory: release.path });
+  test("step 1: the tarball unpacks to /opt/kafka", async () => {
+    const path = await serverTarball();
     for (const file of [path, `${path}.sha256`]) await first.write(basename(file), readFileSync(file));
     await first.succeed(manual("sha256sum").replaceAll(/odradek-[\d.]+-linux-x64/g, basename(path, ".tgz")));
     expect((await first.run("command -v node || command -v java")).code).not.toBe(0);

@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { withCacheLock } from "../harness/cache-lock.ts";
 import { CACHE } from "../harness/cache.ts";
 import { jvm } from "./jvm.ts";
 import { run, type Finished } from "../harness/processes.ts";
@@ -20,23 +21,25 @@ export function apacheKafkaClassPath(version: string): Promise<string | undefine
  * The class path of these artifacts and their dependencies, fetched from Maven Central at first use and
  * cached under `name`. Without Java or Maven it warns and returns undefined; in CI it throws.
  */
-export async function mavenClassPath(name: string, artifacts: readonly Artifact[]): Promise<string | undefined> {
-  const directory = join(CACHE, name);
-  const list = join(directory, "class-path.txt");
-  if (!existsSync(list)) {
-    mkdirSync(directory, { recursive: true });
-    writeFileSync(join(directory, "pom.xml"), pom(name, [...artifacts, LOGGING]));
-    const { code, stdout, stderr } = await run(
-      "mvn",
-      ["-q", "-B", "dependency:build-classpath", `-Dmdep.outputFile=${list}`],
-      { cwd: directory, timeoutMs: 300_000 },
-    ).catch((error: unknown) => ({ code: -1, stdout: "", stderr: String(error) }));
-    if (code !== 0) {
-      reportSkipped(`what needs ${artifacts.join(", ")}, which Maven did not fetch: ${stdout}${stderr}`);
-      return undefined;
+export function mavenClassPath(name: string, artifacts: readonly Artifact[]): Promise<string | undefined> {
+  return withCacheLock(name, async () => {
+    const directory = join(CACHE, name);
+    const list = join(directory, "class-path.txt");
+    if (!existsSync(list)) {
+      mkdirSync(directory, { recursive: true });
+      writeFileSync(join(directory, "pom.xml"), pom(name, [...artifacts, LOGGING]));
+      const { code, stdout, stderr } = await run(
+        "mvn",
+        ["-q", "-B", "dependency:build-classpath", `-Dmdep.outputFile=${list}`],
+        { cwd: directory, timeoutMs: 300_000 },
+      ).catch((error: unknown) => ({ code: -1, stdout: "", stderr: String(error) }));
+      if (code !== 0) {
+        reportSkipped(`what needs ${artifacts.join(", ")}, which Maven did not fetch: ${stdout}${stderr}`);
+        return undefined;
+      }
     }
-  }
-  return readFileSync(list, "utf8").trim();
+    return readFileSync(list, "utf8").trim();
+  });
 }
 
 function pom(name: string, artifacts: readonly Artifact[]): string {

@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, renameSync } from "node:fs";
 import { resolve } from "node:path";
+import { withCacheLock } from "./cache-lock.ts";
 import { CACHE } from "./cache.ts";
 import { packageRoot } from "./package-root.ts";
 import { run } from "./processes.ts";
@@ -10,14 +11,9 @@ const BUILD = `
   npm run build
   npm prune --omit=dev --ignore-scripts --no-audit --no-fund`;
 
-/** A build goes on after its test has timed out, and the next test must not start another in the same directory. */
-const builds = new Map<string, Promise<string>>();
-
 /** The directory of an earlier commit of this repository, built and ready to run. The first call builds it. */
 export function earlierRelease(commit: string): Promise<string> {
-  const built = builds.get(commit) ?? build(commit);
-  builds.set(commit, built);
-  return built;
+  return withCacheLock(`release-${commit}`, () => build(commit));
 }
 
 async function build(commit: string): Promise<string> {

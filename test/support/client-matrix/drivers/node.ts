@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { withCacheLock } from "../../harness/cache-lock.ts";
 import { CACHE } from "../../harness/cache.ts";
 import { run } from "../../harness/processes.ts";
 import { reportSkipped } from "../../harness/skipped.ts";
@@ -43,14 +44,16 @@ export async function administer(
 const PLATFORMATIC_VERSION = "2.12.1";
 
 /** It is not among the devDependencies, because npm would warn on Node 20 that it needs a newer one. */
-export async function installPlatformatic(): Promise<void> {
-  const prefix = join(CACHE, "platformatic");
-  const manifest = join(prefix, "node_modules/@platformatic/kafka/package.json");
-  if (existsSync(manifest) && JSON.parse(readFileSync(manifest, "utf8")).version === PLATFORMATIC_VERSION) return;
-  const args = ["install", "--prefix", prefix, "--ignore-scripts", `@platformatic/kafka@${PLATFORMATIC_VERSION}`];
-  const env = { NODE_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"] };
-  const { code, stderr } = await run("npm", args, { env, timeoutMs: 300_000 });
-  if (code !== 0) throw new Error(`npm failed to install @platformatic/kafka: ${stderr}`);
+export function installPlatformatic(): Promise<void> {
+  return withCacheLock("platformatic", async () => {
+    const prefix = join(CACHE, "platformatic");
+    const manifest = join(prefix, "node_modules/@platformatic/kafka/package.json");
+    if (existsSync(manifest) && JSON.parse(readFileSync(manifest, "utf8")).version === PLATFORMATIC_VERSION) return;
+    const args = ["install", "--prefix", prefix, "--ignore-scripts", `@platformatic/kafka@${PLATFORMATIC_VERSION}`];
+    const env = { NODE_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"] };
+    const { code, stderr } = await run("npm", args, { env, timeoutMs: 300_000 });
+    if (code !== 0) throw new Error(`npm failed to install @platformatic/kafka: ${stderr}`);
+  });
 }
 
 /** The path of a Node 24: this one, ODRADEK_TEST_NODE24, or npm's. Undefined, with a warning, if there is none. */

@@ -1,5 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { withCacheLock } from "../../harness/cache-lock.ts";
 import { CACHE } from "../../harness/cache.ts";
 import { run } from "../../harness/processes.ts";
 import { hasConfluentKafka } from "../../clusters/producer-history.ts";
@@ -25,26 +26,28 @@ export function confluentKafka(bootstrap: string): ClientUnderTest {
 const CONFLUENT_VERSION = "2.16.1";
 
 /** The directory of a confluent-kafka from PyPI. Undefined, with a warning, without pip. */
-export async function installConfluentKafka(): Promise<string | undefined> {
-  const target = join(CACHE, `confluent-kafka-${CONFLUENT_VERSION}`);
-  if (!existsSync(target)) {
-    const args = [
-      "-m",
-      "pip",
-      "install",
-      "--only-binary",
-      ":all:",
-      "--target",
-      target,
-      `confluent-kafka==${CONFLUENT_VERSION}`,
-    ];
-    const { code, stderr } = await run(PYTHON, args, { env: process.env, timeoutMs: 300_000 });
-    if (code !== 0) {
-      reportSkipped(`confluent-kafka ${CONFLUENT_VERSION}, which pip did not install: ${stderr}`);
-      return undefined;
+export function installConfluentKafka(): Promise<string | undefined> {
+  return withCacheLock("confluent-kafka", async () => {
+    const target = join(CACHE, `confluent-kafka-${CONFLUENT_VERSION}`);
+    if (!existsSync(target)) {
+      const args = [
+        "-m",
+        "pip",
+        "install",
+        "--only-binary",
+        ":all:",
+        "--target",
+        target,
+        `confluent-kafka==${CONFLUENT_VERSION}`,
+      ];
+      const { code, stderr } = await run(PYTHON, args, { env: process.env, timeoutMs: 300_000 });
+      if (code !== 0) {
+        reportSkipped(`confluent-kafka ${CONFLUENT_VERSION}, which pip did not install: ${stderr}`);
+        return undefined;
+      }
     }
-  }
-  return target;
+    return target;
+  });
 }
 
 /** Debian's confluent-kafka lacks the consumer protocol. */
