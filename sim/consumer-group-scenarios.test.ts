@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { SEED_OFFSET } from "../test/support/harness/seed.ts";
 import { idOf, nameOf } from "../src/kafka/coordinators/group/consumer/assignment.ts";
 import type { ConsumerHeartbeatResult } from "../src/kafka/coordinators/group/consumer/types.ts";
 import { GroupCore } from "../src/kafka/coordinators/group/group-core.ts";
@@ -203,7 +204,7 @@ test("random histories leave no partition with two owners, fence no live member,
     expect(checkOwners()).toHaveLength(8);
     expect(coordinator.commit(silent.id, silent.epoch)).toEqual([ErrorCode.UNKNOWN_MEMBER_ID]);
   });
-  fc.assert(property, { seed: 1, numRuns: 150, endOnFailure: true });
+  fc.assert(property, { seed: SEED_OFFSET + 1, numRuns: 150, endOnFailure: true });
 });
 
 test("a classic group converts when a member of the consumer protocol joins, and back when it leaves", () => {

@@ -9,6 +9,7 @@ import { WORLDS } from "./worlds.ts";
 const USAGE = `npm run sim -- [--world ${[...WORLDS.keys()].join("|")}] [--seed N[..M]] [--sweep K] [--jobs J]
     [--minutes M] [--without kind,kind] [--only n,n,…] [--windows] [--twice] [--shrink] [--stop] [--log] [--verbose]
 npm run sim -- --mutations [PART_OF_A_NAME…]   check that each deliberate fault is caught
+npm run sim -- --mutations --scripted          only those that a scenario catches, which need no lucky seed
 
   --world    nodes: members and brokers on the same machines, with clients of both kinds (default);
              cluster, groups: three brokers, with members on other machines; ensemble: members only;

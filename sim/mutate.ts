@@ -20,7 +20,10 @@ const CHILD_MS_MAX = 1_200_000;
 
 async function main(): Promise<number> {
   const wanted = process.argv.slice(2);
-  const chosen = MUTATIONS.filter(({ name }) => wanted.length === 0 || wanted.some((part) => name.includes(part)));
+  const isWanted = ({ name, by }: Mutation): boolean =>
+    wanted.length === 0 ||
+    wanted.some((part) => (part === "--scripted" ? typeof by !== "string" : name.includes(part)));
+  const chosen = MUTATIONS.filter(isWanted);
   const queue = chosen.values();
   let missed = 0;
   const work = async (job: number): Promise<void> => {

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { SEED_OFFSET } from "../../test/support/harness/seed.ts";
 import { parseExposition, sampleOf } from "../../test/support/monitoring/exposition.ts";
 import {
   family,
@@ -26,7 +27,7 @@ describe("the exposition text", () => {
         expect(sample?.[1]).toBe(Object.is(number, -0) ? 0 : number);
       }),
       {
-        seed: 1,
+        seed: SEED_OFFSET + 1,
         numRuns: 500,
         examples: [
           ["\r", 0],

@@ -3,6 +3,7 @@ import { Validator } from "@cfworker/json-schema";
 import * as fc from "fast-check";
 import protobuf from "protobufjs";
 import { expect, test } from "vitest";
+import { SEED_OFFSET } from "../../test/support/harness/seed.ts";
 import { shortOrFull } from "../../test/support/harness/iterations.ts";
 import { choices, picker, related, type Pick } from "../../test/support/schemas/related.ts";
 import { schemaOf } from "./testing.ts";
@@ -73,7 +74,7 @@ test("JSON Schema", () => {
       if (written.length > 0) checked++;
       expect(written.filter((value) => !readers.some((reads) => reads.validate(value).valid))).toEqual([]);
     }),
-    { numRuns, seed: 1 },
+    { numRuns, seed: SEED_OFFSET + 1 },
   );
   expect(checked).toBeGreaterThan(numRuns / 20);
 });
@@ -170,7 +171,7 @@ test("Protobuf", () => {
       const message = reads.decode(writes.encode(value).finish());
       expectArrived(value, reads.toObject(message, { longs: String }), reads);
     }),
-    { numRuns: numRuns / 2, seed: 1 },
+    { numRuns: numRuns / 2, seed: SEED_OFFSET + 1 },
   );
   expect(checked).toBeGreaterThan(numRuns / 40);
 });

@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { SEED_OFFSET } from "../support/harness/seed.ts";
 import { schemaOf } from "../../src/schemas/testing.ts";
 import { mavenClassPath } from "../support/apache/apache-kafka.ts";
 import { jvm } from "../support/apache/jvm.ts";
@@ -16,7 +17,7 @@ test.skipIf(classPath === undefined)(
   "verdicts and canonical forms equal those of Apache Avro's Java library",
   async () => {
     const lines = fc
-      .sample(related(avroSchema), { numRuns: 2 * PAIRS, seed: 1 })
+      .sample(related(avroSchema), { numRuns: 2 * PAIRS, seed: SEED_OFFSET + 1 })
       .map((pair) => pair.map((schema) => JSON.stringify(schema)))
       .filter(([reader, writer]) => reader !== writer)
       .map((pair) => pair.join("\t"));

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { SEED_OFFSET } from "../support/harness/seed.ts";
 import { must } from "../../src/lib/assert.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { JVM_MS_MAX, NEWEST_KAFKA } from "../support/apache/newest-kafka.ts";
@@ -91,10 +92,10 @@ describe.runIf(classPath !== undefined)(`the responses are equivalent to those o
   );
 
   test.for(inclusiveRange(1, shortOrFull(6, 60)))("deliveries from seed %i", (seed) =>
-    expectEquivalent(`deliveries-${seed}`, (talk) => generatedDeliveries(talk, seed)),
+    expectEquivalent(`deliveries-${seed}`, (talk) => generatedDeliveries(talk, SEED_OFFSET + seed)),
   );
 
   test.for(inclusiveRange(1, shortOrFull(2, 20)))("members and offsets from seed %i", (seed) =>
-    expectEquivalent(`members-${seed}`, (talk) => generatedGroup(talk, seed)),
+    expectEquivalent(`members-${seed}`, (talk) => generatedGroup(talk, SEED_OFFSET + seed)),
   );
 });

@@ -1,7 +1,7 @@
-import { randomInt } from "node:crypto";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { SEED_OFFSET } from "../support/harness/seed.ts";
 import type { Host } from "../../src/host/host.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { Prng } from "../../src/lib/prng.ts";
@@ -26,7 +26,7 @@ import { ZnodesWorkload } from "./znodes.ts";
  * NEMESIS_SEED=N repeats a fault schedule (its effects still depend on timing). NEMESIS_ROUNDS=N sets the
  * number of rounds. NEMESIS_KEEP=1 keeps the servers' data and logs.
  */
-const SEED = Number(process.env["NEMESIS_SEED"] ?? randomInt(1, 1_000_000));
+const SEED = Number(process.env["NEMESIS_SEED"] ?? SEED_OFFSET + 1);
 const ROUNDS = Number(process.env["NEMESIS_ROUNDS"] ?? 5);
 const FAULTS_PER_ROUND = 4;
 const ROUND_MS = 8000;

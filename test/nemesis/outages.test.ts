@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
+import { IS_FULL } from "../support/harness/iterations.ts";
 import { measureTogether } from "../../bench/outages/measure.ts";
 import { groupsOf, ROWS } from "../../bench/outages/rows.ts";
 import { FAULTS } from "../support/outages/faults.ts";
@@ -37,7 +38,7 @@ const CLUSTERS_AT_ONCE = 4;
 const faulty = ROWS.filter(({ inject }) => inject !== undefined);
 const groups = groupsOf(faulty, CLUSTERS_AT_ONCE).map((rows) => [rows.map(({ id }) => id).join(", "), rows] as const);
 
-test.runIf(unavailable === undefined).for(groups)(
+test.runIf(unavailable === undefined && IS_FULL).for(groups)(
   "the guide's cluster serves running applications through the faults %s, and keeps every acknowledged record",
   async ([, rows], { signal }) => {
     const rounds = await measureTogether("guide", rows, { seconds: 45, logs: undefined, signal });

@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
+import { everyNth } from "../support/harness/iterations.ts";
 import { hasConfluentKafka } from "../support/client-matrix/drivers/python.ts";
 import { eventually, run } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
@@ -40,7 +41,7 @@ const AS_ALICE = [
 /** Longer than a segment of the compacted topic, so that the records before it can be cleaned. */
 const FILLER = `filler:${"x".repeat(300)}`;
 
-describe.runIf(missing === undefined).each(["2.8.2", "3.9.2"] as const)(
+describe.runIf(missing === undefined).each(everyNth(2, ["3.9.2", "2.8.2"] as const))(
   "Apache Kafka %s at its own protocol",
   (version) => {
     const deployment = Deployment.forSuite(ADDRESSES);

@@ -1,5 +1,7 @@
 import { join, resolve } from "node:path";
 import { beforeAll, test } from "vitest";
+import { shortOrFull } from "../support/harness/iterations.ts";
+import { SEED_OFFSET } from "../support/harness/seed.ts";
 import { ServerNetwork } from "../nemesis/server-network.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import type { BrokerKind } from "../support/clusters/kafka-cluster.ts";
@@ -13,7 +15,9 @@ import { cachedOutcome } from "./outcome-cache.ts";
 import { describeFindings, describeSteps, worseThanApache } from "./outcome.ts";
 import { runHistory } from "./run.ts";
 
-const { TWINS_SEEDS = DEFAULT_SEEDS.join(), TWINS_KEEP, TWINS_OURS = packageRoot } = process.env;
+/** Two new seeds give an operator's history and an outage. */
+const USUAL_SEEDS = SEED_OFFSET > 0 ? [SEED_OFFSET, SEED_OFFSET + 1] : shortOrFull([1, 12], DEFAULT_SEEDS);
+const { TWINS_SEEDS = USUAL_SEEDS.join(), TWINS_KEEP, TWINS_OURS = packageRoot } = process.env;
 const installation = resolve(TWINS_OURS);
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const noNetwork = await ServerNetwork.unavailableReason();

@@ -1,12 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
-import {
-  arbitraryStruct,
-  expectBoundedCost,
-  hostileBytes,
-  SEED,
-} from "../../../test/support/requests/arbitrary-message.ts";
+import { arbitraryStruct, expectBoundedCost, hostileBytes } from "../../../test/support/requests/arbitrary-message.ts";
 import { interpretRead, interpretWrite } from "../../codec/interpret.ts";
 import { Reader } from "../../codec/reader.ts";
 import type { Fields } from "../../codec/model.ts";
@@ -60,7 +55,7 @@ describe.each(messages)("%s", (_name, schema) => {
           expect([reader.bad, reader.remaining]).toEqual([false, 0]);
           expect(schema.encode(decoded, version).equals(encoded)).toBe(true);
         }),
-        { numRuns: shortOrFull(1, 5), seed: SEED },
+        { numRuns: shortOrFull(1, 5) },
       );
       const bytes = hostileBytes(value.map((drawn) => schema.encode(drawn, version)));
       fc.assert(
@@ -74,7 +69,7 @@ describe.each(messages)("%s", (_name, schema) => {
           expect(compiled.position).toBeLessThanOrEqual(input.length);
           if (!compiled.bad) expect(values[0]).toEqual(values[1]);
         }),
-        { numRuns: shortOrFull(3, 15), seed: SEED },
+        { numRuns: shortOrFull(3, 15) },
       );
     }
   });
@@ -134,7 +129,7 @@ describe("records", () => {
           for (let count = 0; reader.next(); count++) expect(count).toBeLessThan(DECOMPRESSED_BYTES_MAX);
         });
       }),
-      { numRuns: shortOrFull(200, 2000), seed: SEED },
+      { numRuns: shortOrFull(200, 2000) },
     );
   });
 });
@@ -163,7 +158,7 @@ describe("log directory files and __consumer_offsets records", () => {
           }
         });
       }),
-      { numRuns: shortOrFull(200, 2000), seed: SEED },
+      { numRuns: shortOrFull(200, 2000) },
     );
   });
 });
@@ -182,7 +177,7 @@ describe("the consumer protocol", () => {
       fc.property(hostileBytes(fc.constantFrom(subscription, assignment)), (input) => {
         expectBoundedCost(() => [decodeSubscription(input), decodeAssignment(input), subscribedTopics(input)]);
       }),
-      { numRuns: shortOrFull(200, 2000), seed: SEED },
+      { numRuns: shortOrFull(200, 2000) },
     );
   });
 });

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { SEED_OFFSET } from "../../../test/support/harness/seed.ts";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import { World } from "../../host/sim/world.ts";
@@ -173,7 +174,7 @@ class Cluster {
   #ids = 0;
 
   constructor(seed: number) {
-    this.world = new World({ seed });
+    this.world = new World({ seed: SEED_OFFSET + seed });
     this.prng = this.world.prng("cluster");
     this.brokers = BROKERS.map((id) => new Broker(this, id));
     for (const name of NAMES) this.elect(name);

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { SEED_OFFSET } from "../../../test/support/harness/seed.ts";
 import { exactJson, parseLong } from "./long-text.ts";
 
 test("parses every 64-bit integer, as a number if it is safe, and nothing else", () => {
@@ -12,7 +13,7 @@ test("parses every 64-bit integer, as a number if it is safe, and nothing else",
 test("writes the same JSON as JSON.stringify, and bigints as numbers", () => {
   fc.assert(
     fc.property(fc.jsonValue(), (value) => exactJson(value) === JSON.stringify(value)),
-    { seed: 1 },
+    { seed: SEED_OFFSET + 1 },
   );
   expect(exactJson({ a: undefined, b: [undefined, -(2n ** 63n)] })).toBe('{"b":[null,-9223372036854775808]}');
 });

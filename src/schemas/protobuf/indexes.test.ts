@@ -8,6 +8,7 @@ import {
 } from "@bufbuild/protobuf/wkt";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { SEED_OFFSET } from "../../../test/support/harness/seed.ts";
 import { parseSchema } from "../parse.ts";
 import { schemaOf } from "../testing.ts";
 
@@ -125,7 +126,7 @@ test.each<[string, (file: Declared[]) => string, boolean, boolean]>([
         }
       }
     }),
-    { numRuns: 25, seed: 1 },
+    { numRuns: 25, seed: SEED_OFFSET + 1 },
   );
 });
 

@@ -1,12 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
-import {
-  arbitraryStruct,
-  expectBoundedCost,
-  hostileBytes,
-  SEED,
-} from "../../../test/support/requests/arbitrary-message.ts";
+import { arbitraryStruct, expectBoundedCost, hostileBytes } from "../../../test/support/requests/arbitrary-message.ts";
 import { interpretRead, interpretWrite } from "../../codec/interpret.ts";
 import type { Fields } from "../../codec/model.ts";
 import { Reader } from "../../codec/reader.ts";
@@ -52,7 +47,7 @@ describe.each(schemas.map((schema): [string, Schema<Fields>] => [schema.name, sc
         const decoded = must(schema.decode(encoded), "what was written");
         expect(schema.encode(decoded).equals(encoded)).toBe(true);
       }),
-      { numRuns: shortOrFull(5, 30), seed: SEED },
+      { numRuns: shortOrFull(5, 30) },
     );
     fc.assert(
       fc.property(hostileBytes(value.map((drawn) => schema.encode(drawn))), (input) => {
@@ -61,12 +56,12 @@ describe.each(schemas.map((schema): [string, Schema<Fields>] => [schema.name, sc
         expect([compiled.bad, compiled.position <= input.length]).toEqual([plain.bad, true]);
         if (!compiled.bad) expect(values[0]).toEqual(values[1]);
       }),
-      { numRuns: shortOrFull(15, 100), seed: SEED },
+      { numRuns: shortOrFull(15, 100) },
     );
   });
 });
 
-const RUNS = { numRuns: shortOrFull(150, 1500), seed: SEED };
+const RUNS = { numRuns: shortOrFull(150, 1500) };
 const txn = transactions.encodeTransaction(
   { clientId: NO_SESSION, cxid: 1, zxid: 1 as Zxid, time: 1 },
   {

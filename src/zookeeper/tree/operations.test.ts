@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
-import { hostileBytes, SEED } from "../../../test/support/requests/arbitrary-message.ts";
+import { hostileBytes } from "../../../test/support/requests/arbitrary-message.ts";
 import { ALICE, BOB, dump, Member, multiBody, open, T0 } from "../../../test/support/zookeeper/zookeeper-tree.ts";
 import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
@@ -71,7 +71,7 @@ describe("requests forwarded by another member", () => {
             }
           },
         ),
-        { numRuns: shortOrFull(4, 20), seed: SEED },
+        { numRuns: shortOrFull(4, 20) },
       );
     },
   );

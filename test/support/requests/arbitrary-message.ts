@@ -1,9 +1,6 @@
 import * as fc from "fast-check";
 import { covers, type Field, type Fields, type Type } from "../../../src/codec/model.ts";
 
-/** A fixed seed. On failure fast-check prints it with the path to the smallest failing value. */
-export const SEED = 20_261_122;
-
 /**
  * Generates values of a message declaration for one version. Fields that the version lacks keep their
  * defaults.

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { SEED_OFFSET } from "../../../../test/support/harness/seed.ts";
 import { must } from "../../../lib/assert.ts";
 import { Prng } from "../../../lib/prng.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -25,7 +26,7 @@ class Story {
   readonly #members = new Map<string, { readonly memberId: string; readonly generation: number }>();
 
   constructor(seed: number) {
-    this.#prng = new Prng(seed);
+    this.#prng = new Prng(SEED_OFFSET + seed);
     const prng = this.#prng;
     const config = { codec: prng.below(5), loadBytes: prng.pick([100, 1000, 100_000]), commitTimeoutMs: 200 };
     this.bench = new CoordinatorBench({

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { expect, test } from "vitest";
+import { SEED_OFFSET } from "../../../../test/support/harness/seed.ts";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { assert, must } from "../../../lib/assert.ts";
 import { Prng } from "../../../lib/prng.ts";
@@ -66,7 +67,7 @@ class World {
   readonly seen = new Map<string, number>();
 
   constructor(seed: number) {
-    this.#prng = new Prng(seed);
+    this.#prng = new Prng(SEED_OFFSET + seed);
     const initialRebalanceDelayMs = this.#prng.pick([0, 0, 500]);
     this.#core = new GroupCore({
       consumers: testEnvironment(),

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { SEED_OFFSET } from "../../../../test/support/harness/seed.ts";
 import { assert, must } from "../../../lib/assert.ts";
 import { Prng } from "../../../lib/prng.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -30,7 +31,7 @@ class Model {
   readonly #issued = new Set<string>();
 
   constructor(seed: number) {
-    this.#random = new Prng(seed);
+    this.#random = new Prng(SEED_OFFSET + seed);
     this.#elect();
   }
 

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { SEED_OFFSET } from "../../../../test/support/harness/seed.ts";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { Prng } from "../../../lib/prng.ts";
 import { Codec, setBatchOffsetAndEpoch } from "../../records/batch.ts";
@@ -28,7 +29,7 @@ class History {
   readonly seen = new Set<string>();
 
   constructor(seed: number) {
-    this.prng = new Prng(seed).fork("plan");
+    this.prng = new Prng(SEED_OFFSET + seed).fork("plan");
     const { prng } = this;
     this.#tailBytesMax = prng.pick([0, 0, 3000]);
     this.fixture = new CleanerFixture(

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { SEED_OFFSET } from "../../../../test/support/harness/seed.ts";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { must } from "../../../lib/assert.ts";
 import { Heap } from "../../../lib/collections/heap.ts";
@@ -171,7 +172,7 @@ class Ensemble {
 
 test("members that start together and communicate within 200 ms all elect the one with the highest epoch and zxid", () => {
   for (let seed = 1; seed <= shortOrFull(50, 300); seed++) {
-    const prng = new Prng(seed);
+    const prng = new Prng(SEED_OFFSET + seed);
     const ensemble = new Ensemble(prng.pick([1, 2, 3, 4, 5, 7]), prng);
     ensemble.delayMsMax = prng.between(1, 190);
     const ids = [...ensemble.electorate.voters];
@@ -189,7 +190,7 @@ test("members that start together and communicate within 200 ms all elect the on
 test("under message faults and partitions, a leader is the best of its quorum and a stable majority has one leader", () => {
   let decisions = 0;
   for (let seed = 1; seed <= shortOrFull(50, 500); seed++) {
-    const prng = new Prng(seed);
+    const prng = new Prng(SEED_OFFSET + seed);
     const ensemble = new Ensemble(prng.pick([3, 5, 7]), prng);
     const ids = [...ensemble.electorate.voters];
     for (const id of ids) ensemble.after(prng.below(2000), () => ensemble.start(id));
