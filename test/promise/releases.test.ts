@@ -2,6 +2,9 @@ import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
 import { afterAll, beforeAll, describe, expect, onTestFailed, onTestFinished, test } from "vitest";
+import { Prng } from "../../src/lib/prng.ts";
+import { IS_FULL } from "../support/harness/iterations.ts";
+import { SEED_OFFSET } from "../support/harness/seed.ts";
 import { RELEASES } from "../releases.ts";
 import { isBroken, mentionsOf } from "../support/harness/links.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
@@ -9,13 +12,14 @@ import { temporaryDirectory } from "../support/harness/processes.ts";
 import { EXCEPTIONS, NOT_RUN } from "./exceptions.ts";
 import { problemsOf } from "./judge.ts";
 import { ReleasedTests } from "./released-tests.ts";
-import { blackBoxTests, withoutRepeats } from "./selection.ts";
+import { blackBoxTests, isCheap, withoutRepeats } from "./selection.ts";
 
 /** The tests of this release and of every later one run. */
 const FIRST = RELEASES.findIndex(({ commit }) => commit === "bc76ada");
 /** Beginnings of COMMIT:PATH. */
 const WANTED = (process.env["RELEASED_FILES"] ?? "").split(",");
 const TITLES = process.env["RELEASED_TITLES"];
+const SOAK_FILES = 5;
 
 /** With this file of today's product emptied, a released test that passed must fail. */
 const BREAKS = [
@@ -40,10 +44,21 @@ const files = releases
   .toReversed()
   .flatMap((release) => release.files.map((file) => ({ ...file, release, name: `${release.commit}:${file.path}` })));
 const runnable = files.filter(({ name }) => !NOT_RUN.some(({ file, group }) => file === name && group === undefined));
-const distinct = withoutRepeats(runnable, blackBoxTests(packageRoot));
+const today = blackBoxTests(packageRoot);
+const distinct = withoutRepeats(runnable, today);
+const newest = releases.at(-1);
+const candidates = usualFiles();
 const selectedBy = (start: string) =>
-  files.filter((file) => file.name === start || (distinct.includes(file) && file.name.startsWith(start)));
+  files.filter((file) => file.name === start || (candidates.includes(file) && file.name.startsWith(start)));
 const selected = [...new Set(WANTED.flatMap(selectedBy))];
+
+function usualFiles(): typeof files {
+  if (process.env["RELEASED_FILES"] !== undefined) return distinct;
+  if (SEED_OFFSET > 0) return new Prng(SEED_OFFSET).shuffle([...distinct]).slice(0, SOAK_FILES);
+  if (IS_FULL) return distinct;
+  const forRelease = runnable.filter((file) => file.release === newest || isCheap(file));
+  return withoutRepeats(forRelease, today);
+}
 
 test("every selection has a file to run", () => {
   expect(WANTED.filter((start) => selectedBy(start).length === 0)).toEqual([]);
@@ -67,7 +82,8 @@ describe.each(releases)("release $commit", (release) => {
   });
 
   const isWhole = WANTED.some((start) => release.commit.startsWith(start));
-  test.runIf(isWhole).each(BREAKS)("notices a deliberate break of $product", async ({ product, file, titles }) => {
+  const triesBreaks = isWhole && (IS_FULL || release === newest);
+  test.runIf(triesBreaks).each(BREAKS)("notices a deliberate break of $product", async ({ product, file, titles }) => {
     expect(problemsOf(await release.run(file, titles), [])).toEqual([]);
     const path = join(release.checkout, product);
     const original = readFileSync(path, "utf8");

@@ -1,6 +1,10 @@
-import { expect, test } from "vitest";
+import { appendFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test } from "vitest";
+import { copyCheckout } from "../support/harness/checkout.ts";
+import { temporaryDirectory } from "../support/harness/processes.ts";
 import { problemsOf } from "./judge.ts";
-import { withoutRepeats } from "./selection.ts";
+import { blackBoxTests, withoutRepeats } from "./selection.ts";
 
 const EXCEPTION = { files: [], title: "lists", failure: /old text/, kind: "wording", reason: "" } as const;
 const STALE = '"lists" does not fail as its exception says';
@@ -38,4 +42,14 @@ test("runs each version of a test, and of a helper, once", () => {
   ];
   const chosen = withoutRepeats(released, [file("today", "a", "new")]);
   expect(chosen.map(({ path }) => path)).toEqual(["changed", "changed helper"]);
+});
+
+test("runs the examples of a released manual once one of their pages has changed", async () => {
+  const copy = temporaryDirectory();
+  onTestFinished(() => copy.remove());
+  await copyCheckout(copy.path);
+  const released = blackBoxTests(copy.path);
+  appendFileSync(join(copy.path, "docs/develop/queues.md"), "```sh\nodradek status\n```\n");
+  const chosen = withoutRepeats(released, blackBoxTests(copy.path));
+  expect(chosen.map(({ path }) => path)).toEqual(["test/system/newcomer.test.ts"]);
 });

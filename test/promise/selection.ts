@@ -48,6 +48,14 @@ const LEFT_OUT = [
   "test/system/released-",
 ];
 
+/** A test runs the examples of these pages, which it finds through the manual's index. */
+const EXECUTED_PAGES = /^(README|docs\/README|docs\/(start|develop)\/.*)\.md$/;
+
+/** Whether the file takes only seconds, so that .ci/release runs it for every release. */
+export function isCheap({ path }: TestFile): boolean {
+  return READER_TESTS.includes(path) || path.startsWith("test/e2e/");
+}
+
 const IMPORT = /^import [^;]*? from "(\.[^"]+)";$/gm;
 
 function filesIn(root: string, path: string): string[] {
@@ -64,10 +72,15 @@ export interface TestFile {
   readonly helpers: readonly string[];
 }
 
+export function isBlackBoxTest(path: string): boolean {
+  const startsWithAny = (starts: readonly string[]): boolean => starts.some((start) => path.startsWith(start));
+  return path.endsWith(".test.ts") && startsWithAny(SELECTED) && !startsWithAny(LEFT_OUT);
+}
+
 /** The black-box tests in the files of a commit, or in this checkout. */
 export function blackBoxTests(root: string): TestFile[] {
   const paths = RELEASED_PATHS.flatMap((path) => filesIn(root, path));
-  const tests = paths.filter((path) => path.endsWith(".test.ts") && !LEFT_OUT.some((start) => path.startsWith(start)));
+  const tests = paths.filter(isBlackBoxTest);
   return SELECTED.flatMap((start) => {
     const found = tests.filter((path) => path.startsWith(start));
     if (found.length === 0) throw new Error(`No test's path starts with ${start} in ${root}`);
@@ -117,6 +130,7 @@ function codeWithHelpers(root: string, test: string): string[] {
 function isFixture(path: string, code: string, allCode: string): boolean {
   if (path.startsWith("examples/")) return !path.endsWith(".md") && /["`]examples\b/.test(allCode);
   if (path.endsWith(".ts")) return false;
+  if (EXECUTED_PAGES.test(path) && code.includes("pagesInReadingOrder(")) return true;
   if (!path.startsWith("test/")) return code.includes(`"${path}"`);
   const folder = basename(dirname(path));
   // Tests also write files of these names themselves.
