@@ -1,4 +1,7 @@
 import { defineConfig } from "vitest/config";
+import { LogReporter } from "./test/runner/log-reporter.ts";
+import { LongestFirst } from "./test/runner/longest-first.ts";
+import { ownNetworkPool } from "./test/runner/own-network-pool.ts";
 import { projectsOf, SUITES } from "./test/suites.js";
 
 // Tests, and the commands that they start, must never reach the cluster of the developer's profile.
@@ -7,9 +10,38 @@ process.env["ODRADEK_PROFILE"] = "none";
 // Most suites import the same source, which is then transformed only once.
 const experimental = { fsModuleCache: true };
 
-// One suite after another.
-const projects = SUITES.flatMap((suite, order) =>
-  projectsOf(suite).map((project) => ({ test: { ...project, experimental, sequence: { groupOrder: order + 1 } } })),
-);
+/** Tests of real servers wait for much of their time. More of them at once would saturate two cores. */
+const RELEASE_WORKERS = 3;
 
-export default defineConfig({ test: { projects } });
+/** One suite after another. */
+function allProjects() {
+  return SUITES.flatMap((suite) => {
+    const groupOrder = 1 + SUITES.findIndex(({ name }) => name === (suite.beside ?? suite.name));
+    return projectsOf(suite).map((project) => ({ ...project, sequence: { groupOrder } }));
+  });
+}
+
+/** With `--mode release`: the files that .ci/release runs on real processes, in one queue. */
+function releaseProjects() {
+  return SUITES.flatMap((suite) => projectsOf({ ...suite, files: suite.releaseFiles })).map((project) => ({
+    ...project,
+    pool: ownNetworkPool,
+    maxWorkers: RELEASE_WORKERS,
+    maxConcurrency: 1,
+    // The files share the processors, and one may wait for a download or a build that another has begun.
+    testTimeout: RELEASE_WORKERS * project.testTimeout,
+    hookTimeout: RELEASE_WORKERS * project.hookTimeout,
+  }));
+}
+
+export default defineConfig(({ mode }) => {
+  const isRelease = mode === "release";
+  const projects = isRelease ? releaseProjects() : allProjects();
+  return {
+    test: {
+      projects: projects.map((project) => ({ test: { ...project, experimental } })),
+      reporters: ["default", new LogReporter()],
+      sequence: isRelease ? { sequencer: LongestFirst } : {},
+    },
+  };
+});

@@ -1,16 +1,27 @@
 // Prints test/suites.js for the shell scripts and the workflows.
 //   FIELD [NAME...]    the values of that field in those stages, or in all, one a line
 //   --list             each stage with what it tests and needs
-//   --json [NAME...]   the stages as a workflow's matrix
+//   --jobs OCCASION    a workflow's matrix for a change, a release or the night
 import process from "node:process";
 import { SUITES } from "../test/suites.js";
 
 const [what, ...names] = process.argv.slice(2);
 const stages = SUITES.filter(({ name, minutes }) => minutes && (names.length === 0 || names.includes(name)));
 
+function jobsFor(occasion) {
+  const all = SUITES.filter(({ minutes }) => minutes).map(({ name, minutes, root, conda, setup = [] }) => {
+    const docker = setup.includes("unpack_docker");
+    return { name, command: `.ci/full ${name}`, minutes, root, conda: conda !== undefined, docker };
+  });
+  // The limits leave an hour for downloads.
+  const needsAll = { root: true, conda: true, docker: true };
+  if (occasion === "change") return all.filter(({ name }) => name === "run");
+  if (occasion === "release") return [{ name: "release", command: ".ci/release", minutes: 150, ...needsAll }];
+  return [...all, { name: "soak", command: ".ci/soak 120", minutes: 180, ...needsAll }];
+}
+
 function lines() {
-  if (what === "--json")
-    return [JSON.stringify(stages.map(({ name, minutes, root, conda }) => ({ name, minutes, root, conda: !!conda })))];
+  if (what === "--jobs") return [JSON.stringify(jobsFor(names[0]))];
   if (what === "--list")
     return stages.map(({ name, about, root, conda }) => {
       const needs = [root && "root or sudo", conda && "micromamba"].filter(Boolean);

@@ -1,8 +1,9 @@
-// The one list of suites. vitest.config.ts, npm run suite, .ci/run, .ci/full and the workflows read it.
+// The one list of suites. vitest.config.ts, npm run suite, the scripts in .ci and the workflows read it.
 
 /** Tests that repeat a run for every seed, disk operation or bit, or are otherwise too slow for `npm test`. */
 const EXHAUSTIVE_IN_GATE = [
-  "src/backup/{faults,prune/snapshots}.test.ts",
+  "src/backup/{faults,metadata,prune/{prune,snapshots},remote/remote}.test.ts",
+  "src/kafka/share/share-window.test.ts",
   "src/cli/{odradek/{maintenance/rebalance-faults,health/verify},deploy/move-replicas,records/share-consume}.test.ts",
   "src/deploy/{plan/member-change,engine/full-stop}.test.ts",
   "src/host/sim/power-loss.test.ts",
@@ -13,7 +14,7 @@ const EXHAUSTIVE_IN_GATE = [
   "src/zookeeper/{store/store,quorum/zab/zab,server/fuzz,tree/operations}.test.ts",
 ];
 /** Slow tests of limits, of reports, of rare procedures and of combinations of options. */
-const EXHAUSTIVE_IN_FULL = [
+const EXHAUSTIVE_IN_RELEASE = [
   "src/admin/{rebalance/plan,doctor/check-memory,health/{hung-servers,agreement}}.test.ts",
   "src/backup/{limits,age-report}.test.ts",
   "src/cli/odradek/{failures,waits,maintenance/rebalance}.test.ts",
@@ -25,9 +26,15 @@ const EXHAUSTIVE_IN_FULL = [
   "src/schemas/{readable,worker,protobuf/indexes}.test.ts",
   "src/zookeeper/server/{request-bounds,state-growth}.test.ts",
 ];
-const EXHAUSTIVE = [...EXHAUSTIVE_IN_GATE, ...EXHAUSTIVE_IN_FULL];
-const LONG_SIMULATIONS = [
-  "sim/{nodes,cluster,groups,queues,backups,ensemble}.test.ts",
+const EXHAUSTIVE = [...EXHAUSTIVE_IN_GATE, ...EXHAUSTIVE_IN_RELEASE];
+/** Most of their tests start a simulated cluster. */
+const INTEGRATION = [
+  "src/{backup,restore,recover,deploy,cli/odradek}/**/*.test.ts",
+  "src/kafka/broker/{*,share-fetch/*}.test.ts",
+];
+/** Each runs the first seeds of a world. */
+const WORLD_TESTS = "sim/{nodes,cluster,groups,queues,backups,ensemble}.test.ts";
+const LONG_SCENARIOS = [
   "sim/{operator,recover,moves,registry,address,full-disk,windows,groups,outage,keep-offsets}-scenarios.test.ts",
   "sim/{admin,consumer-group}-scenarios.test.ts",
   "sim/{hostile-requests,missing-files-repair,zookeeper-outages,zookeeper-read-only}.test.ts",
@@ -51,45 +58,74 @@ const CONTAINER_TOOLS = [
   "kubernetes kubernetes-helm kubernetes-server=1.34 kubernetes-client etcd",
 ];
 const SWEEP = 'node dist/sim/main.js --stop --jobs "$(nproc)"';
+/** The worlds that also run with the file rules of Windows. */
+export const WINDOWS_WORLDS = ["nodes", "operators", "backups"];
+const FIXED_SEED = "test/runner/fixed-seed.ts";
+const LINTERS = ["actionlint", "shellcheck .ci/{common,steps,run,release,soak,full} test/runner/own-network"];
+
+/** .ci/release starts these first. */
+export const LONGEST_IN_RELEASE = [
+  "test/promise/releases.test.ts",
+  "test/servers/lifecycle-kraft.test.ts",
+  "test/servers/deploy.test.ts",
+  "test/servers/deploy-adopt.test.ts",
+  "test/servers/disaster.test.ts",
+  "test/twins/twins.test.ts",
+  "test/platforms/systems.test.ts",
+];
 
 /**
- * about     what it tests
- * files     its test files, less those in `except`; a test file is in exactly one suite
- * isolated  if given, only these files get a process each, and the others share their workers, which halves their time
- * vitest    options for its files; by default they run one at a time
- * minutes   the time limit of its job in the workflows; a suite without one is a part of `npm test`, not a stage
- * root      whether .ci/full runs its files as root
- * packages  what it needs from Debian; `conda` names environments from conda-forge, and `setup` functions of .ci/common
- * gate      the commands that are its part of .ci/run
- * sweeps    more commands of .ci/run, which use the time that its other steps leave idle
- * full      the commands that .ci/full runs after its files
+ * about         what it tests
+ * files         its test files, less those in `except`; a test file is in exactly one suite
+ * isolated      if given, only these files get a process each, and the others share their workers, which halves their time
+ * vitest        options for its files; by default they run one at a time
+ * beside        the suite whose queue its files join, instead of running after it
+ * minutes       the time limit of its job in the workflows; a suite without one is a part of .ci/run, not a stage
+ * root          whether .ci/full runs its files as root
+ * packages      what it needs from Debian; `conda` names environments from conda-forge, and `setup` functions of .ci/common
+ * gate          the commands that are its part of .ci/run
+ * sweeps        more commands of .ci/run, which use the time that its other steps leave idle
+ * releaseFiles  its files in the queue of .ci/release, where several run at once
+ * release       its other commands in .ci/release. The simulation's run beside that queue, and the others after it
+ * full          the commands that .ci/full runs after its files
  */
 export const SUITES = [
   {
     name: "unit",
-    about: "cores and whole brokers on the simulated host, house rules, and recorded bytes",
+    about: "cores and handlers on the simulated host, house rules, and recorded bytes",
     files: ["{src,bench,test/house,test/golden}/**/*.test.ts"],
-    except: EXHAUSTIVE,
+    except: [...INTEGRATION, ...EXHAUSTIVE],
     // They use this machine or replace modules.
     isolated: [
       "src/{host/{real,tls},cluster}/**/*.test.ts",
       "{src/host/sim/{world,determinism},bench/{processes,profile}}.test.ts",
-      "src/cli/{deploy/sudo-password,io/output,odradek/{servers/init,subject},server/process}.test.ts",
+      "src/cli/{deploy/sudo-password,io/output,server/process}.test.ts",
       "src/kafka/{log/real-disk,log/work/record-work,network/{server,last-requests}}.test.ts",
     ],
-    vitest: { maxWorkers: "100%" },
+    vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%" },
   },
   {
     name: "e2e",
     about: "the built programs, with real sockets and npm's clients",
     files: ["test/e2e/**/*.test.ts"],
+    vitest: { maxWorkers: "100%" },
+    beside: "unit",
+  },
+  {
+    name: "integration",
+    about: "whole brokers, commands, backups and deploy on the simulated host",
+    files: INTEGRATION,
+    except: EXHAUSTIVE,
+    isolated: ["src/cli/odradek/{servers/init,subject}.test.ts"],
+    vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%" },
   },
   {
     name: "run",
-    about: ".ci/run, which includes the suites unit and e2e",
+    about: ".ci/run, which includes the suites unit, e2e and integration",
     minutes: 30,
     packages: [...PEERS, "git", "lz4"],
     setup: ["find_chromium", "find_node24"],
+    gate: ["suite integration"],
     full: [".ci/run"],
   },
   {
@@ -97,25 +133,31 @@ export const SUITES = [
     about: "faults at every disk operation or bit, fuzzers, models of the planners, and other slow unit tests",
     files: EXHAUSTIVE,
     isolated: ["src/deploy/plan/member-change.test.ts", "src/cli/kafka/perf-tests.test.ts"],
-    vitest: { maxWorkers: "100%" },
+    vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%" },
     minutes: 45,
     gate: [`suite exhaustive ${EXHAUSTIVE_IN_GATE.join(" ")}`],
+    release: [`suite exhaustive ${EXHAUSTIVE_IN_RELEASE.join(" ")}`],
   },
   {
     name: "simulation",
     about: "scripted incidents, random faults and deliberate bugs in the simulation",
     files: ["sim/**/*.test.ts"],
     isolated: ["sim/windows-scenarios.test.ts"],
-    vitest: { maxWorkers: "100%", testTimeout: 600_000 },
+    vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%", testTimeout: 600_000 },
     minutes: 300,
-    gate: [`suite_except sim ${LONG_SIMULATIONS.join(" ")}`],
+    gate: [`suite_except sim ${WORLD_TESTS} ${LONG_SCENARIOS.join(" ")}`],
+    release: [
+      // At the lowest priority, a test can take many times its usual time.
+      `suite simulation ${WORLD_TESTS} ${LONG_SCENARIOS.join(" ")} --testTimeout=3600000`,
+      ...["operators", "outages", "recoveries", "twins"].map((world) => `${SWEEP} --world ${world} --sweep 4`),
+      `${SWEEP} --windows`,
+      "node dist/sim/main.js --mutations --scripted",
+    ],
     sweeps: ["node dist/sim/main.js --seed 1"],
     full: [
       `${SWEEP} --seed 2..120`,
       `${SWEEP} --world operators --sweep 60`,
-      `${SWEEP} --windows --sweep 20`,
-      `${SWEEP} --windows --world operators --sweep 20`,
-      `${SWEEP} --windows --world backups --sweep 10`,
+      ...WINDOWS_WORLDS.map((world) => `${SWEEP} --windows --world ${world} --sweep 20`),
       `${SWEEP} --world queues --sweep 200`,
       `${SWEEP} --world backup-year --sweep 4`,
       `${SWEEP} --world recoveries --sweep 100`,
@@ -128,6 +170,7 @@ export const SUITES = [
     name: "system",
     about: "odradek up, full disks, directories of earlier releases, the console in Chromium, and Prometheus",
     files: ["test/{system,console,monitoring}/**/*.test.ts"],
+    releaseFiles: ["test/{system,console,monitoring}/**/*.test.ts"],
     minutes: 90,
     root: true,
     packages: [
@@ -153,6 +196,12 @@ export const SUITES = [
     name: "interop",
     about: "other clients, and Apache's servers and tools beside ours and on our directories",
     files: ["test/interop/**/*.test.ts"],
+    releaseFiles: [
+      "test/interop/{client-{matrix,formats},{consumer-protocol,share,registry,zookeeper-ensemble}-clients}.test.ts",
+      "test/interop/{streams,time-search,kafka-4-configs,transactions,sasl,tls,acls,quotas,compaction}.test.ts",
+      "test/interop/{exchanged-directories,offsets-topic,share-storage,mixed-cluster,zookeeper-ensemble}.test.ts",
+      "test/interop/{consumer-protocol,share,zookeeper}-differential.test.ts",
+    ],
     // Half of their time is spent waiting for sessions to expire.
     vitest: { maxWorkers: 2, testTimeout: 300_000 },
     minutes: 150,
@@ -166,17 +215,20 @@ export const SUITES = [
     about:
       "the package, a git URL, test runners, the server tarballs, the wheels, the examples, and the workflows' files",
     files: ["test/install/**/*.test.ts"],
+    releaseFiles: ["test/install/**/*.test.ts"],
     vitest: { testTimeout: 300_000, hookTimeout: 300_000 },
     minutes: 60,
     packages: [...PEERS, "git", "xz-utils", "python3-pip", "python3-venv", ...ARM64_EMULATOR],
     // The example needs Go 1.21, which Debian 12 lacks.
     conda: ["go go-nocgo", "linters actionlint shellcheck"],
-    full: ["actionlint", "shellcheck .ci/{common,run,full}"],
+    release: LINTERS,
+    full: LINTERS,
   },
   {
     name: "platforms",
     about: "the packed package under Wine, with musl and on emulated arm64",
     files: ["test/platforms/**/*.test.ts"],
+    releaseFiles: ["test/platforms/**/*.test.ts"],
     vitest: { testTimeout: 1_800_000 },
     minutes: 60,
     root: true,
@@ -186,6 +238,7 @@ export const SUITES = [
     name: "nemesis",
     about: "real processes under faults, and the same histories on our brokers and on Apache's",
     files: ["test/{nemesis,twins}/**/*.test.ts"],
+    releaseFiles: ["test/{nemesis,twins}/**/*.test.ts"],
     vitest: { testTimeout: 600_000, maxConcurrency: 2 },
     minutes: 120,
     root: true,
@@ -195,6 +248,9 @@ export const SUITES = [
     name: "servers",
     about: "the guide and odradek deploy on bare servers, from upgrades to the way to Kafka 4",
     files: ["test/servers/**/*.test.ts"],
+    releaseFiles: ["test/servers/{guide,deploy,deploy-{adopt,upgrade},disaster,lifecycle-{hosts,kraft}}.test.ts"],
+    // It saturates the machine.
+    release: ["suite_as_root servers test/servers/peak-load.test.ts"],
     vitest: { testTimeout: 900_000, hookTimeout: 600_000 },
     minutes: 240,
     root: true,
@@ -216,6 +272,7 @@ export const SUITES = [
     name: "containers",
     about: "the image under Docker and Podman, compose files, Testcontainers, and the Helm chart",
     files: ["test/containers/**/*.test.ts"],
+    releaseFiles: ["test/containers/**/*.test.ts"],
     vitest: { testTimeout: 180_000, hookTimeout: 600_000 },
     minutes: 90,
     root: true,
@@ -227,13 +284,14 @@ export const SUITES = [
     name: "promise",
     about: "the black-box tests of earlier releases, unchanged, on today's build",
     files: ["test/promise/**/*.test.ts"],
+    releaseFiles: ["test/promise/**/*.test.ts"],
     // Each test runs a whole file, and may build the image first.
     vitest: { testTimeout: 3_600_000 },
     minutes: 180,
     root: true,
     packages: [
       ...CONTAINER_PACKAGES,
-      ..."e2fsprogs btrfs-progs python3-venv".split(" "),
+      ..."e2fsprogs btrfs-progs python3-venv jq".split(" "),
       ..."buildah podman-compose golang-github-containernetworking-plugin-dnsname".split(" "),
     ],
     conda: CONTAINER_TOOLS,
@@ -246,11 +304,16 @@ export const SUITES = [
     packages: ["git"],
     setup: ["find_node24"],
     gate: ["on_node24 suite unit src/kafka/records/decoders.test.ts", "on_node24 suite e2e test/e2e/kafkajs.test.ts"],
+    release: [
+      "on_node24 suite unit src/host/{real,tls} src/kafka/{records,network}",
+      "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
+      "compare_hashes 1 nodes outages",
+    ],
     full: [
-      "on_node24 suite unit src/{host,lib,codec,cli,node,cluster} src/kafka/{records,protocol,client}",
+      "on_node24 suite unit integration src/{host,lib,codec,cli,node,cluster} src/kafka/{records,protocol,client}",
       "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
       "on_node24 suite install test/install/{tooling,install}.test.ts",
-      "compare_hashes nodes cluster groups ensemble operators outages twins",
+      "compare_hashes 5 nodes cluster groups ensemble operators outages twins",
     ],
   },
 ];

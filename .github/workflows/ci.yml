@@ -19,13 +19,13 @@ jobs:
     outputs:
       stages: ${{ steps.query.outputs.stages }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - id: query
-        name: List the stage "run" for a change, and every stage at night, on request and for a release
+        name: List the gate for a change, the release check for a tag, and every stage and a soak otherwise
         env:
-          ONLY: ${{ (github.event_name == 'pull_request' || github.event_name == 'push' && github.ref_type == 'branch') && 'run' || '' }}
+          OCCASION: ${{ github.ref_type == 'tag' && 'release' || (github.event_name == 'pull_request' || github.event_name == 'push') && 'change' || 'night' }}
         run: |
-          stages=$(node .ci/query.js --json ${ONLY:+"$ONLY"})
+          stages=$(node .ci/query.js --jobs "$OCCASION")
           echo "stages=$stages" >>"$GITHUB_OUTPUT"
 
   stage:
@@ -44,21 +44,34 @@ jobs:
       # limits need the runner's control groups, since one that holds the job's processes cannot delegate a controller.
       options: >-
         --init --shm-size 1g --volume /tmp ${{ matrix.root && '--privileged --volume /dev:/dev' || '' }}
-        ${{ (matrix.name == 'containers' || matrix.name == 'promise') && '--cgroupns host' || '' }}
+        ${{ matrix.docker && '--cgroupns host' || '' }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The tests of upgrades build earlier releases.
           fetch-depth: 0
       - name: Let git read the checkout, which belongs to the runner's user
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - if: matrix.conda
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - run: .ci/full "$STAGE"
-        env:
-          STAGE: ${{ matrix.name }}
+      - uses: actions/cache@v6
+        with:
+          path: |
+            ~/.cache/odradek-tests
+            ~/.cache/pip
+            ~/.npm
+            ~/go/pkg/mod
+            /root/.m2
+          key: ${{ matrix.name }}-${{ hashFiles('package-lock.json', 'test/suites.js', 'test/releases.ts', 'src/deploy/downloads/pins.ts') }}
+      - run: ${{ matrix.command }}
+      - if: failure() || cancelled()
+        uses: actions/upload-artifact@v7
+        with:
+          name: logs-${{ matrix.name }}
+          path: .cache/logs
+          include-hidden-files: true
 
   laptop:
     name: ${{ matrix.system }}
@@ -69,10 +82,11 @@ jobs:
     runs-on: ${{ matrix.system }}
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 20.19.4
+          cache: npm
       - name: Install and build
         run: npm ci --no-audit --no-fund
       - run: node test/platforms/smoke.mjs
