@@ -8,7 +8,14 @@ export const OUTAGE_MUTATIONS = [
     file: "kafka/replication/partition.ts",
     find: "doubt?.isInDoubt() !== true",
     replace: "true",
-    by: { file: "pause-scenarios", title: "a leader that was replaced in a pause refuses its backlog" },
+    by: { file: "pause-scenarios", title: "a replaced leader that wakes without ZooKeeper" },
+  },
+  {
+    name: "a woken leader gets its partitions back without notice",
+    file: "kafka/broker/startup/failover.ts",
+    find: "context.pauses.beginDoubt()",
+    replace: "undefined",
+    by: { file: "pause-scenarios", title: "no acks=1 record is lost when the woken broker" },
   },
   {
     name: "demotion leaves the controller in place",

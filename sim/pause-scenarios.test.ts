@@ -91,3 +91,21 @@ test("a short pause delays no write", () =>
     s.cluster.node(2).pause();
     expect(await writeDuringPause(s, 2000)).toEqual({ code: NONE, seconds: 0 });
   }));
+
+test("no acks=1 record is lost when the woken broker gets its partition back", () => {
+  const settings = ["auto.leader.rebalance.enable=true", "leader.imbalance.check.interval.seconds=5"];
+  return Scenario.play({ shipped: true, controller: 3, settings, topics: ["t"] }, async (s) => {
+    await s.topic("t");
+    await writeDuringPause(s, 10_000);
+    const acknowledged: string[] = [];
+    for (let n = 0; n < 500 && s.replica(2, "t")?.isLeader === true; n++) {
+      // The preferred replica is always a little behind.
+      if (n % 3 === 0) s.world.net.clog(s.cluster.node(2), s.cluster.node(1), 100);
+      if ((await s.write(2, "t", [`v${n}`], ACKS_1)) === NONE) acknowledged.push(`v${n}`);
+      await s.run(35);
+    }
+    await s.until("broker 1 leads again", () => s.leader("t") === 1, 1000);
+    expect(acknowledged.length).toBeGreaterThan(10);
+    expect((await s.finish()).get("t-0")).toEqual(expect.arrayContaining(acknowledged));
+  });
+});

@@ -21,7 +21,7 @@ import {
 } from "./election.ts";
 import { onIsrChange, onLogDirEvent } from "./notifications.ts";
 import { bringPartitionsOnline } from "./partition-states.ts";
-import { onPreferredElection, onRebalance } from "./preferred-election.ts";
+import { moveLeadersBack, onPreferredElection, onRebalance } from "./preferred-election.ts";
 import { onAlterReassignments, onListReassignments, onReassignmentZnode } from "./reassignment-requests.ts";
 import { completeReassignments } from "./reassignment.ts";
 import { ControllerMovedError, SessionLostError, type ControllerState } from "./state.ts";
@@ -108,6 +108,8 @@ function* dispatchActive(state: ControllerState, event: ActiveEvent): Step<void>
       return yield* onPreferredElection(state);
     case "rebalance":
       return yield* onRebalance(state);
+    case "moveLeadersBack":
+      return yield* moveLeadersBack(state, event.partitions);
     case "reassignmentZnode":
       return yield* onReassignmentZnode(state);
     case "alterReassignments":

@@ -88,6 +88,8 @@ export type ControllerEvent =
   | { readonly kind: "logDirEvent" }
   | { readonly kind: "preferredElection" }
   | { readonly kind: "rebalance" }
+  /** The leaders of these partitions have had time to notice their probes. */
+  | { readonly kind: "moveLeadersBack"; readonly partitions: readonly TopicPartition[] }
   /** /admin/reassign_partitions has changed, or one of its entries may have finished. */
   | { readonly kind: "reassignmentZnode" }
   /** No partition may be listed twice. */

@@ -46,13 +46,14 @@ export function* removeProbe(broker: Incarnation): Step<void> {
   expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
 }
 
-/** Watches the broker's own probe znode, and clears it if another broker has written to it. */
-export function* answerProbe(broker: Incarnation): Step<void> {
+/** Watches the broker's own probe znode, and clears it if another broker has written to it. Returns whether one has. */
+export function* answerProbe(broker: Incarnation): Step<boolean> {
   const read = getData(probePath(broker), true);
   const { data } = expectCode(read, yield* sendOne(read), ZkCode.NO_NODE);
-  if (!isPending(data)) return;
+  if (!isPending(data)) return false;
   const answer = setData(probePath(broker), null);
   expectCode(answer, yield* sendOne(answer), ZkCode.NO_NODE);
+  return true;
 }
 
 /** Reads and watches the registrations that have a znode of this kind, and the list of them. */

@@ -44,13 +44,19 @@ export class PauseWatch implements LeadershipDoubt {
   constructor(options: PauseWatchOptions) {
     this.#options = options;
     // Some hypervisors stop both clocks with the machine.
-    this.#unlisten = options.zookeeper.client.listen({ expired: () => this.#beginDoubt() });
+    this.#unlisten = options.zookeeper.client.listen({ expired: () => this.beginDoubt() });
   }
 
   /** Reads the clocks, because the requests that waited during a pause may be handled before the next tick. */
   isInDoubt(): boolean {
     this.#noticePause();
     return this.#doubt !== undefined;
+  }
+
+  beginDoubt(): void {
+    const { clock, membership } = this.#options;
+    const brokerEpoch = this.#doubt?.brokerEpoch ?? membership.brokerEpoch;
+    this.#doubt = { sinceMs: clock.monotonicMs(), brokerEpoch, hasAskedZooKeeper: false };
   }
 
   whenOver(callback: () => void): () => void {
@@ -94,13 +100,7 @@ export class PauseWatch implements LeadershipDoubt {
     log.warn("Broker was paused, or its clock jumped; acks=1 writes wait for followers until it knows that it leads", {
       pausedMs: Math.round(pausedMs),
     });
-    this.#beginDoubt();
-  }
-
-  #beginDoubt(): void {
-    const { clock, membership } = this.#options;
-    const brokerEpoch = this.#doubt?.brokerEpoch ?? membership.brokerEpoch;
-    this.#doubt = { sinceMs: clock.monotonicMs(), brokerEpoch, hasAskedZooKeeper: false };
+    this.beginDoubt();
   }
 
   async #checkRegistration(doubt: Doubt): Promise<void> {

@@ -27,6 +27,8 @@ export interface FastFailoverOptions {
   readonly tasks: TaskGroup;
   readonly interBrokerListener: string;
   open(endpoint: Endpoint): PeerLink;
+  /** Another broker may be about to take leaderships from this one. */
+  onProbed(): void;
 }
 
 /**
@@ -48,7 +50,7 @@ export class FastFailover {
       watch: ({ kind, path }) => {
         const self = this.#self;
         if (self === undefined) return;
-        if (path === paths.probe(self.id, self.epoch)) options.tasks.run(() => this.#run(answerProbe(self)));
+        if (path === paths.probe(self.id, self.epoch)) options.tasks.run(() => this.#answer(self));
         else if (path === paths.brokers || (kind === "dataChanged" && brokerOfPath(path) !== undefined))
           options.tasks.run(() => this.#watchPeers());
       },
@@ -66,7 +68,7 @@ export class FastFailover {
     const self = (this.#self = { id: brokerId, epoch });
     tasks.run(async () => {
       await this.#run(createProbe(self));
-      await this.#run(answerProbe(self));
+      await this.#answer(self);
       await this.#watchPeers();
     });
   }
@@ -77,6 +79,10 @@ export class FastFailover {
     this.#unlisten();
     this.#leave();
     for (const peer of this.#peers.values()) peer.close();
+  }
+
+  async #answer(self: Incarnation): Promise<void> {
+    if ((await this.#run(answerProbe(self))) === true) this.#options.onProbed();
   }
 
   #leave(): void {

@@ -14,5 +14,6 @@ export function createFastFailover(context: StartupContext): FastFailover | unde
     tasks: context.zookeeperTasks,
     interBrokerListener: config.interBrokerListenerName,
     open: (endpoint) => openControlLink(context, () => endpoint),
+    onProbed: () => context.pauses.beginDoubt(),
   });
 }
