@@ -36,6 +36,9 @@ const finding =
 export const problem: ReturnType<typeof finding> = finding("problem");
 export const warning: ReturnType<typeof finding> = finding("warning");
 
+/** For what an expired certificate has caused. */
+export const RENEW_FIRST = 'Renew the expired certificate first. "Encryption and certificates" says how.';
+
 /** What to do about a port that cannot be reached. `ifRefused` is for a machine that responds. */
 export function portFix({ host, port }: Address, code: string, ifRefused: string): string {
   if (code === "ECONNREFUSED") return ifRefused;

@@ -1,6 +1,6 @@
 import { formatAddress, isLoopback, sameAddress } from "../../lib/network/address.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
-import { hungFix, portFix, problem, warning, type Finding } from "../finding.ts";
+import { hungFix, portFix, problem, RENEW_FIRST, warning, type Finding } from "../finding.ts";
 import type { ClusterFacts } from "../health/facts.ts";
 import { HUNG_TEXT, portErrorText } from "../health/wording.ts";
 import { isDemoted } from "./check-broker-faults.ts";
@@ -24,7 +24,8 @@ function checkMember({ member }: NodeFacts): Finding[] {
       problem("port-taken", `A process holds the member's client port ${client.port}: ${HUNG_TEXT}.`, hungFix(client)),
     ];
   const message = `The member's client port ${client.port} is open, but no member responds on it.`;
-  return [problem("port-taken", message, portFix(client, "ERR_NOT_A_MEMBER", ""))];
+  const hasExpired = member.security?.certificates.some(({ remainingMs }) => remainingMs < 0) === true;
+  return [problem("port-taken", message, hasExpired ? RENEW_FIRST : portFix(client, "ERR_NOT_A_MEMBER", ""))];
 }
 
 function checkListeners({ broker, member }: NodeFacts, cluster: ClusterFacts | undefined): Finding[] {

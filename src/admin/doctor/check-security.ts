@@ -1,7 +1,7 @@
 import { expiryNotices, type ExpiryNotice } from "../../host/tls/expiry.ts";
 import { RENEWAL_MS } from "../../host/tls/peer-certificate.ts";
 import { someOf } from "../../lib/text/wording.ts";
-import { problem, warning, type Finding } from "../finding.ts";
+import { problem, RENEW_FIRST, warning, type Finding } from "../finding.ts";
 import type { SecurityFacts } from "../health/facts.ts";
 import { servicesOf, type Facts } from "./facts.ts";
 
@@ -39,10 +39,17 @@ function expiryFinding({ expired, message, fix }: ExpiryNotice): Finding {
   return expired ? problem("certificate-expired", message, fix) : warning("certificate-expires", message, fix);
 }
 
-function configFindings({ unsignedTokens = [], storeErrors = [], tlsProblems = [] }: SecurityFacts): Finding[] {
+function configFindings({
+  certificates,
+  unsignedTokens = [],
+  storeErrors = [],
+  tlsProblems = [],
+}: SecurityFacts): Finding[] {
+  const awaitsRenewal = (where: string): boolean =>
+    certificates.some((one) => one.where === where && one.isGenerated && one.remainingMs < 0);
   return [
     ...tlsProblems.map(({ where, fails, reason, action }) => {
-      const fix = action.charAt(0).toUpperCase() + action.slice(1);
+      const fix = awaitsRenewal(where) ? RENEW_FIRST : action.charAt(0).toUpperCase() + action.slice(1);
       return fails
         ? problem("tls-handshake", `TLS fails on ${where}: ${reason}.`, fix)
         : warning("tls-certificate", `Some clients will refuse the certificate of ${where}: ${reason}.`, fix);

@@ -1,4 +1,5 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
+import { PEM_CERTIFICATE } from "../../host/tls/trust.ts";
 import type { KeyAndCertificate } from "../../host/tls/certificates.ts";
 import { peerCertificate, RENEWAL_MS } from "../../host/tls/peer-certificate.ts";
 import { issueIdentity, type ClusterSecrets } from "../../node/security/credentials.ts";
@@ -18,7 +19,7 @@ export function expiresSoon({ validTo }: X509Certificate, nowMs: number): boolea
 
 /** The valid certificates in a PEM file, each in one spelling. */
 export function certificatesIn(pem: Buffer | string | undefined): string[] {
-  const blocks = String(pem ?? "").match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
+  const blocks = String(pem ?? "").match(PEM_CERTIFICATE) ?? [];
   return blocks.flatMap((block) => certificateIn(block)?.toString() ?? []);
 }
 

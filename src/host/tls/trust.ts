@@ -64,3 +64,5 @@ export function dateProblem(certificate: X509Certificate, wallMs: number): strin
   if (wallMs < Date.parse(validFrom)) return `certificate ${subjectOf(certificate)} is not valid before ${validFrom}`;
   return undefined;
 }
+
+export const PEM_CERTIFICATE: RegExp = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;

@@ -1,7 +1,10 @@
 import { X509Certificate } from "node:crypto";
+import { readFileSync } from "node:fs";
+import process from "node:process";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
+import { errorCode } from "../../../lib/error.ts";
 import type { TlsCredentials } from "../../tls.ts";
-import { CHAIN_LENGTH_MAX, parseCertificates } from "../../tls/trust.ts";
+import { CHAIN_LENGTH_MAX, parseCertificates, PEM_CERTIFICATE } from "../../tls/trust.ts";
 
 /** Node returns an empty object for a peer without a certificate, and null for a closed socket. */
 type Presented = Partial<DetailedPeerCertificate> | null | undefined;
@@ -36,10 +39,22 @@ const cycles = new WeakMap<TlsCredentials, boolean>();
 /** Whether trusted authorities have signed each other. Node would follow their links for ever. */
 function hasIssuerCycle(credentials: TlsCredentials): boolean {
   const found =
-    cycles.get(credentials) ??
-    holdsCycle(parseCertificates(credentials.trusted).filter((one) => !one.checkIssued(one)));
+    cycles.get(credentials) ?? holdsCycle(authoritiesOf(credentials).filter((one) => !one.checkIssued(one)));
   cycles.set(credentials, found);
   return found;
+}
+
+/** Without a trust store, only those of NODE_EXTRA_CA_CERTS matter, because the public ones are roots. */
+function authoritiesOf({ trusted }: TlsCredentials): readonly X509Certificate[] {
+  const path = process.env["NODE_EXTRA_CA_CERTS"];
+  if (trusted !== undefined || path === undefined) return parseCertificates(trusted);
+  try {
+    return parseCertificates(readFileSync(path, "latin1").match(PEM_CERTIFICATE) ?? []);
+  } catch (error) {
+    // Node.js has warned of a file that it cannot use.
+    if (errorCode(error) === undefined) throw error;
+    return [];
+  }
 }
 
 function holdsCycle(certificates: readonly X509Certificate[]): boolean {
