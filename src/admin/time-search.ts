@@ -55,7 +55,10 @@ export async function offsetsAtTime(
   const newest = await list(missed, "max-timestamp").catch(ignoreCodes("ERR_UNSUPPORTED_VERSION"));
   const isOlder = (one: OffsetResult | undefined): boolean =>
     one?.code === ErrorCode.NONE && one.offset >= 0 && one.timestamp < timeMs;
-  const unproven = missed.filter((_, index) => !isOlder(newest?.[index]));
+  const doubted = missed.filter((_, index) => !isOlder(newest?.[index]));
+  // A log that still has its very first record has no deleted one that could mislead the search.
+  const oldest = options.isExhaustive === true ? [] : await list(doubted, 0);
+  const unproven = doubted.filter((_, index) => oldest[index]?.offset !== 0);
   const [starts, ends] = await Promise.all([list(unproven, "earliest"), list(unproven, "latest")]);
   const checked = new Map<OffsetResult, Found>();
   for (const [index, result] of unproven.entries()) {
@@ -77,6 +80,7 @@ async function searchByReading(
   try {
     last = await lastRecordIn(client, log);
   } catch (error) {
+    if (errorCode(error) === "CORRUPT_MESSAGE" && !isExhaustive) return NO_RECORD;
     if (errorCode(error) !== "TOPIC_AUTHORIZATION_FAILED") throw error;
     return isExhaustive ? { code: ErrorCode.TOPIC_AUTHORIZATION_FAILED, offset: -1 } : NO_RECORD;
   }
