@@ -31,9 +31,10 @@ export class Mishaps {
     const { site, day } = this.#source;
     this.hasStruck = true;
     this.#correctionDay ??= day + this.#draws.pick([0, 3, 21]);
-    await this.#set("delete", 1);
+    const policy = this.#draws.pick(["delete", "compact,delete"]);
+    await this.#set(policy, 1);
     await site.world.run({ forMs: 2000 });
-    await this.#set("delete", -1);
+    await this.#set(policy, -1);
   }
 
   async correctPolicyIfDue(): Promise<void> {

@@ -2,7 +2,7 @@ import { shellWord } from "../lib/text/shell-word.ts";
 import { counted, someOf } from "../lib/text/wording.ts";
 import type { Manifest, OffsetSpan, TopicCopy } from "./format/manifest.ts";
 import { isPrunable } from "./prune/expiry.ts";
-import { hasStoppedCompacting, heldCopies, heldLoss } from "./prune/holds.ts";
+import { hasDoubtfulPolicy, heldCopies, heldLoss } from "./prune/holds.ts";
 
 /** What a manifest records about possible loss, in the words that a backup, a check and a restore share. */
 
@@ -35,8 +35,11 @@ export function holdLines(manifest: Manifest, root: string, topics: readonly str
     if (truncated.has(copy))
       return [`Copy ${number} of topic ${name} is not pruned, because it may have records that the cluster has lost.`];
     if (copy.retiredMs !== undefined) return [];
-    if (!isPrunable(copy) || !hasStoppedCompacting(copy)) return lostLines(copy);
-    return [`Topic ${name} is no longer compacted. That may be a mistake, so the backup keeps what retention deletes.`];
+    if (!isPrunable(copy) || !hasDoubtfulPolicy(copy)) return lostLines(copy);
+    return [
+      `The cleanup.policy of the compacted topic ${name} has changed. ` +
+        "That may be a mistake, so the backup keeps what retention deletes.",
+    ];
   };
   return manifest.topics
     .filter(({ name }) => topics?.includes(name) ?? true)

@@ -87,6 +87,8 @@ const partitionCopy = z.object({
   missed: z.optional(offsetSpan),
   /** The values that the source lacked at the last snapshot, although nothing had replaced them. */
   lost: z.optional(offsetSpan),
+  /** The values of `next` at which that loss was found, and at which it is checked again. */
+  lossCheck: z.optional(z.object({ foundAt: count, dueAt: count })),
   /** What was `lost` when the operator released it. The next snapshot leaves it out. */
   released: z.optional(offsetSpan),
   /** From this offset on, `sourceStart` does not prove that records were deleted on purpose. */
@@ -154,7 +156,7 @@ const topicCopy = z.object({
   prunedMs: z.optional(count),
   /** Whether any run has found the topic compacted. Missing up to 0.6.0. */
   wasCompacted: z.optional(z.boolean()),
-  /** Whether the copy is pruned although its topic was truncated, or is no longer compacted. */
+  /** Whether the copy is pruned although its topic was truncated, or its policy has changed. */
   released: z.optional(z.boolean()),
   replicationFactor: count,
   configs: settings,

@@ -14,27 +14,35 @@ export function heldLoss(partition: PartitionCopy): OffsetSpan | undefined {
   return lost !== undefined && lost.last >= deletedBefore(partition) ? lost : undefined;
 }
 
-/** The topic may have lost its policy by mistake. */
-export function hasStoppedCompacting(topic: TopicCopy): boolean {
-  return topic.wasCompacted === true && topic.released !== true && !hasCompaction(effectiveConfigs(topic));
+function isOnlyCompacted(topic: TopicCopy): boolean {
+  const configs = effectiveConfigs(topic);
+  return hasCompaction(configs) && configs["cleanup.policy"]?.includes("delete") !== true;
+}
+
+/** Whether retention applies to a topic that has lost `compact` or gained `delete`. Either change may be a mistake. */
+export function hasDoubtfulPolicy(topic: TopicCopy): boolean {
+  if (isOnlyCompacted(topic) || topic.released === true) return false;
+  const hasStoppedCompacting = topic.wasCompacted === true && !hasCompaction(effectiveConfigs(topic));
+  return hasStoppedCompacting || topic.partitions.some(({ heldFrom }) => heldFrom !== undefined);
 }
 
 /** Compaction alone never moves a log's start. If it moves, segments were lost, or the policy was another for a while. */
 export function doubtsLogStart(topic: TopicCopy): boolean {
-  const configs = effectiveConfigs(topic);
-  if (!hasCompaction(configs)) return hasStoppedCompacting(topic);
-  return configs["cleanup.policy"]?.includes("delete") !== true;
+  return isOnlyCompacted(topic) || hasDoubtfulPolicy(topic);
 }
 
-/** For a run that has updated the topic's configs and starts. `doubtedBefore` is `doubtsLogStart` before it did. */
+/**
+ * For a run that has updated the topic's configs and starts. `doubtedBefore` is `doubtsLogStart` before it did.
+ * No change of the policy ends a hold; only `releaseHolds` does.
+ */
 export function updateHolds(topic: TopicCopy, doubtedBefore: boolean): void {
   const isCompacted = hasCompaction(effectiveConfigs(topic));
   if (isCompacted) topic.released = undefined;
-  const doubts = doubtsLogStart(topic);
+  const doubts = doubtedBefore || doubtsLogStart(topic);
+  if (!doubts) return;
   const hasJustStoppedDeleting = isCompacted && !doubtedBefore;
   for (const partition of topic.partitions)
-    if (!doubts) partition.heldFrom = undefined;
-    else partition.heldFrom ??= hasJustStoppedDeleting ? (partition.sourceStart ?? 0) : 0;
+    partition.heldFrom ??= hasJustStoppedDeleting ? (partition.sourceStart ?? 0) : 0;
 }
 
 /** The copies from before a truncation, of topics that would have kept the lost records. */
@@ -63,7 +71,8 @@ export function releaseHolds(manifest: Manifest, names: readonly string[]): stri
   const truncated = heldCopies(manifest);
   const released = new Set<string>();
   for (const topic of manifest.topics.filter(({ name, prunedMs }) => names.includes(name) && prunedMs === undefined)) {
-    if (truncated.includes(topic) || hasStoppedCompacting(topic)) {
+    if (truncated.includes(topic) || hasDoubtfulPolicy(topic)) {
+      for (const partition of topic.partitions) partition.heldFrom = undefined;
       topic.released = true;
       released.add(topic.name);
     }

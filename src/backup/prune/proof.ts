@@ -64,6 +64,7 @@ export class Proof {
   readonly #unsettled: BitSet;
   readonly #records: number;
   #missing = 0;
+  #givenUp = 0;
 
   constructor(host: Host, range: StoredRange) {
     this.#host = host;
@@ -75,6 +76,11 @@ export class Proof {
 
   get dropsAllMissing(): boolean {
     return this.dropped.size === this.#missing;
+  }
+
+  /** Whether more values are missing at the released offsets than the operator was told of. */
+  get exceedsRelease(): boolean {
+    return this.#givenUp > (this.#range.released?.offsets ?? 0);
   }
 
   async findMissing(survivors: Survivors): Promise<void> {
@@ -138,7 +144,10 @@ export class Proof {
   #settleLost({ offset }: RecordReader, index: number): void {
     const { released } = this.#range;
     const isReleased = released !== undefined && offset >= released.first && offset <= released.last;
-    if (isReleased) return this.dropped.add(index);
+    if (isReleased) {
+      this.#givenUp++;
+      return this.dropped.add(index);
+    }
     this.dropped.delete(index);
     const lost = (this.lost ??= { offsets: 0, first: offset, last: offset });
     lost.offsets++;

@@ -120,6 +120,29 @@ test("a topic that was once compacted is not pruned until it is released", async
   expect((await source.succeed(BACK_UP)).stderr).toBe("");
 });
 
+test.each([
+  ["compact", "compact,delete"],
+  ["compact,delete", "delete"],
+])("what a topic with %s deletes under a mistaken %s stays after the correction", async (right, wrong) => {
+  const { source, prunedAfter } = await withGoneFile();
+  const setPolicy = (policy: string) => source.succeed(`topics alter t --set cleanup.policy=${policy}`);
+  await setPolicy(right);
+  expect(await prunedAfter(1, 1)).toEqual([0, 2]);
+  await setPolicy(wrong);
+  await source.succeed(BACK_UP);
+  await source.succeed("topics trim t --all");
+  await source.write("t", "d");
+  expect(await prunedAfter(1, 1, 1)).toEqual([0, 0, 0]);
+  expect((await source.succeed(BACK_UP)).stderr).toContain(RELEASE);
+  await setPolicy(right);
+  expect(await prunedAfter(1, 1, 1)).toEqual([0, 0, 0]);
+  await setPolicy("compact,delete");
+  await source.succeed(BACK_UP);
+  await source.succeed(RELEASE);
+  expect(await prunedAfter(1, 1, 1)).toEqual([0, 0, 1]);
+  expect((await source.succeed(BACK_UP)).stderr).toBe("");
+});
+
 test("what a topic deleted before it became compacted is pruned", async () => {
   const { source, prunedAfter } = await withGoneFile();
   await source.succeed("topics alter t --set cleanup.policy=compact");

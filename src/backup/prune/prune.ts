@@ -123,7 +123,10 @@ async function findUnsent({ root, manifest }: Store, remote: Remote | undefined)
 }
 
 /** Looks at the directories, so it also finds what an interrupted run has left. */
-async function deleteUnlistedFiles(disk: Disk, { root, manifest }: Store): Promise<void> {
+export async function deleteUnlistedFiles(
+  disk: Disk,
+  { root, manifest }: Pick<Store, "root" | "manifest">,
+): Promise<void> {
   const folders = (await disk.readDirectory(`${root}/topics`).catch(ignoreCodes("ENOENT"))) ?? [];
   const present = new Set(folders.map(({ name }) => name));
   for (const topic of manifest.topics) {

@@ -18,9 +18,17 @@ export function newestFiles(partition: PartitionCopy): RecordFile[] {
 }
 
 export function needsSnapshot(partition: PartitionCopy, sourceBytes: number): boolean {
-  if (partition.released !== undefined) return newestFiles(partition).length > 0;
+  const mayBeRepaired = partition.lossCheck !== undefined && partition.next >= partition.lossCheck.dueAt;
+  if (partition.released !== undefined || mayBeRepaired) return newestFiles(partition).length > 0;
   const expectedBytes = sourceBytes + (partition.surplusBytes ?? 0);
   return bytesIn(newestFiles(partition)) > SIZE_RATIO_MAX * expectedBytes + SLACK_BYTES;
+}
+
+/** Lost values may have been produced again once as many records have come. The intervals double while the loss lasts. */
+export function nextLossCheck({ lost, lossCheck, next }: PartitionCopy): PartitionCopy["lossCheck"] {
+  if (lost === undefined) return undefined;
+  const foundAt = lossCheck?.foundAt ?? next;
+  return { foundAt, dueAt: next + Math.max(lost.offsets, next - foundAt) };
 }
 
 /** The newest snapshot that lacks only records which the source has not had for `keepMs`. */

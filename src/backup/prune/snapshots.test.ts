@@ -218,6 +218,26 @@ test.each([
   expect(await values(target, "released")).toBe(left);
 });
 
+test("a release gives up no record that was lost after the report", async () => {
+  const { source, target, brokers, world, values, outlastKeep } = await withLostKeys("BCE");
+  expect(await outlastKeep()).toContain("lacked 3 records");
+  await brokers.stop(1);
+  loseSegments(brokers.node(1), "t-0", (index) => index === 1);
+  await brokers.start(1);
+  await world.run({ forMs: 2000 });
+  await source.succeed(RELEASE);
+  expect(await outlastKeep()).toContain("lacked 4 records");
+  await target.succeed("restore /b");
+  expect(await values(target)).toBe("A B C D E F");
+});
+
+test("the report ends once the lost keys have been produced again", async () => {
+  const { source, outlastKeep } = await withLostKeys("BCD");
+  expect(await outlastKeep()).toContain("lacked 3 records");
+  await source.write("t", "B2 C2 D2");
+  expect(await outlastKeep()).toBe("");
+});
+
 test("an aborted record does not replace a lost value, and a committed one does", async () => {
   const { source, target, world, values, outlastKeep } = await withLostKeys("BCD");
   const producer = await source.openTransaction("t", "B2", "B");
@@ -239,6 +259,7 @@ test("a value whose tombstone came and went between two runs is kept, and the re
   );
   for (let day = 0; day < 7; day++) await write();
   expect((await source.succeed(BACK_UP)).stderr).toMatch(/lacked 3 records.*tombstones may have been missed/);
+  expect((await source.succeed("restore /b --topic t")).stderr).not.toContain("copy the missing keys");
 });
 
 /** Leaves the snapshots as 0.8.0 wrote them. */
@@ -257,6 +278,7 @@ test("a snapshot of 0.8.0 that lacks lost keys is not restored, and does not rep
   await forgetProofs(clusters);
   await target.succeed("restore /b --skip-deleted");
   expect(await values(target)).toBe("A B C D E F");
+  expect((await source.succeed("backup /b --keep 1ms --dry-run")).stdout).toContain("Would prune nothing");
   expect(await outlastKeep()).toContain("lacked 3 records");
   await target.succeed("restore /b --topic t --as later");
   expect(await values(target, "later")).toBe("A B C D E F");

@@ -25,7 +25,7 @@ import type { Transfer } from "../transfer.ts";
 import { isPrunable } from "./expiry.ts";
 import { dropDamagedSnapshot, reportFailure } from "./failures.ts";
 import { newKeyMap, Proof } from "./proof.ts";
-import { needsSnapshot, newestFiles } from "./snapshot-rules.ts";
+import { needsSnapshot, newestFiles, nextLossCheck } from "./snapshot-rules.ts";
 import { changedMeanwhile, SurvivingOffsets } from "./surviving-offsets.ts";
 
 interface Compacted extends SourcePartition {
@@ -98,6 +98,13 @@ async function takeSnapshot(run: SnapshotRun, source: Oversized, channel: string
   const { admin, options } = transfer;
   const { copy } = source;
   const proof = await compareWithSource(run, source, channel);
+  if (proof.exceedsRelease) {
+    transfer.notice(
+      `${partitionName(source)} has lost more records than were released, so all of them are held again.`,
+    );
+    copy.released = undefined;
+    return takeSnapshot(run, source, channel);
+  }
   const savesNothing = proof.dropped.size === 0;
   const files = savesNothing ? newestFiles(copy) : await writeSurvivors(run, source, proof);
   const { end: sourceEnd } = await stableBounds(transfer, source);
@@ -109,6 +116,7 @@ async function takeSnapshot(run: SnapshotRun, source: Oversized, channel: string
   const end = { offset: must(copy.last, "the last batch").offset + 1, position: endPositionOf(copy) };
   if (!savesNothing) copy.snapshots = [...snapshots, { files, end, sourceEnd, proven }];
   copy.lost = proof.lost;
+  copy.lossCheck = nextLossCheck(copy);
   copy.released = undefined;
   copy.surplusBytes = Math.max(0, bytesIn(files) - source.sourceBytes);
 }

@@ -17,6 +17,7 @@ import {
   type Manifest,
 } from "../format/manifest.ts";
 import { LOCK, lockBackup } from "../save/store.ts";
+import { deleteUnlistedFiles } from "../prune/prune.ts";
 import { describeBackups, findBackups, type Choice, type RemoteBackup } from "./find-backups.ts";
 import { filesOf, newestUpload, type StoredFile } from "./layout.ts";
 import type { Remote, RemoteOptions } from "./remote.ts";
@@ -88,6 +89,7 @@ async function downloadLocked(
   // Also if some files are damaged, so that the other topics can be restored.
   const encoded = encodeJson(manifest);
   for (const name of [MANIFEST, MANIFEST_COPY]) await writeJson(disk, root, name, encoded);
+  if (problems.length === 0) await deleteUnlistedFiles(disk, { root, manifest });
   for (const { name } of await disk.readDirectory(root))
     if (MARK.test(name) && name !== unfinished) await disk.remove(`${root}/${name}`);
   const downloaded = { path: folder.path, bytes: recordBytesOf(missing) };

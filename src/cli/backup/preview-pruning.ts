@@ -1,10 +1,12 @@
 import { requireTopics } from "../../backup/check.ts";
 import { storedRecordsOf } from "../../backup/copies.ts";
-import { requireManifest, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
+import { partitionDirectory, requireManifest, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
 import { fromSnapshot } from "../../backup/format/snapshots.ts";
 import { ageFiles, copiesToAge, dropExpired } from "../../backup/prune/expiry.ts";
+import { deletedBefore } from "../../backup/prune/holds.ts";
+import { proveSnapshot } from "../../backup/prune/prove-snapshot.ts";
 import { matureSnapshot } from "../../backup/prune/snapshot-rules.ts";
-import { UsageError } from "../../lib/error.ts";
+import { ignoreOperational, UsageError } from "../../lib/error.ts";
 import { counted } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import type { BackupArguments } from "./backup.ts";
@@ -17,6 +19,7 @@ export async function previewPruning(path: string, options: BackupArguments, io:
   const manifest = await withProgress(path, options, io, async (common) => {
     const found = await requireManifest(io.host.disk, common.directory);
     requireTopics(found, common);
+    for (const copy of copiesToAge(found, [], topics)) await dropUnprovenSnapshots(io, common.directory, copy);
     return found;
   });
   const copies = copiesToAge(manifest, [], topics);
@@ -29,6 +32,20 @@ export async function previewPruning(path: string, options: BackupArguments, io:
   );
   const result = { wouldPrune, problems: [] };
   return conclude(result, options, io, lines.length === 0 ? ["Would prune nothing."] : lines);
+}
+
+/** A run would drop them too, like damaged ones. */
+async function dropUnprovenSnapshots({ host }: AdminIo, root: string, copy: TopicCopy): Promise<void> {
+  for (const [index, partition] of copy.partitions.entries()) {
+    const history = {
+      directory: partitionDirectory(root, copy, index),
+      files: partition.files,
+      start: deletedBefore(partition),
+    };
+    for (const snapshot of partition.snapshots ?? [])
+      if ((await proveSnapshot(host, history, snapshot).catch(ignoreOperational)) !== true)
+        partition.snapshots &&= partition.snapshots.filter((other) => other !== snapshot);
+  }
 }
 
 function pruneInMemory(manifest: Manifest, copy: TopicCopy, keepMs: number): number {

@@ -128,6 +128,11 @@ function reportWithoutTruncation({ notices, problems }: Findings, live: LivePart
     const stored = copy.partitions[live.partition];
     const lost = stored && heldLoss(stored);
     if (lost === undefined) continue;
+    if (stored?.mayLackTombstones === true)
+      return void notices.push(
+        `${partitionName(live)} is left as it is. It lacks ${counted(lost.offsets, "record")} of the backup, ` +
+          "whose tombstones may have expired between two runs.",
+      );
     return void problems.push(
       `${partitionName(live)} is left as it is, but a backup run found that it lacked ${counted(lost.offsets, "record")} ` +
         `before its end. Restore with ${copyOptions(copy)} --as NAME, and copy the missing keys.`,
