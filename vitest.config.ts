@@ -10,8 +10,8 @@ process.env["ODRADEK_PROFILE"] = "none";
 // Most suites import the same source, which is then transformed only once.
 const experimental = { fsModuleCache: true };
 
-/** Tests of real servers wait for much of their time. More of them at once would saturate two cores. */
-const RELEASE_WORKERS = 3;
+/** Tests of real servers wait for part of their time. Three of them at once saturate two cores. */
+const RELEASE_WORKERS = 2;
 
 /** One suite after another. */
 function allProjects() {
