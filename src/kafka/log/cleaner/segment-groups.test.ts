@@ -39,3 +39,9 @@ test("keeps offsets within 2^31-1 of the group's base, bounded by the next base 
   expect(grouped(sized([0, 1], [10, 1]), { firstUncleanable: far })).toEqual([[0, 10]]);
   expect(grouped(sized([0, 1], [10, 1]), { firstUncleanable: far + 1 })).toEqual([[0], [10]]);
 });
+
+test("merges empty segments however far apart they are, but no records beyond the group's reach", () => {
+  const far = 2 ** 31;
+  const segments = sized([0, 1], [far, 0], [2 * far, 0], [3 * far, 1]);
+  expect(grouped(segments, { firstUncleanable: 3 * far + 1 })).toEqual([[0, far, 2 * far], [3 * far]]);
+});

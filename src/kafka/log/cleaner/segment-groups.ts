@@ -32,11 +32,13 @@ export function groupSegments<S extends SizedSegment>(segments: readonly S[], li
       times: sum.times + one.timeIndexBytes,
     };
     const group = groups.at(-1);
+    const isEmpty = one.segment.sizeBytes === 0;
+    const areOffsetsInReach = end - 1 - (group?.[0]?.segment.baseOffset ?? 0) <= OFFSET_SPAN_MAX;
     const fits =
       next.log <= limits.logBytes &&
       next.offsets <= limits.indexBytes &&
       next.times <= limits.indexBytes &&
-      end - 1 - (group?.[0]?.segment.baseOffset ?? 0) <= OFFSET_SPAN_MAX;
+      (isEmpty || areOffsetsInReach);
     if (group !== undefined && fits) {
       group.push(one);
       sum = next;
