@@ -360,7 +360,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a time index is not truncated with its log",
     file: "kafka/log/segments/segment.ts",
-    find: "this.timeIndex.truncateTo(offset);",
+    find: "this.timeIndex.truncateTo(times);",
     replace: "",
     by: "nodes",
     firstSeed: 3,

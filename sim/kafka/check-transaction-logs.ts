@@ -1,9 +1,11 @@
 import type { TopicPartition } from "../../src/kafka/protocol/topic-partition.ts";
 import { must } from "../../src/lib/assert.ts";
 import { readFetched, type ConsumedRecord, type FetchedBytes } from "../../src/kafka/client/fetch/fetched-batches.ts";
-import { partitionName } from "../../src/kafka/log/files/names.ts";
+import { partitionName, segmentFileName, stageSuffix } from "../../src/kafka/log/files/names.ts";
+import { TxnIndex, type AbortedTxn } from "../../src/kafka/log/indexes/txn-index.ts";
+import type { PartitionLog } from "../../src/kafka/log/log.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../src/kafka/protocol/internal-topics.ts";
-import { filesOfNode } from "../stored-files.ts";
+import { filesOfNode, type StoredFiles } from "../stored-files.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import type { ClusterWorld } from "./cluster-world.ts";
 import { swapInProgress, storedLogs } from "./stored-logs.ts";
@@ -33,8 +35,18 @@ export function replicasOf(cluster: ClusterWorld, { topic, partition }: TopicPar
       if (problem !== undefined) throw new Violation("logs are intact", `${name} of ${broker}: ${problem}`);
       return records;
     };
-    return [{ broker, all: read(undefined), committed: read(log.abortedTransactions(0, log.endOffset)) }];
+    const indexed = log.abortedTransactions(0, log.endOffset) ?? storedAborts(filesOfNode(cluster.node(id)), log);
+    return [{ broker, all: read(undefined), committed: read(indexed) }];
   });
+}
+
+function storedAborts(files: StoredFiles, { directory, segments }: PartitionLog): AbortedTxn[] {
+  const found: AbortedTxn[] = [];
+  for (const { baseOffset, stage } of segments) {
+    const bytes = files.read(`${directory}/${segmentFileName(baseOffset, "txnindex")}${stageSuffix(stage)}`);
+    if (bytes !== undefined) new TxnIndex(bytes).collectFromTail(0, Infinity, found);
+  }
+  return found;
 }
 
 /** Names a record below `endOffset` that compaction has yet to remove: one that is aborted or superseded there. */

@@ -69,7 +69,7 @@ export async function dumpTimeIndex(
       if (mode === "print") output.ascii(`timestamp: ${timestamp} offset: ${offset}\n`);
       if (output.full) await output.flush();
       if (isBlank(bytes, at, TIME_ENTRY_BYTES)) continue;
-      const batch = batchWith(log, offsets.positionFor(offset), offset);
+      const batch = batchWith(log, await offsets.positionFor(offset), offset);
       const found = batch === undefined ? -1 : batchLastOffset(batch, 0);
       if (batch === undefined || found !== offset) {
         notFound.add(`Indexed offset: ${offset}, found log offset: ${found}`);
@@ -90,7 +90,7 @@ export async function dumpTimeIndex(
 export async function dumpTxnIndex(disk: Disk, path: string, output: DumpOutput): Promise<Findings[]> {
   const index = new TxnIndex(await disk.readFile(path));
   for (let slot = 0; slot < index.table.count; slot++) {
-    const { producerId, firstOffset, lastOffset, lastStableOffset } = index.entry(slot);
+    const { producerId, firstOffset, lastOffset, lastStableOffset } = index.table.entry(slot);
     output.ascii(
       `version: 0 producerId: ${producerId} firstOffset: ${firstOffset} lastOffset: ${lastOffset} ` +
         `lastStableOffset: ${lastStableOffset}\n`,

@@ -384,10 +384,7 @@ export class PartitionLog {
       if (tail !== undefined) return tail;
       const read = await this.guarded(() => this.#reader.files(limits));
       if (this.#successor !== undefined) continue;
-      if (read?.kind === "corrupt") {
-        this.onCorrupt?.(read.baseOffset);
-        return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `The log of ${this.name} is damaged on this broker.`);
-      }
+      if (read?.kind === "corrupt") return this.#reportCorrupt(read.baseOffset);
       if (read !== undefined) return this.#unreadable(limits.offset) ?? read;
     }
   }
@@ -402,6 +399,11 @@ export class PartitionLog {
   /** An upper bound for one read from `offset`, found without I/O. */
   readBytesMax(offset: number): number {
     return this.#reader.bytesMax(offset);
+  }
+
+  #reportCorrupt(baseOffset: number): Refusal {
+    this.onCorrupt?.(baseOffset);
+    return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `The log of ${this.name} is damaged on this broker.`);
   }
 
   #unreadable(offset: number): Refusal | undefined {
@@ -424,7 +426,16 @@ export class PartitionLog {
   }
 
   /** Aborted transactions that overlap [from, to), for read_committed consumers. May include extra ones. */
-  abortedTransactions(from: number, to: number): AbortedTxn[] {
+  async readAbortedTransactions(from: number, to: number): Promise<AbortedTxn[] | Refusal> {
+    const found = await this.guarded(() => this.#reader.readAbortedTransactions(from, to));
+    if (Array.isArray(found)) return found;
+    if (!this.isOpen) return this.#notOpen();
+    if (found !== undefined) return this.#reportCorrupt(found.baseOffset);
+    return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `The log of ${this.name} changed during the read.`);
+  }
+
+  /** Like `readAbortedTransactions`, but from memory only. Returns undefined if the search needs the files. */
+  abortedTransactions(from: number, to: number): AbortedTxn[] | undefined {
     return this.#reader.abortedTransactions(from, to);
   }
 

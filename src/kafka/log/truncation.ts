@@ -19,7 +19,7 @@ export interface TruncatedLog {
 
 /** Where a truncation to `target` cuts the segment. */
 export async function cutIn(segment: Segment, target: number): Promise<{ position: number; offset: number }> {
-  const first = await segment.locate(target);
+  const first = await segment.locate(target, await segment.checkedPositionFor(target));
   return { position: first?.position ?? segment.sizeBytes, offset: Math.min(target, first?.baseOffset ?? target) };
 }
 
@@ -32,7 +32,7 @@ export async function truncateLog(log: TruncatedLog, target: number): Promise<vo
   await segment.use(async () => {
     const { position, offset } = await cutIn(segment, target);
     await log.lowerCheckpoints(offset);
-    const max = await segment.maxTimestampBefore(offset, position);
+    const plan = await segment.planTruncation(offset, position);
     await segment.loadFirstTimestamp();
     const startOffset = Math.min(log.startOffset(), offset);
     const state = context.producers.newState(snapshots);
@@ -43,7 +43,7 @@ export async function truncateLog(log: TruncatedLog, target: number): Promise<vo
     } else await replayProducers({ state, snapshots, segments, startOffset, upTo: offset });
     // No awaits from here on.
     deleteFrom(log, segment.baseOffset + 1);
-    segment.truncate(offset, position, max.timestamp, max.offset, context.clock.wallMs());
+    segment.truncate(plan, context.clock.wallMs());
     epochs.truncateFromEnd(offset);
     log.moveEnd(startOffset, offset, state);
   });

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { offsetsIn, testBatch } from "../log/testing.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import { buildEndTxnMarker } from "../records/control.ts";
 import type { Fetched, FetchOptions, FetchTarget } from "./fetch.ts";
 import { fetchFrom } from "./sessionless-fetch.ts";
 import { append, FollowerClock, Outcome, PartitionBench } from "./testing/partition-bench.ts";
@@ -68,6 +69,24 @@ describe("a consumer", () => {
     second.fetch(partition, 2);
     await bench.run(1);
     expect(waiting.value === "waiting" ? [] : waiting.value.map(summarize)).toEqual(["1"]);
+  });
+
+  test("is told of aborted transactions that only the index file has, and gets no records without that file", async () => {
+    const bench = new PartitionBench();
+    const partition = bench.led({ isr: [1] });
+    const { log } = partition;
+    for (let baseSequence = 0; baseSequence < 600; baseSequence++) {
+      append(partition, { transactional: true, producerId: 7, producerEpoch: 0, baseSequence });
+      const marker = buildEndTxnMarker(7, 0, { committed: false, coordinatorEpoch: 0, timestamp: 1000 });
+      log.appendAsLeader(marker, { leaderEpoch: partition.leaderEpoch, origin: "coordinator" }, () => undefined);
+    }
+    await bench.run(100);
+    const fetch = (fetchOffset: number) =>
+      bench.settle(start(bench, [{ partition, fetchOffset, maxBytes: 1 }], { bound: "lastStableOffset" }));
+    expect(log.abortedTransactions(300, 301)).toBeUndefined();
+    expect(await fetch(300)).toMatchObject([{ abortedTransactions: [{ producerId: 7, firstOffset: 300 }] }]);
+    bench.node.host.disk.removeSync(`${log.directory}/00000000000000000000.txnindex`);
+    expect(await fetch(0)).toMatchObject([{ error: ErrorCode.NOT_LEADER_OR_FOLLOWER, bytes: 0 }]);
   });
 
   test("is told of a divergence immediately, and gets no records", async () => {

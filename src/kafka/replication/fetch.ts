@@ -177,7 +177,11 @@ export function readPartition(
     acceptsRange: options.acceptsRange,
   };
   const tail = log.readTail(limits);
-  if (tail !== undefined) return withRecords(empty, tail, partition, log, requested);
+  if (tail !== undefined) {
+    const fetched = withRecords(empty, tail, partition, log, requested);
+    if (fetched instanceof Promise && tail.kind === "read") options.onFileRead?.(Math.min(maxBytes, tail.bytes));
+    return fetched;
+  }
   limits.maxBytes = Math.min(maxBytes, log.readBytesMax(fetchOffset));
   options.onFileRead?.(limits.maxBytes);
   return log.read(limits).then((read) => withRecords(empty, read, partition, log, requested));
@@ -204,8 +208,9 @@ function withRecords(
   read: LogRead | Refusal,
   partition: Partition,
   log: PartitionLog,
-  { fetchOffset, currentLeaderEpoch }: PartitionFetch,
-): Fetched {
+  requested: PartitionFetch,
+): Fetched | Promise<Fetched> {
+  const { fetchOffset, currentLeaderEpoch } = requested;
   if (read.kind === "refused") {
     // Deleting a replica also fails its pending reads, which is no disk failure.
     const stopped = read.error === ErrorCode.KAFKA_STORAGE_ERROR && !partition.isRunning;
@@ -213,6 +218,16 @@ function withRecords(
   }
   // Drop a lone partial batch: the client may expect whole batches.
   if (read.nextOffset === fetchOffset) return empty;
+  const aborted = empty.abortedTransactions && log.abortedTransactions(fetchOffset, read.nextOffset);
+  if (aborted !== undefined) return fetchedOf(empty, read, aborted);
+  return log
+    .readAbortedTransactions(fetchOffset, read.nextOffset)
+    .then((found) =>
+      Array.isArray(found) ? fetchedOf(empty, read, found) : withRecords(empty, found, partition, log, requested),
+    );
+}
+
+function fetchedOf(empty: Fetched, read: LogRead, abortedTransactions: Fetched["abortedTransactions"]): Fetched {
   return {
     error: empty.error,
     highWatermark: empty.highWatermark,
@@ -221,7 +236,7 @@ function withRecords(
     chunks: read.chunks,
     range: read.range,
     bytes: read.bytes,
-    abortedTransactions: empty.abortedTransactions && log.abortedTransactions(fetchOffset, read.nextOffset),
+    abortedTransactions,
     diverging: undefined,
   };
 }

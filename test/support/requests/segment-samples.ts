@@ -53,7 +53,7 @@ function entries(...values: readonly number[]): Buffer {
 function txnIndex(): Buffer {
   const index = new TxnIndex(Buffer.alloc(0));
   index.append({ producerId: 7, firstOffset: 110, lastOffset: 112, lastStableOffset: 113 });
-  return index.table.bytes.subarray(0, index.table.sizeBytes);
+  return index.table.tail.subarray(0, index.table.sizeBytes);
 }
 
 function offsetsLog(): Buffer {

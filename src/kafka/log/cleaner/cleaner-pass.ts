@@ -10,6 +10,7 @@ import {
   batchRecordCount,
 } from "../../records/batch.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
+import type { AbortedTxn } from "../indexes/txn-index.ts";
 import type { PartitionLog } from "../log.ts";
 import type { Segment } from "../segments/segment.ts";
 import { RecordWorkError } from "../work/record-work.ts";
@@ -117,7 +118,7 @@ export class CleanerPass {
     for (const [index, segment] of segments.entries()) {
       const next = segments[index + 1]?.baseOffset ?? firstUncleanable;
       if (next <= firstDirty || segment.baseOffset >= firstUncleanable) continue;
-      transactions.startSegment(this.#log.abortedTransactions(segment.baseOffset, next));
+      transactions.startSegment(await this.#abortedTransactions(segment.baseOffset, next));
       const full = await this.#reader.batches(segment, firstDirty, async (buffer, at, size) => {
         if (batchIsControl(buffer, at)) {
           transactions.onMarker(buffer, at, size);
@@ -140,6 +141,12 @@ export class CleanerPass {
       throw uncleanable("no key fits in log.cleaner.dedupe.buffer.size at this log.cleaner.io.buffer.load.factor");
     }
     return endOffset;
+  }
+
+  async #abortedTransactions(from: number, to: number): Promise<AbortedTxn[]> {
+    const found = await this.#log.readAbortedTransactions(from, to);
+    if (!Array.isArray(found)) throw new PassEnded({ kind: "aborted" });
+    return found;
   }
 
   /** Tombstones and transaction markers in segments last modified at or before this time may be removed. */
@@ -208,7 +215,7 @@ export class CleanerPass {
   async #copy(source: Segment, cleaned: Segment, rules: CopyRules): Promise<void> {
     const { pacer, firstUncleanable } = this.#options;
     const next = this.#log.baseAfter(source) ?? firstUncleanable;
-    rules.transactions.startSegment(this.#log.abortedTransactions(source.baseOffset, next));
+    rules.transactions.startSegment(await this.#abortedTransactions(source.baseOffset, next));
     let kept: Buffer[] = [];
     await this.#reader.batches(
       source,

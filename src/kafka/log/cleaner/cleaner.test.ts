@@ -359,7 +359,7 @@ describe("transactions", () => {
       await has(data),
       await has(marker),
       await has(commit),
-      fixture.log.abortedTransactions(0, 1000).length,
+      fixture.log.abortedTransactions(0, 1000)?.length,
     ]).toEqual([false, true, true, 1]);
     for (let pass = 0; pass < 3; pass++) {
       await fixture.run(10);
@@ -367,7 +367,7 @@ describe("transactions", () => {
       await fixture.roll();
       await fixture.clean();
     }
-    expect([await has(marker), fixture.log.abortedTransactions(0, 1000).length]).toEqual([false, 0]);
+    expect([await has(marker), fixture.log.abortedTransactions(0, 1000)?.length]).toEqual([false, 0]);
     // The commit marker stays because its record does.
     expect(await has(commit)).toBe(true);
     const after = await fixture.lastValues();

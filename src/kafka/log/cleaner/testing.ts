@@ -1,4 +1,4 @@
-import { AssertionFailure } from "../../../lib/assert.ts";
+import { AssertionFailure, must } from "../../../lib/assert.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import {
   BATCH_HEADER_BYTES,
@@ -129,7 +129,7 @@ export interface Stored {
 
 /** The records that a read_committed consumer sees. */
 export function storedRecords(bytes: Buffer, log: Pick<PartitionLog, "abortedTransactions" | "endOffset">): Stored[] {
-  const aborted = log.abortedTransactions(0, log.endOffset);
+  const aborted = must(log.abortedTransactions(0, log.endOffset), "a transaction index that fits in memory");
   const reader = new RecordReader();
   const found: Stored[] = [];
   for (let at = 0; at < bytes.length;) {

@@ -1,84 +1,276 @@
-import type { Disk } from "../../../host/disk.ts";
-import { assert } from "../../../lib/assert.ts";
+import { assert, must } from "../../../lib/assert.ts";
+import { crc32c } from "../../records/crc.ts";
+import { DamagedIndex, type IndexFile } from "./index-file.ts";
 
 const GROW_FROM_BYTES = 512;
-const FIRST_READ_BYTES = 4096;
-/** This many zeros span a whole offset or time index slot at any alignment, so no entry can follow them. */
-const END_ZEROS = Buffer.alloc(24);
+/** A block has as many whole entries as fit in this. */
+const BLOCK_BYTES_MAX = 4096;
 
-/**
- * Reads an offset or time index file, stopping soon after the last entry. An untrimmed index is 10 MB of mostly zeros,
- * and a broker that is stopped while loading its logs leaves two of them per partition.
- */
-export async function readEntries(disk: Disk, path: string): Promise<Buffer> {
-  const file = await disk.open(path, "read");
-  try {
-    const size = file.sizeSync();
-    let bytes: Buffer = Buffer.alloc(0);
-    while (bytes.length < size && !bytes.subarray(-END_ZEROS.length).equals(END_ZEROS)) {
-      const longer = Buffer.alloc(Math.min(size, Math.max(FIRST_READ_BYTES, 2 * bytes.length)));
-      bytes.copy(longer);
-      await file.read(longer.subarray(bytes.length), bytes.length);
-      bytes = longer;
-    }
-    return bytes;
-  } finally {
-    await file.close();
-  }
+export interface EntryFormat<Entry> {
+  readonly entryBytes: number;
+  /** Whether to remember a checksum of each block that leaves memory, and to verify it when the block is read. */
+  readonly isChecked: boolean;
+  decode(bytes: Buffer, at: number): Entry;
 }
 
-/** Fixed-size entries, held in memory in their on-disk format. Tracks how many are already written to the file. */
-export class EntryTable {
-  readonly entryBytes: number;
-  bytes: Buffer;
-  count: number;
-  #persistedCount: number;
+/** The leading entries that satisfy a condition. */
+export interface Prefix<Entry> {
+  readonly count: number;
+  readonly last: Entry | undefined;
+}
 
-  /** `loaded` is the file's content. A partial last entry is ignored. */
-  constructor(entryBytes: number, loaded: Buffer) {
-    this.entryBytes = entryBytes;
-    this.bytes = loaded;
-    this.count = Math.floor(loaded.length / entryBytes);
-    this.#persistedCount = this.count;
-  }
+/** What a truncation keeps, with the block that then becomes the tail. */
+export interface Cut<Entry> extends Prefix<Entry> {
+  readonly lastBlock: Buffer;
+}
 
-  /** Reserves one more entry and returns its position in `bytes`. */
-  append(): number {
-    const at = this.count * this.entryBytes;
-    if (at + this.entryBytes > this.bytes.length) {
-      const grown = Buffer.alloc(Math.max(GROW_FROM_BYTES, 2 * at));
-      this.bytes.copy(grown, 0, 0, at);
-      this.bytes = grown;
+/** Where an index is stored, and which part of the file was loaded. By default, all of it. */
+export interface Stored {
+  readonly file: IndexFile;
+  readonly firstSlot?: number;
+  readonly fileBytes?: number;
+}
+
+/**
+ * Reads the block with the last entry of an offset or time index. An untrimmed file ends in up to 10 MB of zeros, which
+ * `startsWithEntry` must tell from any block but the first.
+ */
+export function readLastBlock(
+  file: IndexFile,
+  entryBytes: number,
+  startsWithEntry: (block: Buffer) => boolean,
+): Promise<{ readonly bytes: Buffer; readonly stored: Stored }> {
+  const blockSlots = Math.floor(BLOCK_BYTES_MAX / entryBytes);
+  return file.use(async (open) => {
+    const fileBytes = open.sizeSync();
+    const slots = Math.floor(fileBytes / entryBytes);
+    const read = async (block: number): Promise<Buffer> => {
+      const into = Buffer.alloc(Math.min(blockSlots, slots - block * blockSlots) * entryBytes);
+      if (into.length > 0) await open.read(into, block * blockSlots * entryBytes);
+      return into;
+    };
+    let [low, high] = [0, Math.ceil(slots / blockSlots) - 1];
+    let bytes: Buffer | undefined;
+    // Most files are trimmed, and most others are nearly empty. So try the end first, and then widen from the start.
+    for (let block = high; low < high; block = Math.min(2 * low + 1, (low + high + 1) >>> 1)) {
+      const probed = await read(block);
+      if (startsWithEntry(probed)) [low, bytes] = [block, probed];
+      else high = block - 1;
     }
-    this.count++;
-    return at;
+    return { bytes: bytes ?? (await read(0)), stored: { file, firstSlot: low * blockSlots, fileBytes } };
+  });
+}
+
+/**
+ * Fixed-size entries in their on-disk format. Only the tail is in memory, where appends and the readers that keep up
+ * need it. Earlier blocks are read from the file. A table without a file keeps everything in memory.
+ *
+ * The tail starts at a block, and has the last entry and all unpersisted ones. Only a truncation changes a block before it.
+ */
+export class EntryTable<Entry> {
+  tail: Buffer;
+  count: number;
+  #tailStart: number;
+  #persistedCount: number;
+  readonly #format: EntryFormat<Entry>;
+  readonly #entryBytes: number;
+  readonly #blockSlots: number;
+  readonly #file: IndexFile | undefined;
+  /** Identifies the blocks in the cache. Each truncation takes a new one. */
+  #owner: number;
+  readonly #checksums: number[] = [];
+
+  /** A partial last entry in `loaded` is ignored. */
+  constructor(format: EntryFormat<Entry>, loaded: Buffer, stored?: Stored) {
+    this.#format = format;
+    this.#entryBytes = format.entryBytes;
+    this.#blockSlots = Math.floor(BLOCK_BYTES_MAX / format.entryBytes);
+    this.#file = stored?.file;
+    this.#owner = this.#file?.cache.newOwner() ?? 0;
+    this.tail = loaded;
+    this.#tailStart = stored?.firstSlot ?? 0;
+    this.count = this.#tailStart + Math.floor(loaded.length / format.entryBytes);
+    this.#persistedCount = this.count;
+    this.shrink();
   }
 
-  truncate(count: number): void {
+  /** Reserves one more entry and returns its position in `tail`. */
+  append(): number {
+    if (this.#at(this.count + 1) > this.tail.length) {
+      const start = this.#tailStartFor(this.count - this.#blockSlots);
+      const keptBytes = (this.count - start) * this.#entryBytes;
+      const roomBytes = Math.min(
+        Math.max(GROW_FROM_BYTES, keptBytes),
+        this.#blockBytes - (keptBytes % this.#blockBytes),
+      );
+      this.#moveTail(start, keptBytes + roomBytes);
+    }
+    return this.#at(this.count++);
+  }
+
+  /** Adds the next entries of the file while it is being loaded. */
+  load(bytes: Buffer): void {
+    this.tail = Buffer.concat([this.tail.subarray(0, this.#at(this.count)), bytes]);
+    this.count += Math.floor(bytes.length / this.#entryBytes);
+    this.markPersisted();
+    this.shrink();
+  }
+
+  /** Keeps as little in memory as possible. */
+  shrink(): void {
+    const start = this.#tailStartFor(this.count - 1);
+    const bytes = (this.count - start) * this.#entryBytes;
+    if (bytes < this.tail.buffer.byteLength) this.#moveTail(start, bytes);
+  }
+
+  #tailStartFor(slot: number): number {
+    if (this.#file === undefined) return 0;
+    return Math.max(this.#tailStart, this.#blockStart(Math.min(slot, this.#persistedCount)));
+  }
+
+  #moveTail(start: number, capacityBytes: number): void {
+    if (this.#format.isChecked)
+      for (let slot = this.#tailStart; slot < start; slot += this.#blockSlots)
+        this.#checksums[slot / this.#blockSlots] = crc32c(this.tail, this.#at(slot), this.#at(slot) + this.#blockBytes);
+    const moved = Buffer.alloc(capacityBytes);
+    this.tail.copy(moved, 0, this.#at(start), this.#at(this.count));
+    this.tail = moved;
+    this.#tailStart = start;
+  }
+
+  /** The position of the last entry in `tail`. The table must not be empty. */
+  get lastAt(): number {
+    return this.#at(this.count - 1);
+  }
+
+  /** The slot must be in the tail. */
+  entry(slot: number): Entry {
+    return this.#format.decode(this.tail, this.#at(slot));
+  }
+
+  /** Like `search`, but returns undefined if the answer needs the file. */
+  searchTail(holds: (entry: Entry) => boolean): Prefix<Entry> | undefined {
+    const found = this.#searchIn(this.tail, this.#tailStart, this.count - this.#tailStart, holds);
+    return found.last !== undefined || this.#tailStart === 0 ? found : undefined;
+  }
+
+  /** Finds the leading entries that satisfy `holds`. Once false, it must stay false. */
+  async search(holds: (entry: Entry) => boolean): Promise<Prefix<Entry>> {
+    const inTail = this.searchTail(holds);
+    if (inTail !== undefined) return inTail;
+    const owner = this.#owner;
+    let found: Prefix<Entry> = { count: 0, last: undefined };
+    for (let low = 0, high = this.#tailStart / this.#blockSlots; low < high;) {
+      const block = (low + high) >>> 1;
+      const bytes = this.#cached(block) ?? (await this.#read(block));
+      if (owner !== this.#owner) return this.search(holds);
+      if (holds(this.#format.decode(bytes, 0))) {
+        found = this.#searchIn(bytes, block * this.#blockSlots, this.#blockSlots, holds);
+        low = block + 1;
+        if (found.count < low * this.#blockSlots) break;
+      } else high = block;
+    }
+    return found;
+  }
+
+  #searchIn(bytes: Buffer, firstSlot: number, slots: number, holds: (entry: Entry) => boolean): Prefix<Entry> {
+    const decode = (slot: number): Entry => this.#format.decode(bytes, slot * this.#entryBytes);
+    const count = countWhere(slots, (slot) => holds(decode(slot)));
+    return { count: firstSlot + count, last: count === 0 ? undefined : decode(count - 1) };
+  }
+
+  /** The entries from `slot` to the end of its block. A truncation voids the result. */
+  async entriesFrom(slot: number, { usesCache = true } = {}): Promise<Entry[]> {
+    const bytes = await this.#blockWith(slot, usesCache);
+    const entries: Entry[] = [];
+    for (let at = (slot % this.#blockSlots) * this.#entryBytes; at < bytes.length; at += this.#entryBytes)
+      entries.push(this.#format.decode(bytes, at));
+    return entries;
+  }
+
+  async #blockWith(slot: number, usesCache: boolean): Promise<Buffer> {
+    const start = this.#blockStart(slot);
+    if (start >= this.#tailStart)
+      return this.tail.subarray(this.#at(start), this.#at(Math.min(this.count, start + this.#blockSlots)));
+    const block = start / this.#blockSlots;
+    return (usesCache ? this.#cached(block) : undefined) ?? this.#read(block, usesCache);
+  }
+
+  #cached(block: number): Buffer | undefined {
+    return this.#file?.cache.get(this.#owner, block);
+  }
+
+  async #read(block: number, usesCache = true): Promise<Buffer> {
+    const file = must(this.#file, "the file of an index");
+    const owner = this.#owner;
+    const bytes = await file.read(block * this.#blockBytes, this.#blockBytes);
+    if (owner !== this.#owner) return bytes;
+    if (this.#format.isChecked && crc32c(bytes, 0, bytes.length) !== this.#checksums[block])
+      throw new DamagedIndex(file.path());
+    if (usesCache) file.cache.add(owner, block, bytes);
+    return bytes;
+  }
+
+  /** Reads what `truncate` needs to keep the leading entries that satisfy `holds`. No change may come between them. */
+  async planCut(holds: (entry: Entry) => boolean): Promise<Cut<Entry>> {
+    const { count, last } = await this.search(holds);
+    return { count, last, lastBlock: count === 0 ? Buffer.alloc(0) : await this.#blockWith(count - 1, true) };
+  }
+
+  truncate({ count, lastBlock }: Cut<Entry>): void {
     assert(count >= 0 && count <= this.count, `cannot keep ${count} of ${this.count} entries`);
+    if (count <= this.#tailStart) {
+      this.tail = Buffer.from(lastBlock);
+      this.#tailStart = this.#blockStart(Math.max(0, count - 1));
+    }
     this.count = count;
     this.#persistedCount = Math.min(this.#persistedCount, count);
+    this.#owner = this.#file?.cache.newOwner() ?? 0;
   }
 
   get sizeBytes(): number {
-    return this.count * this.entryBytes;
+    return this.count * this.#entryBytes;
   }
 
   get unpersistedBytes(): number {
-    return (this.count - this.#persistedCount) * this.entryBytes;
+    return (this.count - this.#persistedCount) * this.#entryBytes;
   }
 
   /** The file position of the first unpersisted entry. */
   get persistedBytes(): number {
-    return this.#persistedCount * this.entryBytes;
+    return this.#persistedCount * this.#entryBytes;
   }
 
   /** The entries not yet in the file. The caller writes them at `persistedBytes` and then calls `markPersisted`. */
   unpersisted(): Buffer {
-    return this.bytes.subarray(this.persistedBytes, this.sizeBytes);
+    return this.tail.subarray(this.#at(this.#persistedCount), this.#at(this.count));
   }
 
   markPersisted(): void {
     this.#persistedCount = this.count;
   }
+
+  get #blockBytes(): number {
+    return this.#blockSlots * this.#entryBytes;
+  }
+
+  #blockStart(slot: number): number {
+    return slot - (slot % this.#blockSlots);
+  }
+
+  #at(slot: number): number {
+    return (slot - this.#tailStart) * this.#entryBytes;
+  }
+}
+
+/** Binary search for the number of leading slots that satisfy `holds`. Once false, it must stay false. */
+export function countWhere(count: number, holds: (slot: number) => boolean): number {
+  let low = 0;
+  let high = count;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (holds(middle)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }

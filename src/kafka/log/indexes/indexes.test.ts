@@ -10,17 +10,17 @@ import { TxnIndex } from "./txn-index.ts";
 
 const empty = Buffer.alloc(0);
 /** The bytes that the index file would contain. */
-const stored = ({ table }: { table: OffsetIndex["table"] }): Buffer =>
-  Buffer.from(table.bytes.subarray(0, table.sizeBytes));
+const stored = ({ table }: { table: { tail: Buffer; sizeBytes: number } }): Buffer =>
+  Buffer.from(table.tail.subarray(0, table.sizeBytes));
 
 describe("offset index", () => {
-  test("finds the greatest entry not above the offset", () => {
+  test("finds the greatest entry not above the offset", async () => {
     const steps = fc.array(
       fc.record({ offset: fc.integer({ min: 1, max: 50 }), position: fc.integer({ min: 1, max: 1000 }) }),
       { maxLength: 100 },
     );
-    fc.assert(
-      fc.property(steps, fc.nat(6000), (deltas, target) => {
+    await fc.assert(
+      fc.asyncProperty(steps, fc.nat(6000), async (deltas, target) => {
         const index = new OffsetIndex(100, 8 * 1000, empty);
         const entries: { offset: number; position: number }[] = [];
         let [offset, position] = [100, 0];
@@ -30,33 +30,36 @@ describe("offset index", () => {
           index.append(offset, position);
           entries.push({ offset, position });
         }
-        expect(index.positionFor(target)).toBe(entries.findLast((entry) => entry.offset <= target)?.position ?? 0);
+        expect(await index.positionFor(target)).toBe(
+          entries.findLast((entry) => entry.offset <= target)?.position ?? 0,
+        );
         expect(index.lastOffset).toBe(entries.at(-1)?.offset ?? 100);
         const cut = new OffsetIndex(100, 8 * 1000, stored(index));
-        cut.truncateTo(target);
+        cut.truncateTo(await cut.planCut(target));
         expect(cut.table.count).toBe(entries.filter((entry) => entry.offset < target).length);
       }),
     );
   });
 
-  test("knows the base offsets of the batches that it has indexed, but not of loaded ones", () => {
+  test("knows the base offsets of the batches that it has indexed, but not of loaded ones", async () => {
     const old = new OffsetIndex(100, 800, empty);
     for (const step of [1, 2]) old.append(100 + 10 * step, step, 95 + 10 * step);
     const index = new OffsetIndex(100, 800, stored(old));
-    const bases = () => [1, 2, 3, 4].map((position) => index.lastEntryWithin(Infinity, position)?.batchBase);
+    const bases = () =>
+      Promise.all([1, 2, 3, 4].map(async (position) => (await index.lastEntryWithin(Infinity, position))?.batchBase));
     index.append(130, 3, 125);
     index.append(140, 4, 135);
-    expect(bases()).toEqual([undefined, undefined, 125, 135]);
-    index.truncateTo(135);
+    expect(await bases()).toEqual([undefined, undefined, 125, 135]);
+    index.truncateTo(await index.planCut(135));
     index.append(142, 4, 137);
-    expect(bases()).toEqual([undefined, undefined, 125, 137]);
-    index.truncateTo(115);
+    expect(await bases()).toEqual([undefined, undefined, 125, 137]);
+    index.truncateTo(await index.planCut(115));
     index.append(121, 2, 116);
-    expect(bases()).toEqual([undefined, 116, 116, 116]);
+    expect(await bases()).toEqual([undefined, 116, 116, 116]);
     // A message of an old format has no base offset.
     index.append(131, 3);
     index.append(141, 4, 136);
-    expect(bases()).toEqual([undefined, undefined, undefined, 136]);
+    expect(await bases()).toEqual([undefined, undefined, undefined, 136]);
   });
 
   test("entries are int32 pairs, relative to the base", () => {
@@ -93,17 +96,17 @@ describe("offset index", () => {
 });
 
 describe("time index", () => {
-  test("finds the offset of the greatest timestamp not above the target", () => {
+  test("finds the offset of the greatest timestamp not above the target", async () => {
     const index = new TimeIndex(100, 1200, empty);
     index.append(1000, 110);
     index.append(2000, 120);
-    expect([999, 1000, 1999, 2000, 9999].map((timestamp) => index.offsetFor(timestamp))).toEqual([
+    expect(await Promise.all([999, 1000, 1999, 2000, 9999].map((timestamp) => index.offsetFor(timestamp)))).toEqual([
       100, 110, 110, 120, 120,
     ]);
     expect(stored(index).toString("hex")).toBe("00000000000003e80000000a00000000000007d000000014");
   });
 
-  test("ignores non-increasing timestamps, and reserves the last slot for closing", () => {
+  test("ignores non-increasing timestamps, and reserves the last slot for closing", async () => {
     const index = new TimeIndex(0, 36, empty);
     index.append(-1, 0);
     expect(index.table.count).toBe(0);
@@ -116,7 +119,7 @@ describe("time index", () => {
     expect(() => index.append(30, 5)).toThrow("full");
     index.append(30, 5, true);
     expect(index.lastTimestamp).toBe(30);
-    index.truncateTo(4);
+    index.truncateTo(await index.planCut(4));
     expect(index.lastTimestamp).toBe(10);
   });
 
@@ -141,18 +144,18 @@ describe("transaction index", () => {
     for (const txn of txns) built.append(txn);
     return built;
   };
-  const collect = (from: number, to: number): { found: number[]; done: boolean } => {
+  const collect = async (from: number, to: number) => {
     const found: typeof txns = [];
-    const done = index().collect(from, to, found);
+    const done = await index().collect(from, to, found);
     return { found: found.map((txn) => txn.lastOffset), done };
   };
 
-  test("finds transactions that overlap a range, and reports when later segments need no search", () => {
-    expect(collect(0, 3)).toEqual({ found: [10], done: true });
-    expect(collect(0, 11)).toEqual({ found: [10], done: true });
-    expect(collect(11, 12)).toEqual({ found: [20], done: true });
-    expect(collect(11, 40)).toEqual({ found: [20, 30], done: false });
-    expect(collect(31, 40)).toEqual({ found: [], done: false });
+  test("finds transactions that overlap a range, and reports when later segments need no search", async () => {
+    expect(await collect(0, 3)).toEqual({ found: [10], done: true });
+    expect(await collect(0, 11)).toEqual({ found: [10], done: true });
+    expect(await collect(11, 12)).toEqual({ found: [20], done: true });
+    expect(await collect(11, 40)).toEqual({ found: [20, 30], done: false });
+    expect(await collect(31, 40)).toEqual({ found: [], done: false });
   });
 
   test("entries are 34 bytes, and are read back", () => {
@@ -160,25 +163,25 @@ describe("transaction index", () => {
     expect(bytes.subarray(0, 34).toString("hex")).toBe(
       "000000000000000000010000000000000000000000000000000a000000000000000b",
     );
-    expect(new TxnIndex(bytes).entry(1)).toEqual(txns[1]);
+    expect(new TxnIndex(bytes).table.entry(1)).toEqual(txns[1]);
   });
 
-  test("truncation drops transactions whose markers were removed", () => {
+  test("truncation drops transactions whose markers were removed", async () => {
     const cut = index();
-    cut.truncateTo(20);
+    cut.truncateTo(await cut.planCut(20));
     expect(cut.table.count).toBe(1);
   });
 
   test("reports an entry with another version or from before the segment", () => {
-    expect(index().problem(0)).toBeUndefined();
-    expect(index().problem(11)).toMatch("ends at 10");
+    expect(new TxnIndex(stored(index())).problem(0)).toBeUndefined();
+    expect(new TxnIndex(stored(index())).problem(11)).toMatch("ends at 10");
     const bytes = stored(index());
     bytes.writeInt16BE(1, 34);
     expect(new TxnIndex(bytes).problem(0)).toMatch("version");
   });
 });
 
-test("a table tracks its unpersisted entries across appends, truncations and writes", () => {
+test("a table tracks its unpersisted entries across appends, truncations and writes", async () => {
   const { table } = new OffsetIndex(0, 8000, empty);
   const index = new OffsetIndex(0, 8000, empty);
   expect(table.unpersistedBytes).toBe(0);
@@ -187,11 +190,11 @@ test("a table tracks its unpersisted entries across appends, truncations and wri
   index.table.markPersisted();
   index.append(3, 3);
   expect([index.table.persistedBytes, index.table.unpersisted().toString("hex")]).toEqual([16, "0000000300000003"]);
-  index.truncateTo(2);
+  index.truncateTo(await index.planCut(2));
   expect([index.table.persistedBytes, index.table.unpersistedBytes]).toEqual([8, 0]);
 });
 
-test("a segment loads all entries of untrimmed index files, but not the 10 MB of trailing zeros", async () => {
+test("a segment finds all entries of untrimmed index files, but not the 10 MB of trailing zeros", async () => {
   const world = new World({ seed: 1 });
   const { host } = world.addNode("broker");
   const { disk } = host;
@@ -228,16 +231,18 @@ test("a segment loads all entries of untrimmed index files, but not the 10 MB of
         rollJitterMs: 0,
       });
       await world.settle(
-        segment.use(() => {
+        segment.use(async () => {
           for (const [loaded, written] of [
             [segment.offsetIndex, offsets],
             [segment.timeIndex, times],
           ] as const) {
-            expect(stored(loaded).equals(stored(written)), `${count} entries`).toBe(true);
+            const entries: unknown[] = [];
+            while (entries.length < loaded.table.count)
+              entries.push(...(await loaded.table.entriesFrom(entries.length)));
+            expect(entries).toEqual(Array.from({ length: count }, (_, slot) => written.table.entry(slot)));
             expect(loaded.untrimmed).toBe(!trimmed);
-            expect(loaded.table.bytes.length).toBeLessThanOrEqual(Math.max(4096, 4 * written.table.sizeBytes));
+            expect(loaded.table.tail.length).toBeLessThanOrEqual(4096);
           }
-          return Promise.resolve();
         }),
       );
       await world.settle(segment.close());

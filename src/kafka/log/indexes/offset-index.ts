@@ -1,9 +1,14 @@
 import { assert } from "../../../lib/assert.ts";
-import { EntryTable } from "./entry-table.ts";
+import { countWhere, EntryTable, readLastBlock, type Cut, type Stored } from "./entry-table.ts";
+import type { IndexFile } from "./index-file.ts";
 
 const ENTRY_BYTES = 8;
-const BASE_BYTES = 4;
-const NO_BYTES = Buffer.alloc(0);
+const BASES_MAX = 512;
+
+export interface OffsetEntry {
+  readonly offset: number;
+  readonly position: number;
+}
 
 /** Index offsets are relative to the segment's base offset and must fit in an int32. */
 export function fitsSegment(baseOffset: number, offset: number): boolean {
@@ -17,20 +22,29 @@ export function fitsSegment(baseOffset: number, offset: number): boolean {
 export class OffsetIndex {
   readonly baseOffset: number;
   readonly maxBytes: number;
-  readonly table: EntryTable;
+  readonly table: EntryTable<OffsetEntry>;
   /** Whether the loaded file had bytes after its last entry, which means that it was never trimmed. */
   readonly untrimmed: boolean;
-  /** In memory only: the relative base offsets of the last entries' batches, as far back as this process indexed them. */
-  readonly #bases = new EntryTable(BASE_BYTES, NO_BYTES);
+  /** In memory only: the base offsets of the last entries' batches, if this process indexed them. */
+  readonly #bases: number[] = [];
 
   /** `loaded` may end in the zeros of a file that was not trimmed. */
-  constructor(baseOffset: number, maxBytes: number, loaded: Buffer) {
+  constructor(baseOffset: number, maxBytes: number, loaded: Buffer, stored?: Stored) {
     this.baseOffset = baseOffset;
     this.maxBytes = Math.floor(maxBytes / ENTRY_BYTES) * ENTRY_BYTES;
-    this.table = new EntryTable(ENTRY_BYTES, loaded);
-    const entries = this.#slotsWhere((slot) => this.#position(slot) > 0);
-    this.untrimmed = entries * ENTRY_BYTES !== loaded.length;
-    this.table.truncate(entries);
+    const decode = (bytes: Buffer, at: number): OffsetEntry => ({
+      offset: baseOffset + bytes.readInt32BE(at),
+      position: bytes.readInt32BE(at + 4),
+    });
+    const count = countWhere(Math.floor(loaded.length / ENTRY_BYTES), (slot) => isEntry(loaded, slot));
+    const format = { entryBytes: ENTRY_BYTES, isChecked: false, decode };
+    this.table = new EntryTable(format, loaded.subarray(0, count * ENTRY_BYTES), stored);
+    this.untrimmed = this.table.sizeBytes !== (stored?.fileBytes ?? loaded.length);
+  }
+
+  static async open(baseOffset: number, maxBytes: number, file: IndexFile): Promise<OffsetIndex> {
+    const { bytes, stored } = await readLastBlock(file, ENTRY_BYTES, (block) => isEntry(block, 0));
+    return new OffsetIndex(baseOffset, maxBytes, bytes, stored);
   }
 
   get isFull(): boolean {
@@ -38,12 +52,17 @@ export class OffsetIndex {
   }
 
   get memoryBytes(): number {
-    return this.table.sizeBytes + this.#bases.sizeBytes;
+    return this.table.tail.length + this.#bases.length * Float64Array.BYTES_PER_ELEMENT;
   }
 
   /** The base offset if the index is empty. */
   get lastOffset(): number {
-    return this.table.count === 0 ? this.baseOffset : this.#offset(this.table.count - 1);
+    return this.table.count === 0 ? this.baseOffset : this.baseOffset + this.table.tail.readInt32BE(this.table.lastAt);
+  }
+
+  /** 0 if the index is empty. */
+  get lastPosition(): number {
+    return this.table.count === 0 ? 0 : this.table.tail.readInt32BE(this.table.lastAt + 4);
   }
 
   /** `batchBase` is the base offset of the batch, if its format has one. */
@@ -55,64 +74,50 @@ export class OffsetIndex {
       assert(false, `offset ${offset} is not above ${this.lastOffset} in the index of segment ${this.baseOffset}`);
     assert(position > 0, "an entry of an offset index must not point to position 0");
     const at = this.table.append();
-    this.table.bytes.writeInt32BE(offset - this.baseOffset, at);
-    this.table.bytes.writeInt32BE(position, at + 4);
-    if (batchBase === undefined || !fitsSegment(this.baseOffset, batchBase)) return this.#bases.truncate(0);
-    const baseAt = this.#bases.append();
-    this.#bases.bytes.writeInt32BE(batchBase - this.baseOffset, baseAt);
+    this.table.tail.writeInt32BE(offset - this.baseOffset, at);
+    this.table.tail.writeInt32BE(position, at + 4);
+    if (this.#bases.length === BASES_MAX) this.#bases.splice(0, BASES_MAX / 2);
+    if (batchBase !== undefined && fitsSegment(this.baseOffset, batchBase)) this.#bases.push(batchBase);
+    else this.#bases.length = 0;
   }
 
   /** The file position to scan from for `offset`: at or before the batch that contains it. */
-  positionFor(offset: number): number {
-    const count = this.#slotsWhere((slot) => this.#offset(slot) <= offset);
-    return count === 0 ? 0 : this.#position(count - 1);
+  async positionFor(offset: number): Promise<number> {
+    if (offset <= this.baseOffset) return 0;
+    const { last } = await this.table.search((entry) => entry.offset <= offset);
+    return Math.max(0, last?.position ?? 0);
   }
 
-  entry(slot: number): { readonly offset: number; readonly position: number } {
-    return { offset: this.#offset(slot), position: this.#position(slot) };
+  /** Like `positionFor`, but 0 if the entry is not in memory. */
+  positionInTail(offset: number): number {
+    return this.table.searchTail((entry) => entry.offset <= offset)?.last?.position ?? 0;
   }
 
-  /** The last entry that exceeds neither limit. It has no `batchBase` if it was loaded from the file. */
-  lastEntryWithin(
+  /** The last entry that exceeds neither limit. It has no `batchBase` if it was read from the file. */
+  async lastEntryWithin(
     offsetMax: number,
     positionMax: number,
-  ): { readonly offset: number; readonly position: number; readonly batchBase: number | undefined } | undefined {
-    const count = this.#slotsWhere((slot) => this.#offset(slot) <= offsetMax && this.#position(slot) <= positionMax);
-    if (count === 0) return undefined;
-    const slot = count - 1;
-    const baseSlot = slot - (this.table.count - this.#bases.count);
-    const batchBase = baseSlot < 0 ? undefined : this.baseOffset + this.#bases.bytes.readInt32BE(baseSlot * BASE_BYTES);
-    return { offset: this.#offset(slot), position: this.#position(slot), batchBase };
+  ): Promise<(OffsetEntry & { readonly batchBase?: number | undefined }) | undefined> {
+    const isWithin = ({ offset, position }: OffsetEntry): boolean => offset <= offsetMax && position <= positionMax;
+    const inTail = this.table.searchTail(isWithin);
+    if (inTail === undefined) return (await this.table.search(isWithin)).last;
+    const { count, last } = inTail;
+    return (
+      last && { offset: last.offset, position: last.position, batchBase: this.#bases.at(count - 1 - this.table.count) }
+    );
   }
 
-  /** Drops entries at and above `offset`. */
-  truncateTo(offset: number): void {
-    const count = this.#slotsWhere((slot) => this.#offset(slot) < offset);
-    this.#bases.truncate(Math.max(0, this.#bases.count - (this.table.count - count)));
-    this.table.truncate(count);
+  /** Plans to drop the entries at and above `offset`. */
+  planCut(offset: number): Promise<Cut<OffsetEntry>> {
+    return this.table.planCut((entry) => entry.offset < offset);
   }
 
-  #offset(slot: number): number {
-    return this.baseOffset + this.table.bytes.readInt32BE(slot * ENTRY_BYTES);
-  }
-
-  #position(slot: number): number {
-    return this.table.bytes.readInt32BE(slot * ENTRY_BYTES + 4);
-  }
-
-  #slotsWhere(holds: (slot: number) => boolean): number {
-    return countWhere(this.table.count, holds);
+  truncateTo(cut: Cut<OffsetEntry>): void {
+    this.#bases.length = Math.max(0, this.#bases.length - (this.table.count - cut.count));
+    this.table.truncate(cut);
   }
 }
 
-/** Binary search for the number of leading slots that satisfy `holds`. Once false, it must stay false. */
-export function countWhere(count: number, holds: (slot: number) => boolean): number {
-  let low = 0;
-  let high = count;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (holds(middle)) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+function isEntry(bytes: Buffer, slot: number): boolean {
+  return bytes.readInt32BE(slot * ENTRY_BYTES + 4) > 0;
 }

@@ -1,10 +1,16 @@
 import { assert } from "../../../lib/assert.ts";
 import { readLong, writeLong, type Long } from "../../../lib/bytes/long.ts";
 import { NO_TIMESTAMP } from "../../records/batch.ts";
-import { EntryTable } from "./entry-table.ts";
-import { countWhere, fitsSegment } from "./offset-index.ts";
+import { countWhere, EntryTable, readLastBlock, type Cut, type Stored } from "./entry-table.ts";
+import type { IndexFile } from "./index-file.ts";
+import { fitsSegment } from "./offset-index.ts";
 
 const ENTRY_BYTES = 12;
+
+export interface TimeEntry {
+  readonly timestamp: Long;
+  readonly offset: number;
+}
 
 /**
  * `.timeindex`: a sparse map from the segment's maximum timestamp so far to the last offset of the batch that contained
@@ -14,19 +20,26 @@ const ENTRY_BYTES = 12;
 export class TimeIndex {
   readonly baseOffset: number;
   readonly maxBytes: number;
-  readonly table: EntryTable;
+  readonly table: EntryTable<TimeEntry>;
   /** Whether the loaded file had bytes after its last entry, which means that it was never trimmed. */
   readonly untrimmed: boolean;
 
   /** `loaded` may end in the zeros of a file that was not trimmed. */
-  constructor(baseOffset: number, maxBytes: number, loaded: Buffer) {
+  constructor(baseOffset: number, maxBytes: number, loaded: Buffer, stored?: Stored) {
     this.baseOffset = baseOffset;
     this.maxBytes = Math.floor(maxBytes / ENTRY_BYTES) * ENTRY_BYTES;
-    this.table = new EntryTable(ENTRY_BYTES, loaded);
-    const onlyZero = this.table.count > 1 && this.#timestamp(1) === 0 && this.#timestamp(0) === 0;
-    const entries = onlyZero ? 0 : countWhere(this.table.count, (slot) => slot === 0 || this.#timestamp(slot) > 0);
-    this.untrimmed = entries * ENTRY_BYTES !== loaded.length;
-    this.table.truncate(entries);
+    const decode = (bytes: Buffer, at: number): TimeEntry => ({
+      timestamp: readLong(bytes, at),
+      offset: baseOffset + bytes.readInt32BE(at + 8),
+    });
+    const format = { entryBytes: ENTRY_BYTES, isChecked: false, decode };
+    this.table = new EntryTable(format, loaded.subarray(0, countEntries(loaded) * ENTRY_BYTES), stored);
+    this.untrimmed = this.table.sizeBytes !== (stored?.fileBytes ?? loaded.length);
+  }
+
+  static async open(baseOffset: number, maxBytes: number, file: IndexFile): Promise<TimeIndex> {
+    const { bytes, stored } = await readLastBlock(file, ENTRY_BYTES, (block) => readLong(block, 0) > 0);
+    return new TimeIndex(baseOffset, maxBytes, bytes, stored);
   }
 
   /** One slot is reserved for the final entry, which is added when the segment is rolled or closed. */
@@ -35,12 +48,14 @@ export class TimeIndex {
   }
 
   get lastTimestamp(): Long {
-    return this.table.count === 0 ? NO_TIMESTAMP : this.#timestamp(this.table.count - 1);
+    return this.table.count === 0 ? NO_TIMESTAMP : readLong(this.table.tail, this.table.lastAt);
   }
 
   /** The base offset if the index is empty. */
   get lastOffset(): number {
-    return this.table.count === 0 ? this.baseOffset : this.#offset(this.table.count - 1);
+    return this.table.count === 0
+      ? this.baseOffset
+      : this.baseOffset + this.table.tail.readInt32BE(this.table.lastAt + 8);
   }
 
   /** Ignored unless the timestamp is above the last one. With `closing`, the entry may use the reserved slot. */
@@ -52,30 +67,29 @@ export class TimeIndex {
     if (offset < this.lastOffset)
       assert(false, `offset ${offset} is below ${this.lastOffset} in the time index of segment ${this.baseOffset}`);
     const at = this.table.append();
-    writeLong(this.table.bytes, timestamp, at);
-    this.table.bytes.writeInt32BE(offset - this.baseOffset, at + 8);
+    writeLong(this.table.tail, timestamp, at);
+    this.table.tail.writeInt32BE(offset - this.baseOffset, at + 8);
   }
 
   /** No record up to the returned offset has a timestamp above `timestamp`. The base offset if no entry qualifies. */
-  offsetFor(timestamp: Long): number {
-    const count = countWhere(this.table.count, (slot) => this.#timestamp(slot) <= timestamp);
-    return count === 0 ? this.baseOffset : this.#offset(count - 1);
+  async offsetFor(timestamp: Long): Promise<number> {
+    return (await this.table.search((entry) => entry.timestamp <= timestamp)).last?.offset ?? this.baseOffset;
   }
 
-  entry(slot: number): { readonly timestamp: Long; readonly offset: number } {
-    return { timestamp: this.#timestamp(slot), offset: this.#offset(slot) };
+  /** Plans to drop the entries at and above `offset`. */
+  planCut(offset: number): Promise<Cut<TimeEntry>> {
+    return this.table.planCut((entry) => entry.offset < offset);
   }
 
-  /** Drops entries at and above `offset`. */
-  truncateTo(offset: number): void {
-    this.table.truncate(countWhere(this.table.count, (slot) => this.#offset(slot) < offset));
+  truncateTo(cut: Cut<TimeEntry>): void {
+    this.table.truncate(cut);
   }
+}
 
-  #timestamp(slot: number): Long {
-    return readLong(this.table.bytes, slot * ENTRY_BYTES);
-  }
-
-  #offset(slot: number): number {
-    return this.baseOffset + this.table.bytes.readInt32BE(slot * ENTRY_BYTES + 8);
-  }
+/** Only the first entry can have the timestamp 0. */
+function countEntries(bytes: Buffer): number {
+  const slots = Math.floor(bytes.length / ENTRY_BYTES);
+  const timestamp = (slot: number): Long => readLong(bytes, slot * ENTRY_BYTES);
+  const isBlank = slots > 1 && timestamp(0) === 0 && timestamp(1) === 0;
+  return isBlank ? 0 : countWhere(slots, (slot) => slot === 0 || timestamp(slot) > 0);
 }

@@ -1,9 +1,11 @@
 import { assert } from "../../../lib/assert.ts";
 import { readInt64, writeInt64 } from "../../../lib/bytes/int64.ts";
-import { EntryTable } from "./entry-table.ts";
+import { EntryTable, type Cut, type EntryFormat } from "./entry-table.ts";
+import type { IndexFile } from "./index-file.ts";
 
 const ENTRY_BYTES = 34;
 const VERSION = 0;
+const LOAD_BYTES = 4096 * ENTRY_BYTES;
 
 export interface AbortedTxn {
   readonly producerId: number;
@@ -14,35 +16,70 @@ export interface AbortedTxn {
   readonly lastStableOffset: number;
 }
 
+const FORMAT: EntryFormat<AbortedTxn> = {
+  entryBytes: ENTRY_BYTES,
+  // A read cannot check these entries against its batches, and a wrong one would show aborted records as committed.
+  isChecked: true,
+  decode: (bytes, at) => ({
+    producerId: readInt64(bytes, at + 2),
+    firstOffset: readInt64(bytes, at + 10),
+    lastOffset: readInt64(bytes, at + 18),
+    lastStableOffset: readInt64(bytes, at + 26),
+  }),
+};
+
 /**
  * `.txnindex`: the aborted transactions whose markers are in the segment, in marker order. An entry is int16 version 0,
  * int64 producer id, int64 first offset, int64 last offset, int64 last stable offset. Source:
  * kafka.log.TransactionIndex.
  */
 export class TxnIndex {
-  readonly table: EntryTable;
+  readonly table: EntryTable<AbortedTxn>;
+  #hasOtherVersion = false;
+  #lowestLoadedOffset = Infinity;
 
-  constructor(loaded: Buffer) {
-    this.table = new EntryTable(ENTRY_BYTES, loaded);
+  constructor(loaded: Buffer, file?: IndexFile) {
+    this.table = new EntryTable(FORMAT, loaded, file && { file });
+    this.#inspect(loaded);
+  }
+
+  /** Reads through the file for `problem` and the checksums, and keeps only its tail. */
+  static open(file: IndexFile): Promise<TxnIndex> {
+    return file.use(async (open) => {
+      const index = new TxnIndex(Buffer.alloc(0), file);
+      const window = Buffer.allocUnsafe(LOAD_BYTES);
+      for (;;) {
+        const bytes = window.subarray(0, await open.read(window, index.table.sizeBytes));
+        index.#inspect(bytes);
+        index.table.load(bytes);
+        if (bytes.length < window.length) return index;
+      }
+    });
+  }
+
+  #inspect(bytes: Buffer): void {
+    for (let at = 0; at + ENTRY_BYTES <= bytes.length; at += ENTRY_BYTES) {
+      if (bytes.readInt16BE(at) !== VERSION) this.#hasOtherVersion = true;
+      const lastOffset = readInt64(bytes, at + 18);
+      if (lastOffset < this.#lowestLoadedOffset) this.#lowestLoadedOffset = lastOffset;
+    }
   }
 
   /** Sanity-checks the loaded entries against the segment. Returns the problem, if any. */
   problem(baseOffset: number): string | undefined {
-    for (let slot = 0; slot < this.table.count; slot++) {
-      if (this.table.bytes.readInt16BE(slot * ENTRY_BYTES) !== VERSION) return "an entry has a version other than 0";
-      if (this.#lastOffset(slot) < baseOffset)
-        return `an aborted transaction ends at ${this.#lastOffset(slot)}, before the segment`;
-    }
+    if (this.#hasOtherVersion) return "an entry has a version other than 0";
+    if (this.#lowestLoadedOffset < baseOffset)
+      return `an aborted transaction ends at ${this.#lowestLoadedOffset}, before the segment`;
     return undefined;
   }
 
   append(txn: AbortedTxn): void {
     assert(
-      this.table.count === 0 || txn.lastOffset > this.#lastOffset(this.table.count - 1),
+      this.table.count === 0 || txn.lastOffset > readInt64(this.table.tail, this.table.lastAt + 18),
       "aborted transactions must be added in the order of their markers",
     );
     const at = this.table.append();
-    const { bytes } = this.table;
+    const bytes = this.table.tail;
     bytes.writeInt16BE(VERSION, at);
     writeInt64(bytes, txn.producerId, at + 2);
     writeInt64(bytes, txn.firstOffset, at + 10);
@@ -54,51 +91,36 @@ export class TxnIndex {
    * Adds the transactions that overlap [fetchOffset, upperBound) to `found`. Returns true if later segments need not be
    * searched, because every transaction below the bound was complete by this point.
    */
-  collect(fetchOffset: number, upperBound: number, found: AbortedTxn[]): boolean {
-    for (let slot = this.#firstEndingFrom(fetchOffset); slot < this.table.count; slot++) {
-      const txn = this.entry(slot);
-      if (txn.firstOffset < upperBound) found.push(txn);
-      if (txn.lastStableOffset >= upperBound) return true;
+  async collect(fetchOffset: number, upperBound: number, found: AbortedTxn[]): Promise<boolean> {
+    const before = await this.table.search((txn) => txn.lastOffset < fetchOffset);
+    for (let slot = before.count; slot < this.table.count;) {
+      const txns = await this.table.entriesFrom(slot);
+      if (txns.some((txn) => collectOne(txn, upperBound, found))) return true;
+      slot += txns.length;
     }
     return false;
   }
 
-  /** The producer whose abort marker has this offset, if any. */
-  producerAbortedAt(offset: number): number | undefined {
-    const slot = this.#firstEndingFrom(offset);
-    return slot < this.table.count && this.#lastOffset(slot) === offset ? this.entry(slot).producerId : undefined;
+  /** Like `collect`, but returns undefined if that needs the file. */
+  collectFromTail(fetchOffset: number, upperBound: number, found: AbortedTxn[]): boolean | undefined {
+    const before = this.table.searchTail((txn) => txn.lastOffset < fetchOffset);
+    if (before === undefined) return undefined;
+    for (let slot = before.count; slot < this.table.count; slot++)
+      if (collectOne(this.table.entry(slot), upperBound, found)) return true;
+    return false;
   }
 
-  /** Drops transactions whose markers are at or above `offset`. */
-  truncateTo(offset: number): void {
-    let count = this.table.count;
-    while (count > 0 && this.#lastOffset(count - 1) >= offset) count--;
-    this.table.truncate(count);
+  /** Plans to drop the transactions whose markers are at or above `offset`. */
+  planCut(offset: number): Promise<Cut<AbortedTxn>> {
+    return this.table.planCut((txn) => txn.lastOffset < offset);
   }
 
-  entry(slot: number): AbortedTxn {
-    const at = slot * ENTRY_BYTES;
-    const { bytes } = this.table;
-    return {
-      producerId: readInt64(bytes, at + 2),
-      firstOffset: readInt64(bytes, at + 10),
-      lastOffset: this.#lastOffset(slot),
-      lastStableOffset: readInt64(bytes, at + 26),
-    };
+  truncateTo(cut: Cut<AbortedTxn>): void {
+    this.table.truncate(cut);
   }
+}
 
-  /** The first slot whose marker is at or above `offset`. */
-  #firstEndingFrom(offset: number): number {
-    let low = 0;
-    for (let high = this.table.count; low < high;) {
-      const middle = (low + high) >>> 1;
-      if (this.#lastOffset(middle) < offset) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
-
-  #lastOffset(slot: number): number {
-    return readInt64(this.table.bytes, slot * ENTRY_BYTES + 18);
-  }
+function collectOne(txn: AbortedTxn, upperBound: number, found: AbortedTxn[]): boolean {
+  if (txn.firstOffset < upperBound) found.push(txn);
+  return txn.lastStableOffset >= upperBound;
 }

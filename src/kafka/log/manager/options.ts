@@ -35,7 +35,7 @@ export interface LogManagerOptions {
   readonly producerExpirationCheckMs: number;
   /** A broker's, which shares its pool. Without it no producer expires early. */
   readonly producers?: ProducerMemory;
-  /** Memory limits across all logs: for the tail caches, and for the indexes of open inactive segments. */
+  /** Memory limits across all logs: for the tail caches, and for index blocks and open inactive segments. */
   readonly tailBytesMax: number;
   readonly openSegmentBytesMax: number;
   /** Retention and compaction leave a loaded log alone until `assignments.confirm` is called for it. */

@@ -17,6 +17,7 @@ import type { SegmentList } from "../segments/segment-list.ts";
 import { SegmentGone, type BatchLocation, type Segment } from "../segments/segment.ts";
 import type { RangeReader } from "./range-reader.ts";
 import { batchRange, type ReadLimits, type TailCache } from "./tail-cache.ts";
+import { DamagedIndex } from "../indexes/index-file.ts";
 import type { AbortedTxn } from "../indexes/txn-index.ts";
 import type { RecordWork } from "../work/record-work.ts";
 
@@ -182,7 +183,7 @@ export class LogReader {
   }
 
   #bytes(segment: Segment, position: number, limits: ReadLimits, firstBatchBytes: number): Promise<Buffer> {
-    return segment.use(async (file) => {
+    return segment.useFile(async (file) => {
       const read = async (size: number): Promise<Buffer> => {
         const buffer = this.#buffers.take(Math.max(0, Math.min(size, segment.writtenBytes - position)));
         return buffer.subarray(0, await file.read(buffer, position));
@@ -215,11 +216,29 @@ export class LogReader {
     return from < this.#tail.startOffset ? Infinity : this.#tail.bytesBetween(from, to);
   }
 
-  abortedTransactions(from: number, to: number): AbortedTxn[] {
+  abortedTransactions(from: number, to: number): AbortedTxn[] | undefined {
     const found: AbortedTxn[] = [];
-    for (const segment of this.#segments.from(from)) {
-      if (segment.txns.table.count > 0 && segment.txns.collect(from, to, found)) break;
+    for (const { txns } of this.#segments.from(from)) {
+      const isComplete = txns.table.count > 0 && txns.collectFromTail(from, to, found);
+      if (isComplete === undefined) return undefined;
+      if (isComplete) break;
     }
+    return found;
+  }
+
+  /** Searches the segments that the log has at the call, because the cleaner's copies may lack entries. */
+  async readAbortedTransactions(from: number, to: number): Promise<AbortedTxn[] | CorruptRead> {
+    const truncations = this.#truncations;
+    const found: AbortedTxn[] = [];
+    for (const segment of this.#segments.from(from).filter(({ txns }) => txns.table.count > 0)) {
+      try {
+        if (await segment.collectAborted(from, to, found)) break;
+      } catch (thrown) {
+        if (thrown instanceof DamagedIndex) return { kind: "corrupt", baseOffset: segment.baseOffset };
+        throw thrown;
+      }
+    }
+    if (truncations !== this.#truncations) throw new SegmentGone();
     return found;
   }
 
@@ -268,9 +287,9 @@ function findInSegment(
   work: RecordWork,
 ): Promise<TimestampOffset | undefined> {
   return segment.use(async (file) => {
-    const from = Math.max(segment.timeIndex.offsetFor(timestamp), startOffset);
+    const from = Math.max(await segment.timeIndex.offsetFor(timestamp), startOffset);
     // A compressed v1 batch's first offset is known only from the previous batch, so start the scan before it.
-    let position = segment.offsetIndex.positionFor(from - 1);
+    let position = await segment.checkedPositionFor(from - 1);
     let previousEnd = segment.baseOffset;
     for (;;) {
       let batchBytes = 0;

@@ -52,7 +52,7 @@ export class RangeReader {
     const bytesMax = Math.min(limits.maxBytes, segment.writtenBytes - start);
     if (this.#access.exclusive !== undefined || bytesMax <= 0 || !isSendable(bytesMax)) return undefined;
     const truncations = this.#truncations;
-    const end = await segment.use((file) => this.#endOf(segment, file, start, limits));
+    const end = await segment.useFile((file) => this.#endOf(segment, file, start, limits));
     const isCurrent = (): boolean => truncations === this.#truncations && !segment.verified.isRevoked;
     if (end === undefined || !isCurrent() || segment.stage === "deleted" || !isSendable(end.position - start))
       return undefined;
@@ -78,7 +78,7 @@ export class RangeReader {
     if (writtenBytes === sizeBytes && sizeBytes - start <= limits.maxBytes && endOffset <= limits.maxOffset)
       return { position: sizeBytes, offset: endOffset };
     const positionMax = Math.min(start + limits.maxBytes, writtenBytes - BATCH_HEADER_BYTES);
-    const entry = segment.offsetIndex.lastEntryWithin(limits.maxOffset, positionMax);
+    const entry = await segment.use(() => segment.offsetIndex.lastEntryWithin(limits.maxOffset, positionMax));
     if (entry === undefined || entry.position <= start) return undefined;
     if (entry.batchBase !== undefined) return { position: entry.position, offset: entry.batchBase };
     // No checksum covers the index file, so the batch that an entry from it points to must agree.
@@ -95,7 +95,7 @@ export class RangeReader {
     if (!isCurrent()) return undefined;
     this.#uses++;
     try {
-      const result = await this.#access.guarded(() => segment.use(task));
+      const result = await this.#access.guarded(() => segment.useFile(task));
       return segment.verified.isRevoked ? undefined : result;
     } finally {
       if (--this.#uses === 0) this.#whenUnused?.();

@@ -12,8 +12,10 @@ import {
 } from "../../records/batch.ts";
 import { readEndTxnMarker } from "../../records/control.ts";
 import type { LeaderEpochs } from "../files/leader-epochs.ts";
+import { EntryCursor } from "../indexes/entry-cursor.ts";
+import type { AbortedTxn } from "../indexes/txn-index.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
-import type { Segment } from "../segments/segment.ts";
+import type { BatchLocation, Segment } from "../segments/segment.ts";
 
 export interface EpochOfBatch {
   readonly lastOffset: number;
@@ -56,6 +58,7 @@ export class BatchChecker {
   readonly #segment: Segment;
   /** The producers with records in this segment whose transaction has not ended. */
   readonly #open = new Set<number>();
+  readonly #aborts: EntryCursor<AbortedTxn>;
   #nextOffset: number;
   #bytes = 0;
   #before: EpochOfBatch | undefined;
@@ -64,12 +67,19 @@ export class BatchChecker {
   constructor(log: CheckedLog, segment: Segment) {
     this.#log = log;
     this.#segment = segment;
+    this.#aborts = new EntryCursor(segment.txns.table);
     this.#nextOffset = segment.baseOffset;
   }
 
-  /** Leaves out the batches before this position. Call it before the first batch. */
-  startAt(position: number): void {
+  /** Leaves out the batches before this one. Call it before the first batch. */
+  startAt({ position, baseOffset }: BatchLocation): Promise<void> {
     this.#bytes = position;
+    return this.#aborts.skip((txn) => txn.lastOffset < baseOffset);
+  }
+
+  /** Reads the index entries that `accepts` needs for this many more batches. */
+  readAhead(batches: number): Promise<void> {
+    return this.#aborts.readAhead(batches);
   }
 
   accepts(buffer: Buffer, at: number, size: number): boolean {
@@ -104,9 +114,12 @@ export class BatchChecker {
       if (batchRecordCount(buffer, at) > 0) this.#open.add(producerId);
       return true;
     }
+    const offset = batchBaseOffset(buffer, at);
+    while ((this.#aborts.entry?.lastOffset ?? Infinity) < offset) this.#aborts.advance();
     const hadRecords = this.#open.delete(producerId);
     const abortsRecords = hadRecords && readEndTxnMarker(buffer, at, size)?.committed === false;
     if (!abortsRecords) return true;
-    return this.#segment.txns.producerAbortedAt(batchBaseOffset(buffer, at)) === producerId;
+    const { entry } = this.#aborts;
+    return entry?.lastOffset === offset && entry.producerId === producerId;
   }
 }

@@ -36,6 +36,7 @@ async function rejected(fixture) {
   const bases = [];
   for (const segment of fixture.log.segments) {
     const checker = fixture.log.checkerFor(segment);
+    await fixture.settle(checker.readAhead(Infinity));
     const options = { bodies: "all", windowBytes: 4096 };
     const scan = await fixture.settle(
       segment.use((file) => scanBatches(file, 0, segment.sizeBytes, options, (...batch) => !checker.accepts(...batch))),

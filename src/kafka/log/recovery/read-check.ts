@@ -37,13 +37,16 @@ export function areBatchesIntact(bytes: Buffer, end: number, leftBytes: number, 
 /** Whether the batches that a search for `offset` has skipped, up to `position`, are valid: else they may contain it. */
 export function isGapIntact(segment: Segment, offset: number, position = segment.writtenBytes): Promise<boolean> {
   return segment.use(async (file) => {
-    const start = Math.min(segment.offsetIndex.positionFor(offset), position);
+    const indexed = await segment.offsetIndex.positionFor(offset);
+    // Without a batch between the index entry and the gap, nothing shows that the entry has not led past the offset.
+    const isEntryInDoubt = indexed >= position;
+    const start = isEntryInDoubt ? 0 : indexed;
     const options = { bodies: "all", windowBytes: WINDOW_BYTES } as const;
     let next = segment.baseOffset;
     const scan = await scanBatches(file, start, position, options, (buffer, at, size) => {
       if (!isBatchChecksumValid(buffer, at, size) || batchBaseOffset(buffer, at) < next) return true;
       next = batchLastOffset(buffer, at) + 1;
-      return false;
+      return isEntryInDoubt && next > offset;
     });
     return scan.reason === "end";
   });

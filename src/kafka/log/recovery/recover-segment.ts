@@ -1,3 +1,4 @@
+import { readFileEagerly } from "../../../host/disk.ts";
 import { replaceFile } from "../../../host/durable-file.ts";
 import { assert } from "../../../lib/assert.ts";
 import {
@@ -48,14 +49,16 @@ export interface RecoveredSegment {
 }
 
 /** Rebuilds a segment's indexes from its batches. Source: LogSegment.recover. */
-export function recoverSegment(
+export async function recoverSegment(
   { disk, log }: LogContext,
   segment: Segment,
   recovery: SegmentRecovery,
 ): Promise<RecoveredSegment> {
   const { directory, producers, epochs, nextBase = Infinity, checksHeaders, pace } = recovery;
   const { sizeBytes, baseOffset } = segment;
-  const aborts = segment.txns.table;
+  const abortsName = segmentFileName(baseOffset, "txnindex");
+  const abortsBytes = segment.txns.table.sizeBytes;
+  const aborts = abortsBytes > 0 ? await readFileEagerly(disk, `${directory}/${abortsName}`) : undefined;
   let endOffset = baseOffset;
   let lastEpoch = NO_LEADER_EPOCH;
   let isMisplaced = false;
@@ -113,10 +116,8 @@ export function recoverSegment(
     const bytesCut = sizeBytes - scan.position;
     if (kind === "torn") log.warn("Truncated log at an incomplete write", { log: directory, endOffset, bytesCut });
     // The old transaction index tells which abort markers were in the damaged bytes.
-    if (kind === "corrupt" && aborts.count > 0) {
-      const name = segmentFileName(baseOffset, "txnindex");
-      await replaceFile(disk, directory, name, [aborts.bytes.subarray(0, aborts.sizeBytes)]);
-    }
+    if (kind === "corrupt" && aborts !== undefined)
+      await replaceFile(disk, directory, abortsName, [aborts.subarray(0, abortsBytes)]);
     return { kind, endOffset, isUnwritten };
   });
 }
@@ -131,7 +132,7 @@ export function inspectEnd(
 ): Promise<{ readonly endOffset: number; readonly isIndexed: boolean } | undefined> {
   return segment.use(async (file) => {
     const { offsetIndex, timeIndex, sizeBytes } = segment;
-    const start = offsetIndex.positionFor(offsetIndex.lastOffset);
+    const start = offsetIndex.lastPosition;
     const end = { endOffset: segment.baseOffset, isIndexed: !offsetIndex.untrimmed && !timeIndex.untrimmed };
     const options = { bodies: "none", windowBytes: WINDOW_BYTES } as const;
     const scan = await scanBatches(file, start, sizeBytes, options, (buffer, at, _size, position) => {

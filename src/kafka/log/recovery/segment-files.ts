@@ -58,7 +58,7 @@ export class SegmentFiles {
     const path = `${this.directory}/${segmentFileName(segment.baseOffset, "txnindex")}`;
     const found: AbortedTxn[] = [];
     if ((await this.disk.stat(path)) !== undefined)
-      new TxnIndex(await this.disk.readFile(path)).collect(from, from, found);
+      await new TxnIndex(await this.disk.readFile(path)).collect(from, from, found);
     return found.filter(({ lastOffset }) => lastOffset < to).map(({ producerId }) => producerId);
   }
 

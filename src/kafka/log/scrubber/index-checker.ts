@@ -1,7 +1,8 @@
 import { maxLong, type Long } from "../../../lib/bytes/long.ts";
 import { NO_TIMESTAMP, batchLastOffset, batchMaxTimestamp } from "../../records/batch.ts";
-import { countWhere, type OffsetIndex } from "../indexes/offset-index.ts";
-import type { TimeIndex } from "../indexes/time-index.ts";
+import { EntryCursor } from "../indexes/entry-cursor.ts";
+import type { OffsetEntry } from "../indexes/offset-index.ts";
+import type { TimeEntry } from "../indexes/time-index.ts";
 import type { BatchLocation, Segment } from "../segments/segment.ts";
 
 /**
@@ -10,41 +11,47 @@ import type { BatchLocation, Segment } from "../segments/segment.ts";
  */
 export class IndexChecker {
   readonly #segment: Segment;
-  readonly #offsets: OffsetIndex;
-  readonly #times: TimeIndex;
-  #offsetSlot = 0;
-  #timeSlot = 0;
+  readonly #offsets: EntryCursor<OffsetEntry>;
+  readonly #times: EntryCursor<TimeEntry>;
   #indexedOffset = -1;
+  #indexedTimestamp: Long = NO_TIMESTAMP;
   #lastOffset = -1;
   #maxTimestamp: Long = NO_TIMESTAMP;
 
   /** The segment must be in use. */
   constructor(segment: Segment) {
     this.#segment = segment;
-    this.#offsets = segment.offsetIndex;
-    this.#times = segment.timeIndex;
+    this.#offsets = new EntryCursor(segment.offsetIndex.table);
+    this.#times = new EntryCursor(segment.timeIndex.table);
   }
 
   /** Leaves out the entries before this batch. Call it before the first batch. */
-  startAt({ position, baseOffset }: BatchLocation): void {
-    const [offsets, times] = [this.#offsets, this.#times];
-    this.#offsetSlot = countWhere(offsets.table.count, (slot) => offsets.entry(slot).position < position);
-    this.#timeSlot = countWhere(times.table.count, (slot) => times.entry(slot).offset < baseOffset);
+  async startAt({ position, baseOffset }: BatchLocation): Promise<void> {
+    await this.#offsets.skip((entry) => entry.position < position);
+    await this.#times.skip((entry) => entry.offset < baseOffset);
+  }
+
+  /** Reads the entries that `accepts` needs for this many more batches. */
+  async readAhead(batches: number): Promise<void> {
+    await this.#offsets.readAhead(batches);
+    await this.#times.readAhead(batches);
   }
 
   accepts(buffer: Buffer, at: number, size: number, position: number): boolean {
     const lastOffset = batchLastOffset(buffer, at);
     const maxTimestamp = maxLong(this.#maxTimestamp, batchMaxTimestamp(buffer, at));
-    for (; this.#offsetSlot < this.#offsets.table.count; this.#offsetSlot++) {
-      const entry = this.#offsets.entry(this.#offsetSlot);
+    for (; this.#offsets.entry !== undefined; this.#offsets.advance()) {
+      const { entry } = this.#offsets;
       if (entry.position >= position + size) break;
       if (entry.position !== position || entry.offset <= Math.max(this.#lastOffset, this.#indexedOffset)) return false;
       this.#indexedOffset = entry.offset;
     }
-    for (; this.#timeSlot < this.#times.table.count; this.#timeSlot++) {
-      const { timestamp, offset } = this.#times.entry(this.#timeSlot);
+    for (; this.#times.entry !== undefined; this.#times.advance()) {
+      const { timestamp, offset } = this.#times.entry;
       if (offset > lastOffset) break;
       if (timestamp < this.#maxTimestamp || timestamp > maxTimestamp) return false;
+      if (timestamp <= this.#indexedTimestamp) return false;
+      this.#indexedTimestamp = timestamp;
     }
     this.#lastOffset = lastOffset;
     this.#maxTimestamp = maxTimestamp;
@@ -55,8 +62,8 @@ export class IndexChecker {
   acceptsEnd(position: number): boolean {
     return (
       position < this.#segment.sizeBytes ||
-      (this.#offsetSlot === this.#offsets.table.count &&
-        this.#timeSlot === this.#times.table.count &&
+      (this.#offsets.isAtEnd &&
+        this.#times.isAtEnd &&
         this.#indexedOffset <= this.#lastOffset &&
         this.#segment.maxTimestamp >= this.#maxTimestamp)
     );

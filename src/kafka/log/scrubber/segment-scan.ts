@@ -6,6 +6,8 @@ import type { IndexChecker } from "./index-checker.ts";
 
 /** Checking this much holds the event loop for about a millisecond, even with the smallest batches. */
 export const READ_BYTES = 256 * 1024;
+/** More than one read can complete, because every batch is longer than its prefix. */
+const READ_BATCHES_MAX = Math.ceil(READ_BYTES / BATCH_PREFIX_BYTES);
 
 export interface ScanDamage {
   readonly what: "batch" | "index" | "end of segment" | "missing file";
@@ -14,7 +16,7 @@ export interface ScanDamage {
   readonly checksum: number;
 }
 
-/** Checks the first `endBytes` bytes of a segment as they are read. It does no I/O. */
+/** Checks the first `endBytes` bytes of a segment as they are read. It reads only the indexes itself. */
 export class SegmentScan {
   /** The file has been read up to here. */
   readBytes = 0;
@@ -37,11 +39,17 @@ export class SegmentScan {
   }
 
   /** Leaves out the batches before this one. Call it before the first read. */
-  startAt(batch: BatchLocation): void {
+  async startAt(batch: BatchLocation): Promise<void> {
     this.readBytes = batch.position;
     this.uncertainFrom = batch.position;
-    this.#batches.startAt(batch.position);
-    this.#indexes.startAt(batch);
+    await this.#batches.startAt(batch);
+    await this.#indexes.startAt(batch);
+  }
+
+  /** Call before each `filled`. */
+  async readIndexes(): Promise<void> {
+    await this.#batches.readAhead(READ_BATCHES_MAX);
+    await this.#indexes.readAhead(READ_BATCHES_MAX);
   }
 
   /** Where to put the bytes at `readBytes`. */

@@ -2,6 +2,7 @@ import type { Clock } from "../../../host/clock.ts";
 import type { Disk, File } from "../../../host/disk.ts";
 import { errorCode, ignoreOperational, isSystemError, plainMessage, toError } from "../../../lib/error.ts";
 import { segmentFileName } from "../files/names.ts";
+import { DamagedIndex } from "../indexes/index-file.ts";
 import type { PartitionLog } from "../log.ts";
 import { SegmentGone, type Segment } from "../segments/segment.ts";
 import { IndexChecker } from "./index-checker.ts";
@@ -70,6 +71,8 @@ export class SegmentScrub {
       }
     } catch (thrown) {
       if (thrown instanceof SegmentGone) return { kind: "changed" };
+      if (thrown instanceof DamagedIndex)
+        return { kind: "damaged", damage: { what: "index", position: 0, checksum: 0 } };
       if (!isSystemError(thrown)) throw thrown;
       if (errorCode(thrown) === "ENOENT" && (await this.#hasDirectory()))
         return { kind: "damaged", damage: { what: "missing file", position: 0, checksum: 0 } };
@@ -92,7 +95,7 @@ export class SegmentScrub {
       const first = fromOffset > segment.baseOffset ? await segment.locate(fromOffset) : undefined;
       const checkers = { batches: this.#log.checkerFor(segment), indexes: new IndexChecker(segment) };
       const scan = new SegmentScan(checkers, segment.writtenBytes, this.#context.buffer);
-      if (first !== undefined) scan.startAt(first);
+      if (first !== undefined) await scan.startAt(first);
       return scan;
     });
   }
@@ -101,7 +104,10 @@ export class SegmentScrub {
     for (;;) {
       const into = scan.room();
       await this.#context.pace(into.length);
-      const count = await this.#io((file) => this.#read(file, into, scan.readBytes));
+      const count = await this.#io(async (file) => {
+        await scan.readIndexes();
+        return this.#read(file, into, scan.readBytes);
+      });
       this.#checkUnchanged();
       const result = scan.filled(count);
       if (result !== undefined) return result;
@@ -160,7 +166,8 @@ export class SegmentScrub {
       ),
     );
     if (result !== undefined && "value" in result) return result.value;
-    if (result === undefined || isSystemError(result.error)) this.#checkUnchanged();
+    if (result === undefined || isSystemError(result.error) || result.error instanceof DamagedIndex)
+      this.#checkUnchanged();
     throw toError(result?.error);
   }
 

@@ -1,5 +1,6 @@
 import { ignoreOperational } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
+import { BlockCache } from "../indexes/block-cache.ts";
 
 /** Holds memory and a file handle until it is released. */
 export interface Cached {
@@ -11,8 +12,9 @@ export interface Cached {
 /** Estimated cost of a file handle and its associated objects. */
 const OWN_WEIGHT_BYTES = 16 * 1024;
 
-/** An LRU cache of the open inactive segments of all logs. */
+/** An LRU cache of the open inactive segments of all logs. Half of its memory is for index blocks. */
 export class SegmentCache {
+  readonly blocks: BlockCache;
   readonly #bytesMax: number;
   readonly #tasks: TaskGroup;
   /** Least recently used first, each with the weight that was counted for it. */
@@ -20,7 +22,8 @@ export class SegmentCache {
   #bytes = 0;
 
   constructor(bytesMax: number, tasks: TaskGroup) {
-    this.#bytesMax = bytesMax;
+    this.blocks = new BlockCache(bytesMax / 2);
+    this.#bytesMax = bytesMax / 2;
     this.#tasks = tasks;
   }
 

@@ -1,5 +1,5 @@
 import { assert, must } from "../../../lib/assert.ts";
-import { countWhere } from "../indexes/offset-index.ts";
+import { countWhere } from "../indexes/entry-table.ts";
 import type { Segment } from "./segment.ts";
 
 /** A log's segments in ascending order of base offset. The last one is the active segment. */

@@ -1,6 +1,6 @@
 import { assert, AssertionFailure } from "../../../lib/assert.ts";
 import { closeAll } from "../../../lib/async/close-all.ts";
-import { readFileEagerly, type Disk, type File, type OpenMode } from "../../../host/disk.ts";
+import type { Disk, File, OpenMode } from "../../../host/disk.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import {
   batchBaseOffset,
@@ -10,14 +10,15 @@ import {
   batchMaxTimestamp,
   NO_TIMESTAMP,
 } from "../../records/batch.ts";
-import { readEntries } from "../indexes/entry-table.ts";
+import type { Cut } from "../indexes/entry-table.ts";
+import { IndexFile } from "../indexes/index-file.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentFileName, stageSuffix, type SegmentFileKind, type SegmentStage } from "../files/names.ts";
-import { fitsSegment, OffsetIndex } from "../indexes/offset-index.ts";
+import { fitsSegment, OffsetIndex, type OffsetEntry } from "../indexes/offset-index.ts";
 import { scanBatches, type ScanOptions } from "./scan.ts";
 import type { Cached, SegmentCache } from "./segment-cache.ts";
 import { VerifiedBytes } from "./verified-bytes.ts";
-import { TimeIndex } from "../indexes/time-index.ts";
+import { TimeIndex, type TimeEntry } from "../indexes/time-index.ts";
 import { TxnIndex, type AbortedTxn } from "../indexes/txn-index.ts";
 
 /**
@@ -54,6 +55,16 @@ export interface BatchLocation {
   readonly leaderEpoch: number;
 }
 
+/** Everything that a truncation must read, so that the change itself needs no await. */
+interface TruncationPlan {
+  readonly position: number;
+  /** The greatest timestamp of the remaining batches. */
+  readonly max: TimeEntry;
+  readonly offsets: Cut<OffsetEntry>;
+  readonly times: Cut<TimeEntry>;
+  readonly txns: Cut<AbortedTxn>;
+}
+
 interface Indexes {
   readonly offsets: OffsetIndex;
   readonly times: TimeIndex;
@@ -82,7 +93,7 @@ export class Segment implements Cached {
   /** Bytes of `.log` that can be read from the file. */
   writtenBytes: number;
   readonly verified: VerifiedBytes;
-  txns = new TxnIndex(Buffer.alloc(0));
+  txns: TxnIndex;
   #hasTxnFile = false;
   /** Max timestamp of the first batch, by which the segment's age is measured. */
   firstTimestamp: Long = NO_TIMESTAMP;
@@ -116,6 +127,7 @@ export class Segment implements Cached {
     this.writtenBytes = options.sizeBytes;
     this.#createdMs = options.createdMs;
     this.verified = new VerifiedBytes(options.sizeBytes, options.createdMs);
+    this.txns = new TxnIndex(Buffer.alloc(0), this.#indexFile("txnindex"));
   }
 
   /** Creates an empty active segment, overwriting any existing files. A `cleaned` segment will replace others. */
@@ -154,7 +166,7 @@ export class Segment implements Cached {
   }
 
   get weightBytes(): number {
-    return (this.#indexes?.offsets.memoryBytes ?? 0) + (this.#indexes?.times.table.sizeBytes ?? 0);
+    return (this.#indexes?.offsets.memoryBytes ?? 0) + (this.#indexes?.times.table.tail.length ?? 0);
   }
 
   /** The open `.log` file. */
@@ -183,17 +195,33 @@ export class Segment implements Cached {
     return `${this.#options.directory.path}/${segmentFileName(this.baseOffset, kind)}${stageSuffix(stage)}`;
   }
 
+  #indexFile(kind: SegmentFileKind): IndexFile {
+    return new IndexFile(this.#options.disk, this.#options.cache.blocks, () => this.#path(kind));
+  }
+
   /** Runs `task`, keeping the file and the indexes open until it ends. */
-  async use<T>(task: (file: File) => Promise<T>): Promise<T> {
+  use<T>(task: (file: File) => Promise<T>): Promise<T> {
+    return this.#hold(async () => {
+      if (this.#indexes === undefined) await this.#loadIndexes();
+      return task(await this.#openLog());
+    });
+  }
+
+  /** Like `use`, for a task that needs no index. */
+  useFile<T>(task: (file: File) => Promise<T>): Promise<T> {
+    return this.#hold(async () => task(await this.#openLog()));
+  }
+
+  async #hold<T>(task: () => Promise<T>): Promise<T> {
     if (this.#closed) throw new SegmentGone();
     this.#users++;
     try {
-      await this.#load();
-      return await task(this.file);
+      return await task();
     } catch (thrown) {
       throw this.stage === "deleted" && !(thrown instanceof AssertionFailure) ? new SegmentGone() : thrown;
     } finally {
-      if (!this.#active && this.stage !== "deleted") this.#options.cache.touch(this);
+      const isOpen = this.#log !== undefined || this.#indexes !== undefined;
+      if (isOpen && !this.#active && this.stage !== "deleted") this.#options.cache.touch(this);
       this.#endUse();
     }
   }
@@ -203,31 +231,41 @@ export class Segment implements Cached {
     if (this.#users === 0) for (const resolve of this.#whenUnused.splice(0)) resolve();
   }
 
-  async #load(): Promise<void> {
-    const { disk } = this.#options;
-    if (this.#indexes === undefined) {
-      const [offsets, times] = await Promise.all([
-        readEntries(disk, this.#path("index")),
-        readEntries(disk, this.#path("timeindex")),
-      ]);
-      this.#adoptIndexes(offsets, times);
-    }
+  async #openLog(): Promise<File> {
     if (this.#log === undefined) {
-      const file = await disk.open(this.#path("log"), "write");
+      const file = await this.#options.disk.open(this.#path("log"), "write");
       if (this.#log === undefined) this.#log = file;
       else await file.close();
     }
+    return this.file;
   }
 
-  #adoptIndexes(offsets: Buffer, times: Buffer): void {
+  async #loadIndexes(): Promise<void> {
+    const [offsets, times] = await Promise.all([
+      OffsetIndex.open(this.baseOffset, this.#options.config.segmentIndexBytes, this.#indexFile("index")),
+      this.#openTimeIndex(),
+    ]);
+    this.#indexes ??= { offsets, times };
+    this.#adoptMaxTimestamp(times);
+  }
+
+  #openTimeIndex(): Promise<TimeIndex> {
+    return TimeIndex.open(this.baseOffset, this.#options.config.segmentIndexBytes, this.#indexFile("timeindex"));
+  }
+
+  /** The arguments are the whole files. */
+  #indexesOf(offsets: Buffer, times: Buffer): Indexes {
     const { segmentIndexBytes } = this.#options.config;
-    this.#indexes ??= {
-      offsets: new OffsetIndex(this.baseOffset, segmentIndexBytes, offsets),
-      times: new TimeIndex(this.baseOffset, segmentIndexBytes, times),
+    return {
+      offsets: new OffsetIndex(this.baseOffset, segmentIndexBytes, offsets, { file: this.#indexFile("index") }),
+      times: new TimeIndex(this.baseOffset, segmentIndexBytes, times, { file: this.#indexFile("timeindex") }),
     };
+  }
+
+  #adoptMaxTimestamp(times: TimeIndex): void {
     if (this.#maxTimestamp !== undefined) return;
-    this.#maxTimestamp = this.timeIndex.lastTimestamp;
-    this.#offsetOfMaxTimestamp = this.timeIndex.lastOffset;
+    this.#maxTimestamp = times.lastTimestamp;
+    this.#offsetOfMaxTimestamp = times.lastOffset;
   }
 
   /**
@@ -241,11 +279,12 @@ export class Segment implements Cached {
     if (this.#indexes === undefined) {
       const offsets = disk.readSmallFileSync(this.#path("index"));
       const times = offsets && disk.readSmallFileSync(this.#path("timeindex"));
-      if (offsets !== undefined && times !== undefined) this.#adoptIndexes(offsets, times);
+      if (offsets !== undefined && times !== undefined) this.#indexes = this.#indexesOf(offsets, times);
+      else await this.#loadIndexes();
+      this.#adoptMaxTimestamp(this.timeIndex);
     }
     this.#log ??= disk.openSync(this.#path("log"), "write");
-    await this.#load();
-    const start = this.offsetIndex.positionFor(this.offsetIndex.lastOffset);
+    const start = this.offsetIndex.lastPosition;
     if (start > 0) await this.loadFirstTimestamp();
     let next = this.baseOffset;
     await scanBatches(this.file, start, this.writtenBytes, END_SCAN, (buffer, at, _size, position) => {
@@ -268,9 +307,9 @@ export class Segment implements Cached {
     });
   }
 
-  /** Like `maxTimestamp`, but opens the segment if necessary. */
+  /** Like `maxTimestamp`, but reads the end of the time index if necessary. */
   async loadMaxTimestamp(): Promise<Long> {
-    if (this.#maxTimestamp === undefined) await this.use(() => Promise.resolve());
+    if (this.#maxTimestamp === undefined) this.#adoptMaxTimestamp(await this.#hold(() => this.#openTimeIndex()));
     return this.maxTimestamp;
   }
 
@@ -280,22 +319,22 @@ export class Segment implements Cached {
     return max >= 0 ? max : this.modifiedMs();
   }
 
-  /** The greatest timestamp of the batches before `position`, the start of the first batch at or above `offset`. */
-  maxTimestampBefore(offset: number, position: number): Promise<{ readonly timestamp: Long; readonly offset: number }> {
+  /**
+   * Plans a truncation at `position`, the start of the first batch at or above `offset`. The segment must stay in use,
+   * and unchanged, until `truncate`.
+   */
+  planTruncation(offset: number, position: number): Promise<TruncationPlan> {
     return this.use(async (file) => {
-      const kept = new TimeIndex(
-        this.baseOffset,
-        this.timeIndex.maxBytes,
-        Buffer.from(this.timeIndex.table.bytes.subarray(0, this.timeIndex.table.sizeBytes)),
-      );
-      kept.truncateTo(offset);
-      let max = { timestamp: kept.lastTimestamp, offset: kept.lastOffset };
-      const start = this.offsetIndex.positionFor(kept.lastOffset);
+      const offsets = await this.offsetIndex.planCut(offset);
+      const times = await this.timeIndex.planCut(offset);
+      const txns = await this.txns.planCut(offset);
+      let max = times.last ?? { timestamp: NO_TIMESTAMP, offset: this.baseOffset };
+      const start = await this.checkedPositionFor(max.offset);
       await scanBatches(file, start, position, { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES }, (buffer, at) => {
         const timestamp = batchMaxTimestamp(buffer, at);
         if (timestamp > max.timestamp) max = { timestamp, offset: batchLastOffset(buffer, at) };
       });
-      return max;
+      return { position, max, offsets, times, txns };
     });
   }
 
@@ -321,20 +360,41 @@ export class Segment implements Cached {
 
   /** Loads `.txnindex`, which must exist. */
   async loadTxns(): Promise<void> {
-    this.txns = new TxnIndex(await readFileEagerly(this.#options.disk, this.#path("txnindex")));
+    const file = this.#indexFile("txnindex");
+    const small = this.#options.disk.readSmallFileSync(file.path());
+    this.txns = small === undefined ? await TxnIndex.open(file) : new TxnIndex(small, file);
     this.#hasTxnFile = true;
   }
 
-  /** A position at or before the batch with this offset. It is 0 while the index is not in memory. */
-  positionBefore(offset: number): number {
-    return this.#indexes?.offsets.positionFor(offset) ?? 0;
+  /** See `TxnIndex.collect`. */
+  collectAborted(from: number, to: number, found: AbortedTxn[]): Promise<boolean> {
+    return this.#hold(() => this.txns.collect(from, to, found));
   }
 
-  /** Finds the first written batch that ends at or above `offset`, if any. */
-  locate(offset: number): Promise<BatchLocation | undefined> {
+  /** A position at or before the batch with this offset. It is 0 if the index entry is not in memory. */
+  positionBefore(offset: number): number {
+    return this.#indexes?.offsets.positionInTail(offset) ?? 0;
+  }
+
+  /** Like `OffsetIndex.positionFor`, but 0 if the batch there disagrees, because no checksum covers the index. */
+  checkedPositionFor(offset: number): Promise<number> {
+    return this.use(async (file) => {
+      const start = await this.offsetIndex.positionFor(offset);
+      if (start === 0) return 0;
+      let first = -1;
+      await scanBatches(file, start, this.writtenBytes, { bodies: "none", windowBytes: 0 }, (buffer, at) => {
+        first = batchBaseOffset(buffer, at);
+        return true;
+      });
+      return first > this.baseOffset && first <= offset ? start : 0;
+    });
+  }
+
+  /** Finds the first written batch that ends at or above `offset`, if any. By default, the index says where to start. */
+  locate(offset: number, fromPosition?: number): Promise<BatchLocation | undefined> {
     return this.use(async (file) => {
       let found: BatchLocation | undefined;
-      const start = this.offsetIndex.positionFor(offset);
+      const start = fromPosition ?? (await this.offsetIndex.positionFor(offset));
       await scanBatches(
         file,
         start,
@@ -386,6 +446,7 @@ export class Segment implements Cached {
   deactivate(): void {
     this.#active = false;
     this.unsynced = true;
+    this.txns.table.shrink();
     // Nothing that was appended since the segment was resumed needs an entry.
     if (this.#indexFiles === undefined && this.maxTimestamp <= this.timeIndex.lastTimestamp) return;
     const files = (this.#indexFiles ??= this.#openIndexFiles("write"));
@@ -480,15 +541,11 @@ export class Segment implements Cached {
     this.#txnFile = undefined;
     this.#options.disk.removeSync(this.#path("txnindex"));
     this.#hasTxnFile = false;
-    this.txns = new TxnIndex(Buffer.alloc(0));
+    this.txns = new TxnIndex(Buffer.alloc(0), this.#indexFile("txnindex"));
   }
 
   #startIndexes(mode: OpenMode): void {
-    const { config } = this.#options;
-    this.#indexes = {
-      offsets: new OffsetIndex(this.baseOffset, config.segmentIndexBytes, Buffer.alloc(0)),
-      times: new TimeIndex(this.baseOffset, config.segmentIndexBytes, Buffer.alloc(0)),
-    };
+    this.#indexes = this.#indexesOf(Buffer.alloc(0), Buffer.alloc(0));
     this.#indexFiles ??= this.#openIndexFiles(mode);
   }
 
@@ -512,15 +569,12 @@ export class Segment implements Cached {
     if (cutsFile || this.sizeBytes > 0) await this.sync();
   }
 
-  /**
-   * Truncates the segment at `position`, the start of the first batch at or above `offset`. `maxTimestamp` and its
-   * offset describe the remaining records. No writes may be pending.
-   */
-  truncate(offset: number, position: number, maxTimestamp: Long, offsetOfMaxTimestamp: number, wallMs: number): void {
+  /** No writes may be pending. */
+  truncate({ position, max, offsets, times, txns }: TruncationPlan, wallMs: number): void {
     assert(this.sizeBytes === this.writtenBytes, `cannot truncate segment ${this.baseOffset} while writes are pending`);
-    this.offsetIndex.truncateTo(offset);
-    this.timeIndex.truncateTo(offset);
-    this.txns.truncateTo(offset);
+    this.offsetIndex.truncateTo(offsets);
+    this.timeIndex.truncateTo(times);
+    this.txns.truncateTo(txns);
     this.file.truncateSync(position);
     this.verified.truncate(position);
     this.#preallocated = false;
@@ -530,8 +584,8 @@ export class Segment implements Cached {
       this.#createdMs = wallMs;
       this.firstTimestamp = NO_TIMESTAMP;
     }
-    this.#maxTimestamp = maxTimestamp;
-    this.#offsetOfMaxTimestamp = offsetOfMaxTimestamp;
+    this.#maxTimestamp = max.timestamp;
+    this.#offsetOfMaxTimestamp = max.offset;
     if (this.#hasTxnFile) this.#openTxnFile().truncateSync(this.txns.table.sizeBytes);
     this.activate();
   }

@@ -1,0 +1,169 @@
+import { expect, test } from "vitest";
+import { must } from "../../../lib/assert.ts";
+import { buildEndTxnMarker } from "../../records/control.ts";
+import type { LogConfig } from "../log-config.ts";
+import { SegmentScrub } from "../scrubber/segment-scrub.ts";
+import { LogFixture } from "../testing.ts";
+
+const FIRST = "00000000000000000000";
+const BLOCK = 4096;
+const ONE_BATCH = { maxBytes: 1 };
+
+/** Appends aborted transactions of one record. Every batch is indexed, and its timestamp is 1000 plus its offset. */
+function abort(fixture: LogFixture, count: number, producerId = 1, bytes = 10) {
+  for (let baseSequence = 0; baseSequence < count; baseSequence++) {
+    const timestamp = 1000 + fixture.log.endOffset;
+    fixture.append({ transactional: true, producerId, producerEpoch: 0, baseSequence, timestamp, bytes });
+    const marker = { committed: false, coordinatorEpoch: 0, timestamp: timestamp + 1 };
+    fixture.appendBytes(buildEndTxnMarker(producerId, 0, marker), 0, "coordinator");
+    fixture.log.setHighWatermark(fixture.log.endOffset);
+  }
+  return fixture.settle(fixture.log.flush());
+}
+
+async function filled(count: number, cacheBytesMax = 1e6, config: Partial<LogConfig> = {}) {
+  const fixture = new LogFixture(
+    { indexIntervalBytes: 1, segmentIndexBytes: 200_000, ...config },
+    { tailBytesMax: 0, cacheBytesMax },
+  );
+  await abort(fixture, count);
+  return fixture;
+}
+
+async function restart(fixture: LogFixture, clean = true) {
+  const recoveryPoint = clean ? fixture.log.endOffset : 0;
+  await fixture.settle(fixture.log.close());
+  await fixture.reopen({ clean, recoveryPoint });
+}
+
+async function indexBytesRead(fixture: LogFixture, task: () => Promise<unknown>) {
+  const { disk } = fixture.context;
+  const open = disk.open.bind(disk);
+  let bytes = 0;
+  disk.open = async (path, mode) => {
+    const file = await open(path, mode);
+    const read = file.read.bind(file);
+    if (path.endsWith("index"))
+      file.read = (into, position) => {
+        bytes += into.length;
+        return read(into, position);
+      };
+    return file;
+  };
+  await task();
+  disk.open = open;
+  return bytes;
+}
+
+const firstOf = ({ log }: LogFixture) => must(log.segments[0], "a segment");
+const aborted = (fixture: LogFixture, from: number, to: number) =>
+  fixture.settle(fixture.log.readAbortedTransactions(from, to));
+
+async function expectFound(fixture: LogFixture, offset: number, producerId = 1) {
+  expect(await fixture.read(offset, ONE_BATCH)).toEqual([[offset, offset]]);
+  expect(await fixture.settle(fixture.log.offsetForTimestamp(1000 + offset))).toMatchObject({ offset });
+  expect(await aborted(fixture, offset, offset + 1)).toMatchObject([{ producerId, firstOffset: offset }]);
+}
+
+function scrub(fixture: LogFixture, from = 0) {
+  const context = {
+    ...fixture.context,
+    buffer: Buffer.alloc(0),
+    isCurrent: () => true,
+    pace: async () => {},
+    onRewritten() {},
+  };
+  return fixture.settle(new SegmentScrub(context, fixture.log, firstOf(fixture)).run(from, async () => {}));
+}
+
+function damage(fixture: LogFixture, kind: string, change: (bytes: Buffer) => unknown) {
+  const bytes = Buffer.from(fixture.content(`${FIRST}.${kind}`));
+  change(bytes);
+  fixture.write(`${FIRST}.${kind}`, bytes);
+  const reported: number[] = [];
+  fixture.log.onCorrupt = (base) => void reported.push(base);
+  return reported;
+}
+
+test.each([300, 3000])("memory and reads stay within a few blocks with %i aborted transactions", async (count) => {
+  const fixture = await filled(count, 8 * BLOCK);
+  for (const step of [async () => {}, () => restart(fixture, false), () => restart(fixture)]) {
+    await step();
+    expect(firstOf(fixture).weightBytes + firstOf(fixture).txns.table.tail.length).toBeLessThanOrEqual(7 * BLOCK);
+    expect(await indexBytesRead(fixture, () => expectFound(fixture, 2 * count - 2))).toBe(0);
+    const coldBytes = await indexBytesRead(fixture, () => expectFound(fixture, 100));
+    expect(coldBytes).toBeGreaterThan(0);
+    expect(coldBytes).toBeLessThanOrEqual(21 * BLOCK);
+    expect(await aborted(fixture, 0, 2 * count)).toHaveLength(count);
+    expect(fixture.context.cache.blocks.bytes).toBeLessThanOrEqual(4 * BLOCK);
+  }
+  expect([await scrub(fixture), await scrub(fixture, 301)]).toEqual([{ kind: "intact" }, { kind: "intact" }]);
+});
+
+test.each([300, 3000])(
+  "passing a closed segment costs a block, and reading on none, with %i transactions",
+  async (count) => {
+    const fixture = await filled(count, 0, { segmentBytes: 70 * count });
+    await restart(fixture);
+    expect(fixture.log.segments).toHaveLength(3);
+    const search = () => fixture.settle(fixture.log.offsetForTimestamp(1e9));
+    expect(await indexBytesRead(fixture, search)).toBeLessThanOrEqual(2 * BLOCK);
+    await fixture.read(10, ONE_BATCH);
+    // This takes the first segment's place in the cache.
+    await fixture.read(count, ONE_BATCH);
+    expect(await indexBytesRead(fixture, () => fixture.read(11, ONE_BATCH))).toBe(0);
+  },
+);
+
+test.each([0, 240, 342, 514])("a truncation to %i, before the tails, leaves no stale block", async (offset) => {
+  const fixture = await filled(800);
+  await expectFound(fixture, offset + 20);
+  await fixture.settle(fixture.log.truncateTo(offset));
+  await abort(fixture, 800, 2, 17);
+  await expectFound(fixture, offset + 20, 2);
+  expect(await aborted(fixture, 0, Infinity)).toHaveLength(offset / 2 + 800);
+  expect(await scrub(fixture)).toEqual({ kind: "intact" });
+});
+
+test("a search follows a rename of its file, and starts over after a truncation", async () => {
+  const fixture = await filled(800, 0);
+  const segment = firstOf(fixture);
+  const index = segment.offsetIndex;
+  const position = await fixture.settle(index.positionFor(100));
+  const cut = await fixture.settle(index.planCut(101));
+  const renamed = index.positionFor(100);
+  segment.markDeleted();
+  fixture.write(`${FIRST}.index`, Buffer.alloc(3 * BLOCK, 1));
+  expect(await fixture.settle(renamed)).toBe(position);
+  const truncated = index.positionFor(400);
+  index.truncateTo(cut);
+  expect(await fixture.settle(truncated)).toBe(position);
+});
+
+test("a transaction index that changes on the disk is reported, and not served", async () => {
+  const fixture = await filled(400);
+  const reported = damage(fixture, "txnindex", (bytes) => (bytes[9] ^= 2));
+  expect(await aborted(fixture, 0, 1)).toMatchObject({ kind: "refused" });
+  expect(reported).toEqual([0]);
+  expect(await scrub(fixture)).toMatchObject({ kind: "damaged" });
+  expect(fixture.context.ioErrors).toEqual([]);
+});
+
+test.each(["index", "timeindex"])("a log serves without its .%s until the scrubber finds that", async (kind) => {
+  const fixture = await filled(800);
+  fixture.context.disk.removeSync(`${fixture.directory}/${FIRST}.${kind}`);
+  await expectFound(fixture, 100);
+  expect(await scrub(fixture)).toMatchObject({ kind: "damaged" });
+});
+
+test.each(["a later batch", "beyond the file"])("an offset entry that points to %s skips no record", async (where) => {
+  const fixture = await filled(800);
+  const reported = damage(fixture, "index", (bytes) =>
+    bytes.writeInt32BE(where === "a later batch" ? bytes.readInt32BE(200 * 8 + 4) : 2 ** 30, 99 * 8 + 4),
+  );
+  await expect(fixture.read(100)).rejects.toThrow("damaged");
+  expect(reported).toEqual([0]);
+  expect(await fixture.settle(fixture.log.offsetForTimestamp(1101))).toMatchObject({ offset: 101 });
+  await fixture.settle(fixture.log.truncateTo(100));
+  expect(await scrub(fixture)).toEqual({ kind: "intact" });
+});
