@@ -51,7 +51,7 @@ async function scene(brokers: number, settings: readonly string[] = []) {
         chunks.push(...read.chunks);
         offset = read.nextOffset;
       }
-      return storedRecords(Buffer.concat(chunks), log(id)).map(({ key }) => key);
+      return (await storedRecords(Buffer.concat(chunks), log(id))).map(({ key }) => key);
     },
     said: (text: string, id = 1): boolean => cluster.node(id).log.lines().join("\n").includes(text),
     metric: (name: string) => sampleOf(parseExposition([...renderMetrics(cluster.broker(1).families)].join("")), name),

@@ -230,7 +230,7 @@ class History {
       chunks.push(...read.chunks);
       offset = read.nextOffset;
     }
-    return storedRecords(Buffer.concat(chunks), fixture.log);
+    return fixture.settle(storedRecords(Buffer.concat(chunks), fixture.log));
   }
 }
 

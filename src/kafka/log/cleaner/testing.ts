@@ -1,4 +1,4 @@
-import { AssertionFailure, must } from "../../../lib/assert.ts";
+import { AssertionFailure } from "../../../lib/assert.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import {
   BATCH_HEADER_BYTES,
@@ -97,7 +97,7 @@ export class CleanerFixture extends LogFixture {
   }
 
   async stored(): Promise<Stored[]> {
-    return storedRecords(await this.bytes(), this.log);
+    return this.settle(storedRecords(await this.bytes(), this.log));
   }
 
   async bytes(): Promise<Buffer> {
@@ -128,8 +128,9 @@ export interface Stored {
 }
 
 /** The records that a read_committed consumer sees. */
-export function storedRecords(bytes: Buffer, log: Pick<PartitionLog, "abortedTransactions" | "endOffset">): Stored[] {
-  const aborted = must(log.abortedTransactions(0, log.endOffset), "a transaction index that fits in memory");
+export async function storedRecords(bytes: Buffer, log: PartitionLog): Promise<Stored[]> {
+  const aborted = await log.readAbortedTransactions(0, log.endOffset);
+  if (!Array.isArray(aborted)) throw new AssertionFailure(aborted.message);
   const reader = new RecordReader();
   const found: Stored[] = [];
   for (let at = 0; at < bytes.length;) {

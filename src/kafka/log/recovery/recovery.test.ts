@@ -21,7 +21,7 @@ async function observableState(fixture: LogFixture): Promise<object> {
     batches: await fixture.readAll(),
     end: log.endOffset,
     epochs: Array.from({ length: 8 }, (_, epoch) => log.endOffsetForEpoch(epoch)),
-    aborted: log.abortedTransactions(0, log.endOffset),
+    aborted: await fixture.settle(log.readAbortedTransactions(0, log.endOffset)),
     producers: [...log.producers.values()]
       .map(({ batches, ...entry }) => ({
         ...entry,
