@@ -380,7 +380,8 @@ export class Segment implements Cached {
   checkedPositionFor(offset: number): Promise<number> {
     return this.use(async (file) => {
       const start = await this.offsetIndex.positionFor(offset);
-      if (start === 0) return 0;
+      const isBeingWritten = start >= this.writtenBytes && start < this.sizeBytes;
+      if (start === 0 || isBeingWritten) return start;
       let first = -1;
       await scanBatches(file, start, this.writtenBytes, { bodies: "none", windowBytes: 0 }, (buffer, at) => {
         first = batchBaseOffset(buffer, at);
