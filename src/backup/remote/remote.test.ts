@@ -184,8 +184,10 @@ test("a download names a damaged file and fetches the rest, and an upload replac
   await download("/used");
   await source.succeed("backup /used --topic t");
   for (const path of damaged) storage.files.delete(path);
+  await source.succeed("topics trim t --all");
   await source.write("t", "c");
   await backUp();
+  expect((await backUp()).stdout).toContain("Pruned 2 records");
   const { bytes } = await upload();
   expect(await download("/d")).toMatchObject({ problems: [], downloaded: { bytes } });
   await source.succeed("backup /d --check");
