@@ -2,7 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
-import { errorCode } from "../../../lib/error.ts";
+import { isOperational } from "../../../lib/error.ts";
 import type { TlsCredentials } from "../../tls.ts";
 import { CHAIN_LENGTH_MAX, parseCertificates, PEM_CERTIFICATE } from "../../tls/trust.ts";
 
@@ -52,7 +52,7 @@ function authoritiesOf({ trusted }: TlsCredentials): readonly X509Certificate[] 
     return parseCertificates(readFileSync(path, "latin1").match(PEM_CERTIFICATE) ?? []);
   } catch (error) {
     // Node.js has warned of a file that it cannot use.
-    if (errorCode(error) === undefined) throw error;
+    if (!isOperational(error)) throw error;
     return [];
   }
 }
