@@ -2,7 +2,7 @@
 
 /** Tests that repeat a run for every seed, disk operation or bit, or are otherwise too slow for `npm test`. */
 const EXHAUSTIVE_IN_GATE = [
-  "src/backup/{faults,metadata,prune/{prune,snapshots},remote/remote}.test.ts",
+  "src/backup/{faults,metadata,prune/{proof,prune,snapshots},remote/remote}.test.ts",
   "src/kafka/share/share-window.test.ts",
   "src/cli/{odradek/{maintenance/rebalance-faults,health/verify},deploy/move-replicas,records/share-consume}.test.ts",
   "src/deploy/{plan/member-change,engine/full-stop}.test.ts",
