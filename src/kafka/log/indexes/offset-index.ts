@@ -1,9 +1,9 @@
 import { assert } from "../../../lib/assert.ts";
+import { BatchBases } from "./batch-bases.ts";
 import { countWhere, EntryTable, readLastBlock, type Cut, type Stored } from "./entry-table.ts";
 import type { IndexFile } from "./index-file.ts";
 
 const ENTRY_BYTES = 8;
-const BASES_MAX = 512;
 
 export interface OffsetEntry {
   readonly offset: number;
@@ -25,8 +25,7 @@ export class OffsetIndex {
   readonly table: EntryTable<OffsetEntry>;
   /** Whether the loaded file had bytes after its last entry, which means that it was never trimmed. */
   readonly untrimmed: boolean;
-  /** In memory only: the base offsets of the last entries' batches, if this process indexed them. */
-  readonly #bases: number[] = [];
+  readonly #bases: BatchBases;
 
   /** `loaded` may end in the zeros of a file that was not trimmed. */
   constructor(baseOffset: number, maxBytes: number, loaded: Buffer, stored?: Stored) {
@@ -40,6 +39,7 @@ export class OffsetIndex {
     const format = { entryBytes: ENTRY_BYTES, isChecked: false, decode };
     this.table = new EntryTable(format, loaded.subarray(0, count * ENTRY_BYTES), stored);
     this.untrimmed = this.table.sizeBytes !== (stored?.fileBytes ?? loaded.length);
+    this.#bases = new BatchBases(this.table.count, stored?.file.cache);
   }
 
   static async open(baseOffset: number, maxBytes: number, file: IndexFile): Promise<OffsetIndex> {
@@ -52,7 +52,7 @@ export class OffsetIndex {
   }
 
   get memoryBytes(): number {
-    return this.table.tail.length + this.#bases.length * Float64Array.BYTES_PER_ELEMENT;
+    return this.table.tail.length + this.#bases.memoryBytes;
   }
 
   /** The base offset if the index is empty. */
@@ -76,9 +76,8 @@ export class OffsetIndex {
     const at = this.table.append();
     this.table.tail.writeInt32BE(offset - this.baseOffset, at);
     this.table.tail.writeInt32BE(position, at + 4);
-    if (this.#bases.length === BASES_MAX) this.#bases.splice(0, BASES_MAX / 2);
-    if (batchBase !== undefined && fitsSegment(this.baseOffset, batchBase)) this.#bases.push(batchBase);
-    else this.#bases.length = 0;
+    const hasBase = batchBase !== undefined && fitsSegment(this.baseOffset, batchBase);
+    this.#bases.append(position, hasBase ? batchBase - this.baseOffset : undefined);
   }
 
   /** The file position to scan from for `offset`: at or before the batch that contains it. */
@@ -93,18 +92,18 @@ export class OffsetIndex {
     return this.table.searchTail((entry) => entry.offset <= offset)?.last?.position ?? 0;
   }
 
-  /** The last entry that exceeds neither limit. It has no `batchBase` if it was read from the file. */
+  /** The last entry that exceeds neither limit. Its `batchBase` may be unknown. A truncation voids the result. */
   async lastEntryWithin(
     offsetMax: number,
     positionMax: number,
   ): Promise<(OffsetEntry & { readonly batchBase?: number | undefined }) | undefined> {
     const isWithin = ({ offset, position }: OffsetEntry): boolean => offset <= offsetMax && position <= positionMax;
-    const inTail = this.table.searchTail(isWithin);
-    if (inTail === undefined) return (await this.table.search(isWithin)).last;
-    const { count, last } = inTail;
-    return (
-      last && { offset: last.offset, position: last.position, batchBase: this.#bases.at(count - 1 - this.table.count) }
-    );
+    const { count, last } = this.table.searchTail(isWithin) ?? (await this.table.search(isWithin));
+    if (last === undefined) return undefined;
+    const { offset, position } = last;
+    const base = this.#bases.at(count - 1, position);
+    const isKnown = base !== undefined && this.baseOffset + base <= offset;
+    return { offset, position, batchBase: isKnown ? this.baseOffset + base : undefined };
   }
 
   /** Plans to drop the entries at and above `offset`. */
@@ -113,7 +112,7 @@ export class OffsetIndex {
   }
 
   truncateTo(cut: Cut<OffsetEntry>): void {
-    this.#bases.length = Math.max(0, this.#bases.length - (this.table.count - cut.count));
+    this.#bases.truncate(cut.count);
     this.table.truncate(cut);
   }
 }

@@ -125,6 +125,29 @@ test.each([0, 240, 342, 514])("a truncation to %i, before the tails, leaves no s
   expect(await scrub(fixture)).toEqual({ kind: "intact" });
 });
 
+test("the base offsets of older batches come from the cache, and none is stale after a truncation", async () => {
+  const fixture = await filled(800);
+  const baseAt = async (offset: number) =>
+    (await fixture.settle(firstOf(fixture).offsetIndex.lastEntryWithin(offset, Infinity)))?.batchBase;
+  for (const offset of [1, 256, 257, 700, 1599]) expect(await baseAt(offset)).toBe(offset);
+  await fixture.settle(fixture.log.truncateTo(200));
+  for (let batch = 0; batch < 1200; batch++) fixture.append({ count: 2 });
+  await fixture.settle(fixture.log.flush());
+  expect([await baseAt(211), await baseAt(701), await baseAt(2599)]).toEqual([undefined, 700, 2598]);
+});
+
+test("a damaged entry gets no base offset, so that a fetch checks it against the batch", async () => {
+  const fixture = await filled(800);
+  damage(fixture, "index", (bytes) => {
+    bytes[99 * 8 + 7] ^= 1;
+    bytes.writeInt32BE(200, 200 * 8);
+  });
+  for (const offset of [100, 200]) {
+    const entry = await fixture.settle(firstOf(fixture).offsetIndex.lastEntryWithin(offset, Infinity));
+    expect(entry).toMatchObject({ offset, batchBase: undefined });
+  }
+});
+
 test("a search follows a rename of its file, and starts over after a truncation", async () => {
   const fixture = await filled(800, 0);
   const segment = firstOf(fixture);
