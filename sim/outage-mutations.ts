@@ -6,7 +6,7 @@ export const OUTAGE_MUTATIONS = [
   {
     name: "a woken leader acknowledges its backlog",
     file: "kafka/replication/partition.ts",
-    find: "doubt?.isInDoubt() !== true",
+    find: "doubt?.isInDoubt(this.#leadershipStamp) !== true",
     replace: "true",
     by: { file: "pause-scenarios", title: "a replaced leader that wakes without ZooKeeper" },
   },

@@ -86,6 +86,15 @@ test("a leader whose wall clock alone shows a pause waits for a silent follower 
     expect(await timed(s, s.writing(1, "t", ["a"], ACKS_1))).toEqual({ code: NONE, seconds: 2 });
   }));
 
+test("a leadership that begins after the broker has registered again waits for no follower", () =>
+  play({}, async (s) => {
+    await writeDuringPause(s, 10_000);
+    await s.run(1000);
+    await s.topic("new");
+    s.cutOff(1);
+    expect(await timed(s, s.writing(1, "new", ["a"], ACKS_1))).toEqual({ code: NONE, seconds: 0 });
+  }));
+
 test("a short pause delays no write", () =>
   play({}, async (s) => {
     s.cluster.node(2).pause();

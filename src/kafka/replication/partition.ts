@@ -105,6 +105,7 @@ export class Partition implements FollowedReplica, IsrSubject {
   readonly #watchers = new Set<(change: PartitionChange) => void>();
   #role: Role = { kind: "stopped", error: ErrorCode.NOT_LEADER_OR_FOLLOWER };
   #leaderEpoch: LeaderEpoch = toLeaderEpoch(-1);
+  #leadershipStamp = 0;
 
   constructor(options: PartitionOptions) {
     this.#options = options;
@@ -217,6 +218,7 @@ export class Partition implements FollowedReplica, IsrSubject {
       });
       if (!this.isLeader) this.writes = new WriteProgress();
       this.#role = { kind: "leader", state };
+      this.#leadershipStamp = this.#options.doubt?.stamp() ?? 0;
       this.#advance();
       this.dropLostFollowers();
     } else {
@@ -336,7 +338,7 @@ export class Partition implements FollowedReplica, IsrSubject {
    */
   confirmLeadership(requiredOffset: number): Promise<ErrorCode> | undefined {
     const { doubt } = this.#options;
-    if (doubt?.isInDoubt() !== true) return undefined;
+    if (doubt?.isInDoubt(this.#leadershipStamp) !== true) return undefined;
     return new Promise((resolve) => {
       const stopWaiting = doubt.whenOver(() => {
         cancel();

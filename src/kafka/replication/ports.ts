@@ -108,7 +108,9 @@ export interface ControllerSender {
 
 /** The time after a pause of this broker in which it may have been replaced as leader without knowing it. */
 export interface LeadershipDoubt {
-  isInDoubt(): boolean;
+  /** Call when a leadership begins. One that the controller has granted since the pause is not in doubt. */
+  stamp(): number;
+  isInDoubt(stamp: number): boolean;
   /** Returns a function that cancels the call. */
   whenOver(callback: () => void): () => void;
 }

@@ -40,22 +40,33 @@ export class PauseWatch implements LeadershipDoubt {
   #ran: { monotonicMs: number; wallMs: number } | undefined;
   #pauseMsMin = Infinity;
   #doubt: Doubt | undefined;
+  #doubtsBegun = 0;
+  /** During a doubt, the broker epoch at the last pause. Roles for that registration may have waited in a socket. */
+  #pausedEpoch = -Infinity;
 
   constructor(options: PauseWatchOptions) {
     this.#options = options;
     // Some hypervisors stop both clocks with the machine.
-    this.#unlisten = options.zookeeper.client.listen({ expired: () => this.beginDoubt() });
+    this.#unlisten = options.zookeeper.client.listen({ expired: () => this.#doubtRegistration() });
   }
 
   /** Reads the clocks, because the requests that waited during a pause may be handled before the next tick. */
-  isInDoubt(): boolean {
+  isInDoubt(stamp: number): boolean {
     this.#noticePause();
-    return this.#doubt !== undefined;
+    return this.#doubt !== undefined && stamp < this.#doubtsBegun;
+  }
+
+  /** The number of doubts that are older than the controller's decision. */
+  stamp(): number {
+    this.#noticePause();
+    const mayBeStale = this.#options.membership.brokerEpoch <= this.#pausedEpoch;
+    return mayBeStale ? 0 : this.#doubtsBegun;
   }
 
   beginDoubt(): void {
     const { clock, membership } = this.#options;
     const brokerEpoch = this.#doubt?.brokerEpoch ?? membership.brokerEpoch;
+    this.#doubtsBegun++;
     this.#doubt = { sinceMs: clock.monotonicMs(), brokerEpoch, hasAskedZooKeeper: false };
   }
 
@@ -100,6 +111,11 @@ export class PauseWatch implements LeadershipDoubt {
     log.warn("Broker was paused, or its clock jumped; acks=1 writes wait for followers until it knows that it leads", {
       pausedMs: Math.round(pausedMs),
     });
+    this.#doubtRegistration();
+  }
+
+  #doubtRegistration(): void {
+    this.#pausedEpoch = this.#options.membership.brokerEpoch;
     this.beginDoubt();
   }
 
@@ -118,6 +134,7 @@ export class PauseWatch implements LeadershipDoubt {
 
   #endDoubt(): void {
     this.#doubt = undefined;
+    this.#pausedEpoch = -Infinity;
     for (const callback of this.#waiters) callback();
     this.#waiters.clear();
   }
