@@ -34,13 +34,19 @@ function releaseProjects() {
   }));
 }
 
+function suiteCommand(isRelease: boolean): string {
+  const variables = ["ODRADEK_TEST_FULL", "ODRADEK_TEST_SEED"].filter((name) => name in process.env);
+  const assignments = variables.map((name) => `${name}=${process.env[name]} `).join("");
+  return `${assignments}npm run suite --${isRelease ? " --mode release" : ""}`;
+}
+
 export default defineConfig(({ mode }) => {
   const isRelease = mode === "release";
   const projects = isRelease ? releaseProjects() : allProjects();
   return {
     test: {
       projects: projects.map((project) => ({ test: { ...project, experimental } })),
-      reporters: ["default", new LogReporter()],
+      reporters: ["default", new LogReporter(suiteCommand(isRelease))],
       sequence: isRelease ? { sequencer: LongestFirst } : {},
     },
   };

@@ -16,7 +16,8 @@ const SEEDED_FILES_PER_ROUND = 10;
 
 const newSeed = () => randomInt(1000, 1_000_000_000);
 const random = new Prng(newSeed());
-const runFile = ({ path }) => `ODRADEK_TEST_FULL=1 ODRADEK_TEST_SEED=${newSeed()} npm run suite -- ${path}`;
+// Without --bail, vitest reports a failure only at the file's end, which may come after the soak's.
+const runFile = ({ path }) => `ODRADEK_TEST_FULL=1 ODRADEK_TEST_SEED=${newSeed()} npm run suite -- ${path} --bail=1`;
 
 function testFiles(...options) {
   const args = ["node_modules/vitest/vitest.mjs", "list", "--filesOnly", ...options, "--json"];

@@ -3,6 +3,7 @@ import { shortOrFull } from "../../test/support/harness/iterations.ts";
 import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
 import { Codec } from "../kafka/records/batch.ts";
 import { encodeJson, requireManifest } from "./format/manifest.ts";
+import { SEED_OFFSET } from "../../test/support/harness/seed.ts";
 
 type Clusters = Awaited<ReturnType<typeof backupClusters>>;
 
@@ -114,7 +115,7 @@ test("a backup follows a new leader, copies what it can while a broker is down, 
   await expectEqual(clusters);
 });
 
-test.each(shortOrFull([1], [1, 2, 3, 4, 5, 6]))(
+test.each(shortOrFull([1], [1, 2, 3, 4, 5, 6]).map((seed) => SEED_OFFSET + seed))(
   "a restore writes each record once, whatever is killed (seed %i)",
   async (seed) => {
     const targetSettings = [

@@ -22,6 +22,12 @@ function timeLine(file: TestModule): string {
 export class LogReporter implements Reporter {
   readonly #output: UserConsoleLog[] = [];
   #hasFailures = false;
+  readonly #suiteCommand: string;
+
+  /** With a path, `suiteCommand` repeats a file as this run does. */
+  constructor(suiteCommand: string) {
+    this.#suiteCommand = suiteCommand;
+  }
 
   onUserConsoleLog(log: UserConsoleLog): void {
     this.#output.push(log);
@@ -33,6 +39,8 @@ export class LogReporter implements Reporter {
   }
 
   onTestRunEnd(files: readonly TestModule[]): void {
+    // A file whose worker has died never ends.
+    for (const file of files) if (["queued", "pending"].includes(file.state())) this.#keepLog(file);
     if (SCRIPT_LOGS !== undefined) return;
     const slowest = files.toSorted((a, b) => secondsOf(b) - secondsOf(a)).slice(0, SLOWEST_COUNT);
     if (files.length > SLOWEST_COUNT) console.log(`Slowest files:\n${slowest.map(timeLine).join("")}`);
@@ -53,5 +61,7 @@ export class LogReporter implements Reporter {
     mkdirSync(LOGS, { recursive: true });
     writeFileSync(join(LOGS, `${file.relativeModuleId.replaceAll("/", "_")}.log`), [...failures, ...output].join(""));
     this.#hasFailures = true;
+    if (SCRIPT_LOGS !== undefined)
+      appendFileSync(join(SCRIPT_LOGS, "repeat.txt"), `To repeat: ${this.#suiteCommand} ${file.relativeModuleId}\n`);
   }
 }

@@ -3,8 +3,12 @@ import { expect, onTestFailed, test } from "vitest";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { damagedCluster } from "../../../test/support/simulated/damaged-cluster.ts";
 import { Prng } from "../../lib/prng.ts";
+import { SEED_OFFSET } from "../../../test/support/harness/seed.ts";
 
-const SEEDS = Array.from({ length: Number(process.env["REPAIR_SEEDS"] ?? shortOrFull(4, 60)) }, (_, seed) => seed);
+const SEEDS = Array.from(
+  { length: Number(process.env["REPAIR_SEEDS"] ?? shortOrFull(4, 60)) },
+  (_, at) => SEED_OFFSET + at,
+);
 
 /** Each replica is damaged where another is intact, and brokers crash at random disk operations of their repairs. */
 test.each(SEEDS)("interrupted repairs of several replicas keep every outcome (seed %i)", async (seed) => {

@@ -12,6 +12,7 @@ import { walkLz4Frame } from "./compression/lz4-frame.ts";
 import { decompressedLength, snappyBlocks } from "./compression/xerial.ts";
 import { zstdDecompressedBytesMax } from "./compression/zstd-frame.ts";
 import { validateRecords } from "./validate.ts";
+import { SEED_OFFSET } from "../../../test/support/harness/seed.ts";
 
 const limits = { magic: 2, bytesMax: DECOMPRESSED_BYTES_MAX };
 const rules = {
@@ -77,7 +78,7 @@ const CHANGES = {
 describe.each(Object.keys(PLAIN_DECODERS))("%s", (name) => {
   test("agrees with its library on valid and damaged frames, while results are freed", () => {
     const outcomes = new Set();
-    for (let seed = 0; seed < 150; seed++) {
+    for (let seed = SEED_OFFSET; seed < SEED_OFFSET + 150; seed++) {
       const prng = new Prng(seed);
       const valid = frame(prng, name);
       for (const [change, apply] of Object.entries(CHANGES)) {

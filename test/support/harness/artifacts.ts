@@ -29,13 +29,13 @@ export async function artifact(
   // Not beside the downloads, which other checkouts share.
   const folder = resolve(packageRoot, ".cache/artifacts", name);
   const directory = join(folder, hash.digest("hex").slice(0, 16));
+  const find = (): string | undefined => readdirSync(directory).find((one) => one.endsWith(extension));
   await withCacheLock(name, async () => {
-    if (existsSync(directory)) return;
+    if (existsSync(directory) && find() !== undefined) return;
     rmSync(folder, { recursive: true, force: true });
     mkdirSync(`${directory}.partial`, { recursive: true });
     await build(`${directory}.partial`);
     renameSync(`${directory}.partial`, directory);
   });
-  const file = readdirSync(directory).find((one) => one.endsWith(extension));
-  return join(directory, must(file, `the ${name}`));
+  return join(directory, must(find(), `the ${name} in ${directory}`));
 }

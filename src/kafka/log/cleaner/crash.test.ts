@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { CleanerFixture, type Stored } from "./testing.ts";
+import { SEED_OFFSET } from "../../../../test/support/harness/seed.ts";
 
 /** File names that exist only during a segment swap. */
 const SWAP_FILE = /\.(cleaned|swap)$/;
@@ -198,7 +199,7 @@ describe("a pass over five segments", () => {
     async () => {
       for (let seed = 1000; seed < shortOrFull(1001, 1006); seed++) {
         for (let n = 1; ; n++) {
-          const state = await filled(seed * 16 + n);
+          const state = await filled(SEED_OFFSET + seed * 16 + n);
           const { fixture } = state;
           const end = fixture.log.endOffset;
           let syncs = 0;

@@ -10,6 +10,7 @@ import { defaultLogConfig, type LogConfig } from "../log-config.ts";
 import type { PartitionLog } from "../log.ts";
 import { OPEN_END, type OffsetRange } from "../files/damage.ts";
 import { testBatch } from "../testing.ts";
+import { SEED_OFFSET } from "../../../../test/support/harness/seed.ts";
 
 /** A simulated machine that runs a LogManager. */
 class Machine {
@@ -143,7 +144,7 @@ describe("startup and shutdown", () => {
 
   test("startup removes the clean shutdown marker durably", async () => {
     for (let seed = 0; seed < shortOrFull(6, 30); seed++) {
-      const machine = new Machine({ seed });
+      const machine = new Machine({ seed: SEED_OFFSET + seed });
       const manager = await machine.open();
       append(await machine.create(manager, "t"), 3);
       await machine.settle(manager.close());

@@ -8,6 +8,7 @@ import { OPEN_END } from "../files/damage.ts";
 import type { LogConfig } from "../log-config.ts";
 import type { PartitionLog } from "../log.ts";
 import { LogFixture, offsetsIn, testBatch, type TestBatch } from "../testing.ts";
+import { SEED_OFFSET } from "../../../../test/support/harness/seed.ts";
 
 const name = (offset: number, kind: string): string => `${String(offset).padStart(20, "0")}.${kind}`;
 
@@ -576,7 +577,7 @@ async function runCrashCycles(seed: number, crash: "kill" | "powerLoss"): Promis
 }
 
 describe("crashes", () => {
-  const seeds = Array.from({ length: shortOrFull(8, 50) }, (_, seed) => seed);
+  const seeds = Array.from({ length: shortOrFull(8, 50) }, (_, at) => SEED_OFFSET + at);
 
   test("records below the recovery point survive a kill, a recovery and then a power loss", async () => {
     for (const seed of seeds) {
@@ -584,7 +585,7 @@ describe("crashes", () => {
       for (const path of ["/", fixture.logDirectory]) await fixture.settle(fixture.node.host.disk.syncDirectory(path));
       fixture.append({ bytes: 300 });
       // The kill may land during the background I/O that the first record triggers.
-      await fixture.run(seed / 2);
+      await fixture.run((seed - SEED_OFFSET) / 2);
       fixture.node.kill();
       fixture.node.start();
       await fixture.reopen({});

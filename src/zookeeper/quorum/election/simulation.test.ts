@@ -6,6 +6,7 @@ import { withTripwires } from "../../../host/sim/tripwires.ts";
 import { World } from "../../../host/sim/world.ts";
 import { must } from "../../../lib/assert.ts";
 import { ensembleOf, TestMember, type Stored } from "./testing.ts";
+import { SEED_OFFSET } from "../../../../test/support/harness/seed.ts";
 
 const SEEDS = shortOrFull(2, 20);
 const HARM_MS = 30_000;
@@ -147,7 +148,7 @@ test.each(Object.entries(shapes))(
   async (_, shape) => {
     let epochs = 0;
     let kills = 0;
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (let seed = SEED_OFFSET + 1; seed <= SEED_OFFSET + SEEDS; seed++) {
       const traces: TraceEntry[][] = [[], []];
       const [one, two] = await withTripwires(
         async () =>

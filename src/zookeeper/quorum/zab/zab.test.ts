@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import { must } from "../../../lib/assert.ts";
 import { Model, type Options } from "./testing.ts";
+import { SEED_OFFSET } from "../../../../test/support/harness/seed.ts";
 
 const SEEDS = shortOrFull(50, 200);
 
@@ -23,7 +24,7 @@ describe("the Zab model", () => {
   test("loses no commits and converges under crashes, broken links and wrong elections", () => {
     const marks = new Map<string, number>();
     let committed = 0;
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (let seed = SEED_OFFSET + 1; seed <= SEED_OFFSET + SEEDS; seed++) {
       const model = runSeed(optionsOf(seed));
       committed += model.committed;
       for (const [what, count] of model.marks) marks.set(what, (marks.get(what) ?? 0) + count);
