@@ -66,12 +66,8 @@ const LINTERS = ["actionlint", "shellcheck .ci/{common,steps,run,release,soak,fu
 /** .ci/release starts these first. */
 export const LONGEST_IN_RELEASE = [
   "test/promise/releases.test.ts",
-  "test/servers/lifecycle-kraft.test.ts",
-  "test/servers/deploy.test.ts",
-  "test/servers/deploy-adopt.test.ts",
-  "test/servers/disaster.test.ts",
   "test/twins/twins.test.ts",
-  "test/platforms/systems.test.ts",
+  "test/servers/lifecycle-hosts.test.ts",
 ];
 
 /**
@@ -198,9 +194,8 @@ export const SUITES = [
     files: ["test/interop/**/*.test.ts"],
     releaseFiles: [
       "test/interop/{client-{matrix,formats},{consumer-protocol,share,registry,zookeeper-ensemble}-clients}.test.ts",
-      "test/interop/{streams,time-search,kafka-4-configs,transactions,sasl,tls,acls,quotas,compaction}.test.ts",
+      "test/interop/{streams,transactions,sasl,tls,acls,quotas}.test.ts",
       "test/interop/{exchanged-directories,offsets-topic,share-storage,mixed-cluster,zookeeper-ensemble}.test.ts",
-      "test/interop/{consumer-protocol,share,zookeeper}-differential.test.ts",
     ],
     // Half of their time is spent waiting for sessions to expire.
     vitest: { maxWorkers: 2, testTimeout: 300_000 },
@@ -215,7 +210,7 @@ export const SUITES = [
     about:
       "the package, a git URL, test runners, the server tarballs, the wheels, the examples, and the workflows' files",
     files: ["test/install/**/*.test.ts"],
-    releaseFiles: ["test/install/**/*.test.ts"],
+    releaseFiles: ["test/install/{install,tarball,wheel,examples,tooling}.test.ts"],
     vitest: { testTimeout: 300_000, hookTimeout: 300_000 },
     minutes: 60,
     packages: [...PEERS, "git", "xz-utils", "python3-pip", "python3-venv", ...ARM64_EMULATOR],
@@ -248,7 +243,7 @@ export const SUITES = [
     name: "servers",
     about: "the guide and odradek deploy on bare servers, from upgrades to the way to Kafka 4",
     files: ["test/servers/**/*.test.ts"],
-    releaseFiles: ["test/servers/{guide,deploy,deploy-{adopt,upgrade},disaster,lifecycle-{hosts,kraft}}.test.ts"],
+    releaseFiles: ["test/servers/{guide,deploy-upgrade,lifecycle-hosts}.test.ts"],
     // It saturates the machine.
     release: ["suite_as_root servers test/servers/peak-load.test.ts"],
     vitest: { testTimeout: 900_000, hookTimeout: 600_000 },

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { IS_FULL } from "../support/harness/iterations.ts";
+import { IS_FULL, shortOrFull } from "../support/harness/iterations.ts";
 import { measureTogether } from "../../bench/outages/measure.ts";
 import { groupsOf, ROWS } from "../../bench/outages/rows.ts";
 import { FAULTS } from "../support/outages/faults.ts";
@@ -11,7 +11,9 @@ import { reportSkipped } from "../support/harness/skipped.ts";
 const unavailable = await ThreeServers.unavailableReason();
 if (unavailable !== undefined) reportSkipped(`the failures of one server: ${unavailable}`);
 
-test.runIf(unavailable === undefined).each(["power-controller", "frozen-controller", "cut-controller", "cut-leader"])(
+const NAMES = ["frozen-controller", "cut-leader", ...shortOrFull([], ["power-controller", "cut-controller"])];
+
+test.runIf(unavailable === undefined).each(NAMES)(
   "writes resume while the fault %s lasts, and no acknowledged record is lost",
   { timeout: 240_000 },
   async (name) => {

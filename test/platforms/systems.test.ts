@@ -5,12 +5,17 @@ import { Project } from "../install/project.ts";
 import { run } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { SYSTEMS } from "./systems.ts";
+import { shortOrFull } from "../support/harness/iterations.ts";
 
 const SMOKE_MS_MAX = 1_200_000;
 
 for (const { name, needs, canRun } of SYSTEMS) if (!canRun) reportSkipped(`${name}: it needs x64, ${needs}`);
 
-test.for(SYSTEMS)("the package that was packed here passes smoke.mjs on $name", async (system, { skip }) => {
+// Emulation is slow, and test/install/tarball.test.ts also runs a member and a broker on arm64.
+const NATIVE_SYSTEMS = SYSTEMS.filter(({ platform }) => platform !== "linux-arm64");
+const systems = shortOrFull(NATIVE_SYSTEMS, SYSTEMS);
+
+test.for(systems)("the package that was packed here passes smoke.mjs on $name", async (system, { skip }) => {
   skip(!system.canRun);
   const project = new Project();
   onTestFinished(() => project.remove());

@@ -12,9 +12,11 @@ import { join, resolve } from "node:path";
 import process from "node:process";
 import type { JsonTestResults } from "vitest/reporters";
 import { imageArchive } from "../containers/build.ts";
+import { RELEASES } from "../releases.ts";
 import { succeed } from "../servers/shell.ts";
 import { CACHE } from "../support/harness/cache.ts";
 import { copyCheckout } from "../support/harness/checkout.ts";
+import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run } from "../support/harness/processes.ts";
 import type { Outcome } from "./judge.ts";
@@ -85,6 +87,9 @@ export class ReleasedTests {
     // The image that the stage "containers" has built is used again.
     if (helpers.some((helper) => helper.includes("ODRADEK_TEST_IMAGE")))
       env["ODRADEK_TEST_IMAGE"] = await imageArchive();
+    // A release's own helper would build these without a lock, while other files may be building them too.
+    if (helpers.some((helper) => helper.includes("function earlierRelease(")))
+      for (const { commit } of RELEASES) await earlierRelease(commit);
     const testMsMax = SLOW_TESTS.test(file) ? 300_000 : 60_000;
     const options = [`--testTimeout=${testMsMax}`, "--reporter=default", "--reporter=json", `--outputFile=${report}`];
     const args = ["node_modules/vitest/vitest.mjs", "run", file, `--testNamePattern=${titles || "."}`, ...options];

@@ -11,6 +11,7 @@ import { packageRoot } from "../support/harness/package-root.ts";
 import { run } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { NODES, VolumeCluster } from "./volume-cluster.ts";
+import { IS_FULL } from "../support/harness/iterations.ts";
 
 /**
  * A release's containers write three volumes and a backup, with:
@@ -182,7 +183,7 @@ async function unpack(cluster: VolumeCluster, commit: string, ...names: string[]
 }
 
 describe.runIf(confluentKafka !== undefined).each(COMMITS)("containers of %s", { timeout: 600_000 }, (commit) => {
-  test("are replaced one at a time, under a consumer", async () => {
+  test.runIf(IS_FULL || commit === COMMITS.at(-1))("are replaced one at a time, under a consumer", async () => {
     const cluster = clusterOf(await earlierRelease(commit));
     const { content, received } = await populate(cluster, commit);
     const membersOf = async () =>
