@@ -57,7 +57,7 @@ export interface SessionOwner {
   write(chunks: readonly Chunk[]): void;
   /** Discards what the client has sent and will send. */
   dropInput(): void;
-  onAuthenticated(): void;
+  onAuthenticated(principal: Principal): void;
   /** The session is no longer busy. */
   onReady(): void;
   /** Closes the connection after the responses that it owes. */
@@ -257,7 +257,7 @@ export class SaslSession {
     this.#state = { kind: "authenticated" };
     this.#mechanism = mechanism;
     this.principal ??= { type: "User", name: step.user };
-    this.#owner.onAuthenticated();
+    this.#owner.onAuthenticated(this.principal);
     const credentialMs = (step.expiresWallMs ?? Infinity) - clock.wallMs();
     const limitMs = Math.min(served.sessionMsMax > 0 ? served.sessionMsMax : Infinity, credentialMs);
     if (limitMs === Infinity) return 0;

@@ -16,6 +16,7 @@ import {
   type CountedConnection,
 } from "./connection-quotas.ts";
 import { LargeLogins } from "./large-logins.ts";
+import type { ListenerServices } from "./listener-services.ts";
 import { MissingFeatures } from "./missing-features.ts";
 import { NewerProtocol } from "./newer-protocol.ts";
 import { RequestMetrics } from "./request-metrics.ts";
@@ -24,7 +25,7 @@ import type { RequestMeters, Route } from "./request.ts";
 import type { ListenerSasl } from "./sasl-session.ts";
 import { acceptTls, type ListenerTls } from "./secure-accept.ts";
 import { ServerConnection } from "./server-connection.ts";
-import type { BulkQueues, RequestQueues } from "./slice-gate.ts";
+import type { BulkQueues } from "./slice-gate.ts";
 import type { UnsentResponses } from "./unsent-responses.ts";
 
 export interface ServerOptions {
@@ -73,17 +74,9 @@ export class Server {
   readonly #host: Host;
   readonly #log: Logger;
   readonly #options: ServerOptions;
-  readonly #routes: ReadonlyMap<number, Route>;
-  readonly #metrics: RequestMetrics;
-  readonly #budget: RequestBudget;
-  readonly #queueLimit: RequestQueueLimit;
-  readonly #pacer: RequestPacer;
-  readonly #queues: RequestQueues;
+  readonly #services: ListenerServices;
   /** Each stage has its own queue, so that new clients never stand in front of those that have come further. */
   readonly #handshakeQueue: TurnQueue;
-  readonly #largeLogins = new LargeLogins();
-  readonly #newerProtocol: NewerProtocol;
-  readonly #missingFeatures: MissingFeatures;
   readonly #connections = new Set<ServerConnection>();
   /** Connections in their TLS handshake. They count towards the connection limits. */
   readonly #handshaking = new Set<Connection>();
@@ -98,16 +91,28 @@ export class Server {
     this.#host = host;
     this.#log = host.log.child("network");
     this.#options = options;
-    this.#routes = new Map(routes.map((route) => [route.api.key, route]));
-    this.#metrics = metrics;
-    this.#pacer = new RequestPacer(host);
     const bulk = options.bulk ?? { produce: new TurnQueue(host), fetch: new TurnQueue(host) };
-    this.#queues = { ...bulk, login: new TurnQueue(host) };
     this.#handshakeQueue = new TurnQueue(host);
-    this.#newerProtocol = new NewerProtocol(host, this.#log);
-    this.#missingFeatures = new MissingFeatures(host, this.#log);
-    this.#budget = options.budget ?? new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity });
-    this.#queueLimit = options.queueLimit ?? new RequestQueueLimit(Infinity);
+    this.#services = {
+      host,
+      log: this.#log,
+      listenerName: options.listenerName,
+      requestBytesMax: options.requestBytesMax,
+      budget: options.budget ?? new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity }),
+      unsent: options.unsent,
+      queueLimit: options.queueLimit ?? new RequestQueueLimit(Infinity),
+      pacer: new RequestPacer(host),
+      queues: { ...bulk, login: new TurnQueue(host) },
+      sasl: options.sasl,
+      largeLogins: new LargeLogins(),
+      routes: new Map(routes.map((route) => [route.api.key, route])),
+      newerProtocol: new NewerProtocol(host, this.#log),
+      missingFeatures: new MissingFeatures(host, this.#log),
+      authorizer: options.authorizer ?? allowAll,
+      meters: options.meters,
+      metrics,
+      onClient: options.onClient,
+    };
   }
 
   get connectionCount(): number {
@@ -139,8 +144,8 @@ export class Server {
 
   async close(): Promise<void> {
     this.#idleTimer?.cancel();
-    this.#newerProtocol.close();
-    this.#missingFeatures.close();
+    this.#services.newerProtocol.close();
+    this.#services.missingFeatures.close();
     await this.#listener?.close();
     for (const counted of this.#delayed.keys()) counted.destroy();
     for (const connection of this.#handshaking) connection.destroy();
@@ -154,8 +159,8 @@ export class Server {
   #accept(connection: Connection): void {
     const { quotas, connectionsMax, rates, listenerName } = this.#options;
     const { remoteHost } = connection;
-    this.#queues.produce.accepted();
-    this.#queues.fetch.accepted();
+    this.#services.queues.produce.accepted();
+    this.#services.queues.fetch.accepted();
     if (this.connectionCount >= connectionsMax || quotas?.isAtLimit(remoteHost) === true) {
       this.#log.info("Rejected connection: too many connections", {
         from: remoteHost,
@@ -219,29 +224,8 @@ export class Server {
     const { quotas } = this.#options;
     const number = this.#options.nextConnectionNumber?.() ?? this.#connectionCount++;
     const id = `${connection.localHost}:${connection.localPort}-${connection.remoteHost}:${connection.remotePort}-${number}`;
-    const served = new ServerConnection({
-      host: this.#host,
-      log: this.#log,
-      connection,
-      id,
-      number,
-      listenerName: this.#options.listenerName,
-      requestBytesMax: this.#options.requestBytesMax,
-      budget: this.#budget,
-      unsent: this.#options.unsent,
-      queueLimit: this.#queueLimit,
-      pacer: this.#pacer,
-      queues: this.#queues,
-      largeLogins: this.#largeLogins,
-      newerProtocol: this.#newerProtocol,
-      missingFeatures: this.#missingFeatures,
-      principal,
-      sasl: this.#options.sasl,
-      authorizer: this.#options.authorizer ?? allowAll,
-      meters: this.#options.meters,
-      onClient: this.#options.onClient,
-      routes: this.#routes,
-      metrics: this.#metrics,
+    const client = { socket: connection, connectionId: id, connectionNumber: number, principal };
+    const served = new ServerConnection(this.#services, client, {
       onClose: () => quotas?.release(counted),
       onDone: () => this.#connections.delete(served),
     });

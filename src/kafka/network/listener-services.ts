@@ -1,0 +1,52 @@
+import type { Host } from "../../host/host.ts";
+import type { Logger } from "../../host/log.ts";
+import type { Connection } from "../../host/net.ts";
+import type { RequestBudget } from "../../host/request-budget.ts";
+import type { RequestPacer } from "../../host/request-pacer.ts";
+import type { ClientObserver } from "../security/plaintext-clients.ts";
+import type { Authorizer, Principal } from "./authorizer.ts";
+import type { LargeLogins } from "./large-logins.ts";
+import type { MissingFeatures } from "./missing-features.ts";
+import type { NewerProtocol } from "./newer-protocol.ts";
+import type { RequestMetrics } from "./request-metrics.ts";
+import type { RequestQueueLimit } from "./request-queue-limit.ts";
+import type { RequestMeters, Route } from "./request.ts";
+import type { ListenerSasl } from "./sasl-session.ts";
+import type { RequestQueues } from "./slice-gate.ts";
+import type { UnsentResponses } from "./unsent-responses.ts";
+
+/** What all connections of a listener share. */
+export interface ListenerServices {
+  readonly host: Host;
+  readonly log: Logger;
+  readonly listenerName: string;
+  readonly requestBytesMax: number;
+  readonly budget: RequestBudget;
+  readonly unsent: UnsentResponses | undefined;
+  readonly queueLimit: RequestQueueLimit;
+  readonly pacer: RequestPacer;
+  readonly queues: RequestQueues;
+  readonly sasl: ListenerSasl | undefined;
+  readonly largeLogins: LargeLogins;
+  readonly routes: ReadonlyMap<number, Route>;
+  readonly newerProtocol: NewerProtocol;
+  readonly missingFeatures: MissingFeatures;
+  readonly authorizer: Authorizer;
+  readonly meters: RequestMeters | undefined;
+  readonly metrics: RequestMetrics;
+  readonly onClient: ClientObserver | undefined;
+}
+
+/** The other end of one connection. */
+export interface Client {
+  readonly socket: Connection;
+  readonly connectionId: string;
+  readonly connectionNumber: number;
+  /** The transport's principal, until SASL replaces it. */
+  principal: Principal;
+}
+
+/** The same for all connections of one user on one machine. */
+export function nameOf({ socket, principal }: Client): string {
+  return `${socket.remoteHost} ${principal.name}`;
+}

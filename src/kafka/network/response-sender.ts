@@ -1,0 +1,68 @@
+import type { Chunk } from "../../host/file-range.ts";
+import { nameOf, type Client, type ListenerServices } from "./listener-services.ts";
+import { ResponseWriter } from "./response-writer.ts";
+import { BEHIND_BYTES_MIN, type SlowClient } from "./unsent-responses.ts";
+
+/** Passes a connection's responses to its writer, and accounts for their memory until they are sent or lost. */
+export class ResponseSender implements SlowClient {
+  readonly writer: ResponseWriter;
+  readonly #services: ListenerServices;
+  readonly #client: Client;
+  /** The release callbacks of responses that have not been sent yet. */
+  readonly #unreleased = new Set<(wasSent: boolean) => void>();
+  #isClosed = false;
+
+  constructor(services: ListenerServices, client: Client, onDrain: () => void) {
+    this.#services = services;
+    this.#client = client;
+    this.writer = new ResponseWriter({
+      host: services.host,
+      connection: client.socket,
+      onDrain,
+      onLost: () =>
+        services.log.info("Closing connection because the records of its response were removed", {
+          connection: client.connectionId,
+        }),
+    });
+  }
+
+  get bufferedBytes(): number {
+    return this.writer.bufferedBytes;
+  }
+
+  /** Returns the time after the write. */
+  send(chunks: readonly Chunk[], onSent: (() => void) | undefined): number {
+    const { host, unsent } = this.#services;
+    const hadCaughtUp = this.bufferedBytes < BEHIND_BYTES_MIN;
+    this.writer.write(chunks, onSent);
+    const sentMs = host.clock.monotonicMs();
+    if (this.bufferedBytes >= BEHIND_BYTES_MIN) unsent?.watch(this, hadCaughtUp, sentMs);
+    return sentMs;
+  }
+
+  /** Returns the `onSent` for `send`. Either that or the close calls `release`, and never both. */
+  trackRelease(release: (wasSent: boolean) => void): () => void {
+    const once = (wasSent: boolean): void => {
+      if (this.#unreleased.delete(once)) release(wasSent);
+    };
+    this.#unreleased.add(once);
+    if (this.#isClosed) once(false);
+    return () => once(true);
+  }
+
+  evict(): void {
+    this.#services.log.warn("Closing connection that does not read its responses, because their memory is full", {
+      connection: this.#client.connectionId,
+      client: nameOf(this.#client),
+      unsentBytes: this.bufferedBytes,
+    });
+    this.#client.socket.destroy();
+  }
+
+  closed(): void {
+    this.#isClosed = true;
+    this.writer.closed();
+    this.#services.unsent?.forget(this);
+    for (const release of this.#unreleased) release(false);
+  }
+}
