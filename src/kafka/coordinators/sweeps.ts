@@ -1,4 +1,4 @@
-import { SLICE_ITEMS } from "../../host/request-pacer.ts";
+import { SLICE_ITEMS } from "../../host/scheduler/pace.ts";
 import type { Steps } from "../../lib/async/steps.ts";
 
 /** A core's passes over all its entries. They run in order, a slice at a time, and other inputs come in between. */

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { realLogger } from "../../host/real/log.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
-import { SLICE_ITEMS } from "../../host/request-pacer.ts";
+import { SLICE_ITEMS } from "../../host/scheduler/pace.ts";
 import { encodeFrame } from "../protocol/frame.ts";
 import { requestHeader, requestHeaderVersion } from "../protocol/header.ts";
 import { fetch } from "../protocol/messages/fetch.ts";

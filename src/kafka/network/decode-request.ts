@@ -1,6 +1,6 @@
 import { LIST_MAX, Reader, SHORT_LIST_MAX, STRING_BYTES_MAX, TAGGED_FIELDS_MAX } from "../../codec/reader.ts";
 import type { Decoded } from "../../codec/schema.ts";
-import { SLICE_ITEMS } from "../../host/request-pacer.ts";
+import { SLICE_ITEMS } from "../../host/scheduler/pace.ts";
 import { runSteps, type Steps } from "../../lib/async/steps.ts";
 import type { Api } from "../protocol/api.ts";
 import { requestHeader, requestHeaderVersion } from "../protocol/header.ts";

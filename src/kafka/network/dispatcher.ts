@@ -1,5 +1,5 @@
 import type { Chunk } from "../../host/file-range.ts";
-import { Pace } from "../../host/request-pacer.ts";
+import { Pace } from "../../host/scheduler/pace.ts";
 import { AssertionFailure } from "../../lib/assert.ts";
 import type { Steps } from "../../lib/async/steps.ts";
 import { errorCode, toError } from "../../lib/error.ts";

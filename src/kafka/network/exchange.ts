@@ -1,5 +1,5 @@
 import type { Chunk } from "../../host/file-range.ts";
-import type { Pace } from "../../host/request-pacer.ts";
+import type { Pace } from "../../host/scheduler/pace.ts";
 import type { Slot } from "./admission-core.ts";
 import type { IncomingRequest } from "./decode-request.ts";
 import type { RequestMeter } from "./request-meter.ts";

@@ -2,7 +2,7 @@ import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection } from "../../host/net.ts";
 import type { RequestBudget } from "../../host/request-budget.ts";
-import type { RequestPacer } from "../../host/request-pacer.ts";
+import type { RequestPacer } from "../../host/scheduler/pace.ts";
 import type { ClientObserver } from "../security/plaintext-clients.ts";
 import type { Authorizer, Principal } from "./authorizer.ts";
 import type { LargeLogins } from "./large-logins.ts";

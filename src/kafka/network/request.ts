@@ -1,6 +1,6 @@
 import type { VersionRange } from "../../codec/model.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
-import type { Pace } from "../../host/request-pacer.ts";
+import type { Pace } from "../../host/scheduler/pace.ts";
 import type { Api } from "../protocol/api.ts";
 import type { ErrorCode } from "../protocol/error-codes.ts";
 import { requestLimitsOf, type RequestLimits } from "../protocol/request-limits.ts";

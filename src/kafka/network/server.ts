@@ -4,7 +4,7 @@ import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection, Listener } from "../../host/net.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
-import { RequestPacer } from "../../host/request-pacer.ts";
+import { RequestPacer } from "../../host/scheduler/pace.ts";
 import { TurnQueue } from "../../host/turn-queue.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import type { ClientObserver } from "../security/plaintext-clients.ts";

@@ -1,5 +1,5 @@
 import type { FileRange } from "../../host/file-range.ts";
-import type { Pace } from "../../host/request-pacer.ts";
+import type { Pace } from "../../host/scheduler/pace.ts";
 import type { EpochEnd } from "../log/files/leader-epochs.ts";
 import type { AbortedTxn } from "../log/indexes/txn-index.ts";
 import type { PartitionLog } from "../log/log.ts";

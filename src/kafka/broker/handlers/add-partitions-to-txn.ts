@@ -1,5 +1,5 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
-import { WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
+import { WAITING_ITEMS_MAX } from "../../../host/scheduler/pace.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import type { VerifyRequest } from "../../coordinators/transaction/types.ts";
 import { onCluster, onTopic, onTransactionalId, permits, type Action } from "../../network/authorizer.ts";

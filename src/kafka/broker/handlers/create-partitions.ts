@@ -1,5 +1,5 @@
 import type { Input } from "../../../codec/schema.ts";
-import { SLICE_ITEMS, WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
+import { SLICE_ITEMS, WAITING_ITEMS_MAX } from "../../../host/scheduler/pace.ts";
 import { NEW_PARTITIONS_MAX, partitionsMax, tooManyPartitions } from "../../controller/create-topics.ts";
 import { onTopic } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";

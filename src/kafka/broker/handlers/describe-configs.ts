@@ -1,7 +1,7 @@
 import { STRING_BYTES_MAX } from "../../../codec/reader.ts";
 import type { Input } from "../../../codec/schema.ts";
 import type { Logger } from "../../../host/log.ts";
-import { WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
+import { WAITING_ITEMS_MAX } from "../../../host/scheduler/pace.ts";
 import { errorCode, toError } from "../../../lib/error.ts";
 import {
   describeBroker,

@@ -1,6 +1,6 @@
 import type { Clock, Timers } from "../../../host/clock.ts";
 import type { Input } from "../../../codec/schema.ts";
-import type { Pace } from "../../../host/request-pacer.ts";
+import type { Pace } from "../../../host/scheduler/pace.ts";
 import type { Controller } from "../../controller/controller.ts";
 import type { Elected } from "../../controller/effects.ts";
 import { onCluster } from "../../network/authorizer.ts";

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import { Writer } from "../../../codec/writer.ts";
-import { Pace } from "../../../host/request-pacer.ts";
+import { Pace } from "../../../host/scheduler/pace.ts";
 import { World } from "../../../host/sim/world.ts";
 import { allowAll, ANONYMOUS } from "../../network/authorizer.ts";
 import type { RequestContext } from "../../network/request.ts";

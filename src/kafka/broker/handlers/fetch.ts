@@ -1,7 +1,7 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
-import { SLICE_ITEMS, type Pace } from "../../../host/request-pacer.ts";
+import { SLICE_ITEMS, type Pace } from "../../../host/scheduler/pace.ts";
 import type { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
 import { must } from "../../../lib/assert.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";

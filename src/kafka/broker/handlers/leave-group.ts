@@ -1,4 +1,4 @@
-import { SLICE_ITEMS } from "../../../host/request-pacer.ts";
+import { SLICE_ITEMS } from "../../../host/scheduler/pace.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import { onGroup } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";

@@ -1,5 +1,5 @@
 import type { Input } from "../../../codec/schema.ts";
-import { WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
+import { WAITING_ITEMS_MAX } from "../../../host/scheduler/pace.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import { onTopic, orAsBroker } from "../../network/authorizer.ts";
 import { eachItem, route, type Route } from "../../network/request.ts";

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { Input } from "../../../codec/schema.ts";
 import { Writer } from "../../../codec/writer.ts";
-import { Pace } from "../../../host/request-pacer.ts";
+import { Pace } from "../../../host/scheduler/pace.ts";
 import { must } from "../../../lib/assert.ts";
 import { allowAll, ANONYMOUS } from "../../network/authorizer.ts";
 import type { RequestContext } from "../../network/request.ts";

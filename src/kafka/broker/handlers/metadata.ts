@@ -1,6 +1,6 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
-import type { Pace } from "../../../host/request-pacer.ts";
+import type { Pace } from "../../../host/scheduler/pace.ts";
 import type { StateClient } from "../../../host/state-holders.ts";
 import { topicNameProblem } from "../../controller/create-topics.ts";
 import { isAuthorized, onTopic, permits } from "../../network/authorizer.ts";

@@ -1,6 +1,6 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
-import { WAITING_ITEMS_MAX, type Pace } from "../../../host/request-pacer.ts";
+import { WAITING_ITEMS_MAX, type Pace } from "../../../host/scheduler/pace.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { CommitPartition } from "../../coordinators/group/types.ts";
 import { OperationalError } from "../../../lib/error.ts";

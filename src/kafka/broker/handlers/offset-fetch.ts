@@ -1,5 +1,5 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
-import { WAITING_ITEMS_MAX, type Pace } from "../../../host/request-pacer.ts";
+import { WAITING_ITEMS_MAX, type Pace } from "../../../host/scheduler/pace.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { FetchedOffset } from "../../coordinators/group/types.ts";

@@ -1,5 +1,5 @@
 import type { Decoded } from "../../../codec/schema.ts";
-import type { Pace } from "../../../host/request-pacer.ts";
+import type { Pace } from "../../../host/scheduler/pace.ts";
 import { onGroup, type Action } from "../../network/authorizer.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { ShareSessionEpoch, type shareAcknowledge } from "../../protocol/messages/share-fetch.ts";

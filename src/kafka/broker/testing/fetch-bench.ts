@@ -1,6 +1,6 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
-import { Pace } from "../../../host/request-pacer.ts";
+import { Pace } from "../../../host/scheduler/pace.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
 import { offsetsIn } from "../../log/testing.ts";
 import { RecordWork } from "../../log/work/record-work.ts";

@@ -1,5 +1,5 @@
 import type { Host } from "../../../host/host.ts";
-import { Pace, WAITING_ITEMS_MAX } from "../../../host/request-pacer.ts";
+import { Pace, WAITING_ITEMS_MAX } from "../../../host/scheduler/pace.ts";
 import type { StateClient } from "../../../host/state-holders.ts";
 import { StatePool } from "../../../host/state-limits.ts";
 import { must } from "../../../lib/assert.ts";

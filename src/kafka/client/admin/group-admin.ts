@@ -1,5 +1,5 @@
 import type { Decoded } from "../../../codec/schema.ts";
-import { Pace } from "../../../host/request-pacer.ts";
+import { Pace } from "../../../host/scheduler/pace.ts";
 import { must } from "../../../lib/assert.ts";
 import { errorCode as codeOf } from "../../../lib/error.ts";
 import { encodeAssignment } from "../../protocol/consumer-protocol.ts";

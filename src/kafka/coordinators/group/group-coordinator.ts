@@ -1,6 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import { SLICE_ITEMS } from "../../../host/request-pacer.ts";
+import { SLICE_ITEMS } from "../../../host/scheduler/pace.ts";
 import type { StateClient } from "../../../host/state-holders.ts";
 import type { StatePool } from "../../../host/state-limits.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";

@@ -1,5 +1,5 @@
 import type { LogFields } from "../../../host/log.ts";
-import { SLICE_ITEMS } from "../../../host/request-pacer.ts";
+import { SLICE_ITEMS } from "../../../host/scheduler/pace.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";
 import { textBytes } from "../../../lib/bytes/heap-bytes.ts";
 import type { Steps } from "../../../lib/async/steps.ts";

@@ -1,6 +1,6 @@
-import { toError } from "../lib/error.ts";
-import type { Steps } from "../lib/async/steps.ts";
-import type { Host } from "./host.ts";
+import { toError } from "../../lib/error.ts";
+import type { Steps } from "../../lib/async/steps.ts";
+import type { Host } from "../host.ts";
 
 /** The work that a request may do in one turn of the event loop, in items. */
 export const SLICE_ITEMS = 2000;

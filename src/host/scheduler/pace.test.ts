@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { Pace, RequestPacer, SLICE_ITEMS } from "./request-pacer.ts";
-import { World } from "./sim/world.ts";
+import { Pace, RequestPacer, SLICE_ITEMS } from "./pace.ts";
+import { World } from "../sim/world.ts";
 
 function setUp() {
   const world = new World({ seed: 1, expected: () => false });
