@@ -8,6 +8,7 @@ import type { Memory } from "./memory.ts";
 import type { Network } from "./net.ts";
 import type { Random } from "./random.ts";
 import type { CpuTimes } from "./saturation.ts";
+import type { Scheduler } from "./scheduler/scheduler.ts";
 import type { Threads } from "./threads.ts";
 import type { Tls } from "./tls.ts";
 
@@ -19,6 +20,8 @@ import type { Tls } from "./tls.ts";
 export interface Host {
   readonly clock: Clock;
   readonly timers: Timers;
+  /** Runs on `timers`, so a host that replaces those needs its own. */
+  readonly scheduler: Scheduler;
   readonly net: Network;
   readonly tls: Tls;
   readonly disk: Disk;

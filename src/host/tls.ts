@@ -54,7 +54,7 @@ export interface StoreOrigin {
 
 export type ClientAuth = "required" | "requested" | "none";
 
-/** A TurnQueue. */
+/** The scheduler's queue of handshakes. */
 export interface HandshakeQueue {
   wait(resume: () => void): void;
 }

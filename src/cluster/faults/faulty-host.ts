@@ -1,6 +1,7 @@
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { ConnectOptions } from "../../host/net.ts";
+import { Scheduler } from "../../host/scheduler/scheduler.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { HostFaults } from "./fault-state.ts";
@@ -21,21 +22,23 @@ export class FaultyHost<Inner extends Host> {
     this.#inner = inner;
     this.#faults = faults;
     const pause = this.#gate(() => this.#faults.isPaused);
+    const timers: Host["timers"] = {
+      after: (delayMs, callback): Timer => {
+        let isCancelled = false;
+        const timer = inner.timers.after(delayMs, () => pause.whenOpen(() => isCancelled || callback()));
+        return {
+          cancel: () => {
+            isCancelled = true;
+            timer.cancel();
+          },
+        };
+      },
+      soon: (callback) => inner.timers.soon(() => pause.whenOpen(callback)),
+    };
     this.host = {
       ...inner,
-      timers: {
-        after: (delayMs, callback): Timer => {
-          let isCancelled = false;
-          const timer = inner.timers.after(delayMs, () => pause.whenOpen(() => isCancelled || callback()));
-          return {
-            cancel: () => {
-              isCancelled = true;
-              timer.cancel();
-            },
-          };
-        },
-        soon: (callback) => inner.timers.soon(() => pause.whenOpen(callback)),
-      },
+      timers,
+      scheduler: new Scheduler(inner.clock, timers),
       net: {
         ...inner.net,
         listen: (options, onConnection) =>

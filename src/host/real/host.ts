@@ -3,6 +3,7 @@ import { BufferPool, FREE_BYTES_MAX } from "../../lib/bytes/buffer-pool.ts";
 import { isOperational, plainMessage } from "../../lib/error.ts";
 import type { Host } from "../host.ts";
 import { scaledTo } from "../memory.ts";
+import { Scheduler } from "../scheduler/scheduler.ts";
 import { CallbackTimes } from "./process/callbacks.ts";
 import { realClock, realTimers } from "./clock.ts";
 import { realCpuTimes } from "./process/cpu-times.ts";
@@ -62,6 +63,7 @@ export function realHost(options: RealHostOptions): RealHost {
     environment: process.env,
     clock: realClock,
     timers,
+    scheduler: new Scheduler(realClock, timers),
     net: withRedirectsOf(process.env, net),
     tls: realTls,
     disk,

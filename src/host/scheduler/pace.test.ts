@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { Pace, RequestPacer, SLICE_ITEMS } from "./pace.ts";
+import { SLICE_ITEMS } from "./pace.ts";
 import { World } from "../sim/world.ts";
 
 function setUp() {
   const world = new World({ seed: 1, expected: () => false });
   const { host } = world.addNode("server");
-  const pacer = new RequestPacer(host);
-  return { world, host, paceOf: (client: string) => new Pace(pacer, client) };
+  const account = host.scheduler.account(() => undefined);
+  return { world, host, paceOf: (client: string) => account.pace(undefined, client) };
 }
 
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
@@ -45,4 +45,14 @@ test("map keeps the order of results, limits the tasks that wait, and starts non
   started = 0;
   await expect(world.settle(paceOf("a").map(upTo(100), task, 5))).rejects.toThrow("failed");
   expect(started).toBe(30);
+});
+
+test("other work runs after each 500 items of a background job", async () => {
+  const { world, host } = setUp();
+  let done = 0;
+  const seen = [];
+  const look = () => seen.push(done) < 3 && host.timers.soon(look);
+  host.timers.soon(look);
+  await world.settle(host.scheduler.background().forEach(upTo(1600), () => void done++));
+  expect([...seen, done]).toEqual([500, 1000, 1500, 1600]);
 });

@@ -1,103 +1,52 @@
 import { toError } from "../../lib/error.ts";
 import type { Steps } from "../../lib/async/steps.ts";
-import type { Host } from "../host.ts";
+import type { Job, RunQueues, Share } from "./run-queue.ts";
+import { WORK_KINDS, type PacedKind } from "./work-kinds.ts";
 
 /** The work that a request may do in one turn of the event loop, in items. */
-export const SLICE_ITEMS = 2000;
+export const SLICE_ITEMS: number = WORK_KINDS.longRequest.itemsEach;
 /** How many of a request's items may wait for ZooKeeper or a disk at a time. */
 export const WAITING_ITEMS_MAX = 128;
-/** How many clients get a slice in the same turn. */
-const CLIENTS_PER_TURN = 4;
 
-interface Paused {
-  readonly ticket: number;
-  resume(): void;
-  /** Called after the turn, with its duration. */
-  charge(ms: number): void;
-}
-
-/**
- * Shares the event loop among the requests that need more than one slice of it. Clients take turns. Of one client's
- * requests the oldest runs first, so that the others do not hold half-finished results in memory.
- */
-export class RequestPacer {
-  readonly #host: Pick<Host, "clock" | "timers">;
-  /** The next client comes first. Each one's requests are sorted by ticket. */
-  readonly #paused = new Map<string, Paused[]>();
-  #lastTicket = 0;
-  #isScheduled = false;
-
-  constructor(host: Pick<Host, "clock" | "timers">) {
-    this.#host = host;
-  }
-
-  nextTicket(): number {
-    return ++this.#lastTicket;
-  }
-
-  enqueue(client: string, paused: Paused): void {
-    const queue = this.#paused.get(client) ?? [];
-    this.#paused.set(client, queue);
-    const before = queue.findIndex(({ ticket }) => ticket > paused.ticket);
-    queue.splice(before < 0 ? queue.length : before, 0, paused);
-    this.#schedule();
-  }
-
-  /** A request runs between two of these callbacks, which is how its time is measured. */
-  #schedule(): void {
-    if (this.#isScheduled || this.#paused.size === 0) return;
-    this.#isScheduled = true;
-    const { clock, timers } = this.#host;
-    const served = new Set<string>();
-    let running: Paused | undefined;
-    let sinceMs = 0;
-    const switchTo = (next: Paused | undefined): void => {
-      const nowMs = clock.monotonicMs();
-      running?.charge(nowMs - sinceMs);
-      [running, sinceMs] = [next, nowMs];
-      next?.resume();
-    };
-    for (let count = Math.min(this.#paused.size, CLIENTS_PER_TURN); count > 0; count--)
-      timers.soon(() => switchTo(this.#take(served)));
-    timers.soon(() => {
-      switchTo(undefined);
-      this.#isScheduled = false;
-      this.#schedule();
-    });
-  }
-
-  #take(served: Set<string>): Paused | undefined {
-    for (const [client, queue] of this.#paused) {
-      if (served.has(client)) continue;
-      served.add(client);
-      this.#paused.delete(client);
-      if (queue.length > 1) this.#paused.set(client, queue);
-      return queue.shift();
-    }
-    return undefined;
-  }
-}
-
-/** Counts one request's work, and pauses it after each slice. A request that fits one slice never waits. */
-export class Pace {
-  /** The time of all slices but the first. */
+/** Counts the work of one request or background job, and pauses it after each slice. One that fits a slice never waits. */
+export class Pace implements Job {
   busyMs = 0;
-  readonly #pacer: RequestPacer | undefined;
+  ticket = 0;
+  readonly #queues: RunQueues | undefined;
+  readonly #kind: PacedKind;
   readonly #client: string;
+  /** Set for a bulk request. */
+  readonly #share: Share | undefined;
   #left: number;
-  #ticket = 0;
   #pause: Promise<void> | undefined;
 
-  /** Without a pacer, it never pauses. */
-  constructor(pacer?: RequestPacer, client = "") {
-    this.#pacer = pacer;
+  /** The scheduler and its accounts pass the arguments. Without them, it never pauses. */
+  constructor(queues?: RunQueues, kind: PacedKind = "longRequest", client = "", share?: Share) {
+    this.#queues = queues;
+    this.#kind = kind;
     this.#client = client;
-    this.#left = pacer === undefined ? Infinity : SLICE_ITEMS;
+    this.#share = share;
+    this.#left = queues === undefined ? Infinity : itemsEachOf(kind);
   }
 
-  /** Whether the request has needed more than one slice. */
+  /** Whether the work has needed more than one slice. */
   get isLong(): boolean {
-    return this.#ticket !== 0 || this.#left <= 0;
+    return this.ticket !== 0 || this.#left <= 0;
+  }
+
+  /** Whether producers have lately filled the turns, so that anything that takes one turn for each step is slow. */
+  get areTurnsFull(): boolean {
+    return this.#queues?.produce.isBusy === true;
+  }
+
+  /** Connections that compete with bulk requests get equal amounts, however they divide them into requests. */
+  countWork(amount: number): void {
+    if (this.#share !== undefined) this.#share.work += amount;
+  }
+
+  /** Announces work that a bulk request causes in later turns. The requests of one turn share it for each `subject`. */
+  causesLaterWork(subject: object, ms: number): void {
+    this.#share?.queue.chargeOnce(subject, ms);
   }
 
   /** Counts work. Returns true if the slice is used up, and the caller must wait for `pause`. */
@@ -107,17 +56,30 @@ export class Pace {
 
   /** Resolves when the next slice begins. */
   pause(): Promise<void> {
-    const pacer = this.#pacer;
-    if (pacer === undefined) return Promise.resolve();
-    this.#ticket ||= pacer.nextTicket();
+    const queue = this.#queues?.[this.#kind];
+    if (queue === undefined) return Promise.resolve();
     return (this.#pause ??= new Promise((resolve) => {
       const resume = (): void => {
         this.#pause = undefined;
-        this.#left = SLICE_ITEMS;
+        this.#left = itemsEachOf(this.#kind);
         resolve();
       };
-      pacer.enqueue(this.#client, { ticket: this.#ticket, resume, charge: (ms) => (this.busyMs += ms) });
+      queue.pause(this.#client, this, resume);
     }));
+  }
+
+  /** `spend` and `pause` in one, to await after each item of a loop. */
+  step(items = 1): Promise<void> | undefined {
+    return this.spend(items) ? this.pause() : undefined;
+  }
+
+  /** Runs `task` for one item after the other. Each counts as one item, and may `spend` more. */
+  async forEach<T>(items: Iterable<T>, task: (item: T) => Promise<void> | void): Promise<void> {
+    for (const item of items) {
+      const pending = task(item);
+      if (pending !== undefined) await pending;
+      if (this.spend(1)) await this.pause();
+    }
   }
 
   async run<T>(steps: Steps<T | Promise<T>>): Promise<T> {
@@ -203,4 +165,8 @@ export class Pace {
     await this.map(items, (item) => keeps(item) && kept.push(item));
     return kept;
   }
+}
+
+function itemsEachOf(kind: PacedKind): number {
+  return kind === "longRequest" ? SLICE_ITEMS : WORK_KINDS[kind].itemsEach;
 }

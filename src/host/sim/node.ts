@@ -5,6 +5,7 @@ import { withLevels } from "../log-levels.ts";
 import { FileCache } from "../file-cache.ts";
 import type { Host } from "../host.ts";
 import { memoryOf } from "../memory.ts";
+import { Scheduler } from "../scheduler/scheduler.ts";
 import { lifeClock, MachineClock, SimTimers } from "./clock.ts";
 import { simHttpClient } from "./http-client.ts";
 import { LifeDisk, SimDisk } from "./disk.ts";
@@ -140,6 +141,7 @@ export class SimNode {
     this.#host = {
       clock,
       timers,
+      scheduler: new Scheduler(clock, timers),
       net: new SimNetwork({ fabric, machine, life }),
       tls: new SimTls(clock, timers),
       disk: this.disk.options.windows ? new FileCache(WINDOWS_DESCRIPTORS_MAX, { windows: true }).over(files) : files,

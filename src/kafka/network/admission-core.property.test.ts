@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { realLogger } from "../../host/real/log.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
 import { SLICE_ITEMS } from "../../host/scheduler/pace.ts";
+import { Scheduler } from "../../host/scheduler/scheduler.ts";
 import { encodeFrame } from "../protocol/frame.ts";
 import { requestHeader, requestHeaderVersion } from "../protocol/header.ts";
 import { fetch } from "../protocol/messages/fetch.ts";
@@ -125,9 +126,9 @@ class Run {
     const handle = (body) => this.handle(of(body));
     const releaseResponse = ({ request }) => request.responseReleases++;
     const routes = [
-      route(fetch, "none", handle, { queue: "fetch", releaseResponse }),
+      route(fetch, "none", handle, { bulkKind: "fetch", releaseResponse }),
       route(produce, "none", handle, {
-        queue: "produce",
+        bulkKind: "produce",
         pipelinedFrom: 3,
         retryWindowOf: (body) => (of(body).kind === "idempotent" ? RETRY_WINDOW : Infinity),
         isOneWay: (body) => isOneWay(of(body)),
@@ -136,6 +137,7 @@ class Run {
       }),
     ];
     const meterOf = (_api, body) => ({ handled: () => 0, completed: () => this.throttle(of(body)), encoded: () => 0 });
+    this.host.scheduler = new Scheduler(this.host.clock, this.host.timers);
     this.budget = new RequestBudget(this.host, { bytesMax: 100_000, stallMsMax: Infinity });
     const limits = { requestBytesMax: 1e6, idleMsMax: 0, budget: this.budget, queueLimit: this.queueLimit };
     this.server = new Server(this.host, { listenerName: "L", meters: { meterOf }, ...limits }, routes);

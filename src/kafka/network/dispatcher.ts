@@ -1,5 +1,6 @@
 import type { Chunk } from "../../host/file-range.ts";
-import { Pace } from "../../host/scheduler/pace.ts";
+import type { Account } from "../../host/scheduler/account.ts";
+import type { Pace } from "../../host/scheduler/pace.ts";
 import { AssertionFailure } from "../../lib/assert.ts";
 import type { Steps } from "../../lib/async/steps.ts";
 import { errorCode, toError } from "../../lib/error.ts";
@@ -14,7 +15,6 @@ import { errorReply } from "./error-response.ts";
 import { Exchange, type Encoded } from "./exchange.ts";
 import type { Client, ListenerServices } from "./listener-services.ts";
 import { closeConnection, noResponse, type ConnectionLife, type Reply, type RequestContext } from "./request.ts";
-import type { SliceGate } from "./slice-gate.ts";
 
 /** Expected failures of a handler, which another attempt or another broker may not have. */
 const TRANSIENT_FAILURES = new Set(["ERR_STOPPING", "ERR_ZOOKEEPER_SESSION", "ERR_ZOOKEEPER_STALLED"]);
@@ -24,7 +24,7 @@ type Handled = Reply<Api> | Promise<Reply<Api>>;
 /** What a dispatcher needs from its connection. */
 export interface DispatchOwner extends ConnectionLife {
   readonly client: Client;
-  readonly account: SliceGate;
+  readonly account: Account;
   readonly isLoggingIn: boolean;
   /** Lets no request begin for that long. */
   throttle(ms: number): void;
@@ -60,7 +60,7 @@ export class Dispatcher {
     const outcome = request.decode();
     if (typeof outcome === "string") return this.#refuseUnreadable(slot, outcome);
     newerProtocol.accepted(request.route.api);
-    if (outcome) this.#handle(slot, request, new Pace(this.#services.pacer, this.#owner.account.client), begunMs);
+    if (outcome) this.#handle(slot, request, this.#owner.account.pace(request.route.bulkKind), begunMs);
     else if (this.#owner.isLoggingIn) this.#refuse(slot, "too many items before authentication");
     else this.#dispatchLong(slot, request).catch((error: unknown) => host.fail(toError(error)));
   }
@@ -72,7 +72,7 @@ export class Dispatcher {
     const peer = { authorizer, principal: client.principal, clientHost: client.socket.remoteHost };
     const isBroker = brokerItemsMax !== undefined && isAuthorized(peer, onCluster("ClusterAction"));
     // The cluster's own requests never wait behind those of a client on the same machine.
-    const pace = new Pace(this.#services.pacer, isBroker ? "" : account.client);
+    const pace = account.pace(request.route.bulkKind, isBroker ? "" : account.client);
     await pace.pause();
     const outcome = await pace.run(request.decodeInSteps(isBroker ? brokerItemsMax : itemsMax));
     await pace.pause();
@@ -140,7 +140,6 @@ export class Dispatcher {
       connectionNumber,
       connection: this.#owner,
       pace,
-      gate: this.#owner.account,
       repeated,
       acceptsRange: socket.fileSender?.accepts,
       missingFeatures,

@@ -2,7 +2,6 @@ import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection } from "../../host/net.ts";
 import type { RequestBudget } from "../../host/request-budget.ts";
-import type { RequestPacer } from "../../host/scheduler/pace.ts";
 import type { ClientObserver } from "../security/plaintext-clients.ts";
 import type { Authorizer, Principal } from "./authorizer.ts";
 import type { LargeLogins } from "./large-logins.ts";
@@ -12,7 +11,6 @@ import type { RequestMetrics } from "./request-metrics.ts";
 import type { RequestQueueLimit } from "./request-queue-limit.ts";
 import type { RequestMeters, Route } from "./request.ts";
 import type { ListenerSasl } from "./sasl-session.ts";
-import type { RequestQueues } from "./slice-gate.ts";
 import type { UnsentResponses } from "./unsent-responses.ts";
 
 /** What all connections of a listener share. */
@@ -24,8 +22,6 @@ export interface ListenerServices {
   readonly budget: RequestBudget;
   readonly unsent: UnsentResponses | undefined;
   readonly queueLimit: RequestQueueLimit;
-  readonly pacer: RequestPacer;
-  readonly queues: RequestQueues;
   readonly sasl: ListenerSasl | undefined;
   readonly largeLogins: LargeLogins;
   readonly routes: ReadonlyMap<number, Route>;

@@ -1,13 +1,13 @@
 import type { VersionRange } from "../../codec/model.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Pace } from "../../host/scheduler/pace.ts";
+import type { SlicedKind } from "../../host/scheduler/work-kinds.ts";
 import type { Api } from "../protocol/api.ts";
 import type { ErrorCode } from "../protocol/error-codes.ts";
 import { requestLimitsOf, type RequestLimits } from "../protocol/request-limits.ts";
 import type { Action, AuthorizationContext } from "./authorizer.ts";
 import type { MissingFeatures } from "./missing-features.ts";
 import type { RequestMeter } from "./request-meter.ts";
-import type { BulkQueues, SliceGate } from "./slice-gate.ts";
 
 /** What a handler knows about a request's sender and connection. */
 export interface RequestContext extends AuthorizationContext {
@@ -21,7 +21,6 @@ export interface RequestContext extends AuthorizationContext {
   readonly connection?: ConnectionLife;
   /** A handler passes every loop over the request's items, or over what the cluster holds, through this. */
   readonly pace: Pace;
-  readonly gate?: Pick<SliceGate, "countBatches" | "produceQueue">;
   /** The items that the request named more than once. Its lists now hold each of them once (`RequestLimits`). */
   readonly repeated?: ReadonlySet<unknown> | undefined;
   readonly missingFeatures?: Pick<MissingFeatures, "report">;
@@ -117,6 +116,8 @@ type RetryWindow<A extends Api> = (request: Decoded<A["request"]>) => number;
 /** Whether the client expects no response, and so never sends the request again. */
 type OneWay<A extends Api> = (request: Decoded<A["request"]>) => boolean;
 
+type BulkKind = Extract<SlicedKind, "produce" | "fetch">;
+
 /** One served API, with its message types erased. */
 export interface Route {
   readonly api: Api;
@@ -126,8 +127,8 @@ export interface Route {
   readonly pipelinedFrom: number;
   readonly retryWindowOf: RetryWindow<Api> | undefined;
   readonly isOneWay: OneWay<Api> | undefined;
-  /** Where the requests wait on a busy broker. Only those that carry records do. */
-  readonly queue: keyof BulkQueues | undefined;
+  /** Set for the requests that carry records. On a busy broker they wait for a slice of that kind of work. */
+  readonly bulkKind: BulkKind | undefined;
   readonly limits: RequestLimits;
   readonly requires: Requirement<Api>;
   readonly handle: Handler<Api>;
@@ -144,7 +145,7 @@ interface RouteOptions<A extends Api> {
   readonly pipelinedFrom?: number;
   readonly retryWindowOf?: RetryWindow<A>;
   readonly isOneWay?: OneWay<A>;
-  readonly queue?: keyof BulkQueues;
+  readonly bulkKind?: BulkKind;
   readonly firstVersion?: number;
   readonly purposeOf?: Purpose<A>;
   readonly releasesFrame?: boolean;
@@ -164,7 +165,7 @@ export function route<A extends Api>(
     pipelinedFrom: options.pipelinedFrom ?? Infinity,
     retryWindowOf: options.retryWindowOf,
     isOneWay: options.isOneWay,
-    queue: options.queue,
+    bulkKind: options.bulkKind,
     limits: requestLimitsOf(api),
     requires,
     handle,

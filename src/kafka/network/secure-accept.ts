@@ -1,7 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
-import type { ClientAuth, TlsCredentials } from "../../host/tls.ts";
-import type { TurnQueue } from "../../host/turn-queue.ts";
+import type { ClientAuth, HandshakeQueue, TlsCredentials } from "../../host/tls.ts";
 import { ANONYMOUS, type Principal } from "./authorizer.ts";
 
 /** How long a client has for the TLS handshake. */
@@ -20,7 +19,7 @@ export async function acceptTls(
   host: Pick<Host, "tls">,
   accepted: Connection,
   tls: ListenerTls,
-  queue: TurnQueue,
+  queue: HandshakeQueue,
 ): Promise<{ readonly connection: Connection; readonly principal: Principal }> {
   const { credentials, clientAuth } = tls;
   const { connection, peer } = await host.tls.accept(accepted, {

@@ -1,6 +1,7 @@
 import type { Timer } from "../../host/clock.ts";
 import type { RequestKind } from "../../host/request-budget.ts";
 import { RequestReader } from "../../host/request-reader.ts";
+import type { Account } from "../../host/scheduler/account.ts";
 import { must } from "../../lib/assert.ts";
 import { AdmissionCore, type Conditions, type Wait } from "./admission-core.ts";
 import { Dispatcher, type DispatchOwner } from "./dispatcher.ts";
@@ -9,7 +10,6 @@ import { nameOf, type Client, type ListenerServices } from "./listener-services.
 import { closeConnection, type Route } from "./request.ts";
 import { ResponseSender } from "./response-sender.ts";
 import { SaslSession, type ListenerSasl } from "./sasl-session.ts";
-import { SliceGate } from "./slice-gate.ts";
 
 interface ConnectionEvents {
   readonly onClose: () => void;
@@ -20,7 +20,7 @@ interface ConnectionEvents {
 /** Drives one connection's AdmissionCore: requests go from the reader to the dispatcher, and responses to the sender. */
 export class ServerConnection implements DispatchOwner, Conditions {
   readonly client: Client;
-  readonly account: SliceGate;
+  readonly account: Account;
   /** When data last arrived, a response was last completed, or the socket last drained. */
   idleSince: number;
   readonly #services: ListenerServices;
@@ -42,7 +42,7 @@ export class ServerConnection implements DispatchOwner, Conditions {
   constructor(services: ListenerServices, client: Client, events: ConnectionEvents) {
     const { host, sasl } = services;
     this.client = client;
-    this.account = new SliceGate(host.timers, services.queues, () => this.advance());
+    this.account = host.scheduler.account(() => this.advance(), services.listenerName);
     this.account.client = nameOf(client);
     this.idleSince = host.clock.monotonicMs();
     this.#services = services;
@@ -214,7 +214,7 @@ export class ServerConnection implements DispatchOwner, Conditions {
 
   #entersSlice(frame: Buffer): boolean {
     if (this.isLoggingIn) return this.account.enter("login");
-    const kind = this.#isFollower ? undefined : this.#routeOf(frame)?.queue;
+    const kind = this.#isFollower ? undefined : this.#routeOf(frame)?.bulkKind;
     return kind === undefined || this.account.enter(kind);
   }
 

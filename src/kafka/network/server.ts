@@ -4,8 +4,6 @@ import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection, Listener } from "../../host/net.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
-import { RequestPacer } from "../../host/scheduler/pace.ts";
-import { TurnQueue } from "../../host/turn-queue.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import type { ClientObserver } from "../security/plaintext-clients.ts";
 import { allowAll, ANONYMOUS, type Authorizer, type Principal } from "./authorizer.ts";
@@ -25,7 +23,6 @@ import type { RequestMeters, Route } from "./request.ts";
 import type { ListenerSasl } from "./sasl-session.ts";
 import { acceptTls, type ListenerTls } from "./secure-accept.ts";
 import { ServerConnection } from "./server-connection.ts";
-import type { BulkQueues } from "./slice-gate.ts";
 import type { UnsentResponses } from "./unsent-responses.ts";
 
 export interface ServerOptions {
@@ -52,8 +49,6 @@ export interface ServerOptions {
   readonly unsent?: UnsentResponses;
   /** queued.max.requests, shared by all listeners. Without it there is no limit. */
   readonly queueLimit?: RequestQueueLimit;
-  /** Where bulk requests wait, shared by all listeners. Without it the listener has its own. */
-  readonly bulk?: BulkQueues;
   /** Shared by all listeners, so that the numbers go on when one is replaced. Without it the listener counts alone. */
   readonly nextConnectionNumber?: () => number;
   /** max.connections */
@@ -75,8 +70,6 @@ export class Server {
   readonly #log: Logger;
   readonly #options: ServerOptions;
   readonly #services: ListenerServices;
-  /** Each stage has its own queue, so that new clients never stand in front of those that have come further. */
-  readonly #handshakeQueue: TurnQueue;
   readonly #connections = new Set<ServerConnection>();
   /** Connections in their TLS handshake. They count towards the connection limits. */
   readonly #handshaking = new Set<Connection>();
@@ -91,8 +84,6 @@ export class Server {
     this.#host = host;
     this.#log = host.log.child("network");
     this.#options = options;
-    const bulk = options.bulk ?? { produce: new TurnQueue(host), fetch: new TurnQueue(host) };
-    this.#handshakeQueue = new TurnQueue(host);
     this.#services = {
       host,
       log: this.#log,
@@ -101,8 +92,6 @@ export class Server {
       budget: options.budget ?? new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity }),
       unsent: options.unsent,
       queueLimit: options.queueLimit ?? new RequestQueueLimit(Infinity),
-      pacer: new RequestPacer(host),
-      queues: { ...bulk, login: new TurnQueue(host) },
       sasl: options.sasl,
       largeLogins: new LargeLogins(),
       routes: new Map(routes.map((route) => [route.api.key, route])),
@@ -159,8 +148,7 @@ export class Server {
   #accept(connection: Connection): void {
     const { quotas, connectionsMax, rates, listenerName } = this.#options;
     const { remoteHost } = connection;
-    this.#services.queues.produce.accepted();
-    this.#services.queues.fetch.accepted();
+    this.#host.scheduler.accepted("broker");
     if (this.connectionCount >= connectionsMax || quotas?.isAtLimit(remoteHost) === true) {
       this.#log.info("Rejected connection: too many connections", {
         from: remoteHost,
@@ -206,7 +194,8 @@ export class Server {
 
   async #secure(accepted: Connection, counted: CountedConnection, tls: ListenerTls): Promise<void> {
     this.#handshaking.add(accepted);
-    const secured = await acceptTls(this.#host, accepted, tls, this.#handshakeQueue).catch((error: unknown) => {
+    const { handshake } = this.#host.scheduler.queues(this.#options.listenerName);
+    const secured = await acceptTls(this.#host, accepted, tls, handshake).catch((error: unknown) => {
       this.#options.quotas?.release(counted);
       // Health checks connect and leave without a word.
       this.#log[errorCode(error) === "ECONNRESET" ? "debug" : "info"]("Failed authentication", {

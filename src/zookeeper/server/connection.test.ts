@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Connection, ConnectionHandlers } from "../../host/net.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
-import { TurnQueue } from "../../host/turn-queue.ts";
+import { Scheduler } from "../../host/scheduler/scheduler.ts";
 import { must } from "../../lib/assert.ts";
 import { BufferPool } from "../../lib/bytes/buffer-pool.ts";
 import { NO_SESSION, ZXID_ZERO } from "../protocol/ids.ts";
@@ -61,8 +61,8 @@ test("pipelined requests are read in batches without losing any", () => {
     refused: nothing,
     closed: nothing,
   };
-  const connection = new ClientConnection(host, socket, listener, {
-    bulk: new TurnQueue(host),
+  const scheduler = new Scheduler(host.clock, host.timers);
+  const connection = new ClientConnection({ ...host, scheduler }, socket, listener, {
     id: 1,
     frameBytesMax: 1000,
     timeoutMs: 1000,

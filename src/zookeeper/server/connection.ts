@@ -3,7 +3,7 @@ import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
 import type { RequestBudget } from "../../host/request-budget.ts";
 import { RequestReader, type ReceivedRequest } from "../../host/request-reader.ts";
-import { TurnClient, type TurnQueue } from "../../host/turn-queue.ts";
+import type { Account } from "../../host/scheduler/account.ts";
 import { must } from "../../lib/assert.ts";
 import { decodeConnectRequest, FRAME_HEADER_BYTES, type ConnectRequest } from "../protocol/connect.ts";
 import { NO_SESSION, ZXID_ZERO, type SessionId, type Zxid } from "../protocol/ids.ts";
@@ -84,9 +84,8 @@ export class ClientConnection implements Expiring, Recipient {
   readonly #listener: ConnectionListener;
   readonly #frameBytesMax: number;
   readonly #output: OutputBudget;
-  readonly #bulk: TurnQueue;
   /** Its work is counted in requests. */
-  readonly #account = new TurnClient();
+  readonly #account: Account;
   readonly #reader: RequestReader;
   readonly #batcher = new ReadBatcher();
   #ids: readonly Id[];
@@ -106,7 +105,7 @@ export class ClientConnection implements Expiring, Recipient {
   #isPaused = false;
 
   constructor(
-    host: Pick<Host, "buffers" | "clock" | "timers">,
+    host: Pick<Host, "buffers" | "clock" | "timers" | "scheduler">,
     socket: Connection,
     listener: ConnectionListener,
     options: {
@@ -115,7 +114,6 @@ export class ClientConnection implements Expiring, Recipient {
       readonly timeoutMs: number;
       readonly budget: RequestBudget;
       readonly output: OutputBudget;
-      readonly bulk: TurnQueue;
       readonly needsLogin?: boolean;
     },
   ) {
@@ -124,7 +122,7 @@ export class ClientConnection implements Expiring, Recipient {
     this.#listener = listener;
     this.#frameBytesMax = options.frameBytesMax;
     this.#output = options.output;
-    this.#bulk = options.bulk;
+    this.#account = host.scheduler.account(() => this.release(Hold.turn));
     this.#bytesLeft = options.needsLogin === true ? BYTES_BEFORE_LOGIN_MAX : Infinity;
     this.#reader = new RequestReader(host, {
       budget: options.budget,
@@ -266,7 +264,7 @@ export class ClientConnection implements Expiring, Recipient {
   #yieldTurn(): void {
     this.#cost = 0;
     this.hold(Hold.turn);
-    this.#bulk.wait(() => this.release(Hold.turn), this.#account);
+    this.#account.waitForSlice("zookeeper");
   }
 
   #setPaused(isPaused: boolean): void {
@@ -308,7 +306,7 @@ export class ClientConnection implements Expiring, Recipient {
     if ((this.#bytesLeft -= frames.length) < 0) return this.refuse(LOGIN_LIMIT);
     this.#reader.push(frames);
     const wouldStartRequests = this.#phase === "session" && this.reading;
-    if (wouldStartRequests && !this.#bulk.admits(this.#account)) this.#yieldTurn();
+    if (wouldStartRequests && !this.#account.enter("zookeeper")) this.#yieldTurn();
     this.#readRequests();
     this.#reader.keepInput();
     if (
@@ -403,7 +401,7 @@ export class ClientConnection implements Expiring, Recipient {
     const body = frame.subarray(reader.position);
     const cost = requestCost(type, body);
     this.#cost += cost;
-    this.#account.work++;
+    this.#account.countWork("zookeeper", 1);
     this.#listener.request(this, xid, type, body, cost);
   }
 

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Connection } from "../../host/net.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
-import { TurnQueue } from "../../host/turn-queue.ts";
+import { Scheduler } from "../../host/scheduler/scheduler.ts";
 import { Reader } from "../../codec/reader.ts";
 import { BufferPool } from "../../lib/bytes/buffer-pool.ts";
 import { ErrorCode } from "../protocol/errors.ts";
@@ -103,8 +103,8 @@ class Client {
       clock: { monotonicMs: () => 0, wallMs: () => 0 },
       timers: { after: () => ({ cancel: nothing }), soon: nothing },
     };
-    this.connection = new ClientConnection(host, socket, listener, {
-      bulk: new TurnQueue(host),
+    const scheduler = new Scheduler(host.clock, host.timers);
+    this.connection = new ClientConnection({ ...host, scheduler }, socket, listener, {
       id: 1,
       frameBytesMax: 1000,
       timeoutMs: 1000,

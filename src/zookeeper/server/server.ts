@@ -4,7 +4,6 @@ import { scaledTo } from "../../host/memory.ts";
 import type { Connection, Listener, ListenOptions } from "../../host/net.ts";
 import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
-import { TurnQueue } from "../../host/turn-queue.ts";
 import { formatAddress, sameAddress, type Address } from "../../lib/network/address.ts";
 import { must } from "../../lib/assert.ts";
 import { isOperational, toError } from "../../lib/error.ts";
@@ -82,8 +81,6 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   readonly #security: MemberSecurity;
   readonly #authenticator: Authenticator;
   readonly #handshakes: Handshakes;
-  readonly #handshakeQueue: TurnQueue;
-  readonly #bulk: TurnQueue;
   readonly #identityLimit: IdentityLimit;
   readonly #watchLimit: WatchLimit;
   #listener: Listener | undefined;
@@ -109,8 +106,6 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.#identityLimit = new IdentityLimit(this.statePool);
     this.#authenticator = new Authenticator(host, config, security, this.#identityLimit);
     this.#handshakes = new Handshakes(host);
-    this.#handshakeQueue = new TurnQueue(host);
-    this.#bulk = new TurnQueue(host, () => true);
     this.policy = this.#authenticator.policy;
     this.#tasks = new TaskGroup((error) => host.fail(error));
     this.#output = new OutputBudget(scaledTo(host.memory, TOTAL_UNREAD_BYTES_MAX));
@@ -194,7 +189,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
 
   async #open(address: ListenOptions, accept: (socket: Connection) => void, bind = listenWithRetry): Promise<Listener> {
     const listener = await bind(this.host, address, (socket) => {
-      this.#bulk.accepted();
+      this.host.scheduler.accepted("member");
       accept(socket);
     });
     // Scripts and test fixtures wait for Apache's words, which it logs before it has a quorum.
@@ -255,7 +250,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
           clientAuth,
           allowsPlaintext,
           timeoutMs,
-          queue: this.#handshakeQueue,
+          queue: this.host.scheduler.queues().handshake,
         }),
       ({ connection, peer }) => this.#accept(connection, peer?.subject, !allowsPlaintext),
     );
@@ -282,7 +277,6 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       timeoutMs: nioSessionlessCnxnTimeout,
       budget: this.#budget,
       output: this.#output,
-      bulk: this.#bulk,
       needsLogin: this.config.sessionRequireClientSASLAuth,
     });
     connection.isOnSecurePort = isOnSecurePort;

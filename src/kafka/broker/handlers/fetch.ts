@@ -69,7 +69,7 @@ export function fetchRoute(services: FetchServices, memory = new FetchMemory(RES
     return leases.lend((lease) => fetchAsConsumer(services, request, context, lease));
   };
   return route(fetch, "byHandler", handle, {
-    queue: "fetch",
+    bulkKind: "fetch",
     purposeOf: (request) => (replicaIdOf(request) >= 0 ? "FetchFollower" : "FetchConsumer"),
     releaseResponse: (response, apiVersion, wasSent) => {
       leases.end(response);
@@ -135,7 +135,7 @@ function sessionRequestOf(request: Request, client: RequestContext, nowMs: numbe
 
 function optionsOf(
   request: Request,
-  { apiVersion, pace, acceptsRange, gate }: RequestContext,
+  { apiVersion, pace, acceptsRange }: RequestContext,
   quotaBytes: number,
   bytesMax: number,
   lease: FetchLease,
@@ -153,7 +153,7 @@ function optionsOf(
     firstBatch: apiVersion < RESPONSE_LIMIT_FROM ? "whole each" : "whole once",
     pace: pace.isLong ? pace : undefined,
     // Each range takes a turn to send, so a busy broker is quicker to read many partitions at once.
-    acceptsRange: mayGetRanges && gate?.produceQueue.isBusy !== true ? acceptsRange : undefined,
+    acceptsRange: mayGetRanges && !pace.areTurnsFull ? acceptsRange : undefined,
   };
 }
 

@@ -98,7 +98,7 @@ export function produceRoute(services: ProduceServices): Route {
       // After an error, the client might ask this broker for the leader again. After a disconnect it asks another.
       if (services.membership.isIsolated && needsFollowers(request, services)) return closeConnection;
       const { connectionId } = context;
-      for (const { partitionData } of request.topicData) context.gate?.countBatches(partitionData.length);
+      for (const { partitionData } of request.topicData) context.pace.countWork(partitionData.length);
       const appends = new Appends(services, request, context);
       const earlier = backlogs.size === 0 ? undefined : backlogs.get(connectionId);
       const turn = appends.validateAhead()?.then(() => earlier) ?? earlier;
@@ -110,8 +110,6 @@ export function produceRoute(services: ProduceServices): Route {
         const backlog = waiting.then(forget, forget);
         backlogs.set(connectionId, backlog);
       }
-      // Ends the slice. Further requests would seem to cost nothing, and pile up behind the waiting jobs.
-      if (services.work.isBehind) context.gate?.produceQueue.charge(services.work, Infinity);
       return appends.reply(waiting);
     },
     // The log's tail retains the appended bytes until they are written, so the frame can be released.
@@ -119,7 +117,7 @@ export function produceRoute(services: ProduceServices): Route {
       pipelinedFrom: BATCHES_FROM,
       retryWindowOf,
       isOneWay: ({ acks }) => acks === 0,
-      queue: "produce",
+      bulkKind: "produce",
       releasesFrame: true,
     },
   );
@@ -242,7 +240,7 @@ class Appends {
         this.#outcomes.push(partition);
         continue;
       }
-      this.#context.gate?.produceQueue.charge(partition, LATER_WORK_MS);
+      pace.causesLaterWork(partition, LATER_WORK_MS);
       const { work, clock } = this.#services;
       const records = target.records ?? NO_BATCH;
       // A follower refuses the append whatever the records are.

@@ -35,7 +35,7 @@ export function shareFetchRoute(services: ShareServices, memory: FetchMemory): R
   const handle: Handler<typeof shareFetch> = (request, context) =>
     leases.lend((lease) => respond(services, request, context, lease));
   return route(shareFetch, requiredActions, handle, {
-    queue: "fetch",
+    bulkKind: "fetch",
     releaseResponse: (response, _apiVersion, wasSent) => {
       leases.end(response);
       if (wasSent) releaseRecords(services.host.buffers, response);

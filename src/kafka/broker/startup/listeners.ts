@@ -1,7 +1,6 @@
 import type { DiskWatch } from "../../../host/disk-watch.ts";
 import { scaledTo } from "../../../host/memory.ts";
 import { RequestBudget } from "../../../host/request-budget.ts";
-import { TurnQueue } from "../../../host/turn-queue.ts";
 import { ConnectionQuotas } from "../../network/connection-quotas.ts";
 import { RequestMetrics } from "../../network/request-metrics.ts";
 import { RequestQueueLimit } from "../../network/request-queue-limit.ts";
@@ -24,10 +23,7 @@ export interface Listeners {
 
 /** What all listeners have in common. */
 type SharedOptions = Required<
-  Pick<
-    ServerOptions,
-    "quotas" | "rates" | "meters" | "budget" | "unsent" | "queueLimit" | "bulk" | "nextConnectionNumber"
-  >
+  Pick<ServerOptions, "quotas" | "rates" | "meters" | "budget" | "unsent" | "queueLimit" | "nextConnectionNumber">
 >;
 
 /** Binds every listener. The caller starts them. */
@@ -41,7 +37,7 @@ export async function bindListeners(
   const { host, config, settings } = context;
   const requests = new RequestMetrics();
   let connectionCount = 0;
-  const allowsLongSlice = (): boolean => !diskWatch.hasRunningSteps;
+  host.scheduler.allowLongSlicesWhile(() => !diskWatch.hasRunningSteps);
   const shared: SharedOptions = {
     nextConnectionNumber: () => connectionCount++,
     quotas: new ConnectionQuotas(
@@ -55,7 +51,6 @@ export async function bindListeners(
       stallMsMax: config.requestTimeoutMs,
     }),
     unsent: new UnsentResponses(host, scaledTo(host.memory, RESPONSE_BYTES_MAX)),
-    bulk: { produce: new TurnQueue(host, allowsLongSlice), fetch: new TurnQueue(host, allowsLongSlice) },
     queueLimit: new RequestQueueLimit(config.queuedMaxRequests),
   };
   const listeners = new ListenerSet({

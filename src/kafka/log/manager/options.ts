@@ -10,7 +10,10 @@ export const DELAY_MS_MAX = 2 ** 31 - 1;
 export const LOG_CONCURRENCY = 16;
 
 export interface LogManagerOptions {
-  readonly host: Pick<Host, "clock" | "timers" | "disk" | "random" | "threads" | "log" | "buffers" | "memory" | "fail">;
+  readonly host: Pick<
+    Host,
+    "clock" | "timers" | "scheduler" | "disk" | "random" | "threads" | "log" | "buffers" | "memory" | "fail"
+  >;
   /** log.dirs, absolute. */
   readonly directories: readonly string[];
   /** Directories that already failed while their meta.properties was read. */

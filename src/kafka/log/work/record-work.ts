@@ -1,4 +1,5 @@
 import type { Host } from "../../../host/host.ts";
+import { Share } from "../../../host/scheduler/run-queue.ts";
 import { AssertionFailure } from "../../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
 import { Slots } from "../../../lib/async/slots.ts";
@@ -10,8 +11,6 @@ export const LOOP_BYTES_MAX = 1280 * 1024;
 const LOOP_SLOW_BYTES_MAX = 128 * 1024;
 /** The largest job of each thread. There are two, so that ordinary large batches never wait for extreme ones. */
 const THREAD_BYTES_MAX = [8 * 1024 * 1024, DECOMPRESSED_BYTES_MAX];
-/** Once jobs have held the event loop for this long, further ones wait for its next turn. */
-const TURN_MS = 10;
 /** Each job counts as at least this long, to allow for what its caller does with the result. */
 const JOB_MS_MIN = 0.05;
 
@@ -25,16 +24,15 @@ export class RecordWorkError extends OperationalError {}
  * job at a time for each connection or partition.
  */
 export class RecordWork {
-  readonly #host: Pick<Host, "clock" | "timers" | "threads">;
+  readonly #host: Pick<Host, "clock" | "threads">;
   readonly #threads = THREAD_BYTES_MAX.map((bytesMax) => ({ bytesMax, slots: new Slots(1) }));
-  /** Jobs that wait for the event loop, oldest first. */
-  readonly #waiting: (() => void)[] = [];
-  #spentMs = 0;
-  #turnScheduled = false;
+  /** All jobs are one client of the scheduler, so they keep their order. */
+  readonly #share: Share;
   #closed = false;
 
-  constructor(host: Pick<Host, "clock" | "timers" | "threads">) {
+  constructor(host: Pick<Host, "clock" | "scheduler" | "threads">) {
     this.#host = host;
+    this.#share = new Share(host.scheduler.queues().records);
   }
 
   /**
@@ -45,22 +43,17 @@ export class RecordWork {
     const job = jobs[name];
     const loopBytesMax = job.isSlow(input) ? LOOP_SLOW_BYTES_MAX : LOOP_BYTES_MAX;
     if (job.inputBytes(input) > loopBytesMax) return this.#runOnThread(name, input);
-    if (this.#spentMs < TURN_MS && this.#waiting.length === 0) return this.#runOnLoop(name, input, loopBytesMax);
+    const { queue } = this.#share;
+    if (queue.admits(this.#share)) return this.#runOnLoop(name, input, loopBytesMax);
     return new Promise((resolve, reject) => {
-      this.#waiting.push(() => {
+      queue.wait(() => {
         try {
           resolve(this.#runOnLoop(name, input, loopBytesMax));
         } catch (error) {
           reject(toError(error));
         }
-      });
-      this.#scheduleTurn();
+      }, this.#share);
     });
-  }
-
-  /** Whether jobs wait for a later turn of the event loop. */
-  get isBehind(): boolean {
-    return this.#waiting.length > 0;
   }
 
   /** Fails the jobs that have not started. */
@@ -82,9 +75,7 @@ export class RecordWork {
     } catch (error) {
       throw failure(error);
     } finally {
-      this.#spentMs += Math.max(JOB_MS_MIN, clock.monotonicMs() - startedMs);
-      // Scheduled early, so that time spent over many turns does not add up to a wait.
-      if (this.#spentMs >= TURN_MS / 2) this.#scheduleTurn();
+      this.#share.queue.charge(Math.max(JOB_MS_MIN, clock.monotonicMs() - startedMs));
     }
   }
 
@@ -102,16 +93,6 @@ export class RecordWork {
       if (output.overLimit !== true || isLast) return output as JobOutput<Name>;
     }
     throw new AssertionFailure("the last thread must accept every job");
-  }
-
-  #scheduleTurn(): void {
-    if (this.#turnScheduled) return;
-    this.#turnScheduled = true;
-    this.#host.timers.soon(() => {
-      this.#turnScheduled = false;
-      this.#spentMs = 0;
-      while (this.#spentMs < TURN_MS && this.#waiting.length > 0) this.#waiting.shift()?.();
-    });
   }
 
   #checkOpen(): void {

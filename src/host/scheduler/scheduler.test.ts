@@ -1,5 +1,7 @@
 import { expect, test } from "vitest";
-import { GIVE_WAY_MS, SLICE_MS, TurnClient, TurnQueue } from "./turn-queue.ts";
+import { GIVE_WAY_MS, Share } from "./run-queue.ts";
+import { Scheduler } from "./scheduler.ts";
+import { SLICE_MS, WORK_KINDS } from "./work-kinds.ts";
 
 /** An event loop on which time passes only in work. */
 class Loop {
@@ -7,19 +9,18 @@ class Loop {
   scheduled = [];
   served = [];
   allowsLongSlice = false;
-  queue = new TurnQueue(
-    {
-      clock: { monotonicMs: () => this.nowMs },
-      timers: { soon: (callback) => this.scheduled.push(callback) },
-    },
-    () => this.allowsLongSlice,
-  );
+  scheduler = new Scheduler({ monotonicMs: () => this.nowMs }, { soon: (callback) => this.scheduled.push(callback) });
+  queue = this.scheduler.queues().produce;
 
-  request(name, { ms = 1, laterMs = 0, client = new TurnClient(), subject = {} } = {}) {
+  constructor() {
+    this.scheduler.allowLongSlicesWhile(() => this.allowsLongSlice);
+  }
+
+  request(name, { ms = 1, laterMs = 0, client = new Share(this.queue), subject = {} } = {}) {
     const work = () => {
       this.served.push(name);
       this.nowMs += ms;
-      this.queue.charge(subject, laterMs);
+      this.queue.chargeOnce(subject, laterMs);
     };
     if (this.queue.admits(client)) work();
     else this.queue.wait(work, client);
@@ -41,7 +42,7 @@ class Loop {
   }
 
   accept = () => {
-    this.queue.accepted();
+    this.scheduler.accepted("broker");
     this.nowMs += 1;
   };
 }
@@ -68,8 +69,8 @@ test("each turn serves one slice, in order of arrival", () => {
 test("clients that keep asking get equal work, whatever they did before", () => {
   const loop = new Loop();
   const clients = [
-    { name: "small", size: 9, client: new TurnClient() },
-    { name: "large", size: 99, client: new TurnClient() },
+    { name: "small", size: 9, client: new Share(loop.queue) },
+    { name: "large", size: 99, client: new Share(loop.queue) },
   ];
   clients[0].client.work = 1e6;
   for (const { client } of clients) expect(loop.queue.admits(client)).toBe(true);
@@ -117,7 +118,7 @@ test("slices are long only while that is allowed", () => {
 test.each([true, false])("a client may go on beyond the end of a slice only if that is long: %s", (isLong) => {
   const loop = new Loop();
   loop.allowsLongSlice = isLong;
-  const client = new TurnClient();
+  const client = new Share(loop.queue);
   loop.request("first", { client });
   loop.requests(100);
   expect(loop.turn(() => loop.request("again", { client })).includes("again")).toBe(isLong);
@@ -152,4 +153,38 @@ test("the slice grows if other work makes the turns long", () => {
   const loop = new Loop();
   loop.turn(() => loop.requests(1000));
   expect(loop.turns(10, () => (loop.nowMs += 1000)).at(-1).length).toBeGreaterThanOrEqual(50);
+});
+
+test("a slice takes only one producer while batches wait for their validation", () => {
+  const loop = new Loop();
+  const { records } = loop.scheduler.queues();
+  records.charge(WORK_KINDS.records.limit);
+  records.wait(() => loop.served.push("batch"));
+  loop.requests(3, { ms: 0 });
+  expect(loop.turns(2)).toEqual([
+    [0, "batch"],
+    [1, 2],
+  ]);
+});
+
+test.each([
+  ["produce", false],
+  ["login", true],
+])("after one listener has used up %s, another has time: %s", (kind, hasTime) => {
+  const loop = new Loop();
+  const enter = (listener) => loop.scheduler.account(() => undefined, listener).enter(kind);
+  enter("CLIENTS");
+  loop.nowMs += SLICE_MS.short;
+  expect([enter("CLIENTS"), enter("BROKERS")]).toEqual([false, hasTime]);
+});
+
+test("a turn resumes the long requests of four clients, and charges each its own time", () => {
+  const loop = new Loop();
+  const jobs = [1, 2, 3, 4, 5, 6].map((ms) => {
+    const job = { ticket: 0, busyMs: 0 };
+    loop.scheduler.queues().longRequest.pause(`${ms}`, job, () => (loop.served.push(ms), (loop.nowMs += ms)));
+    return job;
+  });
+  expect(loop.turns(3, () => (loop.nowMs += 100))).toEqual([[1], [2, 3, 4, 5], [6]]);
+  expect(jobs.map(({ busyMs }) => busyMs)).toEqual([1, 2, 3, 4, 5, 6]);
 });
