@@ -1,4 +1,3 @@
-import type { Steps } from "../lib/async/steps.ts";
 import type { Timers } from "./clock.ts";
 
 /** The sleep of one loop, which other code can cut short. */
@@ -50,39 +49,6 @@ export function sleep(timers: Timers, ms: number, signal?: AbortSignal): Promise
 /** Resolves after the current event-loop turn's input is handled. */
 export function nextTurn(timers: Timers): Promise<void> {
   return new Promise((resolve) => timers.soon(resolve));
-}
-
-const ITEMS_PER_TURN = 500;
-
-/** For a short task on each of thousands of items, which would otherwise hold the event loop. */
-export async function forEachInTurns<T>(
-  timers: Timers,
-  items: Iterable<T>,
-  task: (item: T) => Promise<void> | void,
-): Promise<void> {
-  let count = 0;
-  for (const item of items) {
-    const pending = task(item);
-    if (pending !== undefined) await pending;
-    if (++count % ITEMS_PER_TURN === 0) await nextTurn(timers);
-  }
-}
-
-/** Returns a function to await after each item of a loop. Every `count`th call waits for the next turn. */
-export function pauseEvery(timers: Timers, count: number): () => Promise<void> | undefined {
-  let calls = 0;
-  return () => (++calls % count === 0 ? nextTurn(timers) : undefined);
-}
-
-/** Runs background work, and lets requests run after each slice of it. */
-export async function runInTurns<T>(timers: Timers, steps: Steps<T>): Promise<T> {
-  for (let spent = 0; ;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-    if ((spent += step.value) < ITEMS_PER_TURN) continue;
-    spent = 0;
-    await nextTurn(timers);
-  }
 }
 
 /** Settles like `work`, or resolves with undefined after `ms`. The work goes on, and a later failure is ignored. */

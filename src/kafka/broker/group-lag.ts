@@ -1,4 +1,3 @@
-import { runInTurns } from "../../host/wait.ts";
 import { family, labels, single, type Family, type Sample } from "../../lib/metrics.ts";
 import type { Steps } from "../../lib/async/steps.ts";
 import type { GroupCoordinator } from "../coordinators/group/group-coordinator.ts";
@@ -54,7 +53,7 @@ export function groupLagFamilies(sources: GroupLagSources): Family[] {
   let preparing: Promise<void> | undefined;
   const refresh = async (): Promise<void> => {
     // Commits are read first, so that none is beyond the end that it is compared with.
-    const { groups, omitted } = await runInTurns(sources.timers, readCommits(sources));
+    const { groups, omitted } = await sources.scheduler.background().run(readCommits(sources));
     const partitions = new Set(groups.flatMap(({ commits }) => commits.map(({ partition }) => partition)));
     const positions = groups.flatMap(({ commits }) => commits.flatMap(({ share }) => share ?? []));
     const [ends, backlogs] = await Promise.all([sources.ends.find(partitions), findBacklogs(sources, positions)]);

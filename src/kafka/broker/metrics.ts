@@ -1,5 +1,5 @@
-import type { Clock, Timers } from "../../host/clock.ts";
-import { forEachInTurns } from "../../host/wait.ts";
+import type { Clock } from "../../host/clock.ts";
+import type { Scheduler } from "../../host/scheduler/scheduler.ts";
 import { family, labels, single, summary, type Family, type Histogram, type Sample } from "../../lib/metrics.ts";
 import type { ControllerContext, ControllerPartition } from "../controller/context.ts";
 import type { Controller } from "../controller/controller.ts";
@@ -27,7 +27,7 @@ export interface BrokerSources {
   readonly offlineLogDirectories: () => number;
   readonly controller: Pick<Controller, "active" | "context">;
   readonly groups: Pick<GroupCoordinator, "core">;
-  readonly timers: Timers;
+  readonly scheduler: Scheduler;
   /** By listener. */
   readonly connections: () => Iterable<readonly [listener: string, count: number]>;
   /** KafkaServer's BrokerState: 3 running, 6 in controlled shutdown, 7 shutting down. */
@@ -351,11 +351,11 @@ function countUndeleted(context: ControllerContext, test: (partition: Controller
 }
 
 /** The idle ratios of Kafka's thread pools are not here: the process metrics derive them from the event loop. */
-function serverFamilies({ groups, timers, connections, state }: BrokerSources): Family[] {
+function serverFamilies({ groups, scheduler, connections, state }: BrokerSources): Family[] {
   let byState = new Map<string, number>();
   const prepare = async (): Promise<void> => {
     const counts = new Map<string, number>();
-    await forEachInTurns(timers, groups.core.groups(), (group) => {
+    await scheduler.background().forEach(groups.core.groups(), (group) => {
       const { state: name } = group;
       counts.set(name, (counts.get(name) ?? 0) + 1);
     });

@@ -2,6 +2,7 @@ import type { Clock, Timers } from "../../host/clock.ts";
 import type { Disk } from "../../host/disk.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Random } from "../../host/random.ts";
+import type { Scheduler } from "../../host/scheduler/scheduler.ts";
 import type { BufferPool } from "../../lib/bytes/buffer-pool.ts";
 import type { Slots } from "../../lib/async/slots.ts";
 import type { TaskGroup } from "../../lib/async/task-group.ts";
@@ -26,6 +27,7 @@ import type { RecordWork } from "./work/record-work.ts";
 export interface LogContext {
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly scheduler: Scheduler;
   readonly disk: Disk;
   readonly random: Random;
   readonly log: Logger;

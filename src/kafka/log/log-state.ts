@@ -74,7 +74,7 @@ export class LogState {
     };
     this.ranges = new RangeReader(this.checked, this.access, context);
     this.reader = new LogReader(this.checked, this.appender.tail, this.ranges, context);
-    this.deleter = new SegmentDeleter(context.timers, this.access.background);
+    this.deleter = new SegmentDeleter(context.timers, context.scheduler, this.access.background);
     this.setHighWatermark(this.highWatermark);
   }
 

@@ -37,6 +37,7 @@ export function testContext(host: Host, limits: TestLimits = {}): TestContext {
   return {
     clock: host.clock,
     timers: host.timers,
+    scheduler: host.scheduler,
     disk: host.disk,
     random: host.random,
     log: host.log,

@@ -1,5 +1,4 @@
-import type { Timers } from "../../../host/clock.ts";
-import { forEachInTurns } from "../../../host/wait.ts";
+import type { Scheduler } from "../../../host/scheduler/scheduler.ts";
 import type { SharePosition } from "../../coordinators/group/share/types.ts";
 import { countFinished, unpackBatches, unpackEpochs } from "../../protocol/packed-share-state.ts";
 import { DeliveryState } from "../../protocol/share-state.ts";
@@ -9,7 +8,7 @@ import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { LogOutlines, WantedOutline } from "./log-outlines.ts";
 
 export interface BacklogSources {
-  readonly timers: Timers;
+  readonly scheduler: Scheduler;
   readonly metadata: Pick<MetadataCache, "partition">;
   readonly outlines: Pick<LogOutlines, "find">;
 }
@@ -21,12 +20,12 @@ export type Backlog = Pick<SharePosition, "startOffset" | "finishedRecords">;
  * at either end since. Omits the positions that are unresolved, or whose leader does not respond.
  */
 export async function findBacklogs(
-  { timers, metadata, outlines }: BacklogSources,
+  { scheduler, metadata, outlines }: BacklogSources,
   positions: readonly SharePosition[],
 ): Promise<ReadonlyMap<SharePosition, Backlog>> {
   const resolved = positions.filter(({ startOffset }) => startOffset >= 0);
   const wanted = new Map<string, WantedOutline>();
-  await forEachInTurns(timers, resolved, (position) => {
+  await scheduler.background().forEach(resolved, (position) => {
     const partition = metadata.partition(position.topic, position.partition);
     if (partition === undefined) return;
     const item = wanted.get(partitionKey(partition)) ?? { ...partition, epochs: [] };
@@ -37,7 +36,7 @@ export async function findBacklogs(
   });
   const logs = await outlines.find(wanted.values());
   const backlogs = new Map<SharePosition, Backlog>();
-  await forEachInTurns(timers, resolved, (position) => {
+  await scheduler.background().forEach(resolved, (position) => {
     const log = logs.get(partitionKey(position));
     if (log !== undefined) backlogs.set(position, backlogIn(log, position));
   });

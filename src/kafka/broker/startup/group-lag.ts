@@ -11,7 +11,7 @@ export function createGroupLag(
   return groupLagFamilies({
     groups: () => groups.core.groups(),
     sharePositions: (groupId) => groups.sharePositions(groupId),
-    timers: host.timers,
+    scheduler: host.scheduler,
     metadata,
     ends: partitionEnds,
     outlines: logOutlines,

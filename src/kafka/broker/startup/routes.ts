@@ -320,7 +320,7 @@ function shareGroupRoutes(
     shareGroupHeartbeatRoute({ groups, metadata, topicIds, support }),
     shareGroupDescribeRoute(groups),
     ...shareGroupStateRoutes({ local: groups.shareStates, relayed: shares.relayedStates }),
-    describeShareGroupOffsetsRoute({ groups, metadata, topicIds, ends, outlines, timers: host.timers }),
+    describeShareGroupOffsetsRoute({ groups, metadata, topicIds, ends, outlines, scheduler: host.scheduler }),
     ...changeShareGroupOffsetsRoutes({ groups, metadata, topicIds, support }),
   ];
 }

@@ -250,7 +250,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   };
   const families = brokerFamilies({
     clock: host.clock,
-    timers: host.timers,
+    scheduler: host.scheduler,
     requests,
     replicas,
     inSyncMin: replication.inSyncMin,

@@ -1,7 +1,6 @@
 import type { ProducerMemory } from "../../log/producers/producer-memory.ts";
 import type { Disk } from "../../../host/disk.ts";
 import { scaledTo } from "../../../host/memory.ts";
-import { runInTurns } from "../../../host/wait.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
 import { LogManager } from "../../log/manager/log-manager.ts";
 import { logManagerDefaults } from "../../log/manager/options.ts";
@@ -69,6 +68,6 @@ export async function openStorage(context: StartupContext, options: StorageOptio
       if (membership.brokerEpoch >= 0) failureReports.run(() => zookeeper.run(announceLogDirFailure(brokerId)));
     },
   });
-  await runInTurns(host.timers, logs.producers.relieve("loaded"));
+  await host.scheduler.background().run(logs.producers.relieve("loaded"));
   return { logs, failureReports, onPartitionsOffline: (listener) => void listeners.push(listener) };
 }

@@ -2,8 +2,7 @@ import { syncAncestor } from "../../../host/durable-directory.ts";
 import { replaceTextFile, syncFile } from "../../../host/durable-file.ts";
 import { errorCode, OperationalError, settled } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import type { Timers } from "../../../host/clock.ts";
-import { forEachInTurns } from "../../../host/wait.ts";
+import type { Scheduler } from "../../../host/scheduler/scheduler.ts";
 import type { Disk, FileLock } from "../../../host/disk.ts";
 import type { Logger } from "../../../host/log.ts";
 import { formatMetaProperties, parseMetaProperties, type DirectoryOwner } from "../../config/meta-properties.ts";
@@ -61,12 +60,12 @@ export class LogDirectory {
     path: string;
     reserveBytes: number | undefined;
     disk: Disk;
-    timers: Timers;
+    scheduler: Scheduler;
     tasks: TaskGroup;
     logs: () => Iterable<PartitionLog>;
     onFailure: (error: unknown) => void;
   }) {
-    const { path, disk, timers, tasks, logs, onFailure } = options;
+    const { path, disk, scheduler, tasks, logs, onFailure } = options;
     this.path = path;
     this.reserve = new DiskReserve(options.reserveBytes);
     this.#disk = disk;
@@ -76,7 +75,7 @@ export class LogDirectory {
         // A change during a pause that must be saved requests another write.
         const lines =
           name === LOG_START_FILE ? Array.from(this.arriving, (log) => offsetLine(log, log.startOffset)) : [];
-        await forEachInTurns(timers, logs(), (log) => {
+        await scheduler.background().forEach(logs(), (log) => {
           const offset = offsetOf(log);
           if (offset !== undefined) lines.push(offsetLine(log, offset));
         });

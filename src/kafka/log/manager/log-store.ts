@@ -58,6 +58,7 @@ export class LogStore {
     this.context = {
       clock: host.clock,
       timers: host.timers,
+      scheduler: host.scheduler,
       disk: host.disk,
       random: host.random,
       log: host.log,
@@ -92,7 +93,7 @@ export class LogStore {
       path,
       reserveBytes: this.options.reserveBytes,
       disk: this.options.host.disk,
-      timers: this.options.host.timers,
+      scheduler: this.options.host.scheduler,
       tasks: this.tasks,
       logs: () => this.logsIn(path),
       onFailure: (error) => this.fail(path, toError(error)),

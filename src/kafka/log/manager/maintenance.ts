@@ -1,7 +1,7 @@
 import { Condition } from "../../../host/condition.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
 import { Slots } from "../../../lib/async/slots.ts";
-import { nextTurn, pauseEvery, runInTurns } from "../../../host/wait.ts";
+import { nextTurn } from "../../../host/wait.ts";
 import type { LogDirectory } from "../files/log-directory.ts";
 import { heldByFutureTimestamp, heldLogsReport, type HeldLog } from "../future-timestamps.ts";
 import type { PartitionLog } from "../log.ts";
@@ -18,8 +18,6 @@ const SPACE_CHECK_MS = 1000;
 /** On a full disk, a lowered retention takes effect this soon. */
 const FULL_RETENTION_CHECK_MS = 3000;
 const PRODUCER_MEMORY_CHECK_MS = 10_000;
-/** A pause stops only one of the concurrent tasks, so a turn has LOG_CONCURRENCY times as many logs. */
-const LOGS_PER_PAUSE = 32;
 
 /** The periodic tasks of a broker's logs: retention, flushes, checkpoints, scrubbing and the expiry of producers. */
 export class Maintenance {
@@ -75,9 +73,11 @@ export class Maintenance {
       for (const { path } of this.#store.live())
         await this.#store.onDisk(path, () => this.#store.setAside.refresh(path));
     });
-    const { timers, producers } = this.#store.context;
+    const { scheduler, producers } = this.#store.context;
     every(options.producerExpirationCheckMs, options.producerExpirationCheckMs, () => this.#expireProducers());
-    every(PRODUCER_MEMORY_CHECK_MS, PRODUCER_MEMORY_CHECK_MS, () => runInTurns(timers, producers.relieve("running")));
+    every(PRODUCER_MEMORY_CHECK_MS, PRODUCER_MEMORY_CHECK_MS, () =>
+      scheduler.background().run(producers.relieve("running")),
+    );
   }
 
   /** Applies a changed producer.id.expiration.ms without waiting for the next check. */
@@ -87,7 +87,7 @@ export class Maintenance {
 
   #expireProducers(): Promise<void> {
     const { context, options } = this.#store;
-    return runInTurns(context.timers, context.producers.expire(options.producerExpirationMs));
+    return context.scheduler.background().run(context.producers.expire(options.producerExpirationMs));
   }
 
   close(): void {
@@ -131,10 +131,10 @@ export class Maintenance {
   }
 
   #forEachLog(task: (log: PartitionLog) => Promise<void>): Promise<void> {
-    const pause = pauseEvery(this.#store.options.host.timers, LOGS_PER_PAUSE);
+    const pace = this.#store.context.scheduler.background();
     return forEach([...this.#store.all()], LOG_CONCURRENCY, async (log) => {
       await task(log);
-      await pause();
+      await pace.step();
     });
   }
 

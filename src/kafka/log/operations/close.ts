@@ -37,5 +37,5 @@ async function closeFiles(log: LogState): Promise<void> {
   const { tail, segments, snapshots } = log.appender;
   log.context.producers.release(snapshots);
   tail.truncateTo(0);
-  await closeSegments(log.context.timers, [log.deleter, ...segments.all]);
+  await closeSegments(log.context.scheduler, [log.deleter, ...segments.all]);
 }

@@ -1,25 +1,30 @@
 import type { Timer, Timers } from "../../../host/clock.ts";
-import { pauseEvery } from "../../../host/wait.ts";
+import type { Scheduler } from "../../../host/scheduler/scheduler.ts";
 import { closeAll, type Closable } from "../../../lib/async/close-all.ts";
 import type { Segment } from "./segment.ts";
 
 /** The longest delay that a timer supports. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
+/** The cost of closing a segment. */
+const CLOSE_ITEMS = 10;
 
 /** Closing a segment need not wait for anything, so thousands would be closed in one turn. */
-export function closeSegments(timers: Timers, segments: readonly Closable[]): Promise<void> {
-  return closeAll(segments, pauseEvery(timers, 50));
+export function closeSegments(scheduler: Scheduler, segments: readonly Closable[]): Promise<void> {
+  const pace = scheduler.background();
+  return closeAll(segments, () => pace.step(CLOSE_ITEMS));
 }
 
 /** Renames segments that were removed from their log to `.deleted`, and deletes their files after a delay. */
 export class SegmentDeleter {
   readonly #timers: Timers;
+  readonly #scheduler: Scheduler;
   readonly #background: (task: () => Promise<void>) => void;
   readonly #waiting = new Map<Timer, readonly Segment[]>();
   readonly #started = new WeakSet<Timer>();
 
-  constructor(timers: Timers, background: (task: () => Promise<void>) => void) {
+  constructor(timers: Timers, scheduler: Scheduler, background: (task: () => Promise<void>) => void) {
     this.#timers = timers;
+    this.#scheduler = scheduler;
     this.#background = background;
   }
 
@@ -54,6 +59,6 @@ export class SegmentDeleter {
     const segments = [...this.#waiting.values()].flat();
     for (const timer of this.#waiting.keys()) timer.cancel();
     this.#waiting.clear();
-    await closeSegments(this.#timers, segments);
+    await closeSegments(this.#scheduler, segments);
   }
 }
