@@ -111,7 +111,7 @@ async function start(): Promise<void> {
       }),
     broker(thread, signal) {
       signal.throwIfAborted();
-      return ObservedBroker.start(faults?.host ?? host, configPath, [], [thread], signal, faults?.wrapRoutes);
+      return ObservedBroker.start(faults?.host ?? host, configPath, [], [thread], signal, faults?.hooks);
     },
   });
   node.broker.then(() => isStopping || report({ kind: "serving" }), failStart);

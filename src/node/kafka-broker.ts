@@ -1,6 +1,6 @@
 import type { Host } from "../host/host.ts";
 import { absolutePath } from "../host/real/system.ts";
-import { Broker, type BrokerOptions } from "../kafka/broker/broker.ts";
+import { Broker, type BrokerHooks } from "../kafka/broker/broker.ts";
 import type { LoadedBroker } from "../kafka/config/load.ts";
 import { loadZooKeeperSecurity } from "../zookeeper/client/security.ts";
 
@@ -9,7 +9,7 @@ export async function startLoadedBroker(
   host: Host,
   { config, warnings, static: properties, jaasFile, environment = {} }: LoadedBroker,
   signal?: AbortSignal,
-  wrapRoutes?: BrokerOptions["wrapRoutes"],
+  hooks?: BrokerHooks,
 ): Promise<Broker> {
   for (const warning of warnings) host.log.warn(warning);
   return Broker.start({
@@ -20,6 +20,6 @@ export async function startLoadedBroker(
     environment,
     zookeeperSecurity: await loadZooKeeperSecurity(host, properties, environment),
     signal,
-    wrapRoutes,
+    hooks,
   });
 }

@@ -1,7 +1,7 @@
 import { diskFamilies } from "../host/real/files/disk-metrics.ts";
 import type { HttpServer } from "../host/real/http/http.ts";
 import type { RealHost } from "../host/real/host.ts";
-import type { Broker, BrokerOptions } from "../kafka/broker/broker.ts";
+import type { Broker, BrokerHooks } from "../kafka/broker/broker.ts";
 import { loadBrokerConfig } from "../kafka/config/load.ts";
 import { startLoadedBroker } from "./kafka-broker.ts";
 import { observed, serveMetrics, type Observed } from "./metrics-endpoint.ts";
@@ -26,7 +26,7 @@ export class ObservedBroker {
     args: readonly string[],
     otherComponents: readonly Observed[] = [],
     signal?: AbortSignal,
-    wrapRoutes?: BrokerOptions["wrapRoutes"],
+    hooks?: BrokerHooks,
   ): Promise<ObservedBroker> {
     const loaded = await loadBrokerConfig(host.disk, configPath, args, host.environment);
     const { metricsAddress } = loaded.config;
@@ -40,7 +40,7 @@ export class ObservedBroker {
             diskFamilies(host, loaded.config.logDirs),
           );
     try {
-      broker = await startLoadedBroker(host, loaded, signal, wrapRoutes);
+      broker = await startLoadedBroker(host, loaded, signal, hooks);
       return new ObservedBroker(broker, endpoint);
     } catch (error) {
       await endpoint?.close();

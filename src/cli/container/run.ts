@@ -100,7 +100,10 @@ export async function runContainer(signal: AbortSignal, askedAgain: AbortSignal)
           [],
           member instanceof MemberThread ? [member] : [],
           signal,
-          (routes) => (shared === undefined ? routes : withHostAddresses(routes, shared, hostClientTest(network))),
+          {
+            wrapRoutes: (routes) =>
+              shared === undefined ? routes : withHostAddresses(routes, shared, hostClientTest(network)),
+          },
         ),
       );
     },

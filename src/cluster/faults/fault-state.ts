@@ -3,6 +3,13 @@ export interface FaultState {
   readonly node: number;
   readonly host: HostFaults;
   readonly injections: readonly InjectionRule[];
+  /** Other clients' requests that could create a topic wait, so that they neither do so nor find one missing. */
+  readonly isResetting: boolean;
+  /**
+   * The highest leader epoch of each topic that a reset has deleted. A new topic of that name starts there, because
+   * librdkafka ignores a leader whose epoch is lower than one that it has seen, even if the topic has a new id.
+   */
+  readonly leaderEpochs: readonly (readonly [topic: string, epoch: number])[];
   /** The client id of the kit's own requests, which no injection matches. */
   readonly kitClientId: string;
   /** The node's files will not be read again, so it need not stop cleanly if the test's process dies. */

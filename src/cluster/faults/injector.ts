@@ -9,13 +9,14 @@ import type { FaultState, InjectionRule } from "./fault-state.ts";
 import { fetchError, replyWithError } from "./injected-errors.ts";
 import { namesTopic, type Struct, type TopicNameOf } from "./request-topics.ts";
 
-type Injections = Pick<FaultState, "injections" | "kitClientId">;
+type Injections = Pick<FaultState, "injections" | "isResetting" | "kitClientId">;
 
 /** The client ids that brokers use with APIs that clients call too. */
 const PEER_CLIENT_ID = /^broker-\d+-(fetcher-.+|txn-verifier)$/;
 /** Any connection between brokers may begin with these, also that of the controller, whose client id is its number. */
 const OPENS_CONNECTION = /^(ApiVersions|Sasl)/;
 const ANY_PEER_CLIENT_ID = /^(\d+|broker-\d+-.+)$/;
+const CREATES_TOPICS = /^(Metadata|CreateTopics)$/;
 
 /** Applies injections to the requests of one broker. Of the rules that match a request, the oldest applies. */
 export class Injector {
@@ -25,6 +26,7 @@ export class Injector {
   #state: Injections;
   readonly #usedUp = new Set<string>();
   readonly #delays = new Set<{ readonly tally: string; readonly timer: Timer; end(): void }>();
+  readonly #afterReset: (() => void)[] = [];
 
   constructor(timers: Timers, state: Injections, claim: (rule: InjectionRule) => boolean) {
     this.#timers = timers;
@@ -38,19 +40,22 @@ export class Injector {
     const tallies = new Set(state.injections.map(({ tally }) => tally));
     for (const tally of this.#usedUp) if (!tallies.has(tally)) this.#usedUp.delete(tally);
     for (const delay of this.#delays) if (!tallies.has(delay.tally)) delay.end();
+    if (!state.isResetting) for (const resume of this.#afterReset.splice(0)) resume();
   }
 
   readonly wrapRoutes = (routes: readonly Route[], nameOf: TopicNameOf): Route[] =>
     routes.map((route) => ({
       ...route,
       handle: (request, context) =>
-        this.#state.injections.length === 0
+        this.#state.injections.length === 0 && !this.#state.isResetting
           ? route.handle(request, context)
           : this.#handle(route, request, context, nameOf),
     }));
 
   #handle(route: Route, given: Struct, context: RequestContext, nameOf: TopicNameOf): ReturnType<Route["handle"]> {
     const { api } = route;
+    if (this.#waitsForReset(api, context))
+      return new Promise<void>((resume) => this.#afterReset.push(resume)).then(() => route.handle(given, context));
     const rules = this.#state.injections.filter(({ apiKey, tally }) => apiKey === api.key && !this.#usedUp.has(tally));
     if (rules.length === 0 || this.#isExempt(api, given, context)) return route.handle(given, context);
     let request = given;
@@ -66,6 +71,11 @@ export class Injector {
       this.#usedUp.add(rule.tally);
     }
     return route.handle(request, context);
+  }
+
+  #waitsForReset(api: Api, { clientId }: RequestContext): boolean {
+    const isOurs = clientId === this.#state.kitClientId || ANY_PEER_CLIENT_ID.test(clientId ?? "");
+    return this.#state.isResetting && CREATES_TOPICS.test(api.name) && !isOurs;
   }
 
   #isExempt(api: Api, request: Struct, { clientId }: RequestContext): boolean {

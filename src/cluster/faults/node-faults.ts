@@ -1,4 +1,5 @@
 import type { Host } from "../../host/host.ts";
+import type { BrokerHooks } from "../../kafka/broker/startup/start.ts";
 import { NO_HOST_FAULTS, type FaultState } from "./fault-state.ts";
 import { FaultyHost } from "./faulty-host.ts";
 import { Injector } from "./injector.ts";
@@ -7,7 +8,7 @@ import { claimHit } from "./tally.ts";
 /** The hooks of one node of `startCluster()`. No other server creates them. */
 export class NodeFaults<Inner extends Host> {
   readonly host: Inner;
-  readonly wrapRoutes: Injector["wrapRoutes"];
+  readonly hooks: BrokerHooks;
   readonly #faulty: FaultyHost<Inner>;
   readonly #injector: Injector;
   #state: FaultState;
@@ -17,7 +18,10 @@ export class NodeFaults<Inner extends Host> {
     this.#faulty = new FaultyHost(inner, state.host);
     this.host = this.#faulty.host;
     this.#injector = new Injector(this.host.timers, state, ({ tally, times }) => claimHit(tally, state.node, times));
-    this.wrapRoutes = this.#injector.wrapRoutes;
+    this.hooks = {
+      wrapRoutes: this.#injector.wrapRoutes,
+      firstLeaderEpoch: (topic) => this.#state.leaderEpochs.find(([name]) => name === topic)?.[1] ?? 0,
+    };
   }
 
   get state(): FaultState {
@@ -32,6 +36,6 @@ export class NodeFaults<Inner extends Host> {
 
   /** Releases all that is held back, and with it every timer that the hooks have set. */
   clear(): void {
-    this.set({ ...this.#state, host: NO_HOST_FAULTS, injections: [] });
+    this.set({ ...this.#state, host: NO_HOST_FAULTS, injections: [], isResetting: false });
   }
 }

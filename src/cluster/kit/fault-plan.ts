@@ -21,12 +21,14 @@ export class FaultPlan {
   readonly kitClientId = `odradek-kit-${randomUUID()}`;
   readonly paused = new Set<number>();
   readonly isolated = new Set<number>();
+  readonly leaderEpochs = new Map<string, number>();
   readonly #nodes: readonly ClusterNode[];
   readonly #isDisposable: boolean;
   readonly #injections = new Set<InjectionRule>();
   /** The hits of removed rules. */
   readonly #finalHits = new WeakMap<InjectionRule, number>();
   #tallies: TemporaryDirectory | undefined;
+  #resets = 0;
 
   constructor(nodes: readonly ClusterNode[], isDisposable: boolean) {
     this.#nodes = nodes;
@@ -42,6 +44,8 @@ export class FaultPlan {
         .flatMap(({ listens }) => listens.map(({ port }) => port)),
     },
     injections: [...this.#injections],
+    isResetting: this.#resets > 0,
+    leaderEpochs: [...this.leaderEpochs],
     kitClientId: this.kitClientId,
     isDisposable: this.#isDisposable,
   });
@@ -75,6 +79,17 @@ export class FaultPlan {
     this.paused.clear();
     this.isolated.clear();
     return this.removeInjections([...this.#injections], update);
+  }
+
+  async whileResetting(update: () => Promise<void>, reset: () => Promise<void>): Promise<void> {
+    this.#resets++;
+    try {
+      await update();
+      await reset();
+    } finally {
+      this.#resets--;
+      await update();
+    }
   }
 
   async close(): Promise<void> {

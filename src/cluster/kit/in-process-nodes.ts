@@ -92,13 +92,13 @@ export class InProcessNodes implements Nodes {
 
   #launch(id: number): Run {
     const faults = new NodeFaults(this.#hostOf(id), this.#faultsOf(id));
-    const { host, wrapRoutes } = faults;
+    const { host, hooks } = faults;
     const { serverProperties, zookeeperProperties } = must(this.#nodes[id - 1], `node ${id}`);
     const node = runNode(
       {
         member: () => startZooKeeperMember(host, zookeeperProperties),
         broker: async (_, signal) =>
-          startLoadedBroker(host, await loadBrokerConfig(host.disk, serverProperties, []), signal, wrapRoutes),
+          startLoadedBroker(host, await loadBrokerConfig(host.disk, serverProperties, []), signal, hooks),
       },
       Infinity,
     );

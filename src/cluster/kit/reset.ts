@@ -7,7 +7,7 @@ import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../kafka/proto
 import { initProducerId } from "../../kafka/protocol/messages/init-producer-id.ts";
 import { leaveGroup } from "../../kafka/protocol/messages/leave-group.ts";
 import { shareGroupHeartbeat } from "../../kafka/protocol/messages/share-groups.ts";
-import { untilHealthy } from "./health.ts";
+import { untilHealthy, viewsOf } from "./health.ts";
 import type { Session } from "./session.ts";
 import { createTopics, deleteAllTopics } from "./topics.ts";
 
@@ -16,9 +16,24 @@ const UNFINISHED = ["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFen
 const MEMBERS_FROM = 3;
 const LEAVE_EPOCH = -1;
 
-/** Empties a cluster whose nodes all run, and creates `topics`. */
-export async function resetData(session: Session, topics: readonly NewTopic[]): Promise<void> {
-  const present = await untilHealthy(session);
+/** The highest leader epoch of each topic that has one above 0. */
+export async function raisedLeaderEpochs(session: Session): Promise<Map<string, number>> {
+  const epochs = new Map<string, number>();
+  await session.until(async () => {
+    for (const { name, partitions } of (await viewsOf(session, null)).flatMap((view) => view.topics))
+      for (const { leaderEpoch } of partitions)
+        if (name !== null && leaderEpoch > (epochs.get(name) ?? 0)) epochs.set(name, leaderEpoch);
+    return undefined;
+  });
+  return epochs;
+}
+
+/** Empties a healthy cluster that has the topics `present`, and creates `topics`. */
+export async function resetData(
+  session: Session,
+  present: readonly string[],
+  topics: readonly NewTopic[],
+): Promise<void> {
   // Transactions first: their markers need the partitions, and a commit may still bring offsets.
   if (present.includes(TRANSACTION_STATE_TOPIC)) await abortTransactions(session);
   const names = topics.map(({ name }) => name);

@@ -15,7 +15,7 @@ import { logText } from "./logs.ts";
 import type { Nodes } from "./nodes.ts";
 import { newTopic } from "./options.ts";
 import { produce } from "./produce.ts";
-import { resetData } from "./reset.ts";
+import { raisedLeaderEpochs, resetData } from "./reset.ts";
 import { DEFAULT_TIMEOUT_MS, Session } from "./session.ts";
 import { createTopics } from "./topics.ts";
 
@@ -160,9 +160,18 @@ export class RunningCluster {
   async #reset(): Promise<void> {
     this.#checkOpen();
     const { nodes, plan, topics } = this.#parts;
-    await plan.clear(() => nodes.updateFaults());
+    const update = (): Promise<void> => nodes.updateFaults();
+    await plan.clear(update);
     await Promise.all(this.#ids.map((id) => this.#start(id)));
-    const empty = (): Promise<void> => this.call("reset()", (session) => resetData(session, topics));
+    const reset = async (session: Session): Promise<void> => {
+      const present = await untilHealthy(session);
+      await plan.whileResetting(update, async () => {
+        for (const [topic, epoch] of await raisedLeaderEpochs(session)) plan.leaderEpochs.set(topic, epoch);
+        await update();
+        await resetData(session, present, topics);
+      });
+    };
+    const empty = (): Promise<void> => this.call("reset()", reset);
     await (this.#registry?.whileStopped(empty) ?? empty());
     this.#checkOpen();
     await this.#registry?.start();

@@ -5,9 +5,9 @@ import type { TransactionView } from "../coordinators/transaction/transaction-co
 import type { Partition } from "../replication/partition.ts";
 import type { MetadataCache } from "./metadata/metadata-cache.ts";
 import { ShutdownSteps } from "./startup/shutdown-steps.ts";
-import { startBroker, type BrokerOptions, type StartedBroker } from "./startup/start.ts";
+import { startBroker, type BrokerHooks, type BrokerOptions, type StartedBroker } from "./startup/start.ts";
 
-export type { BrokerOptions };
+export type { BrokerHooks, BrokerOptions };
 
 /** A running Kafka broker. startup/start.ts holds the order of startup and shutdown. */
 export class Broker {

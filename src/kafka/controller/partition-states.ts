@@ -102,7 +102,7 @@ export function* startPartitionStates(state: ControllerState): Step<void> {
   yield* bringPartitionsOnline(state);
 }
 
-/** Writes the initial state: the first online replica leads, all online replicas are in sync, the leader epoch is 0. */
+/** Writes the initial state: the first online replica leads, and all online replicas are in sync. */
 function* initialize(
   state: ControllerState,
   partitions: readonly ControllerPartition[],
@@ -113,6 +113,7 @@ function* initialize(
   for (const partition of partitions) {
     const online = partition.assignment.replicas.filter((replica) => context.isOnline(partition, replica));
     const [leader] = online;
+    const leaderEpoch = state.config.firstLeaderEpoch?.(partition.topic) ?? 0;
     if (leader === undefined)
       failures.set(
         partition,
@@ -121,7 +122,7 @@ function* initialize(
     else
       initial.push({
         partition,
-        leadership: { leader, leaderEpoch: 0, isr: online, zkVersion: 0, controllerEpoch: context.epoch },
+        leadership: { leader, leaderEpoch, isr: online, zkVersion: 0, controllerEpoch: context.epoch },
       });
   }
   const topics = new Set(initial.map(({ partition }) => partition.topic));
@@ -157,7 +158,7 @@ function* adopt(
       !(found instanceof Error) &&
       found.controllerEpoch === leadership.controllerEpoch &&
       found.leader === leadership.leader &&
-      found.leaderEpoch === 0;
+      found.leaderEpoch === leadership.leaderEpoch;
     if (own) begin(state, partition, found);
     else
       failures.set(

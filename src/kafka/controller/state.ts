@@ -20,6 +20,8 @@ export interface ControllerConfig {
   readonly leaderImbalancePerBrokerPercentage: number;
   /** leader.imbalance.check.interval.seconds, in milliseconds. */
   readonly leaderImbalanceCheckIntervalMs: number;
+  /** The leader epoch of a topic's new partitions. It is 0, except in the test kit. */
+  readonly firstLeaderEpoch?: ((topic: string) => number) | undefined;
   /** What this broker registers in a new session. */
   readonly registration: BrokerRegistration;
 }

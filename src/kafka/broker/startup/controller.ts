@@ -16,6 +16,7 @@ export function createController(
   { sessionFile }: Registered,
   advertiser: Pick<Advertiser, "registration">,
   onRegistered: (sessionId: bigint, epoch: number) => void,
+  firstLeaderEpoch: ((topic: string) => number) | undefined,
 ): Controller {
   const { host, log, brokerId, zookeeper, config, settings } = context;
   membership.controller = new Controller({
@@ -30,6 +31,7 @@ export function createController(
       autoLeaderRebalanceEnable: config.autoLeaderRebalanceEnable,
       leaderImbalancePerBrokerPercentage: config.leaderImbalancePerBrokerPercentage,
       leaderImbalanceCheckIntervalMs: config.leaderImbalanceCheckIntervalSeconds * 1000,
+      firstLeaderEpoch,
       get registration() {
         return advertiser.registration;
       },

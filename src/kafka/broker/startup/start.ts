@@ -68,10 +68,13 @@ export interface BrokerOptions {
   readonly zookeeperSecurity?: ZooKeeperSecurity | undefined;
   /** Aborting it rejects a startup that is waiting for ZooKeeper. */
   readonly signal?: AbortSignal | undefined;
-  /** Lets `startCluster()` inject faults. No configuration sets it. */
-  readonly wrapRoutes?:
-    | ((routes: readonly Route[], topicNameOf: (topicId: string) => string | undefined) => readonly Route[])
-    | undefined;
+  readonly hooks?: BrokerHooks | undefined;
+}
+
+/** What `startCluster()` and the container change in a broker. No configuration sets them. */
+export interface BrokerHooks {
+  wrapRoutes(routes: readonly Route[], topicNameOf: (topicId: string) => string | undefined): readonly Route[];
+  readonly firstLeaderEpoch?: (topic: string) => number;
 }
 
 export interface StartedBroker {
@@ -179,7 +182,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   shutdown.add(() => replication.close());
 
   const quotas = createQuotas(context);
-  const served = options.wrapRoutes?.(routes.all, (id) => context.topicIds.nameOf(id)) ?? routes.all;
+  const served = options.hooks?.wrapRoutes(routes.all, (id) => context.topicIds.nameOf(id)) ?? routes.all;
   const { listeners, requests, unsent } = await bindListeners(context, served, quotas, diskWatch, shutdown);
   const advertiser = new Advertiser(context, listeners);
   const registered = await register(context, { membership, logs, registration: advertiser.registration, owners });
@@ -202,7 +205,14 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     health.join(sessionId, epoch);
     advertiser.publish();
   };
-  const controller = createController(context, membership, registered, advertiser, onRegistered);
+  const controller = createController(
+    context,
+    membership,
+    registered,
+    advertiser,
+    onRegistered,
+    options.hooks?.firstLeaderEpoch,
+  );
   shutdown.add(() => connection.abandonWhenStalled());
   shutdown.add(() => controller.close());
   controller.start();

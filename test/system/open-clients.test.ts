@@ -1,0 +1,74 @@
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { Kafka, logLevel } from "kafkajs";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { realHost } from "../../src/host/real/host.ts";
+import type * as Library from "../../src/index.ts";
+import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
+import { metadata } from "../../src/kafka/protocol/messages/metadata.ts";
+import { shortOrFull } from "../support/harness/iterations.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+
+/** python/tests/test_open_producers.py does the same with Python's clients. */
+
+const LIBRARY = pathToFileURL(join(packageRoot, "dist/bundle/index.mjs")).href;
+const { startCluster } = (await import(LIBRARY)) as typeof Library;
+const host = realHost({ logLevel: "silent" });
+const ROUNDS = shortOrFull(2, 50);
+const PARTITIONS = [0, 1, 2, 3, 4];
+
+describe.each([false, true])("clients that stay open across reset(), inProcess: %s", (inProcess) => {
+  let cluster: Library.LocalCluster;
+  let client: KafkaClient;
+  beforeAll(async () => {
+    cluster = await startCluster({ inProcess, topics: [{ name: "orders", partitions: PARTITIONS.length }] });
+    const bootstrap = cluster.nodes.map(({ kafka }) => kafka);
+    client = new KafkaClient({ host, bootstrap, clientId: "test", requestTimeoutMs: 30_000, random: host.random });
+  });
+  afterAll(async () => {
+    await client.close();
+    await cluster.close();
+  });
+
+  const epochs = async () => (await client.metadata(["orders"])).topics[0].partitions.map((one) => one.leaderEpoch);
+
+  test("neither create a declared topic nor find it missing", async () => {
+    const request = () => ({ topics: [{ name: "orders" }], allowAutoTopicCreation: true });
+    const seen = new Set<number>();
+    const progress = { isDone: false };
+    const asking = cluster.nodes.map(async ({ id }) => {
+      while (!progress.isDone)
+        seen.add((await client.send(id, metadata, request)).response.topics[0].partitions.length);
+    });
+    try {
+      for (let round = 0; round < 5; round++) await cluster.reset();
+    } finally {
+      progress.isDone = true;
+      await Promise.all(asking);
+    }
+    expect([...seen]).toEqual([PARTITIONS.length]);
+    expect(await epochs()).toEqual(PARTITIONS.map(() => 0));
+  });
+
+  test("deliver after each fault, and never see a leader epoch fall", { timeout: ROUNDS * 60_000 }, async () => {
+    const producer = new Kafka({ ...cluster.kafkajs, logLevel: logLevel.NOTHING }).producer();
+    await producer.connect();
+    onTestFinished(() => producer.disconnect());
+    async function expectDelivery(value: string): Promise<void> {
+      await producer.send({ topic: "orders", messages: PARTITIONS.map((partition) => ({ partition, value })) });
+      const records = (await cluster.consume("orders")).filter((record) => record.value === value);
+      expect(new Set(records.map(({ partition }) => partition))).toEqual(new Set(PARTITIONS));
+    }
+
+    for (let round = 0; round < ROUNDS; round++) {
+      await expectDelivery("before");
+      await cluster[round % 2 === 0 ? "stop" : "kill"](await cluster.leaderOf("orders"));
+      await cluster.waitUntilHealthy();
+      await expectDelivery("after");
+      const highest = Math.max(...(await epochs()));
+      await cluster.reset();
+      expect(Math.min(...(await epochs()))).toBeGreaterThanOrEqual(highest);
+      expect(await cluster.consume("orders")).toEqual([]);
+    }
+  });
+});
