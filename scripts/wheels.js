@@ -11,6 +11,7 @@ const options = new Command("npm run wheels --")
     "the Node.js project's archives and checksums (default: the pinned Node.js)",
     userPath,
   )
+  .addOption(new Option("--local", "only the wheel for this machine").conflicts("platform"))
   .option("--urls", "only print what to download into that directory")
   .option("--out <directory>", "where to write the wheels (default: release)", userPath)
   .parse()

@@ -1,9 +1,11 @@
-import { cpSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { once } from "node:events";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { createServer } from "node:http";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { fetchPackages } from "../../src/deploy/downloads/fetch.ts";
 import { PACKED_NPM } from "../../src/deploy/downloads/npm-pack.ts";
-import { NATIVE_PINS } from "../../src/deploy/downloads/pins.ts";
+import { NATIVE_PINS, NODE_VERSION } from "../../src/deploy/downloads/pins.ts";
 import { inspectTarball } from "../../src/deploy/engine/inspect-tarball.ts";
 import { readManifest } from "../../src/deploy/native-packages.ts";
 import { writeTarball } from "../../src/deploy/tarball.ts";
@@ -33,7 +35,7 @@ async function unzipProduct(path: string, name: string): Promise<string> {
 }
 
 describe.each([
-  ["pip", ["clients", "cluster", "plugin", "cleanup"]],
+  ["pip", ["clients", "open_producers", "cluster", "plugin", "cleanup"]],
   ["uv", ["clients"]],
 ])("installed with %s, without Node.js and Java", (installer, subjects) => {
   let environment: VirtualEnvironment;
@@ -76,6 +78,20 @@ test("deploy downloads with the wheel's npm, and packs a tarball for the other a
   expect(await inspectTarball(path)).toMatchObject({ architecture, version });
 });
 
+async function serveAsMirror(directory: string): Promise<void> {
+  const server = createServer(({ url }, response) => {
+    const path = join(directory, url.replace(`/v${NODE_VERSION}/`, ""));
+    if (existsSync(path)) response.end(readFileSync(path));
+    else response.writeHead(404).end();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  vi.stubEnv("NODEJS_ORG_MIRROR", `http://127.0.0.1:${server.address().port}/`);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    server.close();
+  });
+}
+
 describe("from archives", () => {
   test.each([
     ["darwin-arm64", "macosx_13_0_arm64", "node"],
@@ -83,7 +99,8 @@ describe("from archives", () => {
   ] as const)("the wheel for %s has that platform's binaries", async (platform, tag, program) => {
     const directory = newDirectory(platform);
     writeNodeArchive(directory, platform, platform);
-    await runWheels("--platform", platform, "--node-archives", directory, "--out", directory);
+    await serveAsMirror(directory);
+    await runWheels("--platform", platform, "--out", directory);
     const product = await unzipProduct(join(directory, `odradek-${version}-py3-none-${tag}.whl`), tag);
     expect(readFileSync(join(product, "runtime/bin", program), "utf8")).toBe(platform);
     const files = readdirSync(product, { recursive: true, encoding: "utf8" });
@@ -92,6 +109,11 @@ describe("from archives", () => {
     );
     // Half of what Windows allows.
     expect(files.filter((path) => path.length > 130)).toEqual([]);
+  });
+
+  test("a failed download names the file and the other ways", async () => {
+    await serveAsMirror(newDirectory("empty"));
+    await expect(runWheels("--platform", "darwin-x64")).rejects.toThrow(/SHASUMS256.txt .*404.*--node-archives/);
   });
 
   test("a binary that differs from the one that deploy pins stops the build", async () => {

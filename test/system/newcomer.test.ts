@@ -14,7 +14,7 @@ const hasTools = (await run("bash", ["-ec", "hash kcat curl jq; unshare -rn ip l
 if (!hasTools) reportSkipped("the manual's examples, which need kcat, curl, jq and a network namespace (unshare -rn)");
 const pythonPath = hasTools ? await installConfluentKafka() : undefined;
 
-describe.runIf(pythonPath !== undefined)("a newcomer", { timeout: 120_000 }, () => {
+describe.runIf(pythonPath !== undefined)("a newcomer", { timeout: 300_000 }, () => {
   let machine: ReaderMachine;
 
   beforeAll(async () => {
@@ -23,7 +23,8 @@ describe.runIf(pythonPath !== undefined)("a newcomer", { timeout: 120_000 }, () 
   }, 300_000);
   afterAll(() => machine.close());
 
-  function start({ language, text }: Example): Terminal {
+  function start({ language, text, downloads }: Example): Terminal {
+    if (downloads) return machine.online(text);
     if (language === "js") return machine.shell('echo "$1" > example.mjs; node example.mjs', text);
     if (language === "python") return machine.shell(`PYTHONPATH='${pythonPath}' ${PYTHON} -c "$1"`, text);
     // The installation has run this line.

@@ -2,6 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { must } from "../../src/lib/assert.ts";
+import { DOWNLOADS_ENV } from "../support/deploy/pinned-runtime.ts";
 import { copyCheckout } from "../support/harness/checkout.ts";
 import { childEnvironment, eventually, ServerProcess, temporaryDirectory } from "../support/harness/processes.ts";
 
@@ -55,12 +56,16 @@ export class ReaderMachine {
   #exports: readonly string[] = [];
   readonly clone = join(this.#directory.path, "odradek");
 
-  /** Runs `npm ci` outside the namespace and with the full environment, because it needs a registry. */
   async install(): Promise<void> {
     await eventually("the network namespace", () => this.#namespace.output === "ready\n");
     await copyCheckout(this.clone);
-    const npm = this.#open(["npm", "ci"], process.env);
+    const npm = this.online("npm ci");
     if ((await npm.ended) !== 0) throw new Error(`npm ci failed: ${npm.output}`);
+  }
+
+  /** Runs a script that needs a registry, outside the namespace and with the full environment. */
+  online(script: string): Terminal {
+    return this.#open(["bash", "-ec", script], { ...process.env, ...DOWNLOADS_ENV });
   }
 
   /** Starts a shell that stops at the first failing command. */

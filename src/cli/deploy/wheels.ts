@@ -1,9 +1,15 @@
+import process from "node:process";
 import { tarballError, type Architecture } from "../../deploy/bare-server.ts";
 import { fetchPackages, type FetchOptions } from "../../deploy/downloads/fetch.ts";
 import { NODE_PINS } from "../../deploy/downloads/pins.ts";
 import type { Platform } from "../../deploy/native-packages.ts";
 import { pinnedRuntime, type NodeBuild } from "../../deploy/runtime.ts";
-import { checkSameBinary, officialNode, officialUrls } from "../../deploy/wheels/official-node.ts";
+import {
+  checkSameBinary,
+  downloadOfficialNode,
+  officialNode,
+  officialUrls,
+} from "../../deploy/wheels/official-node.ts";
 import { NPM_PIN, WHEEL_PINS } from "../../deploy/wheels/pins.ts";
 import { PLATFORMS, writeWheel } from "../../deploy/wheels/wheel.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
@@ -12,6 +18,7 @@ import { userDownloads } from "./downloads.ts";
 export interface WheelsOptions {
   readonly packageRoot: string;
   readonly platform?: readonly Platform[];
+  readonly local?: boolean;
   readonly nodeArchives?: string;
   readonly urls?: boolean;
   readonly out: string;
@@ -26,12 +33,13 @@ const PINNED: ReadonlyMap<Platform, Architecture> = new Map([
 /** `npm run wheels`, for scripts/wheels.js. Throws ERR_TARBALL. */
 export async function wheels(options: WheelsOptions, io: AdminIo): Promise<void> {
   const { packageRoot, nodeArchives, out } = options;
+  const platforms = options.local === true ? [localPlatform()] : options.platform;
   if (options.urls === true) {
-    for (const url of officialUrls(options.platform ?? PLATFORMS)) io.out(url);
+    for (const url of officialUrls(platforms ?? PLATFORMS)) io.out(url);
     return;
   }
   const downloads = userDownloads(io);
-  for (const platform of options.platform ?? (nodeArchives === undefined ? PINNED.keys() : PLATFORMS)) {
+  for (const platform of platforms ?? (nodeArchives === undefined ? PINNED.keys() : PLATFORMS)) {
     const node = await nodeFor(platform, nodeArchives, downloads);
     const packages = await fetchPackages([...WHEEL_PINS[platform], NPM_PIN], downloads);
     const { path, bytes } = await writeWheel({ packageRoot, platform, node, packages, directory: out });
@@ -39,13 +47,17 @@ export async function wheels(options: WheelsOptions, io: AdminIo): Promise<void>
   }
 }
 
+function localPlatform(): Platform {
+  const name = `${process.platform}-${process.arch}`;
+  const platform = PLATFORMS.find((one) => one === name);
+  if (platform !== undefined) return platform;
+  throw tarballError(`there is no wheel for ${name}, only for ${PLATFORMS.join(", ")}: use odradek up --ephemeral`);
+}
+
 async function nodeFor(platform: Platform, archives: string | undefined, downloads: FetchOptions): Promise<NodeBuild> {
   const official = archives === undefined ? undefined : await officialNode(archives, platform);
   const architecture = PINNED.get(platform);
-  if (architecture === undefined) {
-    if (official !== undefined) return official;
-    throw tarballError(`${platform} needs --node-archives: give a directory with the files that --urls lists`);
-  }
+  if (architecture === undefined) return official ?? downloadOfficialNode(platform, downloads);
   const pin = NODE_PINS[architecture];
   const pinned = await pinnedRuntime(architecture, await fetchPackages([pin], downloads));
   if (official === undefined) return pinned;

@@ -14,6 +14,7 @@ import type { NodeBuild } from "../runtime.ts";
 import { withScratch } from "../scratch.ts";
 import { NPM_PIN } from "./pins.ts";
 
+export const PYTHON = process.platform === "win32" ? "python" : "python3";
 /** PyPI's limit. */
 const WHEEL_BYTES_MAX = 100_000_000;
 
@@ -49,7 +50,7 @@ export function writeWheel(options: WheelOptions): Promise<{ readonly path: stri
     cpSync(join(packageRoot, "LICENSE"), join(project, "LICENSE"));
     assemble(options, join(project, "src/odradek/_product"));
     const pip = ["-m", "pip", "wheel", "--quiet", "--disable-pip-version-check", "--no-deps"];
-    run("python3", [...pip, "--wheel-dir", built, project], { WHEEL_PLATFORM_TAG: TAGS[platform] });
+    run(PYTHON, [...pip, "--wheel-dir", built, project], { WHEEL_PLATFORM_TAG: TAGS[platform] });
 
     const name = must(readdirSync(built)[0], "the wheel");
     const bytes = statSync(join(built, name)).size;

@@ -5,6 +5,7 @@ import { linksOf } from "./links.ts";
 
 export interface Example extends CodeBlock {
   readonly runsUntilInterrupted: boolean;
+  readonly downloads: boolean;
   readonly shownOutput: string;
 }
 
@@ -28,7 +29,8 @@ export function examplesOf(markdown: string): Example[] {
     const runsUntilInterrupted = block.note === "runs until Ctrl-C";
     if (runsUntilInterrupted && output === undefined)
       throw new Error(`The block in line ${block.line} does not exit: show the output that says that it works`);
-    examples.push({ ...block, runsUntilInterrupted, shownOutput: output?.text ?? "" });
+    const downloads = block.note === "downloads packages";
+    examples.push({ ...block, runsUntilInterrupted, downloads, shownOutput: output?.text ?? "" });
   }
   return examples;
 }
