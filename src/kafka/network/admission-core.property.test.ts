@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { realLogger } from "../../host/real/log.ts";
 import { RequestBudget } from "../../host/request-budget.ts";

@@ -3,7 +3,7 @@ import { AdmissionCore, HANDLED_BYTES_MAX, REQUESTS_MAX, UNSENT_BYTES_MAX } from
 import { RequestQueueLimit } from "./request-queue-limit.ts";
 
 const calm = { unsentBytes: 0, isLoggingIn: false, isLoginBusy: false, hasUsedItsTurn: false };
-const request = (length = 10, lane = undefined) => ({ frame: { length }, lane });
+const request = (length = 10, lane?: object) => ({ frame: { length }, lane });
 
 function coreWith({ inFlight = 0, isPipelined = true, bytes = 10, retryWindow = Infinity } = {}) {
   const core = new AdmissionCore(new RequestQueueLimit(Infinity));
