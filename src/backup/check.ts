@@ -15,7 +15,7 @@ import {
   type TopicCopy,
 } from "./format/manifest.ts";
 import { readVersion, versionTimes } from "./format/metadata.ts";
-import { visitBatches, type BatchVisitor } from "./format/record-files.ts";
+import { filesToVisit, visitBatches, type BatchVisitor, type PartitionVisitor } from "./format/record-files.ts";
 import { allFilesOf, bytesIn, recordsIn } from "./format/snapshots.ts";
 import { fragmentLine, heldGroupsLine, possibleLosses } from "./losses.ts";
 import { currentFragments } from "./unfinished-restores.ts";
@@ -94,13 +94,13 @@ export function requireTopics(manifest: Pick<Manifest, "topics">, { directory, t
     );
 }
 
-/** Verifies the copies' files. A partition's visitor gets each of its batches in order. */
+/** Verifies the copies' files, except those that a partition's visitor passes over. It gets the others' batches in order. */
 export async function scanCopies(
   host: Host,
   { directory: root, onProgress }: CheckOptions,
   manifest: Manifest,
   copies: readonly TopicCopy[],
-  visitorOf?: (copy: TopicCopy, partition: number) => BatchVisitor,
+  visitorOf?: (copy: TopicCopy, partition: number) => PartitionVisitor,
 ): Promise<{ problems: FileProblem[]; hasTransactions: boolean }> {
   // No run can complete the copy of a topic that is gone, so that matters only to a restore of it.
   const matters = ({ retiredMs }: TopicCopy): boolean => retiredMs === undefined || visitorOf !== undefined;
@@ -120,9 +120,13 @@ export async function scanCopies(
     const visitor = visitorOf?.(topic, index);
     const visit: BatchVisitor = (buffer, at, size) => {
       hasTransactions ||= batchIsTransactional(buffer, at);
-      visitor?.(buffer, at, size);
+      visitor?.visit(buffer, at, size);
     };
-    for (const file of filesOf(copy))
+    const onPassed = ({ bytes }: RecordFile): void => {
+      hasTransactions ||= copy.hasTransactions === true;
+      meter.advance(bytes, 0);
+    };
+    for (const file of visitor === undefined ? filesOf(copy) : filesToVisit(copy, visitor, onPassed))
       await visitBatches(host, directory, [file], visit, (bytes) => meter.advance(bytes, bytes)).catch(
         noteDamage(problems),
       );

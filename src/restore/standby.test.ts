@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
+import { diskUse } from "../../test/support/simulated/disk-use.ts";
 import { deletePartitionRecords } from "../admin/partitions.ts";
 import { joinGroup } from "../kafka/protocol/messages/join-group.ts";
 import { prepareMetrics, renderMetrics } from "../lib/metrics.ts";
@@ -166,4 +167,43 @@ test("neither offers nor restores a copy that was pruned", async () => {
   expect(await target.odradek("restore /b --topic t --copy 1")).toMatchObject(failure("ERR_BACKUP", "was pruned"));
   expect((await target.succeed("restore /b")).stderr).not.toContain("--copy");
   expect(await target.values("t")).toBe("y");
+});
+
+/** The standby has all files but the last. A run begins a new file once the source has deleted a part of the one before. */
+async function withFiles(files: number) {
+  const clusters = await withStandby();
+  const { source, target, deleteBefore } = clusters;
+  for (let file = 1; file <= files; file++) {
+    if (file === files) await target.succeed("restore /b");
+    await deleteBefore(source, 2 * file - 1);
+    await source.write("t", "a b");
+    await source.commit("g", "t", 2 * file - 1);
+    await source.succeed("backup /b --keep 30d");
+  }
+  return clusters;
+}
+
+test.each([2, 20])("reads only the new file behind %d old ones, and verifies it first", async (files) => {
+  const { target, operator, put } = await withFiles(files);
+  const path = `/b/topics/1-t/0/${String(2 * files).padStart(20, "0")}.log`;
+  const intact = operator.disk.peek(path);
+  // Only the file's checksum covers a batch's leader epoch.
+  operator.disk.corrupt(path, 15);
+  expect(await target.odradek("restore /b")).toMatchObject(failure("ERR_BACKUP_DAMAGED", "nothing was restored"));
+  put(path, intact);
+  const { readBytes } = await diskUse([operator], /\.log$/, () => target.succeed("restore /b --advance-groups"));
+  expect(readBytes).toBe(2 * intact.length);
+  expect(await target.records("t")).toHaveLength(2 * files + 2);
+  expect(await target.offsets("g")).toBe(`t-0@${2 * files - 1}`);
+});
+
+test("writes no unverified file if the topic is deleted while the backup is read", async () => {
+  const { target, operator, world } = await withFiles(2);
+  operator.disk.hang({ under: "/b/topics", ms: 5000 });
+  const running = target.begin("restore /b");
+  await world.run({ forMs: 2000 });
+  await world.settle(target.admin.cluster.deleteTopics(["t"]));
+  expect(await world.settle(running)).toMatchObject(failure("ERR_RESTORE", "t-0 lost records"));
+  await target.succeed("restore /b");
+  expect(await target.values("t")).toBe("a b a b a b");
 });

@@ -7,6 +7,7 @@ import { assert } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { adviceOf, describePlan, requireNoRefusal, WAY_TEXTS } from "../plan/describe.ts";
+import { requireStillHeld } from "../plan/held-records.ts";
 import { planRestore } from "../plan/plan.ts";
 import { stepsOf } from "../plan/steps.ts";
 import type { LiveTopic } from "../plan/survey.ts";
@@ -16,7 +17,7 @@ import type { RestoreOptions, Selection } from "../select/selection.ts";
 import { attempt, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./admin-requests.ts";
 import { executePlan } from "./execute.ts";
 import { surveyLiveTopics } from "./survey-losses.ts";
-import { surveyCluster } from "./survey.ts";
+import { surveyCluster, surveyHeld } from "./survey.ts";
 
 export interface RestoreResult {
   /** The topics and partitions that were selected, and of the rest what this run added. */
@@ -27,7 +28,7 @@ export interface RestoreResult {
 
 /**
  * Fills a cluster from a backup, or goes on with a restore that stopped. It only reads the directory, and changes
- * nothing before the backup has been verified and the cluster found free of conflicts.
+ * nothing before the files that it uses have been verified and the cluster found free of conflicts.
  */
 export async function restore(admin: Admin, options: RestoreOptions): Promise<RestoreResult> {
   const transfer = new Transfer(admin, options);
@@ -38,6 +39,7 @@ export async function restore(admin: Admin, options: RestoreOptions): Promise<Re
   const survey = await surveyCluster(transfer, selection, cluster, live);
   const plan = planRestore(selection, survey);
   requireNoRefusal(plan, survey.isSource);
+  requireStillHeld(selection.topics, survey);
   for (const line of describePlan(plan, options.keepRecords === true)) options.onPlan?.(line);
   transfer.report(plan);
 
@@ -70,7 +72,10 @@ async function select(
   options.onPlan?.(WAY_TEXTS[way]);
   if (way === "restore" && live.length > 0)
     options.onPlan?.(`For ${someOf(live.map(({ name }) => name))}, it is a refill of the lost records instead.`);
-  return { selection: await selectTopics(transfer, way, manifest, { ...options, topics: others }), live };
+  const selection = await selectTopics(transfer, way, manifest, { ...options, topics: others }, (topics) =>
+    surveyHeld(transfer, { manifest, options }, clusterId, topics),
+  );
+  return { selection, live };
 }
 
 /** A dry run reports the plan's forecast, and the refusals that only the servers can foresee. */

@@ -16,10 +16,17 @@ import { forEach } from "../../lib/async/for-each.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { configsGroupOf, endsGroupOf, hasRestoreMark, markInConfig, markInProducerId } from "../../marks/marks.ts";
+import { heldRecords } from "../plan/held-records.ts";
 import type { FoundAccess, FoundTopic, LiveTopic, Reading, Survey, UsedPartition } from "../plan/survey.ts";
 import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
 import type { Way } from "../rules/policies.ts";
-import { wantedAccess, type SelectedAccess, type SelectedTopic, type Selection } from "../select/selection.ts";
+import {
+  wantedAccess,
+  type HeldRecords,
+  type SelectedAccess,
+  type SelectedTopic,
+  type Selection,
+} from "../select/selection.ts";
 import { scanLosses } from "./scan-losses.ts";
 import { surveyDefaults } from "./survey-defaults.ts";
 import { coordinatorsOf, type Coordinators, type MarkedOffset } from "./survey-groups.ts";
@@ -46,12 +53,7 @@ export async function surveyCluster(
     throw new OperationalError("ERR_RESTORE", `topic ${gone.name} was deleted during the restore. Run it again`);
   const whole = way === "metadata-only" ? [] : selection.topics;
   if (way !== "metadata-only") await addSavedConfigs(coordinators, manifest, topics);
-  await addUsedPartitions(
-    transfer,
-    whole,
-    topics,
-    isSource ? undefined : () => coordinators.marksIn(endsGroupOf(manifest)),
-  );
+  await addUsedPartitions(transfer, whole, topics, endsReader(coordinators, manifest, clusterId));
   const missing = whole.filter(({ name }) => !topics.has(name));
   const replicasMax = await findReplicasMax(admin, brokers, missing);
   const groups = await coordinators.readGroups(whole, live);
@@ -73,6 +75,29 @@ export async function surveyCluster(
     zookeeperOffsets: await surveyZooKeeperGroups(selection, live, clusterId),
     access: await readAccess(transfer, wantedAccess(selection)),
   };
+}
+
+/** Comes before the backup is read. That may take hours, so the planner gets a later survey. */
+export async function surveyHeld(
+  transfer: Transfer,
+  { manifest, options }: Pick<Selection, "manifest" | "options">,
+  clusterId: string | null,
+  selected: readonly SelectedTopic[],
+): Promise<HeldRecords[]> {
+  const coordinators = await coordinatorsOf(transfer.admin, options);
+  const names = selected.map(({ name }) => name);
+  const { topics } = await readTopics(transfer.admin, "restore", names);
+  await addUsedPartitions(transfer, selected, topics, endsReader(coordinators, manifest, clusterId));
+  return selected.map((topic) => heldRecords(topic, topics.get(topic.name)));
+}
+
+/** Only another cluster than the source has saved ends. */
+function endsReader(
+  coordinators: Coordinators,
+  manifest: Manifest,
+  clusterId: string | null,
+): (() => Promise<MarkedOffset[]>) | undefined {
+  return clusterId === manifest.clusterId ? undefined : () => coordinators.marksIn(endsGroupOf(manifest));
 }
 
 type Topics = Map<string, FoundTopic & { readonly used: UsedPartition[] }>;

@@ -19,6 +19,7 @@ import { SelectedRecords, type GroupPosition } from "./selected-records.ts";
 import {
   NO_ACCESS,
   storedOffset,
+  type HeldRecords,
   type RestoreOptions,
   type RestoreWay,
   type SelectedTopic,
@@ -27,12 +28,16 @@ import {
 import { configsOfShareGroups, withRestorableGroups } from "./share-groups.ts";
 import { withSnapshots } from "./snapshots.ts";
 
-/** Reads and verifies everything that will be restored. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE. */
+/**
+ * Reads and verifies everything that will be restored. `findHeld` gets the topics before that, and says for each what the
+ * cluster already has. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE.
+ */
 export async function selectTopics(
   reader: BackupReader,
   way: RestoreWay,
   manifest: Manifest,
   options: RestoreOptions,
+  findHeld?: (topics: readonly SelectedTopic[]) => Promise<HeldRecords[]>,
 ): Promise<Selection> {
   const { host } = reader;
   const nothing = { way, manifest, options, topics: [], access: NO_ACCESS };
@@ -50,13 +55,12 @@ export async function selectTopics(
       ...(options.newName !== undefined && { groups: [], zookeeperGroups: undefined }),
     };
   });
-  const selected = new Map(copies.map((copy) => [copy, selectTopic(way, manifest, copy, options)]));
-  const { problems, hasTransactions } = await scanCopies(
-    host,
-    options,
-    manifest,
-    copies,
-    (copy, index) => must(selected.get(copy)?.partitions[index], "the partition's records").visit,
+  const held = await findHeld?.(copies.map((copy) => selectTopic(way, manifest, copy, options)));
+  const selected = new Map(
+    copies.map((copy, index) => [copy, selectTopic(way, manifest, copy, options, held?.[index])]),
+  );
+  const { problems, hasTransactions } = await scanCopies(host, options, manifest, copies, (copy, index) =>
+    must(selected.get(copy)?.partitions[index], "the partition's records"),
   );
   const credentials =
     options.topics === undefined && earlier === undefined
@@ -137,7 +141,13 @@ async function earlierMetadata(
   return metadataAt(disk, directory, manifest, sinceMs);
 }
 
-function selectTopic(way: RestoreWay, manifest: Manifest, copy: TopicCopy, options: RestoreOptions): SelectedTopic {
+function selectTopic(
+  way: RestoreWay,
+  manifest: Manifest,
+  copy: TopicCopy,
+  options: RestoreOptions,
+  held?: HeldRecords,
+): SelectedTopic {
   const groups = copy.partitions.map((): GroupPosition[] => []);
   for (const group of copy.groups) groups[group.partition]?.push(storedOffset(group, options));
   for (const group of copy.zookeeperGroups ?? [])
@@ -149,7 +159,8 @@ function selectTopic(way: RestoreWay, manifest: Manifest, copy: TopicCopy, optio
     restoreId: copyRestoreId(manifest, copy),
     way,
     partitions: groups.map(
-      (ofOne, index) => new SelectedRecords(ofOne, untilMs, { ...copy.partitions[index], skipDeleted }),
+      (ofOne, index) =>
+        new SelectedRecords(ofOne, untilMs, { ...copy.partitions[index], skipDeleted, heldEnd: held?.get(index) }),
     ),
   };
 }

@@ -1,8 +1,8 @@
 import { batchBaseOffset, batchLastOffset, batchMaxTimestamp, batchRecordCount } from "../../kafka/records/batch.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { OperationalError } from "../../lib/error.ts";
-import type { GroupOffset, PartitionCopy } from "../../backup/format/manifest.ts";
-import { DECOMPRESSED_BYTES_MAX } from "../../backup/format/record-files.ts";
+import type { GroupOffset, PartitionCopy, RecordFile } from "../../backup/format/manifest.ts";
+import { DECOMPRESSED_BYTES_MAX, type PartitionVisitor } from "../../backup/format/record-files.ts";
 
 export interface GroupPosition extends GroupOffset {
   readonly inZooKeeper?: true;
@@ -10,13 +10,15 @@ export interface GroupPosition extends GroupOffset {
 
 interface PartitionStart extends Pick<PartitionCopy, "prunedRecords" | "sourceStart" | "compactedEnd"> {
   readonly skipDeleted?: boolean | undefined;
+  /** The cluster needs no record before this position. */
+  readonly heldEnd?: number | undefined;
 }
 
 /**
  * Works out from a partition's batches what a restore writes: the records at the positions from `first` to `end`.
  * Positions count pruned records too. Only a batch that holds a group's offset or an end of that range is decoded.
  */
-export class SelectedRecords {
+export class SelectedRecords implements PartitionVisitor {
   readonly prunedRecords: number;
   /** The records before this position are a snapshot's, and had other positions before it. */
   readonly compactedEnd: number;
@@ -37,7 +39,10 @@ export class SelectedRecords {
   oldestMs = Infinity;
   /** Whether a record from before `untilMs` was seen after the end. */
   hasLateRecords = false;
+  /** Files before this position may not have been verified. `largestBatchBytes` and `oldestMs` leave those out. */
+  unreadEnd = 0;
 
+  readonly #heldEnd: number;
   readonly #untilMs: number;
   readonly #groups: readonly GroupPosition[];
   /** The groups that have not been reached, the next one last. */
@@ -49,6 +54,7 @@ export class SelectedRecords {
     this.#pending = groups.toSorted((a, b) => b.offset - a.offset);
     this.#groups = groups;
     this.#untilMs = untilMs;
+    this.#heldEnd = start.heldEnd ?? 0;
     this.compactedEnd = start.compactedEnd?.position ?? 0;
     this.prunedRecords = start.prunedRecords ?? 0;
     this.skipsDeleted = start.skipDeleted ?? false;
@@ -78,11 +84,45 @@ export class SelectedRecords {
 
   /** For other files of the partition, which it has yet to visit. */
   sameSelectionOf(start: PartitionStart): SelectedRecords {
-    return new SelectedRecords(this.#groups, this.#untilMs, { ...start, skipDeleted: this.skipsDeleted });
+    return new SelectedRecords(this.#groups, this.#untilMs, {
+      ...start,
+      skipDeleted: this.skipsDeleted,
+      heldEnd: this.#heldEnd,
+    });
   }
 
   estimateBytes(records: number): number {
     return records === 0 ? 0 : Math.round((this.bytes * records) / this.records);
+  }
+
+  passOver({ offset, records, bytes }: RecordFile, endOffset: number): boolean {
+    const needsTimestamps = this.#untilMs !== Infinity;
+    if (needsTimestamps || this.end + records > this.#heldEnd) return false;
+    const before = this.records;
+    const hasGaps = records !== endOffset - offset;
+    if (hasGaps) {
+      // Only the batches show which position an offset has.
+      const holdsGroup = this.#nextGroupOffset < endOffset;
+      const holdsStart = this.sourceStart > offset && this.sourceStart < endOffset;
+      if (holdsGroup || holdsStart) return false;
+      this.#count(offset, records);
+    } else this.#countEveryOffset(offset, endOffset);
+    this.bytes += Math.round((bytes * (this.records - before)) / Math.max(1, records));
+    this.unreadEnd = this.end;
+    return true;
+  }
+
+  #countEveryOffset(from: number, to: number): void {
+    for (let offset = from; offset < to;) {
+      this.#reach(offset);
+      const next = Math.min(to, this.#nextGroupOffset, this.sourceStart > offset ? this.sourceStart : Infinity);
+      this.#count(offset, next - offset);
+      offset = next;
+    }
+  }
+
+  get #nextGroupOffset(): number {
+    return this.#pending.at(-1)?.offset ?? Infinity;
   }
 
   readonly visit = (buffer: Buffer, at: number, size: number): void => {
@@ -95,7 +135,7 @@ export class SelectedRecords {
     const [baseOffset, lastOffset] = [batchBaseOffset(buffer, at), batchLastOffset(buffer, at)];
     this.#reach(baseOffset);
     const splitsBatch = (offset: number): boolean => offset > baseOffset && offset <= lastOffset;
-    const isSplit = splitsBatch(this.sourceStart) || splitsBatch(this.#pending.at(-1)?.offset ?? Infinity);
+    const isSplit = splitsBatch(this.sourceStart) || splitsBatch(this.#nextGroupOffset);
     if (isSplit || newestMs > this.#untilMs) this.#visitRecords(buffer, at, size);
     else this.#count(baseOffset, batchRecordCount(buffer, at));
     if (this.records === before) return;

@@ -44,6 +44,9 @@ export interface SelectedTopic {
   readonly history?: SelectedTopic;
 }
 
+/** By partition, the position up to which earlier restores have filled a topic. */
+export type HeldRecords = ReadonlyMap<number, number>;
+
 export interface SelectedAccess extends Pick<Manifest, "users" | "acls" | "quotas"> {
   readonly groupConfigs: readonly GroupConfig[];
   readonly credentials: readonly UserCredentials[];
