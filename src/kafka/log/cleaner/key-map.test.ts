@@ -45,6 +45,13 @@ describe("the key map", () => {
     expect([map.get(key(3)), map.get(key(89)), map.get(key(90))]).toEqual([100, 89, -1]);
   });
 
+  test.each([72_000, 720_000])("takes as many keys in %d bytes as Kafka's, although it also has a bit set", (bytes) => {
+    const map = emptyMap(bytes, 0.9);
+    let taken = 0;
+    while (map.put(key(taken), taken)) taken++;
+    expect([taken, map.utilization]).toEqual([(bytes / 24) * 0.9, 0.9]);
+  });
+
   test("leaves one slot empty at any load factor, so that probing terminates", () => {
     const map = emptyMap(24 * 10, 1);
     let taken = 0;

@@ -13,6 +13,8 @@ const PREFERRED_LOAD = 0.75;
 /** One byte in this many goes to the bit set, in whole pages. */
 const BITS_SHARE = 64;
 const BITS_PAGE_BYTES = 1024;
+/** Up to this load, a fuller table makes up for the bit set's memory, so that a pass takes as many keys as Kafka's. */
+const MADE_UP_LOAD_MAX = 0.95;
 
 /** Keys are inserted in groups of this size, so that the processor fetches their slots from memory in parallel. */
 const GROUP_KEYS = 32;
@@ -88,10 +90,11 @@ export class KeyMap {
     }
     this.#groupSize = 0;
     this.#slots = slots;
-    this.#slotsMax = slotsMax;
+    this.#slotsMax = Math.max(1, Math.floor(bytes / SLOT_BYTES));
     this.#size = 0;
+    const madeUpSize = Math.min(this.#slotsMax * loadFactor, slots * MADE_UP_LOAD_MAX);
     // One slot always stays empty, so that probing terminates.
-    this.#sizeMax = Math.min(Math.floor(slots * loadFactor), slots - 1);
+    this.#sizeMax = Math.min(Math.floor(Math.max(slots * loadFactor, madeUpSize)), slots - 1);
   }
 
   /** Sets or replaces the key's offset. Returns false if the key is new and the map is full. */
