@@ -113,6 +113,7 @@ async function start({ site, checks, plan, source, security }: Prepared, options
   security?.begin();
   await new Executor(site, {
     timeoutMs: options.timeout,
+    waitsForCopies: options.isTimeoutGiven !== true,
     source,
     moveReplicas: (current, step) => moveReplicas(current, step, options, io),
     say: humanOutput(options, io),

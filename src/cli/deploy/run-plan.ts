@@ -37,6 +37,7 @@ export interface PlanOptions extends SiteOptions, SecurityOptions, Pick<MoveOpti
   readonly allowDowntime?: boolean;
   readonly acceptIrreversible?: boolean;
   readonly timeout: number;
+  readonly isTimeoutGiven?: boolean;
 }
 
 export interface Prepared {
@@ -150,7 +151,13 @@ export function runPlan(
       security?.begin();
       hasBegun = true;
       const move = (current: Site, step: ReplicaStep): Promise<void> => moveReplicas(current, step, options, io);
-      await new Executor(site, { timeoutMs: options.timeout, source, moveReplicas: move, say }).run(steps);
+      await new Executor(site, {
+        timeoutMs: options.timeout,
+        waitsForCopies: options.isTimeoutGiven !== true,
+        source,
+        moveReplicas: move,
+        say,
+      }).run(steps);
       await finish();
     } catch (error) {
       if (isOperational(error)) result(false, toError(error).message);

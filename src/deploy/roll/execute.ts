@@ -4,6 +4,7 @@ import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, ignoreOperational, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { joined, multiline, printable, type Printable } from "../../lib/text/printable.ts";
+import { sizeText } from "../../lib/text/wording.ts";
 import { expectBackups, expectNoBackups } from "../backup-timer/expectation.ts";
 import { installTimerScript, removeTimerScript, stopTimerScript } from "../backup-timer/scripts.ts";
 import { brokersAmong, type Broker } from "../cluster-file/brokers.ts";
@@ -21,6 +22,7 @@ import type { RunOptions } from "../remote/ssh.ts";
 import { closeZnodes } from "../security/znodes.ts";
 import { viewCluster, withBrokers } from "../survey/cluster-view.ts";
 import { isStarted, unitOf, type ClusterView } from "../survey/facts.ts";
+import { missingBytes } from "../survey/missing-bytes.ts";
 import { unitStates } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { journalSince, serverTime } from "./journal.ts";
@@ -42,11 +44,22 @@ import type { Source } from "./source.ts";
 export interface ExecuteOptions {
   /** For each wait: a node coming back, or the cluster becoming healthy. */
   readonly timeoutMs: number;
+  /** Whether that time starts again whenever the replicas have less left to copy than ever before. */
+  readonly waitsForCopies?: boolean;
   readonly source: Source | undefined;
   readonly moveReplicas: (site: Site, step: ReplicaStep) => Promise<void>;
   readonly say: (line: string) => void;
 }
 
+interface Poll {
+  /** Why the wait is not over. */
+  readonly reason: string | undefined;
+  readonly isFinal: boolean;
+  readonly bytesLeft?: () => Promise<number | undefined>;
+}
+
+/** Enough to copy 12 TB at 20 MB/s. */
+const COPYING_MS_MAX = 7 * 24 * 3_600_000;
 const POLL_MS = 400;
 const WAITING_LINE_MS = 5000;
 const REGISTRY_START_MS_MAX = 60_000;
@@ -314,10 +327,14 @@ export class Executor {
   }
 
   async #pass(gate: Gate): Promise<void> {
-    const reason = await this.#wait("waiting", async () => ({
-      reason: obstacle(await this.#view([...gate.members, ...(gate.controllers ?? []), ...gate.brokers]), gate),
-      isFinal: false,
-    }));
+    const reason = await this.#wait("waiting", async () => {
+      const cluster = await this.#view([...gate.members, ...(gate.controllers ?? []), ...gate.brokers]);
+      return {
+        reason: obstacle(cluster, gate),
+        isFinal: false,
+        bytesLeft: () => missingBytes(this.#site, cluster, gate.brokers),
+      };
+    });
     if (reason === undefined) return;
     throw deployError([
       `The cluster is not healthy: ${reason}`,
@@ -326,22 +343,28 @@ export class Executor {
     ]);
   }
 
-  async #wait(
-    label: string,
-    check: () => Promise<{ readonly reason: string | undefined; readonly isFinal: boolean }>,
-  ): Promise<string | undefined> {
+  async #wait(label: string, check: () => Promise<Poll>): Promise<string | undefined> {
     const { clock, timers } = this.#site.host;
-    const { timeoutMs, say } = this.#options;
+    const { timeoutMs, waitsForCopies = false, say } = this.#options;
     const beganAtMs = clock.monotonicMs();
+    let limitMs = timeoutMs;
+    let leastBytes = Infinity;
     for (let saidAtMs = beganAtMs; ;) {
-      const { reason, isFinal } = await check();
+      const { reason, isFinal, bytesLeft } = await check();
       if (reason === undefined || isFinal) return reason;
       this.#site.fleet.checkLocks();
       const nowMs = clock.monotonicMs();
-      if (nowMs - beganAtMs > timeoutMs) return `after ${Math.round(timeoutMs / 1000)} s, ${reason}`;
+      const waitedMs = nowMs - beganAtMs;
+      if (waitedMs > limitMs) return `after ${Math.round(limitMs / 1000)} s, ${reason}`;
       if (nowMs - saidAtMs > WAITING_LINE_MS) {
         saidAtMs = nowMs;
-        say(`      ${label} (${Math.round((nowMs - beganAtMs) / 1000)} s): ${reason}`);
+        const bytes = waitsForCopies ? await bytesLeft?.() : undefined;
+        if (bytes !== undefined && bytes < leastBytes) {
+          leastBytes = bytes;
+          limitMs = Math.min(waitedMs + timeoutMs, COPYING_MS_MAX);
+        }
+        const left = bytes === undefined ? "" : `; ${sizeText(bytes)} left to copy`;
+        say(`      ${label} (${Math.round(waitedMs / 1000)} s): ${reason}${left}`);
       }
       await sleep(timers, POLL_MS);
     }

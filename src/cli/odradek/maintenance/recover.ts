@@ -3,9 +3,9 @@ import type { PlanOptions } from "../../deploy/run-plan.ts";
 import { installationDirectory } from "../../../node/installed/files.ts";
 import type { OnServerOptions } from "../../recover/on-server.ts";
 import { type RunAdmin } from "../cluster-command.ts";
-import { addFileOptions, WAIT_MS, withDeployer } from "../servers/deploy-commands.ts";
+import { addFileOptions, waitOption, withDeployer } from "../servers/deploy-commands.ts";
 import { filesOf, subjectOf, subjectOptions, type SubjectOptions } from "../subject.ts";
-import { duration, fixedTime } from "../../options/quantities.ts";
+import { fixedTime } from "../../options/quantities.ts";
 import { dryRunAsPlan } from "../../options/dry-run.ts";
 
 type Options = SubjectOptions & OnServerOptions & Omit<PlanOptions, "file"> & { readonly file?: string };
@@ -38,7 +38,7 @@ export function addRecover(program: Command, directory: string, run: RunAdmin): 
     .addOption(new Option("--restore-step").hideHelp().conflicts(["file", "plan"]))
     .addOption(new Option("--myid <id>").hideHelp());
   addFileOptions(command)
-    .option("--timeout <duration>", "with --file, how long to wait for the cluster to be healthy", duration, WAIT_MS)
+    .addOption(waitOption("with --file, how long to wait for the cluster to be healthy"))
     .action(() =>
       run(async (io) => {
         const options = subjectOptions<Options>(command, installationDirectory());

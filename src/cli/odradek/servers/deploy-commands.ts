@@ -28,6 +28,13 @@ export async function withDeployer<T>(work: (deployer: typeof Deployer) => Promi
   });
 }
 
+export function waitOption(description: string): Option {
+  return new Option("--timeout <duration>", `${description}; the default is extended while replicas catch up`)
+    .argParser(duration)
+    .default(WAIT_MS)
+    .implies({ isTimeoutGiven: true });
+}
+
 function addSshOption(command: Command): Command {
   return command.option("--ssh-option <key=value>", "an option for ssh -o; may be repeated", collect);
 }
@@ -66,12 +73,7 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
       .option("--allow-downtime", "accept an outage: with --skip, or in a swap with Apache Kafka 2.8 to 3.9")
       .option("--plan", "only check the servers and print the plan")
       .addOption(dryRunAsPlan())
-      .option(
-        "--timeout <duration>",
-        "how long to wait for a node, or for the cluster to be healthy",
-        duration,
-        WAIT_MS,
-      )
+      .addOption(waitOption("how long to wait for a node, or for the cluster to be healthy"))
       .option("--json", "print one JSON object, and the progress on the standard error");
 
   addSudoOption(command("init", "write a cluster file for odradek deploy; asks unless --hosts is given"))
