@@ -47,7 +47,12 @@ export class OffsetsSite {
   readonly alarms: string[] = [];
   #admin: Admin | undefined;
 
-  constructor(size: number, seed: number | string, observers: Pick<WorldOptions, "print" | "onEvent"> = {}) {
+  constructor(
+    size: number,
+    seed: number | string,
+    observers: Pick<WorldOptions, "print" | "onEvent"> = {},
+    settings: readonly string[] = [],
+  ) {
     this.world = new World({
       ...observers,
       seed,
@@ -65,6 +70,7 @@ export class OffsetsSite {
         ...BROKER_SETTINGS,
         `offsets.topic.replication.factor=${size}`,
         `transaction.state.log.replication.factor=${size}`,
+        ...settings,
       ],
     });
     this.operator = must(this.cluster.clients[1], "the operator's machine");
