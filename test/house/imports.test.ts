@@ -146,20 +146,11 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "schemas",
   ],
 
-  "restore/rules": ["kafka/protocol", "kafka/config", "backup"],
-  recover: ["lib", "host", "marks", "zookeeper", "kafka", "admin", "backup", "restore/rules", "schemas"],
-  "restore/select": ["lib", "host", "marks", "kafka/protocol", "kafka/records", "backup", "restore/rules"],
-  "restore/plan": [
-    "lib",
-    "marks",
-    "kafka/protocol",
-    "kafka/client",
-    "admin",
-    "backup",
-    "restore/rules",
-    "restore/select",
-  ],
-  "restore/client": ["lib", "marks", "kafka", "admin", "backup", "restore/rules", "restore/select", "restore/plan"],
+  "backup/rules": ["kafka/protocol", "kafka/config", "backup"],
+  recover: ["lib", "host", "marks", "zookeeper", "kafka", "admin", "backup", "schemas"],
+  "restore/select": ["lib", "host", "marks", "kafka/protocol", "kafka/records", "backup"],
+  "restore/plan": ["lib", "marks", "kafka/protocol", "kafka/client", "admin", "backup", "restore/select"],
+  "restore/client": ["lib", "marks", "kafka", "admin", "backup", "restore/select", "restore/plan"],
   "restore/disks": [
     "lib",
     "host",
@@ -168,7 +159,6 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka",
     "backup",
     "recover",
-    "restore/rules",
     "restore/select",
     "restore/plan",
   ],
@@ -257,19 +247,39 @@ test("imports follow the table", () => {
   expect(wrong).toEqual([]);
 });
 
-test("no file imports itself through others, not even for types", () => {
+function cyclesIn(graph: ReadonlyMap<string, Iterable<string>>): string[] {
   const cycles: string[] = [];
   const done = new Set<string>();
-  const sources = new Set(files);
-  const visit = (file: string, path: readonly string[]): void => {
-    if (path.includes(file)) cycles.push([...path.slice(path.indexOf(file)), file].join(" -> "));
-    else if (sources.has(file) && !done.has(file)) {
-      for (const imported of new Set(importsOf(file))) visit(imported, [...path, file]);
-      done.add(file);
+  const visit = (name: string, path: readonly string[]): void => {
+    if (path.includes(name)) cycles.push([...path.slice(path.indexOf(name)), name].join(" -> "));
+    else if (!done.has(name)) {
+      for (const imported of new Set(graph.get(name))) visit(imported, [...path, name]);
+      done.add(name);
     }
   };
-  for (const file of files) visit(file, []);
+  for (const name of graph.keys()) visit(name, []);
+  return cycles;
+}
+
+test("no file imports itself through others, not even for types", () => {
+  const cycles = cyclesIn(new Map(files.map((file) => [file, importsOf(file)])));
   expect(cycles, "move what both sides need into a file that imports neither").toEqual([]);
+});
+
+const topOf = (layer: string): string => layer.replace(/\/.*/, "");
+
+function cyclesOfTopFolders(table: typeof TABLE): string[] {
+  const graph = new Map<string, string[]>();
+  for (const [layer, allowed] of Object.entries(table)) {
+    const top = topOf(layer);
+    graph.set(top, [...(graph.get(top) ?? []), ...allowed.map(topOf).filter((other) => other !== top)]);
+  }
+  return cyclesIn(graph);
+}
+
+test("the table lets no top folders import each other, not even through different layers", () => {
+  expect(cyclesOfTopFolders({ "a/high": ["b"], b: ["a/low"] })).toEqual(["a -> b -> a"]);
+  expect(cyclesOfTopFolders(TABLE), "move what both sides need into a folder below them").toEqual([]);
 });
 
 /** What the benchmark may import, relative to the package's root. */

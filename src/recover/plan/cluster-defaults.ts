@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
 import { defaultEntity } from "../../kafka/znodes/names.ts";
 import { lineIf } from "../../lib/text/wording.ts";
-import { asTopicConfigs, configsText, mayDeleteMore } from "../../restore/rules/defaults.ts";
-import { merge, withKeys, type Values } from "../../restore/rules/merge.ts";
-import { POLICIES } from "../../restore/rules/policies.ts";
+import { asTopicConfigs, configsText, mayDeleteMore } from "../../backup/rules/defaults.ts";
+import { merge, withKeys, type Values } from "../../backup/rules/merge.ts";
+import { POLICIES } from "../../backup/rules/policies.ts";
 import type { ConfigChange, PlanText } from "../orders.ts";
 import { isBackupNewer, isCompared, type Comparison } from "./newest.ts";
 

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { sanitizeName } from "../../kafka/znodes/names.ts";
-import { merge, type Values } from "../../restore/rules/merge.ts";
-import { POLICIES } from "../../restore/rules/policies.ts";
+import { merge, type Values } from "../../backup/rules/merge.ts";
+import { POLICIES } from "../../backup/rules/policies.ts";
 import type { ConfigChange, PlanText } from "../orders.ts";
 import type { Metadata } from "../report.ts";
 import { isBackupNewer, isCompared, type Comparison } from "./newest.ts";

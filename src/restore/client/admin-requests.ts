@@ -18,7 +18,7 @@ import { counted, someOf } from "../../lib/text/wording.ts";
 import { accessProblem } from "../plan/access.ts";
 import { changesBetween } from "../plan/configs.ts";
 import { stepsOf, type Counts, type RestorePlan, type StepOf } from "../plan/steps.ts";
-import { POLICIES } from "../rules/policies.ts";
+import { POLICIES } from "../../backup/rules/policies.ts";
 import type { Selection } from "../select/selection.ts";
 import { CLUSTER_DEFAULTS } from "./survey-defaults.ts";
 

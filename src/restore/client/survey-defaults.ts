@@ -6,8 +6,8 @@ import type { ConfigChange } from "../../kafka/client/admin/cluster-admin.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { changesBetween } from "../plan/configs.ts";
 import type { Survey } from "../plan/survey.ts";
-import { asTopicConfigs } from "../rules/defaults.ts";
-import { withKeys } from "../rules/merge.ts";
+import { asTopicConfigs } from "../../backup/rules/defaults.ts";
+import { withKeys } from "../../backup/rules/merge.ts";
 import type { Selection } from "../select/selection.ts";
 
 export const CLUSTER_DEFAULTS = { type: "broker", name: "" } as const;

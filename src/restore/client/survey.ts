@@ -19,7 +19,7 @@ import { configsGroupOf, endsGroupOf, hasRestoreMark, markInConfig, markInProduc
 import { heldRecords } from "../plan/held-records.ts";
 import type { FoundAccess, FoundTopic, LiveTopic, Reading, Survey, UsedPartition } from "../plan/survey.ts";
 import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
-import type { Way } from "../rules/policies.ts";
+import type { Way } from "../../backup/rules/policies.ts";
 import {
   wantedAccess,
   type HeldRecords,

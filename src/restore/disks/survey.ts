@@ -9,7 +9,7 @@ import { userEntity } from "../../kafka/znodes/users.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { nameOf } from "../../recover/elections.ts";
 import type { FoundAccess, FoundTopic, Survey } from "../plan/survey.ts";
-import { asTopicConfigs } from "../rules/defaults.ts";
+import { asTopicConfigs } from "../../backup/rules/defaults.ts";
 import type { SelectedAccess, Selection } from "../select/selection.ts";
 import { entityConfigsIn, hasHeldRecords, replicasMaxOf, type TargetCluster } from "./cluster.ts";
 

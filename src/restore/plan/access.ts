@@ -2,8 +2,8 @@ import { aclKey, isPlaceholder, quotaEntityText } from "../../backup/access-keys
 import type { Acl } from "../../kafka/protocol/acls.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import { PLACEHOLDER_PRINCIPAL } from "../../marks/marks.ts";
-import { merge, mergeLists, type Values } from "../rules/merge.ts";
-import { POLICIES } from "../rules/policies.ts";
+import { merge, mergeLists, type Values } from "../../backup/rules/merge.ts";
+import { POLICIES } from "../../backup/rules/policies.ts";
 import { wantedAccess, type SelectedAccess } from "../select/selection.ts";
 import { stepsOf, type Planning, type PlanStep, type RestorePlan } from "./steps.ts";
 import type { FoundAccess, Reading } from "./survey.ts";

@@ -10,9 +10,9 @@ import {
   resumeRetention,
   suspendRetention,
 } from "../../marks/suspended-retention.ts";
-import { mayDeleteMore } from "../rules/defaults.ts";
-import { merge } from "../rules/merge.ts";
-import { POLICIES, type Way } from "../rules/policies.ts";
+import { mayDeleteMore } from "../../backup/rules/defaults.ts";
+import { merge } from "../../backup/rules/merge.ts";
+import { POLICIES, type Way } from "../../backup/rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import { configWarnings, otherDefaults } from "./config-warnings.ts";
 import { stepsOf, type Planning } from "./steps.ts";

@@ -2,9 +2,9 @@ import { chosenConfigs, hasOwnConfigs, type Configs } from "../../backup/topic-c
 import { grouped } from "../../lib/collections/lists.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import { unfinishedBy } from "../../marks/marks.ts";
-import { asTopicConfigs, configsText, defaultMayDeleteMore, mayDeleteMore } from "../rules/defaults.ts";
-import { merge, withKeys } from "../rules/merge.ts";
-import { POLICIES } from "../rules/policies.ts";
+import { asTopicConfigs, configsText, defaultMayDeleteMore, mayDeleteMore } from "../../backup/rules/defaults.ts";
+import { merge, withKeys } from "../../backup/rules/merge.ts";
+import { POLICIES } from "../../backup/rules/policies.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import type { Planning } from "./steps.ts";
 import type { FoundTopic, Survey } from "./survey.ts";

@@ -2,7 +2,7 @@ import { partitionName } from "../../admin/partitions.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/text/printable.ts";
 import { counted, lineIf, someOf } from "../../lib/text/wording.ts";
-import { configsText } from "../rules/defaults.ts";
+import { configsText } from "../../backup/rules/defaults.ts";
 import type { RestoreWay } from "../select/selection.ts";
 import { stepsOf, type PlanStep, type RestorePlan, type StepOf } from "./steps.ts";
 import { groupsOf } from "./zookeeper-groups.ts";

@@ -7,7 +7,7 @@ import type { ConfigChange } from "../../kafka/client/admin/cluster-admin.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
 import type { QuotaEntity } from "../../kafka/protocol/quotas.ts";
-import type { Values } from "../rules/merge.ts";
+import type { Values } from "../../backup/rules/merge.ts";
 import type { SelectedTopic, Selection } from "../select/selection.ts";
 import type { TargetPartition } from "../select/target-partition.ts";
 import type { Overlap, Survey } from "./survey.ts";

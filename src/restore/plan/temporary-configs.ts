@@ -3,7 +3,7 @@ import { must } from "../../lib/assert.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { encodeMark, hasRestoreMark, unfinishedBy } from "../../marks/marks.ts";
 import { suspendRetention } from "../../marks/suspended-retention.ts";
-import { withKeys } from "../rules/merge.ts";
+import { withKeys } from "../../backup/rules/merge.ts";
 import type { SelectedTopic } from "../select/selection.ts";
 import { MERGED_BYTES_MAX } from "../select/target-partition.ts";
 import { configWarnings, keptConfigs } from "./config-warnings.ts";

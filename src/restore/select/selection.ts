@@ -2,7 +2,7 @@ import type { GroupConfig, GroupOffset, Manifest, TopicCopy, UserCredentials } f
 import type { Configs } from "../../backup/topic-configs.ts";
 import type { TransferOptions } from "../../backup/transfer.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
-import { offeredAcls, type Way } from "../rules/policies.ts";
+import { offeredAcls, type Way } from "../../backup/rules/policies.ts";
 import type { CopySelection } from "./choose-copies.ts";
 import type { SelectedRecords } from "./selected-records.ts";
 

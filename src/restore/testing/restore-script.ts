@@ -6,7 +6,7 @@ import { adviceOf } from "../plan/describe.ts";
 import { planRestore } from "../plan/plan.ts";
 import type { PlanStep } from "../plan/steps.ts";
 import type { FoundGroup, FoundTopic, LiveTopic, Survey } from "../plan/survey.ts";
-import { asTopicConfigs } from "../rules/defaults.ts";
+import { asTopicConfigs } from "../../backup/rules/defaults.ts";
 import { selectGroupConfigs } from "../select/select.ts";
 import { SelectedRecords } from "../select/selected-records.ts";
 import { NO_ACCESS, type RestoreOptions, type RestoreWay } from "../select/selection.ts";

@@ -1,4 +1,4 @@
-import type { Configs } from "../../backup/topic-configs.ts";
+import type { Configs } from "../topic-configs.ts";
 import { topicKeys } from "../../kafka/config/topic-config.ts";
 
 /** How the brokers' configs relate to those of topics. */

@@ -1,5 +1,5 @@
-import { isPlaceholder } from "../../backup/access-keys.ts";
-import type { Findings } from "../../backup/transfer.ts";
+import { isPlaceholder } from "../access-keys.ts";
+import type { Findings } from "../transfer.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
 import type { Precedence } from "./merge.ts";
 
