@@ -18,13 +18,30 @@ interface Policy {
   readonly omissions: keyof Findings;
 }
 
-export const POLICIES: Readonly<Record<Way, Policy>> = {
+interface RestorePolicy extends Policy {
+  readonly writesRecords: boolean;
+  /** Whether applications use a topic while it gets records. Its configs must go on serving them, and delete nothing more. */
+  readonly writesToLiveTopics: boolean;
+  /** Whether it goes on in a topic that earlier runs have filled from its start, as in a standby. */
+  readonly continuesFills: boolean;
+  /** Which of the source's defaults it may set. The harmless ones delete no more records than the cluster's. */
+  readonly defaults: "all" | "harmless" | "none";
+  /** Whether it goes on without a topic that it can't describe. */
+  readonly skipsUnreadableTopics: boolean;
+}
+
+export const POLICIES: Readonly<Record<Exclude<Way, "recover">, RestorePolicy> & Record<"recover", Policy>> = {
   // Whoever created the topic or the user in this cluster chose its settings.
   restore: {
     topicConfigs: "cluster-only",
     access: "cluster-wins",
     placeholderAcls: "taken",
     omissions: "notices",
+    writesRecords: true,
+    writesToLiveTopics: false,
+    continuesFills: true,
+    defaults: "all",
+    skipsUnreadableTopics: false,
   },
   // The topic is in use, and its configs and ACLs may be newer than the backup's. So no access is even selected.
   refill: {
@@ -32,6 +49,11 @@ export const POLICIES: Readonly<Record<Way, Policy>> = {
     access: "cluster-only",
     placeholderAcls: "left-out",
     omissions: "notices",
+    writesRecords: true,
+    writesToLiveTopics: true,
+    continuesFills: false,
+    defaults: "none",
+    skipsUnreadableTopics: false,
   },
   // The settings are all that the operator wants. Placeholders that were removed would lock the applications out again.
   "metadata-only": {
@@ -39,6 +61,11 @@ export const POLICIES: Readonly<Record<Way, Policy>> = {
     access: "cluster-wins",
     placeholderAcls: "left-out",
     omissions: "problems",
+    writesRecords: false,
+    writesToLiveTopics: false,
+    continuesFills: false,
+    defaults: "harmless",
+    skipsUnreadableTopics: true,
   },
   // The site is to return as it was, although a new registry has already created its topic.
   "keep-offsets": {
@@ -46,6 +73,11 @@ export const POLICIES: Readonly<Record<Way, Policy>> = {
     access: "cluster-wins",
     placeholderAcls: "taken",
     omissions: "notices",
+    writesRecords: true,
+    writesToLiveTopics: false,
+    continuesFills: false,
+    defaults: "all",
+    skipsUnreadableTopics: false,
   },
   // Both sides describe one cluster at different times, so a removal counts too.
   recover: {

@@ -1,5 +1,6 @@
 import type { Admin } from "../../admin/admin.ts";
 import { describeBroker, valuesFrom } from "../../backup/cluster-reads.ts";
+import { POLICIES } from "../../backup/rules/policies.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
 import type { ConfigChange } from "../../kafka/client/admin/cluster-admin.ts";
@@ -22,7 +23,7 @@ export async function surveyDefaults(
   { way, clusterDefaults = {} }: Selection,
   brokers: readonly number[],
 ): Promise<FoundDefaults> {
-  if (way === "refill") return UNKNOWN;
+  if (POLICIES[way].defaults === "none") return UNKNOWN;
   const shared = await orFailure(describeBroker(admin, ""));
   if (shared instanceof Error && !admin.client.isRetriable(shared)) return UNKNOWN;
   if (shared instanceof Error) throw shared;

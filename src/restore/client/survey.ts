@@ -4,6 +4,7 @@ import { partitionName } from "../../admin/partitions.ts";
 import { listQuotas } from "../../admin/quotas.ts";
 import { locate, readGroupSettings, readLastWriter, readSettings } from "../../backup/cluster-reads.ts";
 import type { Manifest } from "../../backup/format/manifest.ts";
+import { POLICIES } from "../../backup/rules/policies.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import { restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
@@ -19,10 +20,10 @@ import { configsGroupOf, endsGroupOf, hasRestoreMark, markInConfig, markInProduc
 import { heldRecords } from "../plan/held-records.ts";
 import type { FoundAccess, FoundTopic, LiveTopic, Reading, Survey, UsedPartition } from "../plan/survey.ts";
 import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
-import type { Way } from "../../backup/rules/policies.ts";
 import {
   wantedAccess,
   type HeldRecords,
+  type RestoreWay,
   type SelectedAccess,
   type SelectedTopic,
   type Selection,
@@ -51,8 +52,8 @@ export async function surveyCluster(
   const gone = live.find(({ name }) => !topics.has(name));
   if (gone !== undefined)
     throw new OperationalError("ERR_RESTORE", `topic ${gone.name} was deleted during the restore. Run it again`);
-  const whole = way === "metadata-only" ? [] : selection.topics;
-  if (way !== "metadata-only") await addSavedConfigs(coordinators, manifest, topics);
+  const whole = POLICIES[way].writesRecords ? selection.topics : [];
+  if (POLICIES[way].writesRecords) await addSavedConfigs(coordinators, manifest, topics);
   await addUsedPartitions(transfer, whole, topics, endsReader(coordinators, manifest, clusterId));
   const missing = whole.filter(({ name }) => !topics.has(name));
   const replicasMax = await findReplicasMax(admin, brokers, missing);
@@ -102,10 +103,9 @@ function endsReader(
 
 type Topics = Map<string, FoundTopic & { readonly used: UsedPartition[] }>;
 
-/** Only a restore of metadata goes on without a topic that it can't describe. */
 async function readTopics(
   admin: Admin,
-  way: Way,
+  way: RestoreWay,
   names: readonly string[],
 ): Promise<{ topics: Topics; obstacles: Map<string, string>; hasOtherTopics: boolean }> {
   const listed = new Map((await admin.cluster.topics({ internal: true })).map((topic) => [topic.name, topic]));
@@ -117,12 +117,12 @@ async function readTopics(
     const replicationFactor = partitions[0]?.replicas.length ?? 1;
     if (code === ErrorCode.NONE)
       topics.set(name, { ...configs, partitions: partitions.length, replicationFactor, used: [] });
-    else if (way === "metadata-only") obstacles.set(name, `the broker returned ${errorName(code)}`);
+    else if (POLICIES[way].skipsUnreadableTopics) obstacles.set(name, `the broker returned ${errorName(code)}`);
     else throw brokerError(`failed to describe topic ${name}`, code);
   }
   // The list also lacks the topics that this user may not describe.
   const unlisted = names.filter((name) => !listed.has(name));
-  if (way === "metadata-only" && unlisted.length > 0)
+  if (POLICIES[way].skipsUnreadableTopics && unlisted.length > 0)
     for (const topic of (await admin.client.metadata(unlisted)).topics)
       if (topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED)
         obstacles.set(topic.name ?? "", `this user may not describe topic ${topic.name}. Restore as a super user`);

@@ -1,4 +1,5 @@
 import { inCluster } from "../../backup/cluster-reads.ts";
+import { POLICIES } from "../../backup/rules/policies.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import { offsetIn, offsetPath, readZooKeeperOffsets } from "../../backup/zookeeper-offsets.ts";
 import { writeConsumerOffset } from "../../kafka/znodes/operations.ts";
@@ -20,7 +21,7 @@ export async function surveyZooKeeperGroups(
 ): Promise<Survey["zookeeperOffsets"]> {
   const copies = [...topics.map(({ copy }) => copy), ...live.flatMap((topic) => topic.copies)];
   const names = copies.filter(({ zookeeperGroups }) => zookeeperGroups !== undefined).map(({ name }) => name);
-  if (way === "metadata-only" || names.length === 0 || options.zookeeper === undefined) return undefined;
+  if (!POLICIES[way].writesRecords || names.length === 0 || options.zookeeper === undefined) return undefined;
   const found = await orFailure(options.zookeeper.run(inCluster(clusterId, readZooKeeperOffsets(names))));
   // After its first record, a refill can no longer tell which offsets date from before the loss.
   if (found instanceof Error && live.length > 0) throw found;

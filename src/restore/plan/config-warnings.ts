@@ -1,4 +1,5 @@
 import type { TopicSettings } from "../../backup/cluster-reads.ts";
+import { POLICIES } from "../../backup/rules/policies.ts";
 import { restorableConfigs } from "../../backup/topic-configs.ts";
 import { sizeText } from "../../lib/text/wording.ts";
 import { suspendedKeys } from "../../marks/suspended-retention.ts";
@@ -27,7 +28,7 @@ export function keptConfigs(
   { keepRecords }: RestoreOptions,
 ): string[] {
   const { way, name, copy } = topic;
-  if (way === "refill") return [];
+  if (POLICIES[way].writesToLiveTopics) return [];
   const all = { ...overrides, ...effective };
   const suspended = [...suspendedKeys(all), ...suspendedKeys(copy.configs)];
   return Object.entries({ ...copy.inherited, ...restorableConfigs(copy, replicas) })
@@ -65,6 +66,6 @@ export function configWarnings(
 }
 
 function lateAdvice({ way }: SelectedTopic): string {
-  if (way === "refill") return "Raise it now to keep them.";
+  if (POLICIES[way].writesToLiveTopics) return "Raise it now to keep them.";
   return "To keep them, raise it now, or restore again at once with --keep-records.";
 }

@@ -53,14 +53,15 @@ function defaultsToAdd({ way, survey, options, clusterDefaults: copied = {} }: P
   const isSafe = ([key, value]: [string, string]): boolean => {
     if (!fitsCluster(survey, key, value)) return false;
     // Its topics have records, and retention can be suspended only for a topic.
-    return way !== "metadata-only" || !defaultMayDeleteMore(key, value, defaults);
+    return POLICIES[way].defaults === "all" || !defaultMayDeleteMore(key, value, defaults);
   };
   return Object.fromEntries(Object.entries(merge(POLICIES[way].access, { present, copied }).taken).filter(isSafe));
 }
 
 /** A standby got the source's limits from its first restore, and must follow once the source keeps its records longer. */
 function defaultsToRaise({ way, survey, options, manifest, topics, clusterDefaults = {} }: Planning): Configs {
-  const isStandby = way === "restore" && !survey.isSource && !survey.hasOtherTopics && options.topics === undefined;
+  const isStandby =
+    POLICIES[way].continuesFills && !survey.isSource && !survey.hasOtherTopics && options.topics === undefined;
   if (!isStandby) return {};
   const raised: Record<string, string> = {};
   for (const [brokerKey, present] of Object.entries(survey.dynamicDefaults ?? {})) {
@@ -105,7 +106,7 @@ function pinsOf({ way, survey, clusterDefaults = {} }: Planning, topic: Selected
     if (key in own || value === defaults[key]) return false;
     if (key in dynamic && !(key in chosenHere)) return true;
     const present = defaults[key] ?? KAFKA_DEFAULTS[key];
-    return way !== "metadata-only" && present !== undefined && mayDeleteMore(key, present, value);
+    return POLICIES[way].writesRecords && present !== undefined && mayDeleteMore(key, present, value);
   };
   return Object.fromEntries(Object.entries({ ...dynamic, ...copy.inherited }).filter(isNeeded));
 }

@@ -1,3 +1,4 @@
+import { POLICIES } from "../../backup/rules/policies.ts";
 import { hasCompaction, type Configs } from "../../backup/topic-configs.ts";
 import { assert } from "../../lib/assert.ts";
 import { sumOf } from "../../lib/collections/lists.ts";
@@ -22,7 +23,9 @@ export function planRestore(selection: Selection, survey: Survey): RestorePlan {
     ...NOTHING_ADDED,
   };
   const forecast = { notices: [], problems: [], counts };
-  const refusals = way === "metadata-only" ? [] : topics.flatMap((topic) => conflictOf(survey, topic) ?? []).toSorted();
+  const refusals = POLICIES[way].writesRecords
+    ? topics.flatMap((topic) => conflictOf(survey, topic) ?? []).toSorted()
+    : [];
   const plan: RestorePlan = {
     steps: [],
     refusals,

@@ -1,3 +1,4 @@
+import { POLICIES } from "../../backup/rules/policies.ts";
 import { restorableConfigs, type Configs } from "../../backup/topic-configs.ts";
 import { must } from "../../lib/assert.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
@@ -65,11 +66,11 @@ function planPreparation({ plan, options }: Planning, topic: SelectedTopic, foun
   const mark = unfinishedBy(restoreId, overrides);
   const configs = temporaryConfigs(topic, mark ?? "existing", replicationFactor, (key) => key in effective);
   // A live topic must go on accepting the batches of its own producers.
-  if (way === "refill")
+  if (POLICIES[way].writesToLiveTopics)
     for (const key of ["max.message.bytes", "segment.bytes"])
       configs[key] = String(Math.max(Number(configs[key]), Number(effective["max.message.bytes"] ?? 0)));
   let saved = mark === undefined ? withKeys(overrides, (key) => key in configs) : found.saved;
-  if (way === "refill" && options.append === true) {
+  if (POLICIES[way].writesToLiveTopics && options.append === true) {
     // Whichever run finishes the topic then leaves its retention suspended.
     saved &&= suspendRetention(saved);
     plan.notices.push(
@@ -90,7 +91,8 @@ function planFinish(planning: Planning, topic: SelectedTopic, { overrides, saved
   const mark = must(unfinishedBy(topic.restoreId, overrides), "the topic's mark");
   const stored = restorableConfigs(topic.copy, replicas);
   // If the saved configs have expired, the backup's must not delete a live topic's records.
-  const own = ownConfigs(planning, topic.way, saved, topic.way === "refill" ? suspendRetention(stored) : stored);
+  const fallback = POLICIES[topic.way].writesToLiveTopics ? suspendRetention(stored) : stored;
+  const own = ownConfigs(planning, topic.way, saved, fallback);
   const present = restorableConfigs({ configs: overrides, replicationFactor: replicas }, replicas);
   // The run that created the topic may have had another version of its configs.
   const wasCreatedEarlier = mark === "created" && found !== undefined;
@@ -128,6 +130,9 @@ function temporaryConfigs(
     "max.message.bytes": String(batchBytesMax),
     "segment.bytes": String(Math.max(segmentBytes, batchBytesMax)),
     // The applications of a live topic rely on these two.
-    ...(topic.way !== "refill" && { "cleanup.policy": "delete", "min.insync.replicas": replicas > 2 ? "2" : "1" }),
+    ...(!POLICIES[topic.way].writesToLiveTopics && {
+      "cleanup.policy": "delete",
+      "min.insync.replicas": replicas > 2 ? "2" : "1",
+    }),
   };
 }

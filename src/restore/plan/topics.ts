@@ -1,4 +1,5 @@
 import { endPositionOf } from "../../backup/copies.ts";
+import { POLICIES } from "../../backup/rules/policies.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import { assert, must } from "../../lib/assert.ts";
@@ -40,7 +41,7 @@ export function conflictOf(survey: Survey, topic: SelectedTopic): string | undef
   const found = survey.topics.get(name);
   if (found === undefined || survey.obstacles.has(name)) return survey.obstacles.get(name);
   // Logs on disks are written whole, so they can't go on from a client's work.
-  const canContinue = topic.way === "restore";
+  const canContinue = POLICIES[topic.way].continuesFills;
   // Its own configs are known only to that restore.
   if (hasRestoreMark(found.overrides)) {
     const line = `${name} has the temporary configs of an unfinished restore`;
