@@ -42,6 +42,14 @@ export class LeaderEpochs {
     return this.#entries.findLast((entry) => entry.startOffset <= offset)?.epoch;
   }
 
+  /** Whether both give the same epoch to each offset below `endOffset` that both cover. */
+  agreesWith(other: LeaderEpochs, endOffset: number): boolean {
+    return [...this.#entries, ...other.#entries].every(({ startOffset }) => {
+      const [mine, theirs] = [this.epochAt(startOffset), other.epochAt(startOffset)];
+      return startOffset >= endOffset || mine === undefined || theirs === undefined || mine === theirs;
+    });
+  }
+
   /** Records an epoch's start, unless it is already the latest and started earlier. Drops conflicting entries. */
   assign(epoch: number, startOffset: number): void {
     if (!(epoch >= 0 && startOffset >= 0)) assert(false, `leader epoch ${epoch} cannot start at offset ${startOffset}`);

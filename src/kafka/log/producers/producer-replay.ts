@@ -1,7 +1,14 @@
-import { NO_PRODUCER_ID, batchLastOffset, batchProducerId } from "../../records/batch.ts";
-import type { ProducerState } from "./producer-state.ts";
+import {
+  NO_PRODUCER_ID,
+  batchBaseOffset,
+  batchLastOffset,
+  batchProducerId,
+  isBatchChecksumValid,
+} from "../../records/batch.ts";
+import type { CompletedTxn, ProducerState } from "./producer-state.ts";
 import { scanBatches, type ScanOptions } from "../segments/scan.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
+import type { Segment } from "../segments/segment.ts";
 import type { SnapshotFiles } from "./snapshot-files.ts";
 
 const WINDOW_BYTES = 256 * 1024;
@@ -17,35 +24,47 @@ export interface Replay {
   /** Batches that end below this offset are replayed. */
   readonly upTo: number;
   readonly pace?: ScanOptions["pace"];
+  /** `startOffset` leaves out a part of the log, so no snapshot may be taken. */
+  readonly isPartial?: boolean;
 }
 
 /** Rebuilds `state` from the newest usable snapshot and the batches after it. */
 export async function replayProducers(replay: Replay): Promise<void> {
   const { state, snapshots, segments, startOffset, upTo } = replay;
   await snapshots.load(state, startOffset, upTo);
-  const newest = segments.all.slice(-SNAPSHOT_SEGMENTS);
+  const newest = replay.isPartial === true ? [] : segments.all.slice(-SNAPSHOT_SEGMENTS);
   for (const segment of segments.from(state.endOffset)) {
     if (segment.baseOffset >= upTo || state.endOffset >= upTo) break;
     const from = Math.max(segment.baseOffset, state.endOffset);
     const start = from === segment.baseOffset ? 0 : (await segment.locate(from))?.position;
     state.endOffset = from;
     if (from === segment.baseOffset && newest.includes(segment)) snapshots.take(state);
-    if (start === undefined) continue;
-    await segment.use((file) =>
-      scanBatches(
-        file,
-        start,
-        segment.writtenBytes,
-        { bodies: "control", windowBytes: WINDOW_BYTES, pace: replay.pace },
-        (buffer, at, size) => {
-          const lastOffset = batchLastOffset(buffer, at);
-          if (lastOffset >= upTo) return true;
-          if (batchProducerId(buffer, at) > NO_PRODUCER_ID) state.apply(buffer, at, size);
-          state.endOffset = lastOffset + 1;
-          return false;
-        },
-      ),
-    );
+    if (start !== undefined) await replaySegment(replay, segment, start);
   }
   state.endOffset = upTo;
+}
+
+/** Applies the segment's batches from the position `start` on. */
+export async function replaySegment(
+  { state, segments, upTo, pace }: Replay,
+  segment: Segment,
+  start: number,
+  onAborted?: (txn: CompletedTxn) => void,
+): Promise<void> {
+  const nextBase = segments.after(segment)?.baseOffset ?? Infinity;
+  let next = segment.baseOffset;
+  const visit = (buffer: Buffer, at: number, size: number): boolean => {
+    const lastOffset = batchLastOffset(buffer, at);
+    const isInPlace = batchBaseOffset(buffer, at) >= next && lastOffset < nextBase;
+    if (!isInPlace || !isBatchChecksumValid(buffer, at, size)) segment.hasMisledLog = true;
+    if (lastOffset >= upTo) return true;
+    const completed = batchProducerId(buffer, at) > NO_PRODUCER_ID ? state.apply(buffer, at, size) : undefined;
+    if (completed?.aborted === true && isInPlace) onAborted?.(completed);
+    state.endOffset = lastOffset + 1;
+    next = Math.max(next, state.endOffset);
+    return next >= upTo;
+  };
+  const options = { bodies: "all", windowBytes: WINDOW_BYTES, pace } as const;
+  const { reason } = await segment.use((file) => scanBatches(file, start, segment.writtenBytes, options, visit));
+  if (reason === "corrupt" || reason === "truncated") segment.hasMisledLog = true;
 }

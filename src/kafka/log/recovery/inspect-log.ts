@@ -1,4 +1,5 @@
 import { assertNever } from "../../../lib/assert.ts";
+import { isInRanges } from "../files/damage.ts";
 import type { LeaderEpochStart } from "../files/leader-epochs.ts";
 import type { SegmentFile } from "../files/names.ts";
 import { MANIFEST_FILE, NO_MANIFEST, type Manifest } from "../files/side-format.ts";
@@ -46,12 +47,16 @@ export interface RecoveryWork {
 }
 
 export async function findRecoveryWork(log: LoadingLog, plan: LoadPlan, files: Judgement): Promise<RecoveryWork> {
-  const badIndexes = await findBadIndexes(log, files);
+  const badIndexes = await findBadIndexes(log, plan, files);
   const first = await firstToRecover(log, plan.recovers, badIndexes);
   return { badIndexes, from: first?.baseOffset };
 }
 
-async function findBadIndexes(log: LoadingLog, { lackingAborts, doubtful }: Judgement): Promise<Map<Segment, string>> {
+async function findBadIndexes(
+  log: LoadingLog,
+  { recovers }: LoadPlan,
+  { lackingAborts, doubtful }: Judgement,
+): Promise<Map<Segment, string>> {
   const names = new Set(log.found.files.map(({ offset, kind }) => `${offset}.${kind}`));
   const problems = new Map<Segment, string>();
   for (const segment of log.segments.all) {
@@ -59,6 +64,7 @@ async function findBadIndexes(log: LoadingLog, { lackingAborts, doubtful }: Judg
     let problem = segment.txns.problem(baseOffset);
     if (!names.has(`${baseOffset}.index`)) problem = "the offset index is missing";
     else if (!names.has(`${baseOffset}.timeindex`)) problem = "the time index is missing";
+    else if (recovers.kind === "within" && isInRanges(baseOffset, recovers.ranges)) problem = "it was repaired";
     else if (lackingAborts.has(baseOffset)) problem = "the transaction index is missing or has shrunk";
     else if (doubtful.has(baseOffset) && (await log.inspectEnd(segment)) === undefined)
       problem = "the segment ends early";
@@ -75,6 +81,7 @@ async function firstToRecover(
   const { segments } = log;
   switch (range.kind) {
     case "none":
+    case "within":
       return undefined;
     case "all":
       return segments.first;

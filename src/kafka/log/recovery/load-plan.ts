@@ -1,5 +1,5 @@
 import { assertNever } from "../../../lib/assert.ts";
-import type { Damage } from "../files/damage.ts";
+import type { Damage, OffsetRange } from "../files/damage.ts";
 
 /** What is known about a log before any of its segments is read. */
 export interface LoadFacts {
@@ -7,6 +7,8 @@ export interface LoadFacts {
   readonly clean: boolean;
   /** Set if a step of a repair has just changed the files. It `ends` if that step was the last one. */
   readonly repair: "continues" | "ends" | undefined;
+  /** Set if the repair that ends was confined to the segments in these ranges. */
+  readonly within?: readonly OffsetRange[] | undefined;
   readonly recoveryPoint: number;
   /** From the side file: a repair has not ended. */
   readonly damage: Damage | undefined;
@@ -14,12 +16,14 @@ export interface LoadFacts {
   readonly lacksHistory: boolean;
 }
 
-/** Which segments are recovered, besides those that need new indexes. A range runs to the end of the log. */
+/** Which segments are recovered, besides those that need new indexes. One with `from` runs to the end of the log. */
 export type RecoveryRange =
   | { readonly kind: "none" }
   | { readonly kind: "all" }
   /** From the segment with this offset, or from the one before if that one's indexes are incomplete. */
   | { readonly kind: "unflushed"; readonly from: number }
+  /** Only the segments in these ranges, and only their indexes. */
+  | { readonly kind: "within"; readonly ranges: readonly OffsetRange[] }
   /** From the segment with this offset. */
   | { readonly kind: "repaired"; readonly from: number };
 
@@ -58,7 +62,7 @@ const AFTER_REPAIR = {
 } as const;
 
 function planForCause(facts: LoadFacts): LoadPlan {
-  const { clean, repair, recoveryPoint, damage } = facts;
+  const { clean, repair, within, recoveryPoint, damage } = facts;
   const unflushed: RecoveryRange = clean ? { kind: "none" } : { kind: "unflushed", from: recoveryPoint };
   switch (repair) {
     case undefined:
@@ -74,6 +78,8 @@ function planForCause(facts: LoadFacts): LoadPlan {
     case "continues":
       return { ...AFTER_REPAIR, recovers: unflushed, settlesDamage: false };
     case "ends":
+      if (within !== undefined)
+        return { ...AFTER_REPAIR, recovers: { kind: "within", ranges: within }, settlesDamage: true };
       return { ...AFTER_REPAIR, recovers: { kind: "repaired", from: damage?.from ?? 0 }, settlesDamage: true };
     default:
       return assertNever(repair);

@@ -28,6 +28,7 @@ export interface OpenLogOptions extends NewLogOptions {
   readonly cleanerOffset?: number | undefined;
   /** A repair has just changed the files. If it `ends`, the log is recovered from its damage on. */
   readonly repair?: LoadFacts["repair"];
+  readonly within?: LoadFacts["within"];
   readonly pace?: ScanOptions["pace"];
 }
 
@@ -55,6 +56,8 @@ export class LoadingLog {
   readonly isCompacted: boolean;
   /** What recovery has found in each segment that it has read. */
   readonly recovered = new Map<Segment, RecoveredSegment>();
+  /** A repaired segment has other leader epochs than the history, which was not rebuilt. */
+  contradictsHistory = false;
   /** Starts as in the side file, which gets the changes only in the last step. */
   undecided: readonly UndecidedGap[] | undefined;
 
@@ -79,10 +82,6 @@ export class LoadingLog {
 
   get lacksHistory(): boolean {
     return this.found.history === undefined && this.segments.sizeBytes > 0;
-  }
-
-  get corruptSegments(): Segment[] {
-    return this.segments.all.filter((segment) => this.isCorrupt(segment));
   }
 
   isCorrupt(segment: Segment): boolean {

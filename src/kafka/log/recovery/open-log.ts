@@ -58,12 +58,12 @@ export async function openLog(context: LogContext, options: OpenLogOptions): Pro
 /** A crash may come between any two writes, and the next load then starts over. The order of the steps allows for that. */
 async function load(log: LoadingLog): Promise<PartitionLog> {
   const { context, options, segments, epochs, snapshots } = log;
-  const { clean, repair, recoveryPoint } = options;
+  const { clean, repair, within, recoveryPoint } = options;
   const { directory, sideFiles } = log.found;
 
   // 1. Decide what to recover. This step only reads.
   const { damage } = sideFiles.state;
-  const plan = planLoad({ clean, repair, recoveryPoint, damage, lacksHistory: log.lacksHistory });
+  const plan = planLoad({ clean, repair, within, recoveryPoint, damage, lacksHistory: log.lacksHistory });
   await loadTxnIndexes(log);
   const orphans = findOrphans(log);
   const files = compareFiles(log, plan);
@@ -91,7 +91,7 @@ async function load(log: LoadingLog): Promise<PartitionLog> {
   if (log.recovered.size > 0 && endOffset > 0) await context.disk.syncDirectory(directory.path);
 
   // 5. Clear repaired damage. This comes last, so that a crash in any earlier step makes the repair start over.
-  await recordOutcome(log, plan, startOffset);
+  await recordOutcome(log, plan, startOffset, endOffset);
   return new PartitionLog(context, {
     ...options,
     directory,

@@ -1,5 +1,6 @@
 import { formatRanges, type Hole, type OffsetRange, type Suspect } from "../files/damage.ts";
 import { hasRoom } from "../files/disk-room.ts";
+import type { Segment } from "../segments/segment.ts";
 import { judgeDamage } from "./judge-damage.ts";
 import type { Judgement } from "./judge-files.ts";
 import { mergeSuspects } from "./judge-gaps.ts";
@@ -25,7 +26,7 @@ export async function recordDamage(log: LoadingLog, plan: LoadPlan, findings: Fi
     endOffset: findings.endOffset,
     recoveryPoint: log.options.recoveryPoint,
     knownOffset: log.knownOffset,
-    corrupt: log.corruptSegments.map((segment) => ({
+    corrupt: corruptSegments(log).map((segment) => ({
       baseOffset: segment.baseOffset,
       isActive: segment === log.segments.active,
       isUnwritten: log.recovered.get(segment)?.isUnwritten === true,
@@ -35,6 +36,14 @@ export async function recordDamage(log: LoadingLog, plan: LoadPlan, findings: Fi
     epochs: history?.entries ?? [],
   });
   if (damage !== undefined) await sideFiles.update({ damage });
+}
+
+/** A replay cannot tell what has caused corrupt bytes, so it adds only those that no repair will survey anyway. */
+function corruptSegments(log: LoadingLog): Segment[] {
+  const surveyedFrom = log.found.sideFiles.state.damage?.from ?? Infinity;
+  const isUnsurveyed = (segment: Segment): boolean =>
+    (log.segments.after(segment)?.baseOffset ?? Infinity) <= surveyedFrom;
+  return log.segments.all.filter((one) => log.isCorrupt(one) || (one.hasMisledLog && isUnsurveyed(one)));
 }
 
 /** A replica with suspect gaps serves, and asks the others about them. The damage must have been recorded. */
@@ -89,12 +98,22 @@ async function wantsStartBack(log: LoadingLog): Promise<boolean> {
 }
 
 /** Clears the damage if a repair has succeeded, and forgets the undecided gaps that the log no longer has. */
-export async function recordOutcome(log: LoadingLog, plan: LoadPlan, startOffset: number): Promise<void> {
+export async function recordOutcome(
+  log: LoadingLog,
+  plan: LoadPlan,
+  startOffset: number,
+  endOffset: number,
+): Promise<void> {
   const { sideFiles } = log.found;
   const isInLog = ({ to }: OffsetRange): boolean => to > startOffset && log.segmentStartingAt(to) !== undefined;
   const undecided = log.undecided?.filter(isInLog);
-  const isRepaired = plan.settlesDamage && log.corruptSegments.length === 0;
-  if (isRepaired) return sideFiles.update({ damage: undefined, undecided });
+  if (isRepaired(log, plan, endOffset)) return sideFiles.update({ damage: undefined, undecided });
   const hasFewerGaps = undecided?.length !== sideFiles.state.undecided?.length;
   if (hasFewerGaps && sideFiles.state.damage === undefined) await sideFiles.update({ undecided });
+}
+
+function isRepaired(log: LoadingLog, plan: LoadPlan, endOffset: number): boolean {
+  if (!plan.settlesDamage || log.segments.all.some((segment) => segment.hasMisledLog)) return false;
+  if (plan.recovers.kind !== "within") return true;
+  return !log.contradictsHistory && endOffset === log.found.sideFiles.state.damage?.knownOffset;
 }

@@ -1,5 +1,6 @@
 import { isOpenEnded, OPEN_END, type UndecidedGap, type UndecidedTransaction } from "../files/damage.ts";
-import type { LeaderEpochs } from "../files/leader-epochs.ts";
+import { LeaderEpochs } from "../files/leader-epochs.ts";
+import { replayOpenTransactions } from "../producers/open-transactions.ts";
 import { replayProducers } from "../producers/producer-replay.ts";
 import type { ProducerState } from "../producers/producer-state.ts";
 import type { Segment } from "../segments/segment.ts";
@@ -19,14 +20,34 @@ export async function recoverLog(log: LoadingLog, plan: LoadPlan, { badIndexes, 
     for (const [{ baseOffset }, problem] of badIndexes)
       log.context.log.warn("Rebuilding segment indexes", { log: log.found.directory.path, baseOffset, problem });
   const earlier = [...badIndexes.keys()].filter(({ baseOffset }) => baseOffset < (from ?? Infinity));
-  for (const segment of earlier) {
-    const producers = await replayProducersTo(log, segment.baseOffset);
-    // Lets the next rebuild replay from here instead of from the log start.
-    log.snapshots.take(producers);
-    await rebuild(log, plan, segment, { producers, epochs: undefined });
-    log.snapshots.take(producers);
-  }
+  for (const run of adjacentRuns(log, earlier)) await reindex(log, plan, run);
   if (from !== undefined) await recoverFrom(log, plan, from);
+}
+
+type Run = [Segment, ...Segment[]];
+
+function adjacentRuns(log: LoadingLog, segments: readonly Segment[]): Run[] {
+  const runs: Run[] = [];
+  for (const segment of segments) {
+    const run = runs.at(-1);
+    if (run !== undefined && run.at(-1) === log.segments.floor(segment.baseOffset - 1)) run.push(segment);
+    else runs.push([segment]);
+  }
+  return runs;
+}
+
+/** Rebuilds only the indexes. The producer snapshots and the leader epochs stay as they are. */
+async function reindex(log: LoadingLog, plan: LoadPlan, run: Run): Promise<void> {
+  const { context, snapshots, segments } = log;
+  const { startOffset, pace } = log.options;
+  const producers = context.producers.newState(snapshots);
+  await replayOpenTransactions(
+    { state: producers, snapshots, segments, pace, startOffset, upTo: run[0].baseOffset },
+    run,
+  );
+  const epochs = plan.recovers.kind === "within" ? new LeaderEpochs() : undefined;
+  for (const segment of run) await rebuild(log, plan, segment, { producers, epochs });
+  if (epochs?.agreesWith(log.epochs, producers.endOffset) === false) log.contradictsHistory = true;
 }
 
 /** Recovers the segment with this base offset, and all later ones. */

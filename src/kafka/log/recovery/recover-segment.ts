@@ -113,6 +113,7 @@ export async function recoverSegment(
     }
     assert(segment.sizeBytes === scan.position, "recovery must keep every batch before the first invalid one");
     await segment.finishRecovery({ cutsFile: kind === "torn" });
+    segment.hasMisledLog = kind === "corrupt";
     const bytesCut = sizeBytes - scan.position;
     if (kind === "torn") log.warn("Truncated log at an incomplete write", { log: directory, endOffset, bytesCut });
     // The old transaction index tells which abort markers were in the damaged bytes.

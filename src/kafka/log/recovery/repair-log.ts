@@ -39,7 +39,7 @@ interface Decision {
   readonly outcome: TransactionOutcome;
 }
 
-type LoadOptions = Pick<OpenLogOptions, "repair" | "startOffset">;
+type LoadOptions = Pick<OpenLogOptions, "repair" | "within" | "startOffset">;
 
 /** The last step of a copy, a fill or a decision. */
 interface EndOfRepair {
@@ -51,6 +51,8 @@ interface EndOfRepair {
   readonly startOffset?: number;
   /** Gaps that are new or have changed. The load finds their transactions. */
   readonly undecided?: readonly UndecidedGap[];
+  /** The repair was confined to the segments in these ranges, so no others are recovered. */
+  readonly within?: readonly OffsetRange[] | undefined;
 }
 
 /** Another replica may have committed records after the end: the log is an old copy, or replaces a vanished one. */
@@ -154,7 +156,7 @@ async function endRepair(context: LogContext, log: PartitionLog, step: EndOfRepa
   const [first, second] = await files.from(0);
   const needsFirst = second !== undefined && second.baseOffset > startOffset;
   if (first?.sizeBytes === 0 && !needsFirst) await files.remove(first);
-  return { startOffset, repair: "ends" };
+  return { startOffset, repair: "ends", within: step.within };
 }
 
 /** Turns the ranges into holes. */

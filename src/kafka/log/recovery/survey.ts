@@ -8,7 +8,15 @@ import {
   isBatchChecksumValid,
 } from "../../records/batch.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
-import { isProvenLoss, mayHaveHeldMarkers, OPEN_END, type Damage, type Hole } from "../files/damage.ts";
+import {
+  isInRanges,
+  isProvenLoss,
+  mayHaveHeldMarkers,
+  OPEN_END,
+  type Damage,
+  type Hole,
+  type OffsetRange,
+} from "../files/damage.ts";
 import { LeaderEpochs } from "../files/leader-epochs.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
 import { scanBatches, type ScanOptions } from "../segments/scan.ts";
@@ -54,13 +62,22 @@ export interface Survey {
   endOffset: number;
 }
 
-/** Reads a log from its damage on, and sorts its bytes into valid batches and holes. Changes nothing. */
-export async function surveyLog(files: SegmentFiles, damage: Damage, pace?: ScanOptions["pace"]): Promise<Survey> {
+/**
+ * Reads a log from its damage on, and sorts its bytes into valid batches and holes. Changes nothing. With `within`, it
+ * reads only the segments in those ranges, which must include the segment before each known hole.
+ */
+export async function surveyLog(
+  files: SegmentFiles,
+  damage: Damage,
+  pace?: ScanOptions["pace"],
+  within?: readonly OffsetRange[],
+): Promise<Survey> {
   const segments = await files.from(damage.from);
   const holes = damage.holes.filter(({ to }) => to <= (segments[0]?.baseOffset ?? 0));
   const survey: Survey = { damaged: [], holes, denseFrom: 0, endOffset: 0 };
   const history = LeaderEpochs.of(damage.epochs);
   for (const [index, segment] of segments.entries()) {
+    if (within !== undefined && !isInRanges(segment.baseOffset, within)) continue;
     const to = segments[index + 1]?.baseOffset ?? OPEN_END;
     const known = holes.length;
     const file = await files.disk.open(segment.path, "read");
@@ -71,6 +88,7 @@ export async function surveyLog(files: SegmentFiles, damage: Damage, pace?: Scan
     }
     for (const hole of holes.splice(known)) holes.push({ aborted: await files.abortedIn(segment, hole), ...hole });
   }
+  if (within !== undefined) survey.endOffset = damage.knownOffset;
   return survey;
 }
 

@@ -14,6 +14,8 @@ import { SegmentScrub, type ScrubContext, type ScrubOutcome } from "./segment-sc
 /** The disk is busy just after startup. */
 const START_DELAY_MS_MAX = 10_000;
 const BUSY_POLL_MS = 50;
+/** A repair that takes longer is waiting for something, or reads the rest of its log itself. */
+const REPAIR_WAIT_MS_MAX = 600_000;
 const SAVE_INTERVAL_MS = 5000;
 /** Longer waits are split, because timers overflow. */
 const SLEEP_MS_MAX = 3_600_000;
@@ -127,9 +129,9 @@ export class Scrubber {
     startMs: number,
   ): Promise<{ readonly nextOffset: number; readonly bytes: number }> {
     for (let attempts = 0; ;) {
+      if (offset > 0) await this.#awaitRepair(partition);
       const log = this.#options.logs.get(partition);
       const segment = log?.segments.findLast((one) => one.baseOffset <= offset) ?? log?.segments[0];
-      // A repair reads the log itself.
       if (log === undefined || segment === undefined || !this.#isCurrent(log))
         return { nextOffset: Infinity, bytes: 0 };
       if (log.isOpen && !log.isIdle) {
@@ -146,6 +148,19 @@ export class Scrubber {
       // What replaces a deleted segment has just been written.
       if (outcome.kind !== "changed" || segment.stage === "deleted" || ++attempts === ATTEMPTS_MAX)
         return { nextOffset, bytes };
+    }
+  }
+
+  /**
+   * A repair may read only the damaged segment, and a disk that has damaged one may have damaged the next. So the pass
+   * waits for a repair that interrupts it in the middle of a log.
+   */
+  async #awaitRepair(partition: string): Promise<void> {
+    const untilMs = this.#nowMs + Math.min(REPAIR_WAIT_MS_MAX, this.periodMs / 2);
+    while (!this.#isClosed && this.#nowMs < untilMs) {
+      const log = this.#options.logs.get(partition);
+      if (log === undefined || !this.#options.isUnderRepair(log)) return;
+      await this.#sleepUntil(this.#nowMs + BUSY_POLL_MS);
     }
   }
 

@@ -99,6 +99,8 @@ export class Segment implements Cached {
   firstTimestamp: Long = NO_TIMESTAMP;
   /** The stage that the file name suffixes indicate. */
   stage: SegmentStage = "live";
+  /** A recovery or a replay has met corrupt bytes here, so what the log has derived from them may be wrong. */
+  hasMisledLog = false;
 
   readonly #options: SegmentOptions;
   #createdMs: number;

@@ -4,6 +4,7 @@ import type { StagedSegments } from "../../log/recovery/staged-segments.ts";
 import type { Survey } from "../../log/recovery/survey.ts";
 import { batchBaseOffset, batchLastOffset, batchMagic, batchRecordCount } from "../../records/batch.ts";
 import type { Peer } from "./peer.ts";
+import type { Scope } from "./scope.ts";
 
 const WHOLE_LOG: readonly OffsetRange[] = [{ from: 0, to: OPEN_END }];
 
@@ -27,13 +28,17 @@ interface LeaderCopy {
  * Stages the leader's batches for the damaged segments and the holes. If either side has compacted them or what follows
  * them, or the logs have diverged, it stages the whole log instead: a mixture could keep a record without the tombstone
  * or marker that cancels it. Undefined if the leader cannot supply the batches.
+ *
+ * A survey within a `scope` does not show what follows, so the copy must then be just what the segments once had. If it
+ * is not, the result is "outOfScope".
  */
 export async function copyFromLeader(
   log: PartitionLog,
   survey: Survey,
   leader: Peer,
   staged: StagedSegments,
-): Promise<Replacement | undefined> {
+  scope: Scope | undefined,
+): Promise<Replacement | "outOfScope" | undefined> {
   const wanted = rangesOf(survey, log.endOffset);
   const ownStart = startOffsetWith(log, survey.holes);
   if (wanted[0] === undefined) return { ranges: [], startOffset: ownStart };
@@ -54,12 +59,27 @@ export async function copyFromLeader(
 
   if (mayCopyPart) {
     const part = partToReplace(wanted, ownStart, copyFrom);
-    if (await stageRanges(copy, part.ranges, { allowsGaps: false })) return part;
+    if (await stageRanges(copy, part.ranges, { allowsGaps: false })) {
+      if (scope === undefined) return part;
+      // Corrupt bytes can hide a cleaner's gap, which the copy would fill.
+      if (staged.bytes === scope.cutBytes + (await damagedBytesFrom(log, survey, copyFrom))) return part;
+    }
   }
+  if (scope !== undefined) return leader.isReliable ? "outOfScope" : undefined;
   if (await hasCopiedGap(leader, log, survey)) return undefined;
   if (leader.isCorrupt || leaderLacksOldest) return undefined;
   const isStaged = await stageRanges(copy, WHOLE_LOG, { allowsGaps: true });
   return isStaged ? { ranges: WHOLE_LOG, startOffset: copyFrom } : undefined;
+}
+
+/** The size of the damaged segments, without their batches before `offset`. */
+async function damagedBytesFrom(log: PartitionLog, { damaged }: Survey, offset: number): Promise<number> {
+  let bytes = 0;
+  for (const { baseOffset, sizeBytes } of damaged.filter(({ to }) => to > offset)) {
+    const partlyExpired = baseOffset < offset ? log.segments.find((one) => one.baseOffset === baseOffset) : undefined;
+    bytes += sizeBytes - ((await partlyExpired?.locate(offset))?.position ?? 0);
+  }
+  return bytes;
 }
 
 /** Only the response to a fetch has this offset. */

@@ -174,7 +174,7 @@ export class RepairCore {
 
   /** Whether a requested check will cover the segment at this offset. */
   willCheck(offset: number): boolean {
-    return this.#requested.some((change) => change.kind === "check" && change.from <= offset);
+    return this.#requested.some((change) => change.kind === "check" && change.from === offset);
   }
 
   step(input: RepairInput, now: Situation): { effects: RepairEffect[]; task: RepairTask | undefined } {

@@ -73,8 +73,12 @@ export class Repair {
     this.#tell({ kind: "requested", change });
   }
 
+  /** Whether the repair covers the segment with this base offset without a further request. */
   willCheck(offset: number): boolean {
-    return this.#core.willCheck(offset);
+    const { damage } = this.log;
+    const awaitsSurvey = damage?.isCorrupt === true && !damage.isSalvaged;
+    const isKnown = awaitsSurvey && damage.from <= offset && this.#steps.covers(offset);
+    return isKnown || this.#core.willCheck(offset);
   }
 
   /** The response to a LeaderAndIsr state that the replica must not act on. Undefined if it may. */
@@ -238,6 +242,7 @@ export class Repair {
 
   async #apply(change: LogRepair, isThrottled: boolean): Promise<void> {
     this.#progress.isThrottled = isThrottled;
+    this.#steps.applying(change, this.log, { isCompacted: this.#context.logs.isCompacted(this.log) });
     const loaded = await this.#context.logs.repair(this.log, change, (bytes) => this.#pace(bytes));
     if (loaded === undefined || this.#isClosed) return this.close();
     this.log = loaded;

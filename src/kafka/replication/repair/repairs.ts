@@ -66,11 +66,8 @@ export class Repairs {
 
   /** Called when a read has found a corrupt batch in the segment at `from`. */
   corrupt(log: PartitionLog, from: number): void {
-    const { damage } = log;
     const repair = this.#repairOf(log);
-    const awaitsSurvey = damage?.isCorrupt === true && !damage.isSalvaged;
-    const isKnown = awaitsSurvey && damage.from <= from;
-    if (isKnown || repair.willCheck(from)) return;
+    if (repair.willCheck(from)) return;
     this.#options.logger.error("Read a corrupt batch; checking the log", { partition: log.name, segment: from });
     repair.request({ kind: "check", from });
   }

@@ -5,6 +5,7 @@ import {
   formatRanges,
   isInRanges,
   isOpenEnded,
+  mayHaveHeldMarkers,
   type Damage,
   type Hole,
   type OffsetRange,
@@ -23,6 +24,7 @@ import { endsLog, settleFill, type FilledHole } from "./fill.ts";
 import type { Peer, PeerState } from "./peer.ts";
 import { refetchOffset, type Fill, type Work } from "./plan.ts";
 import type { WorkResult } from "./repair-core.ts";
+import { hasSoundState, maySalvageWithin, scopeAfter, type Scope } from "./scope.ts";
 
 export interface StepContext {
   readonly disk: Disk;
@@ -38,6 +40,9 @@ export class RepairSteps {
   /** Of the log's files as they are, or as they were before a `delete`. */
   #survey: Survey | undefined;
   #hasDeletedSinceSurvey = false;
+  #scope: Scope | undefined;
+  /** The latest survey has left out the segments beyond its scope. */
+  #isSurveyPartial = false;
   readonly #context: StepContext;
   readonly #files: SegmentFiles;
   readonly #staged: StagedSegments;
@@ -52,6 +57,7 @@ export class RepairSteps {
     let result: WorkResult | undefined;
     this.#staged.allowanceBytes = damage.freedBytes ?? 0;
     await this.#staged.reset();
+    if (this.#scope !== undefined && !hasSoundState(this.#scope, log)) this.#dropScope();
     try {
       if (work.kind === "copy") result = await this.#copy(log, damage, work.leader);
       else if (work.kind === "fill") result = await this.#fill(log, damage, work);
@@ -61,6 +67,22 @@ export class RepairSteps {
     } finally {
       if (result?.kind !== "end") await this.#staged.reset();
     }
+  }
+
+  /** Whether a survey from before this offset reads the segment there. */
+  covers(offset: number): boolean {
+    return this.#scope === undefined || isInRanges(offset, this.#scope.ranges);
+  }
+
+  applying(change: LogRepair, log: PartitionLog, { isCompacted }: { isCompacted: boolean }): void {
+    const scope = isCompacted ? undefined : scopeAfter(this.#scope, change, log);
+    if (scope === undefined) this.#dropScope();
+    else this.#scope = scope;
+  }
+
+  #dropScope(): void {
+    this.#scope = undefined;
+    if (this.#isSurveyPartial) this.#survey = undefined;
   }
 
   applied(change: LogRepair): void {
@@ -73,6 +95,10 @@ export class RepairSteps {
     // Salvage edits the surveyed files and records the surveyed holes, so both must be current.
     if (this.#hasDeletedSinceSurvey) this.#survey = undefined;
     const survey = await this.#surveyOf(log, damage);
+    if (this.#scope !== undefined && !maySalvageWithin(survey)) {
+      this.#dropScope();
+      return this.#salvage(log, damage);
+    }
     let bytes = 0;
     for (const { runs } of survey.damaged)
       for (const run of runs.slice(1)) bytes = Math.max(bytes, 2 * (run.end - run.start));
@@ -89,13 +115,18 @@ export class RepairSteps {
       return this.#resume(log);
     }
     const survey = await this.#surveyOf(log, damage);
-    const copied = await copyFromLeader(log, survey, context.peer(leader.broker), staged);
+    const copied = await copyFromLeader(log, survey, context.peer(leader.broker), staged, this.#scope);
     // A leader does not truncate within its epoch, so the copy is valid if that epoch still lasts.
     const leaderNow = await context.peer(leader.broker).state();
     if (leaderNow?.leaderEpoch !== leader.leaderEpoch) return { kind: "abandoned" };
     if (copied === undefined) return { kind: "wait", for: "leader" };
+    if (copied === "outOfScope") {
+      this.#dropScope();
+      await staged.reset();
+      return this.#copy(log, damage, leader);
+    }
     if (staged.isOverflowed) return this.#makeRoom(log, copied.ranges);
-    return { kind: "end", ...copied, staged: staged.baseOffsets };
+    return { kind: "end", ...copied, staged: staged.baseOffsets, within: this.#scope?.ranges };
   }
 
   /** The leader's batches have been read and are intact, so the segments that they replace may go first. */
@@ -126,6 +157,10 @@ export class RepairSteps {
     if (staged.isOverflowed) return { kind: "wait", for: "room", bytes: staged.bytes };
 
     const { cutAt, lost, undecided, suspects } = settlement;
+    const isInScope = cutAt === undefined && undecided.length === 0 && staged.bytes <= (this.#scope?.cutBytes ?? 0);
+    if (!isInScope) this.#dropScope();
+    // The load that ends a repair trusts the headers of all segments that it recovers.
+    if (this.#scope === undefined && this.#isSurveyPartial) return { kind: "check", from: damage.from };
     if (plan.leads) this.#context.onLoss(lost);
     if (suspects.length > 0) await log.sideFiles.update({ suspects: [...log.sideFiles.suspects, ...suspects] });
     const addsNothing = staged.bytes === 0 && undecided.length === 0;
@@ -138,7 +173,8 @@ export class RepairSteps {
       if (damage.isUnflushed) log.setHighWatermark(damage.knownOffset);
       await truncateReplica(log, cutAt, "endsAtHole");
     }
-    return { kind: "end", staged: staged.baseOffsets, startOffset: startOffsetWith(log, damage.holes), undecided };
+    const startOffset = startOffsetWith(log, damage.holes);
+    return { kind: "end", staged: staged.baseOffsets, startOffset, undecided, within: this.#scope?.ranges };
   }
 
   /** Ends the repair of a log whose files are sound, and which need not be loaded again. */
@@ -152,7 +188,10 @@ export class RepairSteps {
   async #surveyOf(log: PartitionLog, damage: Damage): Promise<Survey> {
     const { pace, logger } = this.#context;
     if (this.#survey !== undefined) return this.#survey;
-    this.#survey = await surveyLog(this.#files, damage, pace);
+    // A deleted segment leaves such a hole, which only a survey of the segment before it finds.
+    if (damage.holes.some(mayHaveHeldMarkers)) this.#dropScope();
+    this.#survey = await surveyLog(this.#files, damage, pace, this.#scope?.ranges);
+    this.#isSurveyPartial = this.#scope !== undefined;
     this.#hasDeletedSinceSurvey = false;
     const { damaged, holes } = this.#survey;
     const isExpected = damage.isUnflushed || damage.isSalvaged;

@@ -1,0 +1,112 @@
+import { expect, test } from "vitest";
+import { shortOrFull } from "../../../test/support/harness/iterations.ts";
+import { damagedCluster } from "../../../test/support/simulated/damaged-cluster.ts";
+
+const REPAIRED = "Repaired a damaged replica";
+const SEGMENT_BYTES = 1000;
+
+/** Two producers' transactions overlap and span segments. Each round has 10 offsets, and an abort marker at its fifth. */
+async function filled(count, rounds) {
+  const c = await damagedCluster(count);
+  const [x, y] = [await c.producer("x"), await c.producer("y")];
+  for (let n = 0; n < rounds; n++) {
+    await x.write(`x${n}`);
+    await y.write(`y${n}`);
+    await x.abort("a", "b");
+    await y[n % 2 === 0 ? "abort" : "commit"](`c${n}`, `d${n}`, `e${n}`, `f${n}`);
+  }
+  const log = (id) => c.cluster.replica(id, "t").log;
+  for (const id of c.brokers.ids)
+    await c.world.settle(
+      log(id)
+        .flush()
+        .then(() => log(id).pruneSnapshots()),
+    );
+  await c.world.run({ forMs: 1500 });
+  /** All that a log derives from its batches. */
+  const derived = async (id) => ({
+    aborted: await c.world.settle(log(id).readAbortedTransactions(0, Infinity)),
+    producers: [...log(id).producers.values()].map((one) => [
+      one.producerId,
+      one.lastSequence,
+      one.currentTxnFirstOffset,
+    ]),
+    epochs: log(id).epochs.filter(({ startOffset }) => startOffset < log(id).endOffset),
+  });
+  const bytesRead = () => c.said(REPAIRED).map((line) => Number(/bytesRead: (\d+)/.exec(line)[1]));
+  return { ...c, log, derived, bytesRead, before: await derived(1), committed: await c.cluster.read("t") };
+}
+
+test.each([8, 80])(
+  "a copy reads a few segments of a log of %i rounds, and changes no derived state",
+  async (rounds) => {
+    const c = await filled(2, rounds);
+    // A record, an abort marker, a leader epoch, and the oldest segment.
+    for (const [offset, byte] of [[5 * rounds], [5 * rounds + 4], [5 * rounds + 1, 15], [1]]) {
+      c.flip(2, offset, byte);
+      await c.settle();
+      expect([c.stored(2).equals(c.stored(1)), await c.derived(2)]).toEqual([true, c.before]);
+    }
+    expect(c.bytesRead()).toHaveLength(4);
+    expect(Math.max(...c.bytesRead())).toBeLessThan(7 * SEGMENT_BYTES);
+  },
+);
+
+test.each([8, 80])("the only replica of %i rounds reads a few segments to give up a record", async (rounds) => {
+  const c = await filled(1, rounds);
+  c.flip(1, 35);
+  await c.settle();
+  expect([await c.cluster.read("t"), await c.derived(1)]).toEqual([
+    c.committed.filter((one) => one !== "c3"),
+    c.before,
+  ]);
+  expect(c.bytesRead()[0]).toBeLessThan(10 * SEGMENT_BYTES);
+});
+
+test.each([
+  ["a marker before it", 34, 21],
+  ["the next batch after it", 48, 40],
+  ["a later leader epoch", 62, 14],
+])("damage to %s that nothing has found yet spoils no repair", async (_, offset, byte) => {
+  const c = await filled(2, 10);
+  c.flip(2, 40);
+  c.flip(2, offset, byte);
+  c.log(2).onCorrupt(c.log(2).segments.findLast(({ baseOffset }) => baseOffset <= 40).baseOffset);
+  await c.cluster.until(() => c.said(REPAIRED).length > 0);
+  expect(await c.derived(2)).toEqual(c.before);
+  await c.settle();
+  expect([c.stored(2).equals(c.stored(1)), await c.derived(2)]).toEqual([true, c.before]);
+});
+
+test("a repair rebuilds an epoch history that the repaired segment contradicts", async () => {
+  const c = await filled(2, 8);
+  c.log(2).assignEpoch(7, 41);
+  c.flip(2, 40);
+  await c.settle();
+  expect([c.stored(2).equals(c.stored(1)), await c.derived(2)]).toEqual([true, c.before]);
+});
+
+test.each(["kill", "powerLoss"])("a repair of one segment survives a %s at any disk operation", async (crash) => {
+  const c = await filled(2, 6);
+  const node = c.brokers.node(2);
+  for (let operations = 0, left = -1; left < 0; operations += shortOrFull(11, 1)) {
+    await c.world.settle(c.log(2).pruneSnapshots());
+    const repairs = c.said(REPAIRED).length;
+    left = operations;
+    node.disk.inject = ({ path, operation }) => {
+      if (!path.includes("/t-0") || ["read", "stat", "open", "list"].includes(operation) || left-- !== 0)
+        return undefined;
+      node[crash]();
+      return "ESHUTDOWN";
+    };
+    c.flip(2, 24);
+    await c.cluster.until(() => left < 0 || c.said(REPAIRED).length > repairs);
+    node.disk.inject = undefined;
+    if (left < 0) {
+      c.brokers.kill(2);
+      await c.brokers.start(2);
+    }
+    await c.settle();
+    expect([operations, c.stored(2).equals(c.stored(1)), await c.derived(2)]).toEqual([operations, true, c.before]);
+  }
+});
