@@ -110,3 +110,18 @@ test.each(["kill", "powerLoss"])("a repair of one segment survives a %s at any d
     expect([operations, c.stored(2).equals(c.stored(1)), await c.derived(2)]).toEqual([operations, true, c.before]);
   }
 });
+
+test.each([3, -1])("a leader serves while the damaged index of segment %i is rebuilt", async (index) => {
+  const c = await damagedCluster(2, { "index.interval.bytes": "1" });
+  await (await c.producer()).commit(...Array.from({ length: 58 }, (_, n) => `k${n}`));
+  const { disk } = c.brokers.node(1);
+  const path = c.segments(1).at(index).replace(".log", ".index");
+  let intact;
+  await c.whileStopped([2, 1], () => {
+    intact = Buffer.from(disk.peek(path));
+    disk.corrupt(path, 7);
+  });
+  await c.settle();
+  expect([c.said("Rebuilt the damaged indexes").length, c.said(REPAIRED), c.cluster.leaderId("t")]).toEqual([1, [], 1]);
+  expect(disk.peek(path)).toEqual(intact);
+});

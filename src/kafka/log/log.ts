@@ -29,6 +29,7 @@ import type { LogAppender } from "./append/log-appender.ts";
 import type { LogRead, LogReader, TimestampOffset } from "./read/log-reader.ts";
 import type { ProducerEntry } from "./producers/producer-entry.ts";
 import { BatchChecker } from "./recovery/batch-checker.ts";
+import type { CorruptRead } from "./recovery/read-check.ts";
 import { Segment } from "./segments/segment.ts";
 import type { ReadLimits } from "./read/tail-cache.ts";
 import type { AbortedTxn } from "./indexes/txn-index.ts";
@@ -38,6 +39,7 @@ import { LogState } from "./log-state.ts";
 import { abandon, close } from "./operations/close.ts";
 import { deleteOldSegments, pruneSnapshots } from "./operations/delete-old.ts";
 import { skipTo, takeOver } from "./operations/move.ts";
+import { rebuildIndexes, type IndexRebuild } from "./operations/rebuild-indexes.ts";
 import { replaceSegments } from "./operations/replace-segments.ts";
 import { truncateFullyAndStartAt, truncateTo, type TruncateOptions } from "./operations/truncate.ts";
 
@@ -59,8 +61,8 @@ export class PartitionLog {
    * it has moved the cleaner's offset back.
    */
   onTruncated: ((activeBase: number) => boolean) | undefined;
-  /** Called when a read finds a corrupt batch, with the base offset of its segment. */
-  onCorrupt: ((baseOffset: number) => void) | undefined;
+  /** Called when a read finds a corrupt batch, with the base offset of its segment. See `CorruptRead`. */
+  onCorrupt: ((baseOffset: number, suspect?: "index") => void) | undefined;
   /** Called when a follower's next batches start beyond its end. */
   onGap: ((gap: OffsetRange) => void) | undefined;
   /** Set while readers wait at the suspect gaps for the other replicas' answers. */
@@ -384,7 +386,7 @@ export class PartitionLog {
       if (tail !== undefined) return tail;
       const read = await this.guarded(() => this.#reader.files(limits));
       if (this.#successor !== undefined) continue;
-      if (read?.kind === "corrupt") return this.#reportCorrupt(read.baseOffset);
+      if (read?.kind === "corrupt") return this.#reportCorrupt(read);
       if (read !== undefined) return this.#unreadable(limits.offset) ?? read;
     }
   }
@@ -401,8 +403,8 @@ export class PartitionLog {
     return this.#reader.bytesMax(offset);
   }
 
-  #reportCorrupt(baseOffset: number): Refusal {
-    this.onCorrupt?.(baseOffset);
+  #reportCorrupt({ baseOffset, suspect }: CorruptRead): Refusal {
+    this.onCorrupt?.(baseOffset, suspect);
     return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `The log of ${this.name} is damaged on this broker.`);
   }
 
@@ -425,12 +427,17 @@ export class PartitionLog {
     return new BatchChecker(this.#state.checked, segment);
   }
 
+  /** Replaces a segment's offset and time index while the log serves. `pace` is awaited before each read. */
+  rebuildIndexes(baseOffset: number, pace: (bytes: number) => Promise<void>): Promise<IndexRebuild> {
+    return rebuildIndexes(this.#state, baseOffset, pace);
+  }
+
   /** Aborted transactions that overlap [from, to), for read_committed consumers. May include extra ones. */
   async readAbortedTransactions(from: number, to: number): Promise<AbortedTxn[] | Refusal> {
     const found = await this.guarded(() => this.#reader.readAbortedTransactions(from, to));
     if (Array.isArray(found)) return found;
     if (!this.isOpen) return this.#notOpen();
-    if (found !== undefined) return this.#reportCorrupt(found.baseOffset);
+    if (found !== undefined) return this.#reportCorrupt(found);
     return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `The log of ${this.name} changed during the read.`);
   }
 

@@ -395,9 +395,9 @@ export class ReplicaManager {
     this.#partitions.set(log.name, partition);
     if (typeof before === "object") this.#stopPartition(before, ErrorCode.NOT_LEADER_OR_FOLLOWER);
     log.onGap = (gap) => this.repairs.copiedGap(partition.log, gap);
-    log.onCorrupt = (baseOffset) => {
+    log.onCorrupt = (baseOffset, suspect) => {
       if (this.#partitions.get(log.name) === partition && !this.#isClosed)
-        this.repairs.corrupt(partition.log, baseOffset);
+        this.repairs.corrupt(partition.log, baseOffset, suspect);
     };
   }
 

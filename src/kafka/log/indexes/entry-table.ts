@@ -99,10 +99,8 @@ export class EntryTable<Entry> {
     if (this.#at(this.count + 1) > this.tail.length) {
       const start = this.#tailStartFor(this.count - this.#blockSlots);
       const keptBytes = (this.count - start) * this.#entryBytes;
-      const roomBytes = Math.min(
-        Math.max(GROW_FROM_BYTES, keptBytes),
-        this.#blockBytes - (keptBytes % this.#blockBytes),
-      );
+      const roomBytesMax = this.#file === undefined ? Infinity : this.#blockBytes - (keptBytes % this.#blockBytes);
+      const roomBytes = Math.min(Math.max(GROW_FROM_BYTES, keptBytes), roomBytesMax);
       this.#moveTail(start, keptBytes + roomBytes);
     }
     return this.#at(this.count++);

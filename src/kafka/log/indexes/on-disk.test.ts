@@ -190,3 +190,31 @@ test.each(["a later batch", "beyond the file"])("an offset entry that points to 
   await fixture.settle(fixture.log.truncateTo(100));
   expect(await scrub(fixture)).toEqual({ kind: "intact" });
 });
+
+test.each([1, 10])("a rebuild of the indexes reads one segment of %i, while appends go on", async (segments) => {
+  const fixture = await filled(600 * segments, 0, { segmentBytes: 100_000 });
+  damage(fixture, "index", (bytes) => (bytes[99 * 8 + 7] ^= 1));
+  damage(fixture, "timeindex", (bytes) => (bytes[99 * 12 + 7] ^= 64));
+  const reported: unknown[] = [];
+  fixture.log.onCorrupt = (...report) => void reported.push(report);
+  await expect(fixture.read(100)).rejects.toThrow("damaged");
+  expect(reported).toEqual([[0, "index"]]);
+  let bytesRead = 0;
+  const pace = async (bytes: number) => void ((bytesRead += bytes), fixture.append());
+  expect(await fixture.settle(fixture.log.rebuildIndexes(0, pace))).toBe("rebuilt");
+  expect([bytesRead, await scrub(fixture)]).toEqual([firstOf(fixture).sizeBytes, { kind: "intact" }]);
+  await expectFound(fixture, 100);
+});
+
+test.each(["log", "txnindex"])("a rebuild of the indexes leaves a damaged .%s to a repair", async (kind) => {
+  const fixture = await filled(400);
+  damage(fixture, kind, (bytes) => (bytes[40] ^= 1));
+  expect(await fixture.settle(fixture.log.rebuildIndexes(0, async () => {}))).toBe("needsRepair");
+});
+
+test("a truncation voids a rebuild of the indexes", async () => {
+  const fixture = await filled(400);
+  const pace = async () => void (await fixture.log.truncateTo(100));
+  expect(await fixture.settle(fixture.log.rebuildIndexes(0, pace))).toBe("changed");
+  expect([await scrub(fixture), fixture.context.ioErrors]).toEqual([{ kind: "intact" }, []]);
+});

@@ -108,7 +108,10 @@ export class LogReader {
     ) {
       const truncations = this.#truncations;
       const read = (await this.#range(segment, limits)) ?? (await this.#file(segment, limits));
-      if (read?.kind === "corrupt") segment.verified.isRevoked = true;
+      if (read?.kind === "corrupt") {
+        segment.verified.isRevoked = true;
+        if (await segment.isMisindexed(limits.offset)) return { ...read, suspect: "index" };
+      }
       if (read !== undefined) return read;
       // The cleaner may have replaced this segment and its neighbours in the meantime.
       if (segment.stage === "deleted" || truncations !== this.#truncations) throw new SegmentGone();

@@ -11,6 +11,8 @@ const WINDOW_BYTES = 8192;
 export interface CorruptRead {
   readonly kind: "corrupt";
   readonly baseOffset: number;
+  /** The index has led to no batch, so the batches may be intact. */
+  readonly suspect?: "index";
 }
 
 /**

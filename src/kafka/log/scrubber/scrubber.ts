@@ -206,7 +206,7 @@ export class Scrubber {
         what,
         position,
       });
-      log.onCorrupt(baseOffset);
+      log.onCorrupt(baseOffset, what === "index" ? what : undefined);
     }
     this.#reportUnrepaired();
   }

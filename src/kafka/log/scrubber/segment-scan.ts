@@ -10,7 +10,7 @@ export const READ_BYTES = 256 * 1024;
 const READ_BATCHES_MAX = Math.ceil(READ_BYTES / BATCH_PREFIX_BYTES);
 
 export interface ScanDamage {
-  readonly what: "batch" | "index" | "end of segment" | "missing file";
+  readonly what: "batch" | "index" | "transaction index" | "end of segment" | "missing file";
   readonly position: number;
   /** Tells this damage from another at the same position. */
   readonly checksum: number;

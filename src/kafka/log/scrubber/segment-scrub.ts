@@ -72,17 +72,19 @@ export class SegmentScrub {
     } catch (thrown) {
       if (thrown instanceof SegmentGone) return { kind: "changed" };
       if (thrown instanceof DamagedIndex)
-        return { kind: "damaged", damage: { what: "index", position: 0, checksum: 0 } };
+        return { kind: "damaged", damage: { what: "transaction index", position: 0, checksum: 0 } };
       if (!isSystemError(thrown)) throw thrown;
-      if (errorCode(thrown) === "ENOENT" && (await this.#hasDirectory()))
-        return { kind: "damaged", damage: { what: "missing file", position: 0, checksum: 0 } };
+      // Without the log's own directory, a repair would fail the whole log directory.
+      if (errorCode(thrown) === "ENOENT" && (await this.#exists(this.#log.directory))) {
+        const what = (await this.#exists(this.#path)) ? "index" : "missing file";
+        return { kind: "damaged", damage: { what, position: 0, checksum: 0 } };
+      }
       return { kind: "unreadable", reason: plainMessage(toError(thrown)) };
     }
   }
 
-  /** Without it, a repair would fail the whole log directory. */
-  async #hasDirectory(): Promise<boolean> {
-    return (await this.#context.disk.stat(this.#log.directory).catch(ignoreOperational)) !== undefined;
+  async #exists(path: string): Promise<boolean> {
+    return (await this.#context.disk.stat(path).catch(ignoreOperational)) !== undefined;
   }
 
   get #path(): string {

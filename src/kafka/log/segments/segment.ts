@@ -1,6 +1,7 @@
 import { assert, AssertionFailure } from "../../../lib/assert.ts";
 import { closeAll } from "../../../lib/async/close-all.ts";
 import type { Disk, File, OpenMode } from "../../../host/disk.ts";
+import { replaceFile } from "../../../host/durable-file.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import {
   batchBaseOffset,
@@ -368,6 +369,23 @@ export class Segment implements Cached {
     this.#hasTxnFile = true;
   }
 
+  /** The segment must be inactive and synced. Each file is valid alone, so a crash may come between the two. */
+  replaceIndexes(offsets: Buffer, times: Buffer): Promise<void> {
+    assert(!this.#active, `cannot replace the indexes of the active segment ${this.baseOffset}`);
+    return this.#hold(async () => {
+      await this.#replaceFile("index", offsets);
+      await this.#replaceFile("timeindex", times);
+      this.#indexes = this.#indexesOf(offsets, times);
+      this.#maxTimestamp = undefined;
+      this.#adoptMaxTimestamp(this.timeIndex);
+    });
+  }
+
+  #replaceFile(kind: SegmentFileKind, content: Buffer): Promise<void> {
+    const { disk, directory } = this.#options;
+    return replaceFile(disk, directory.path, segmentFileName(this.baseOffset, kind), [content]);
+  }
+
   /** See `TxnIndex.collect`. */
   collectAborted(from: number, to: number, found: AbortedTxn[]): Promise<boolean> {
     return this.#hold(() => this.txns.collect(from, to, found));
@@ -391,6 +409,11 @@ export class Segment implements Cached {
       });
       return first > this.baseOffset && first <= offset ? start : 0;
     });
+  }
+
+  /** Whether the offset index leads to a position at which no batch for `offset` starts. */
+  isMisindexed(offset: number): Promise<boolean> {
+    return this.use(async () => (await this.offsetIndex.positionFor(offset)) > (await this.checkedPositionFor(offset)));
   }
 
   /** Finds the first written batch that ends at or above `offset`, if any. By default, the index says where to start. */

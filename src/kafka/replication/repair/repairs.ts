@@ -1,8 +1,10 @@
+import { Sleeper } from "../../../host/wait.ts";
 import { minOf } from "../../../lib/collections/lists.ts";
 import { Slots } from "../../../lib/async/slots.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { formatRanges, type OffsetRange } from "../../log/files/damage.ts";
 import type { PartitionLog } from "../../log/log.ts";
+import { SegmentGone } from "../../log/segments/segment.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
 import { undecidedTag, type TransactionOutcome } from "../../protocol/extensions.ts";
 import type { Leadership } from "../partition.ts";
@@ -32,6 +34,10 @@ export class Repairs {
   /** By partition name. */
   readonly #repairs = new Map<string, Repair>();
   readonly #checks = new Map<string, GapCheck>();
+  /** The segments whose indexes are being rebuilt, by partition name and base offset. */
+  readonly #rebuilds = new Map<string, Sleeper>();
+  /** A rebuild holds the new indexes in memory, and must not wait for the repair of a whole log. */
+  readonly #rebuildTurns = new Slots(1);
   #nextReadMs = 0;
 
   constructor(options: RepairsOptions) {
@@ -65,11 +71,32 @@ export class Repairs {
   }
 
   /** Called when a read has found a corrupt batch in the segment at `from`. */
-  corrupt(log: PartitionLog, from: number): void {
+  corrupt(log: PartitionLog, from: number, suspect?: "index"): void {
+    if (suspect === "index" && !this.has(log.name)) return this.#rebuildIndexes(log, from);
     const repair = this.#repairOf(log);
     if (repair.willCheck(from)) return;
     this.#options.logger.error("Read a corrupt batch; checking the log", { partition: log.name, segment: from });
     repair.request({ kind: "check", from });
+  }
+
+  /** The replica stays in service, unless more than the indexes turns out to be damaged. */
+  #rebuildIndexes(log: PartitionLog, baseOffset: number): void {
+    const { host, logger, tasks } = this.#options;
+    const key = `${log.name}/${baseOffset}`;
+    if (this.#rebuilds.has(key)) return;
+    const sleeper = new Sleeper(host.timers);
+    this.#rebuilds.set(key, sleeper);
+    const pace = async (bytes: number): Promise<void> => {
+      if (!this.#rebuilds.has(key)) throw new SegmentGone();
+      this.counts.bytes += bytes;
+      await this.#context.throttle(bytes, sleeper);
+    };
+    tasks.run(async () => {
+      const outcome = await this.#rebuildTurns.run(() => log.rebuildIndexes(baseOffset, pace));
+      this.#rebuilds.delete(key);
+      if (outcome === "needsRepair") log.onCorrupt?.(baseOffset);
+      else if (outcome === "rebuilt") logger.warn("Rebuilt the damaged indexes of a segment", { partition: log.name, segment: baseOffset });
+    });
   }
 
   /** The leader may have lost records there that a third replica still has. */
@@ -113,6 +140,8 @@ export class Repairs {
   }
 
   close(): void {
+    for (const sleeper of this.#rebuilds.values()) sleeper.close();
+    this.#rebuilds.clear();
     for (const name of [...this.#repairs.keys(), ...this.#checks.keys()]) this.cancel(name);
   }
 
