@@ -15,6 +15,7 @@ const NONE: readonly never[] = [];
 
 export interface LogListeners {
   readonly onStartMoved: (() => void) | undefined;
+  readonly onCorrupt: ((baseOffset: number) => void) | undefined;
   readonly onTruncated: ((activeBase: number) => boolean) | undefined;
 }
 

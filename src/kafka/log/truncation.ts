@@ -1,6 +1,9 @@
 import type { LogAppender } from "./append/log-appender.ts";
+import { DamagedIndex } from "./indexes/index-file.ts";
+import { TxnIndex } from "./indexes/txn-index.ts";
 import type { LogContext } from "./log-context.ts";
-import { replayProducers } from "./producers/producer-replay.ts";
+import { replayOpenTransactions } from "./producers/open-transactions.ts";
+import { replayProducers, replaySegment } from "./producers/producer-replay.ts";
 import type { ProducerState } from "./producers/producer-state.ts";
 import type { Segment } from "./segments/segment.ts";
 
@@ -32,7 +35,12 @@ export async function truncateLog(log: TruncatedLog, target: number): Promise<vo
   await segment.use(async () => {
     const { position, offset } = await cutIn(segment, target);
     await log.lowerCheckpoints(offset);
-    const plan = await segment.planTruncation(offset, position);
+    const plan = await segment.planTruncation(offset, position).catch(async (thrown: unknown) => {
+      if (!(thrown instanceof DamagedIndex)) throw thrown;
+      context.log.warn("Rebuilding segment indexes", { baseOffset: segment.baseOffset, problem: thrown.message });
+      await rebuildTxnIndex(log, segment);
+      return segment.planTruncation(offset, position);
+    });
     await segment.loadFirstTimestamp();
     const startOffset = Math.min(log.startOffset(), offset);
     const state = context.producers.newState(snapshots);
@@ -47,6 +55,17 @@ export async function truncateLog(log: TruncatedLog, target: number): Promise<vo
     epochs.truncateFromEnd(offset);
     log.moveEnd(startOffset, offset, state);
   });
+}
+
+/** It covers the whole segment, because a crash may undo the truncation. */
+async function rebuildTxnIndex(log: TruncatedLog, segment: Segment): Promise<void> {
+  const { segments, snapshots } = log.appender;
+  const state = log.context.producers.newState(snapshots);
+  const replay = { state, snapshots, segments, startOffset: log.startOffset(), upTo: segment.baseOffset };
+  await replayOpenTransactions(replay, [segment]);
+  const rebuilt = new TxnIndex(Buffer.alloc(0));
+  await replaySegment({ ...replay, upTo: Infinity }, segment, 0, (txn) => rebuilt.append(txn));
+  await segment.replaceTxns(rebuilt.table.unpersisted());
 }
 
 /** Removes all records, leaving an empty log that starts at `offset`. */

@@ -8,8 +8,11 @@ const BLOCK_BYTES_MAX = 4096;
 
 export interface EntryFormat<Entry> {
   readonly entryBytes: number;
-  /** Whether to remember a checksum of each block that leaves memory, and to verify it when the block is read. */
-  readonly isChecked: boolean;
+  /**
+   * If this is set, each block that is read is verified: by this function if it has never been in memory, and otherwise
+   * by the checksum that it had then.
+   */
+  readonly isPlausible?: (block: Buffer) => boolean;
   decode(bytes: Buffer, at: number): Entry;
 }
 
@@ -32,7 +35,7 @@ export interface Stored {
 }
 
 /**
- * Reads the block with the last entry of an offset or time index. An untrimmed file ends in up to 10 MB of zeros, which
+ * Reads the block with the last entry of an index. An untrimmed file ends in up to 10 MB of zeros, which
  * `startsWithEntry` must tell from any block but the first.
  */
 export function readLastBlock(
@@ -106,14 +109,6 @@ export class EntryTable<Entry> {
     return this.#at(this.count++);
   }
 
-  /** Adds the next entries of the file while it is being loaded. */
-  load(bytes: Buffer): void {
-    this.tail = Buffer.concat([this.tail.subarray(0, this.#at(this.count)), bytes]);
-    this.count += Math.floor(bytes.length / this.#entryBytes);
-    this.markPersisted();
-    this.shrink();
-  }
-
   /** Keeps as little in memory as possible. */
   shrink(): void {
     const start = this.#tailStartFor(this.count - 1);
@@ -127,7 +122,7 @@ export class EntryTable<Entry> {
   }
 
   #moveTail(start: number, capacityBytes: number): void {
-    if (this.#format.isChecked)
+    if (this.#format.isPlausible !== undefined)
       for (let slot = this.#tailStart; slot < start; slot += this.#blockSlots)
         this.#checksums[slot / this.#blockSlots] = crc32c(this.tail, this.#at(slot), this.#at(slot) + this.#blockBytes);
     const moved = Buffer.alloc(capacityBytes);
@@ -203,10 +198,18 @@ export class EntryTable<Entry> {
     const owner = this.#owner;
     const bytes = await file.read(block * this.#blockBytes, this.#blockBytes);
     if (owner !== this.#owner) return bytes;
-    if (this.#format.isChecked && crc32c(bytes, 0, bytes.length) !== this.#checksums[block])
+    if (!this.#isIntact(block, bytes))
       throw new DamagedIndex(file.path());
     if (usesCache) file.cache.add(owner, block, bytes);
     return bytes;
+  }
+
+  #isIntact(block: number, bytes: Buffer): boolean {
+    const { isPlausible } = this.#format;
+    if (isPlausible === undefined) return true;
+    const checksum = crc32c(bytes, 0, bytes.length);
+    if (this.#checksums[block] === undefined && isPlausible(bytes)) this.#checksums[block] = checksum;
+    return this.#checksums[block] === checksum;
   }
 
   /** Reads what `truncate` needs to keep the leading entries that satisfy `holds`. No change may come between them. */

@@ -36,7 +36,7 @@ export class OffsetIndex {
       position: bytes.readInt32BE(at + 4),
     });
     const count = countWhere(Math.floor(loaded.length / ENTRY_BYTES), (slot) => isEntry(loaded, slot));
-    const format = { entryBytes: ENTRY_BYTES, isChecked: false, decode };
+    const format = { entryBytes: ENTRY_BYTES, decode };
     this.table = new EntryTable(format, loaded.subarray(0, count * ENTRY_BYTES), stored);
     this.untrimmed = this.table.sizeBytes !== (stored?.fileBytes ?? loaded.length);
     this.#bases = new BatchBases(this.table.count, stored?.file.cache);

@@ -218,3 +218,54 @@ test("a truncation voids a rebuild of the indexes", async () => {
   expect(await fixture.settle(fixture.log.rebuildIndexes(0, pace))).toBe("changed");
   expect([await scrub(fixture), fixture.context.ioErrors]).toEqual([{ kind: "intact" }, []]);
 });
+
+test("a truncation rebuilds a damaged transaction index", async () => {
+  const fixture = await filled(400);
+  const kept = Buffer.from(fixture.content(`${FIRST}.txnindex`).subarray(0, 50 * 34));
+  const reported = damage(fixture, "txnindex", (bytes) => (bytes[9] ^= 2));
+  await fixture.settle(fixture.log.truncateTo(100));
+  expect([fixture.content(`${FIRST}.txnindex`), reported, fixture.context.ioErrors]).toEqual([kept, [], []]);
+  await abort(fixture, 400, 2);
+  expect(await aborted(fixture, 0, Infinity)).toHaveLength(450);
+});
+
+test("a truncation reports a corrupt batch from which it has rebuilt the producer state", async () => {
+  const fixture = await filled(100);
+  const reported = damage(fixture, "log", (bytes) => (bytes[50] ^= 2));
+  await fixture.settle(fixture.log.truncateTo(100));
+  expect(reported).toEqual([0]);
+});
+
+test("a damaged time entry misleads neither a search nor a truncation", async () => {
+  const fixture = await filled(800);
+  damage(fixture, "timeindex", (bytes) => {
+    bytes.writeInt32BE(700, 99 * 12 + 8);
+    bytes.writeInt32BE(9999, 198 * 12 + 4);
+  });
+  for (const offset of [100, 101])
+    expect(await fixture.settle(fixture.log.offsetForTimestamp(1000 + offset))).toMatchObject({ offset });
+  await fixture.settle(fixture.log.truncateTo(200));
+  expect([firstOf(fixture).maxTimestamp, await scrub(fixture)]).toEqual([1199, { kind: "intact" }]);
+});
+
+test.each([
+  ["an early timestamp", 8, 5],
+  ["an offset beyond the log", 4, 9999],
+])("a start rebuilds an active time index that ends with %s", async (_, fromEnd, value) => {
+  const fixture = await filled(50);
+  await fixture.settle(fixture.log.close());
+  damage(fixture, "timeindex", (bytes) => bytes.writeInt32BE(value, bytes.length - fromEnd));
+  await fixture.reopen({ clean: true, recoveryPoint: 100 });
+  await expectFound(fixture, 98);
+  expect(await scrub(fixture)).toEqual({ kind: "intact" });
+});
+
+test("a start reads only the end of a large transaction index, and a search checks the rest", async () => {
+  const fixture = await filled(3000);
+  damage(fixture, "txnindex", (bytes) => bytes.fill(0, 0, 512));
+  await fixture.settle(fixture.log.close());
+  const reopen = () => fixture.reopen({ clean: true, recoveryPoint: 6000 });
+  expect(await indexBytesRead(fixture, reopen)).toBeLessThanOrEqual(3 * BLOCK);
+  await expectFound(fixture, 3000);
+  expect(await aborted(fixture, 0, 1)).toMatchObject({ kind: "refused" });
+});

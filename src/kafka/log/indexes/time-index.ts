@@ -32,7 +32,7 @@ export class TimeIndex {
       timestamp: readLong(bytes, at),
       offset: baseOffset + bytes.readInt32BE(at + 8),
     });
-    const format = { entryBytes: ENTRY_BYTES, isChecked: false, decode };
+    const format = { entryBytes: ENTRY_BYTES, decode };
     this.table = new EntryTable(format, loaded.subarray(0, countEntries(loaded) * ENTRY_BYTES), stored);
     this.untrimmed = this.table.sizeBytes !== (stored?.fileBytes ?? loaded.length);
   }
@@ -71,9 +71,13 @@ export class TimeIndex {
     this.table.tail.writeInt32BE(offset - this.baseOffset, at + 8);
   }
 
-  /** No record up to the returned offset has a timestamp above `timestamp`. The base offset if no entry qualifies. */
-  async offsetFor(timestamp: Long): Promise<number> {
-    return (await this.table.search((entry) => entry.timestamp <= timestamp)).last?.offset ?? this.baseOffset;
+  /**
+   * No record up to the returned offset has a timestamp above `timestamp`. The base offset if no entry qualifies, or if
+   * `confirms` rejects the one that does.
+   */
+  async offsetFor(timestamp: Long, confirms?: (entry: TimeEntry) => Promise<boolean>): Promise<number> {
+    const { last } = await this.table.search((entry) => entry.timestamp <= timestamp);
+    return last === undefined || (await confirms?.(last)) === false ? this.baseOffset : last.offset;
   }
 
   /** Plans to drop the entries at and above `offset`. */

@@ -1,11 +1,10 @@
 import { assert } from "../../../lib/assert.ts";
 import { readInt64, writeInt64 } from "../../../lib/bytes/int64.ts";
-import { EntryTable, type Cut, type EntryFormat } from "./entry-table.ts";
+import { EntryTable, readLastBlock, type Cut, type EntryFormat } from "./entry-table.ts";
 import type { IndexFile } from "./index-file.ts";
 
 const ENTRY_BYTES = 34;
 const VERSION = 0;
-const LOAD_BYTES = 4096 * ENTRY_BYTES;
 
 export interface AbortedTxn {
   readonly producerId: number;
@@ -19,7 +18,7 @@ export interface AbortedTxn {
 const FORMAT: EntryFormat<AbortedTxn> = {
   entryBytes: ENTRY_BYTES,
   // A read cannot check these entries against its batches, and a wrong one would show aborted records as committed.
-  isChecked: true,
+  isPlausible,
   decode: (bytes, at) => ({
     producerId: readInt64(bytes, at + 2),
     firstOffset: readInt64(bytes, at + 10),
@@ -38,23 +37,16 @@ export class TxnIndex {
   #hasOtherVersion = false;
   #lowestLoadedOffset = Infinity;
 
-  constructor(loaded: Buffer, file?: IndexFile) {
-    this.table = new EntryTable(FORMAT, loaded, file && { file });
+  /** `loaded` starts at the entry `firstSlot` of the file. */
+  constructor(loaded: Buffer, file?: IndexFile, firstSlot = 0) {
+    this.table = new EntryTable(FORMAT, loaded, file && { file, firstSlot });
     this.#inspect(loaded);
   }
 
-  /** Reads through the file for `problem` and the checksums, and keeps only its tail. */
-  static open(file: IndexFile): Promise<TxnIndex> {
-    return file.use(async (open) => {
-      const index = new TxnIndex(Buffer.alloc(0), file);
-      const window = Buffer.allocUnsafe(LOAD_BYTES);
-      for (;;) {
-        const bytes = window.subarray(0, await open.read(window, index.table.sizeBytes));
-        index.#inspect(bytes);
-        index.table.load(bytes);
-        if (bytes.length < window.length) return index;
-      }
-    });
+  /** Reads only the last block. The others are checked when they are first read. */
+  static async open(file: IndexFile): Promise<TxnIndex> {
+    const { bytes, stored } = await readLastBlock(file, ENTRY_BYTES, () => true);
+    return new TxnIndex(bytes, file, stored.firstSlot);
   }
 
   #inspect(bytes: Buffer): void {
@@ -118,6 +110,16 @@ export class TxnIndex {
   truncateTo(cut: Cut<AbortedTxn>): void {
     this.table.truncate(cut);
   }
+}
+
+function isPlausible(block: Buffer): boolean {
+  for (let at = 0, previous = -1; at < block.length; at += ENTRY_BYTES) {
+    const { firstOffset, lastOffset } = FORMAT.decode(block, at);
+    const isInOrder = firstOffset <= lastOffset && previous < lastOffset;
+    if (block.readInt16BE(at) !== VERSION || !isInOrder) return false;
+    previous = lastOffset;
+  }
+  return true;
 }
 
 function collectOne(txn: AbortedTxn, upperBound: number, found: AbortedTxn[]): boolean {

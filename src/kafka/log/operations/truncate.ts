@@ -109,4 +109,6 @@ async function truncate(
   const hasCleanerMoved = log.listeners.onTruncated?.(log.appender.segments.active.baseOffset) === true;
   // An earlier log start offset or cleaner offset must not cover the next appends after a crash.
   if (hasCleanerMoved || log.startOffset !== startBefore) await log.context.saveCheckpoints(log.logDirectory);
+  const misleading = log.appender.segments.all.find((segment) => segment.hasMisledLog);
+  if (misleading !== undefined) log.listeners.onCorrupt?.(misleading.baseOffset);
 }

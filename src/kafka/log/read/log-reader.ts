@@ -1,6 +1,6 @@
 import type { FileRange } from "../../../host/file-range.ts";
 import type { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
-import { maxLong, type Long } from "../../../lib/bytes/long.ts";
+import { addLongs, maxLong, type Long } from "../../../lib/bytes/long.ts";
 import {
   BATCH_HEADER_BYTES,
   NO_LEADER_EPOCH,
@@ -290,7 +290,9 @@ function findInSegment(
   work: RecordWork,
 ): Promise<TimestampOffset | undefined> {
   return segment.use(async (file) => {
-    const from = Math.max(await segment.timeIndex.offsetFor(timestamp), startOffset);
+    // An entry with the timestamp itself could point to any of the batches that share it, and still be confirmed.
+    const indexed = await segment.timeIndex.offsetFor(addLongs(maxLong(timestamp, 0), -1), (entry) => segment.confirms(entry));
+    const from = Math.max(indexed, startOffset);
     // A compressed v1 batch's first offset is known only from the previous batch, so start the scan before it.
     let position = await segment.checkedPositionFor(from - 1);
     let previousEnd = segment.baseOffset;

@@ -142,12 +142,14 @@ async function openActiveSegment(log: LoadingLog, plan: LoadPlan): Promise<numbe
 
 /** Returns the segment's end offset. */
 async function resumeOrRecover(log: LoadingLog, plan: LoadPlan, last: Segment): Promise<number> {
-  const endOffset = await last.resume();
+  const { endOffset, isTimeIndexed } = await last.resume();
   const isUnexpected = plan.expectedEndOffset !== undefined && endOffset !== plan.expectedEndOffset;
-  if (!isUnexpected || log.recovered.has(last)) return endOffset;
+  const hasBadIndex = plan.checksHeaders && !isTimeIndexed;
+  const needsRecovery = isUnexpected || hasBadIndex;
+  if (!needsRecovery || log.recovered.has(last)) return endOffset;
   last.deactivate();
   await recoverFrom(log, plan, last.baseOffset);
-  return last.resume();
+  return (await last.resume()).endOffset;
 }
 
 async function removeOrphans(log: LoadingLog, orphans: readonly SegmentFile[]): Promise<void> {

@@ -54,6 +54,7 @@ export interface BatchLocation {
   /** For a v0/v1 wrapper this is its last offset, because the format does not store the first. */
   readonly baseOffset: number;
   readonly leaderEpoch: number;
+  readonly maxTimestamp: Long;
 }
 
 /** Everything that a truncation must read, so that the change itself needs no await. */
@@ -274,8 +275,9 @@ export class Segment implements Cached {
   /**
    * Makes the last segment of a log that is being loaded the active one. Returns the offset after its last batch, or
    * the base offset if it is empty. Small reads are synchronous, because a broker does this for thousands of logs.
+   * `isTimeIndexed` is false if the last batches contradict the last entry of the time index.
    */
-  async resume(): Promise<number> {
+  async resume(): Promise<{ readonly endOffset: number; readonly isTimeIndexed: boolean }> {
     const { disk, cache } = this.#options;
     cache.forget(this);
     this.#active = true;
@@ -290,14 +292,17 @@ export class Segment implements Cached {
     const start = this.offsetIndex.lastPosition;
     if (start > 0) await this.loadFirstTimestamp();
     let next = this.baseOffset;
+    let hasLaterTimestamp = false;
     await scanBatches(this.file, start, this.writtenBytes, END_SCAN, (buffer, at, _size, position) => {
       if (position === 0) this.firstTimestamp = batchMaxTimestamp(buffer, at);
       next = batchLastOffset(buffer, at) + 1;
+      hasLaterTimestamp ||= batchMaxTimestamp(buffer, at) > this.maxTimestamp;
     });
     this.#bytesSinceEntry = 0;
     // Trimmed index files are complete, so they can stay closed until they get an entry.
     if (this.#indexFiles !== undefined || this.offsetIndex.untrimmed || this.timeIndex.untrimmed) this.activate();
-    return next;
+    const isEntryInSegment = this.timeIndex.lastOffset <= Math.max(this.baseOffset, next - 1);
+    return { endOffset: next, isTimeIndexed: isEntryInSegment && !hasLaterTimestamp };
   }
 
   /** Loads `firstTimestamp` from the file. A segment that this process did not write needs this before any append. */
@@ -329,7 +334,9 @@ export class Segment implements Cached {
   planTruncation(offset: number, position: number): Promise<TruncationPlan> {
     return this.use(async (file) => {
       const offsets = await this.offsetIndex.planCut(offset);
-      const times = await this.timeIndex.planCut(offset);
+      let times = await this.timeIndex.planCut(offset);
+      // The last entry that stays gives the segment its greatest timestamp.
+      if (times.last !== undefined && !(await this.confirms(times.last))) times = await this.timeIndex.planCut(-Infinity);
       const txns = await this.txns.planCut(offset);
       let max = times.last ?? { timestamp: NO_TIMESTAMP, offset: this.baseOffset };
       const start = await this.checkedPositionFor(max.offset);
@@ -381,6 +388,14 @@ export class Segment implements Cached {
     });
   }
 
+  /** No append or sync may be in progress. */
+  async replaceTxns(content: Buffer): Promise<void> {
+    this.#txnFile?.closeSync();
+    this.#txnFile = undefined;
+    await this.#replaceFile("txnindex", content);
+    this.txns = new TxnIndex(content, this.#indexFile("txnindex"));
+  }
+
   #replaceFile(kind: SegmentFileKind, content: Buffer): Promise<void> {
     const { disk, directory } = this.#options;
     return replaceFile(disk, directory.path, segmentFileName(this.baseOffset, kind), [content]);
@@ -411,6 +426,12 @@ export class Segment implements Cached {
     });
   }
 
+  /** Whether the batch at the entry's offset has its timestamp. No checksum covers the time index. */
+  async confirms({ offset, timestamp }: TimeEntry): Promise<boolean> {
+    const batch = await this.locate(offset, await this.checkedPositionFor(offset));
+    return batch?.maxTimestamp === timestamp;
+  }
+
   /** Whether the offset index leads to a position at which no batch for `offset` starts. */
   isMisindexed(offset: number): Promise<boolean> {
     return this.use(async () => (await this.offsetIndex.positionFor(offset)) > (await this.checkedPositionFor(offset)));
@@ -433,6 +454,7 @@ export class Segment implements Cached {
             sizeBytes,
             baseOffset: batchBaseOffset(buffer, at),
             leaderEpoch: batchLeaderEpoch(buffer, at),
+ maxTimestamp: batchMaxTimestamp(buffer, at),
           };
           return true;
         },
