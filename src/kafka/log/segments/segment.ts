@@ -205,15 +205,17 @@ export class Segment implements Cached {
 
   /** Runs `task`, keeping the file and the indexes open until it ends. */
   use<T>(task: (file: File) => Promise<T>): Promise<T> {
-    return this.#hold(async () => {
-      if (this.#indexes === undefined) await this.#loadIndexes();
-      return task(await this.#openLog());
-    });
+    return this.#hold(() => this.#indexes === undefined ? this.#loadIndexes().then(() => this.#withLog(task)) : this.#withLog(task));
   }
 
   /** Like `use`, for a task that needs no index. */
   useFile<T>(task: (file: File) => Promise<T>): Promise<T> {
-    return this.#hold(async () => task(await this.#openLog()));
+    return this.#hold(() => this.#withLog(task));
+  }
+
+  /** Every fetch comes here, so an open file costs no further promise. */
+  #withLog<T>(task: (file: File) => Promise<T>): Promise<T> {
+    return this.#log === undefined ? this.#openLog().then(task) : task(this.#log);
   }
 
   async #hold<T>(task: () => Promise<T>): Promise<T> {
@@ -236,11 +238,9 @@ export class Segment implements Cached {
   }
 
   async #openLog(): Promise<File> {
-    if (this.#log === undefined) {
-      const file = await this.#options.disk.open(this.#path("log"), "write");
-      if (this.#log === undefined) this.#log = file;
-      else await file.close();
-    }
+    const file = await this.#options.disk.open(this.#path("log"), "write");
+    if (this.#log === undefined) this.#log = file;
+    else await file.close();
     return this.file;
   }
 
