@@ -78,6 +78,22 @@ test.each([
   expect([c.stored(2).equals(c.stored(1)), await c.derived(2)]).toEqual([true, c.before]);
 });
 
+test("corrupt bytes that hide a cleaner's gap make a repair read on to the end of the log", async () => {
+  const c = await filled(2, 20);
+  const { path, at, bytes } = c.batches(2).find(({ offset }) => offset === 17);
+  await c.whileStopped([2], () => {
+    const { disk } = c.brokers.node(2);
+    const rest = Buffer.from(disk.peek(path).subarray(at + bytes.length));
+    disk.files.file(path).content.resize(at);
+    disk.files.file(path).content.write(rest, at);
+    disk.files.remove("/kafka/t-0/odradek-segments");
+    c.flip(2, 16);
+  });
+  await c.settle();
+  expect(c.stored(2).equals(c.stored(1))).toBe(true);
+  expect(c.bytesRead()[0]).toBeGreaterThan(c.stored(1).length);
+});
+
 test("a repair rebuilds an epoch history that the repaired segment contradicts", async () => {
   const c = await filled(2, 8);
   c.log(2).assignEpoch(7, 41);

@@ -43,12 +43,12 @@ describe("with a healthy leader", () => {
   });
 
   test("a repair keeps to its rate, and reports its progress", async () => {
-    const c = await filled(2, {}, ["odradek.repair.io.max.bytes.per.second=128"], "x".repeat(500));
+    const c = await filled(2, { "segment.bytes": "6000" }, ["odradek.repair.io.max.bytes.per.second=1024"], "x".repeat(5000));
     const beganMs = c.world.nowMs;
     c.flip(2, 0);
     await c.settle();
     const bytesRead = Number(/bytesRead: (\d+)/.exec(c.said(REPAIRED).join())[1]);
-    expect(c.world.nowMs - beganMs).toBeGreaterThan(Math.max(20_000, (1000 * bytesRead) / 128));
+    expect(c.world.nowMs - beganMs).toBeGreaterThan(Math.max(20_000, (1000 * bytesRead) / 1024));
     expect(c.said("Repair in progress")).not.toEqual([]);
   });
 

@@ -198,8 +198,7 @@ export class EntryTable<Entry> {
     const owner = this.#owner;
     const bytes = await file.read(block * this.#blockBytes, this.#blockBytes);
     if (owner !== this.#owner) return bytes;
-    if (!this.#isIntact(block, bytes))
-      throw new DamagedIndex(file.path());
+    if (!this.#isIntact(block, bytes)) throw new DamagedIndex(file.path());
     if (usesCache) file.cache.add(owner, block, bytes);
     return bytes;
   }

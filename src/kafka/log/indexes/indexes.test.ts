@@ -100,7 +100,8 @@ describe("time index", () => {
     const index = new TimeIndex(100, 1200, empty);
     index.append(1000, 110);
     index.append(2000, 120);
-    expect(await Promise.all([999, 1000, 1999, 2000, 9999].map((timestamp) => index.offsetFor(timestamp)))).toEqual([
+    const offsetFor = async (timestamp: number) => (await index.entryFor(timestamp))?.offset ?? index.baseOffset;
+    expect(await Promise.all([999, 1000, 1999, 2000, 9999].map(offsetFor))).toEqual([
       100, 110, 110, 120, 120,
     ]);
     expect(stored(index).toString("hex")).toBe("00000000000003e80000000a00000000000007d000000014");

@@ -71,13 +71,9 @@ export class TimeIndex {
     this.table.tail.writeInt32BE(offset - this.baseOffset, at + 8);
   }
 
-  /**
-   * No record up to the returned offset has a timestamp above `timestamp`. The base offset if no entry qualifies, or if
-   * `confirms` rejects the one that does.
-   */
-  async offsetFor(timestamp: Long, confirms?: (entry: TimeEntry) => Promise<boolean>): Promise<number> {
-    const { last } = await this.table.search((entry) => entry.timestamp <= timestamp);
-    return last === undefined || (await confirms?.(last)) === false ? this.baseOffset : last.offset;
+  /** No record up to the entry's offset has a timestamp above `timestamp`. */
+  async entryFor(timestamp: Long): Promise<TimeEntry | undefined> {
+    return (await this.table.search((entry) => entry.timestamp <= timestamp)).last;
   }
 
   /** Plans to drop the entries at and above `offset`. */

@@ -42,7 +42,11 @@ export async function rebuildIndexes(log: LogState, baseOffset: number, pace: Pa
 }
 
 /** Returns the contents of the files, or undefined if a batch or the transaction index is damaged. */
-async function buildIndexes(log: LogState, segment: Segment, pace: Pace): Promise<{ offsets: Buffer; times: Buffer } | undefined> {
+async function buildIndexes(
+  log: LogState,
+  segment: Segment,
+  pace: Pace,
+): Promise<{ offsets: Buffer; times: Buffer } | undefined> {
   const { baseOffset, sizeBytes } = segment;
   const { segmentIndexBytes, indexIntervalBytes } = log.appender.config;
   const offsets = new OffsetIndex(baseOffset, segmentIndexBytes, Buffer.alloc(0));

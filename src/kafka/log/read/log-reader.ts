@@ -291,10 +291,10 @@ function findInSegment(
 ): Promise<TimestampOffset | undefined> {
   return segment.use(async (file) => {
     // An entry with the timestamp itself could point to any of the batches that share it, and still be confirmed.
-    const indexed = await segment.timeIndex.offsetFor(addLongs(maxLong(timestamp, 0), -1), (entry) => segment.confirms(entry));
-    const from = Math.max(indexed, startOffset);
+    const entry = await segment.timeIndex.entryFor(addLongs(maxLong(timestamp, 0), -1));
+    const indexed = entry && (await segment.checkedPositionBefore(entry));
     // A compressed v1 batch's first offset is known only from the previous batch, so start the scan before it.
-    let position = await segment.checkedPositionFor(from - 1);
+    let position = Math.max(indexed ?? 0, await segment.checkedPositionFor(startOffset - 1));
     let previousEnd = segment.baseOffset;
     for (;;) {
       let batchBytes = 0;

@@ -12,7 +12,8 @@ async function costOf(segments: number, after: string) {
   await fixture.run(1000);
   await fixture.settle(log.pruneSnapshots());
   await fixture.settle(clean ? log.close() : log.abandon());
-  if (after === "the loss of an index") node.host.disk.removeSync(`${log.directory}/${segmentFileName(5 * segments, "index")}`);
+  if (after === "the loss of an index")
+    node.host.disk.removeSync(`${log.directory}/${segmentFileName(5 * segments, "index")}`);
   const cost = { stats: 0, others: 0, bytes: 0 };
   node.disk.inject = ({ operation }) => void cost[operation === "stat" ? "stats" : "others"]++;
   await fixture.reopen({ clean, recoveryPoint: log.recoveryPoint, pace: async (bytes) => void (cost.bytes += bytes) });
@@ -20,8 +21,10 @@ async function costOf(segments: number, after: string) {
   return cost;
 }
 
-test.each(["a clean stop", "a crash", "the loss of an index"])("after %s, an old segment costs a load one stat", async (after) => {
-  const [small, large] = [await costOf(10, after), await costOf(100, after)];
-  console.log(after, small, large);
-  expect(large).toEqual({ ...small, stats: small.stats + 90 });
-});
+test.each(["a clean stop", "a crash", "the loss of an index"])(
+  "after %s, an old segment costs a load one stat",
+  async (after) => {
+    const [small, large] = [await costOf(10, after), await costOf(100, after)];
+        expect(large).toEqual({ ...small, stats: small.stats + 90 });
+  },
+);

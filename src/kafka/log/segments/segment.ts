@@ -205,7 +205,9 @@ export class Segment implements Cached {
 
   /** Runs `task`, keeping the file and the indexes open until it ends. */
   use<T>(task: (file: File) => Promise<T>): Promise<T> {
-    return this.#hold(() => this.#indexes === undefined ? this.#loadIndexes().then(() => this.#withLog(task)) : this.#withLog(task));
+    return this.#hold(() =>
+      this.#indexes === undefined ? this.#loadIndexes().then(() => this.#withLog(task)) : this.#withLog(task),
+    );
   }
 
   /** Like `use`, for a task that needs no index. */
@@ -336,11 +338,11 @@ export class Segment implements Cached {
       const offsets = await this.offsetIndex.planCut(offset);
       let times = await this.timeIndex.planCut(offset);
       // The last entry that stays gives the segment its greatest timestamp.
-      if (times.last !== undefined && !(await this.confirms(times.last))) times = await this.timeIndex.planCut(-Infinity);
+      const start = times.last && (await this.checkedPositionBefore(times.last));
+      if (start === undefined) times = await this.timeIndex.planCut(-Infinity);
       const txns = await this.txns.planCut(offset);
       let max = times.last ?? { timestamp: NO_TIMESTAMP, offset: this.baseOffset };
-      const start = await this.checkedPositionFor(max.offset);
-      await scanBatches(file, start, position, { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES }, (buffer, at) => {
+      await scanBatches(file, start ?? 0, position, { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES }, (buffer, at) => {
         const timestamp = batchMaxTimestamp(buffer, at);
         if (timestamp > max.timestamp) max = { timestamp, offset: batchLastOffset(buffer, at) };
       });
@@ -426,10 +428,10 @@ export class Segment implements Cached {
     });
   }
 
-  /** Whether the batch at the entry's offset has its timestamp. No checksum covers the time index. */
-  async confirms({ offset, timestamp }: TimeEntry): Promise<boolean> {
-    const batch = await this.locate(offset, await this.checkedPositionFor(offset));
-    return batch?.maxTimestamp === timestamp;
+  /** A position before the entry's batch. Undefined if that batch disagrees, because no checksum covers the index. */
+  async checkedPositionBefore({ offset, timestamp }: TimeEntry): Promise<number | undefined> {
+    const position = await this.checkedPositionFor(offset - 1);
+    return (await this.locate(offset, position))?.maxTimestamp === timestamp ? position : undefined;
   }
 
   /** Whether the offset index leads to a position at which no batch for `offset` starts. */
@@ -454,7 +456,7 @@ export class Segment implements Cached {
             sizeBytes,
             baseOffset: batchBaseOffset(buffer, at),
             leaderEpoch: batchLeaderEpoch(buffer, at),
- maxTimestamp: batchMaxTimestamp(buffer, at),
+            maxTimestamp: batchMaxTimestamp(buffer, at),
           };
           return true;
         },

@@ -95,7 +95,8 @@ export class Repairs {
       const outcome = await this.#rebuildTurns.run(() => log.rebuildIndexes(baseOffset, pace));
       this.#rebuilds.delete(key);
       if (outcome === "needsRepair") log.onCorrupt?.(baseOffset);
-      else if (outcome === "rebuilt") logger.warn("Rebuilt the damaged indexes of a segment", { partition: log.name, segment: baseOffset });
+      else if (outcome === "rebuilt")
+        logger.warn("Rebuilt the damaged indexes of a segment", { partition: log.name, segment: baseOffset });
     });
   }
 
