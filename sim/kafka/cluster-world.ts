@@ -405,7 +405,9 @@ export class ClusterWorld {
     const descriptors =
       this.shape.keepsFilesOpen === true ? undefined : this.world.prng("descriptors").pick(FILE_DESCRIPTORS_MAX);
     const disk = descriptors === undefined ? tapped.disk : new FileCache(descriptors).over(tapped.disk);
-    const instrumented: Host = { ...tapped, disk, log };
+    // Reads then wait in the broker's disk queue, where truncations and deletions overtake them.
+    const poolSize = Math.min(tapped.threads.poolSize, this.world.prng("pool").pick([4, 8]));
+    const instrumented: Host = { ...tapped, disk, log, threads: { ...tapped.threads, poolSize } };
     Broker.start({
       host: this.shape.brokerHost?.(instrumented, id) ?? instrumented,
       config,

@@ -47,6 +47,16 @@ export interface Disk {
    * lock. The lock conflicts with a JVM's FileChannel.lock and is released when its process exits.
    */
   lock(path: string): Promise<FileLock | undefined>;
+  /** Only the disk of a broker's logs has this (disk-queue.ts). */
+  readonly background?: BackgroundWork;
+}
+
+/** For disk work that no client waits for. */
+export interface BackgroundWork {
+  /** Waits for a short while if other reads keep the disk of `path` busy. */
+  giveWay(path: string): Promise<void>;
+  /** Runs `removal`, which frees up to `bytes` at `path`, in its turn. */
+  remove(path: string, bytes: number, removal: () => Promise<void>): Promise<void>;
 }
 
 /**

@@ -15,6 +15,8 @@ export interface ThreadProgram<Input extends object, Output extends object> {
 export interface Threads {
   /** How many threads the machine can run at the same time. */
   readonly cores: number;
+  /** The threads of the pool on which the whole process does its asynchronous file operations. `run` uses none of them. */
+  readonly poolSize: number;
   /** The CPU time that all threads of the process have used. */
   cpuMs(): number;
   /**

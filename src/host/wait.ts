@@ -10,6 +10,10 @@ export class Sleeper {
     this.#timers = timers;
   }
 
+  get isClosed(): boolean {
+    return this.#closed;
+  }
+
   /** Resolves after `ms`, which may be Infinity, or at `wake` or `close`. One sleep at a time. */
   sleep(ms: number): Promise<void> {
     if (this.#closed) return Promise.resolve();

@@ -3,7 +3,7 @@ import { constants, type Dirent, type Stats } from "node:fs";
 import { dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { assert } from "../../lib/assert.ts";
-import { errorCode, toError } from "../../lib/error.ts";
+import { errorCode, ignoreOperational, toError } from "../../lib/error.ts";
 import {
   SMALL_FILE_BYTES_MAX,
   withinLimit,
@@ -108,7 +108,11 @@ const pathOperations: Omit<Disk, "open" | "openSync"> = {
       if (errorCode(error) !== "ENOENT") throw error;
     }),
   removeSync: (path) => fs.rmSync(path, { force: true }),
-  removeDirectory: (path) => fs.promises.rm(path, { force: true, recursive: true }),
+  async removeDirectory(path) {
+    // `rm` alone would fill the thread pool with all of the files at once. It reports any error that remains.
+    await removeFilesInTurn(path).catch(ignoreOperational);
+    await fs.promises.rm(path, { force: true, recursive: true });
+  },
   // Not through fs.promises.open, whose handles cannot sync under Yarn's Plug'n'Play.
   async syncDirectory(path) {
     const directory = await realDisk.open(path, "read");
@@ -144,6 +148,13 @@ const pathOperations: Omit<Disk, "open" | "openSync"> = {
     };
   },
 };
+
+async function removeFilesInTurn(directory: string): Promise<void> {
+  // Of a symbolic link, only the link is removed.
+  if (!(await fs.promises.lstat(directory)).isDirectory()) return;
+  for (const entry of await fs.promises.readdir(directory, { withFileTypes: true }))
+    if (entry.isFile()) await fs.promises.unlink(join(directory, entry.name));
+}
 
 /** Hooks around the disk's system calls. */
 export interface DiskHooks {

@@ -7,6 +7,7 @@ import type { BoundedThread, ThreadLimits, ThreadProgram, Threads } from "../thr
 
 /** A thread that is idle for this long exits. That frees its memory, but the next one must compile its code again. */
 const IDLE_MS = 60_000;
+const POOL_SIZE_MAX = 1024;
 
 /**
  * The thread's main function. It is inline so that only the program's module has to be located. When the project runs
@@ -52,6 +53,7 @@ export function realThreads(): Threads {
   const threads = new Set<Thread>();
   return {
     cores: availableParallelism(),
+    poolSize: poolSize(),
     cpuMs() {
       const { user, system } = process.cpuUsage();
       return (user + system) / 1000;
@@ -65,6 +67,12 @@ export function realThreads(): Threads {
       return thread.run(input) as Promise<Output>;
     },
   };
+}
+
+/** As libuv reads it. */
+function poolSize(): number {
+  const size = Number.parseInt(process.env["UV_THREADPOOL_SIZE"] ?? "4", 10) || 1;
+  return size < 0 ? POOL_SIZE_MAX : Math.min(size, POOL_SIZE_MAX);
 }
 
 /** The thread starts at the first call, and does not keep the process alive while it is idle. */

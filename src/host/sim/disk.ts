@@ -74,6 +74,8 @@ export class SimDisk {
   inject: ((call: DiskCall) => string | undefined) | undefined;
   /** Number of operations so far. */
   calls = 0;
+  /** Number of operations that found no free thread. */
+  readonly poolWaits: Record<DiskOperationClass, number> = { read: 0, write: 0, sync: 0 };
   /** Whether a power loss or a flipped bit may ever have changed what was written. */
   isHarmed = false;
   /** The capacities of directories that are mounted separately, by path. `options.capacityBytes` limits the rest. */
@@ -84,6 +86,7 @@ export class SimDisk {
   readonly faults: Prng;
   readonly names: Prng;
   readonly #crashes: Prng;
+  #readsEndUs = 0;
   #hang: DiskHang | undefined;
   #hung = new Set<() => void>();
 
@@ -158,6 +161,12 @@ export class SimDisk {
     return true;
   }
 
+  /** Returns when a read that begins now has its bytes. */
+  transferEndUs(bytes: number): number {
+    const durationUs = Math.ceil((1e6 * bytes) / this.options.readBytesPerSecond);
+    return (this.#readsEndUs = Math.max(this.#readsEndUs, this.schedule.nowUs) + durationUs);
+  }
+
   /** Returns the error to inject into this operation, if any. Draws one random number per call, whatever the rates. */
   check(operation: DiskCall["operation"], path: string): OperationalError | undefined {
     this.calls++;
@@ -200,10 +209,13 @@ export class LifeDisk implements Disk {
   /** Exposed for leak checks. */
   readonly openFiles = new Set<File>();
   readonly windows: WindowsRules | undefined;
+  #freeThreads: number;
+  readonly #awaitingThread: (() => void)[] = [];
 
   constructor(options: { disk: SimDisk; life: Life }) {
     this.#disk = options.disk;
     this.#life = options.life;
+    this.#freeThreads = options.disk.options.poolSize;
     this.windows = options.disk.options.windows ? new WindowsRules(options.disk.files) : undefined;
   }
 
@@ -371,11 +383,14 @@ export class LifeDisk implements Disk {
         if (file !== undefined) file.runQueued(work);
         else if (!work.done) work.run();
         settle();
+        this.#freeThreads++;
+        this.#awaitingThread.shift()?.();
       };
       const begin = (): void => {
         let atUs =
           schedule.nowUs +
           drawDelayUs(latencies, errorClasses[operation] === "sync" ? rates.syncMs : rates.latencyMs, rates);
+        if (operation === "read" && size !== undefined) atUs = Math.max(atUs, this.#disk.transferEndUs(size));
         if (file !== undefined) atUs = file.nextUs = Math.max(file.nextUs, atUs);
         schedule.at(atUs, eventKinds.disk, life.node, life, arrive, size ?? 0);
       };
@@ -386,7 +401,13 @@ export class LifeDisk implements Disk {
         while (line[0]?.isHeld === false) line.shift()?.begin();
       };
       line.push(place);
-      if (!this.#disk.holds(operation, path, false, resume)) resume();
+      const takeThread = (): void => {
+        this.#freeThreads--;
+        if (!this.#disk.holds(operation, path, false, resume)) resume();
+      };
+      if (this.#freeThreads > 0) return takeThread();
+      this.#disk.poolWaits[errorClasses[operation]]++;
+      this.#awaitingThread.push(takeThread);
     });
   }
 

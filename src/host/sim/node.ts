@@ -148,7 +148,7 @@ export class SimNode {
       fileIdentity: this.#fileIdentity,
       http: simHttpClient,
       random: simRandom(random.fork("entropy")),
-      threads: simThreads(life, random.fork("threads")),
+      threads: simThreads(life, random.fork("threads"), this.disk.options.poolSize),
       log,
       // Released buffers are poisoned, so a use after release fails the run.
       buffers: new BufferPool({ poisons: true, bytesMin: pooledBytesMin }),

@@ -32,6 +32,10 @@ export interface DiskOptions {
   /** Occasionally an operation takes up to `spikeMs` longer. */
   spikeMs: number;
   spikesPerMille: number;
+  /** How many asynchronous operations of a process run at once. The others wait in order. Applies from the next start. */
+  poolSize: number;
+  /** Asynchronous reads of open files share this speed, in order. */
+  readBytesPerSecond: number;
   readErrorsPerMillion: number;
   writeErrorsPerMillion: number;
   syncErrorsPerMillion: number;
@@ -100,6 +104,8 @@ export const diskDefaults: Readonly<DiskOptions> = {
   syncMs: [0.1, 2],
   spikeMs: 100,
   spikesPerMille: 1,
+  poolSize: Infinity,
+  readBytesPerSecond: Infinity,
   readErrorsPerMillion: 0,
   writeErrorsPerMillion: 0,
   syncErrorsPerMillion: 0,

@@ -8,9 +8,10 @@ import { eventKinds } from "./schedule.ts";
 const RUN_US_MAX = 20_000;
 
 /** Runs each program in one event, after a random delay. It reads its input only then, which exposes early reuse. */
-export function simThreads(life: Life, random: Prng): Threads {
+export function simThreads(life: Life, random: Prng, poolSize: number): Threads {
   return {
     cores: 4,
+    poolSize,
     // A simulated process always has a core to itself.
     cpuMs: () => life.schedule.nowUs / 1000,
     run: (program, input) =>

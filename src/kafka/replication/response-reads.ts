@@ -11,7 +11,7 @@ import {
 } from "./fetch.ts";
 import type { Partition } from "./partition.ts";
 
-/** For one follower's fetch, or for all consumers together. On a slow disk, appends wait behind these reads. */
+/** For one follower's fetch, or for all consumers together. On a slow disk, other reads wait behind these. */
 export const FILE_READS_MAX = 64;
 
 const UNREAD = failedFetch(ErrorCode.UNKNOWN_SERVER_ERROR);

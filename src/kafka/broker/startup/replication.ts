@@ -69,7 +69,7 @@ export function createReplication(
   const listeners = new Map<string, LeadershipListener>();
   const throttles = createThrottles(context);
   const replicas = new ReplicaManager({
-    host,
+    host: { ...host, disk: storage.disk },
     brokerId,
     logs: storage.logs,
     lagMsMax: config.replicaLagTimeMaxMs,

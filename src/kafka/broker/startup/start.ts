@@ -1,4 +1,5 @@
 import { Ballast } from "../../../host/ballast.ts";
+import { DiskQueue } from "../../../host/disk-queue.ts";
 import { DiskWatch } from "../../../host/disk-watch.ts";
 import type { Host } from "../../../host/host.ts";
 import { SaturationWatch } from "../../../host/saturation.ts";
@@ -150,7 +151,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const partitionLimit = new PartitionLimit(host, statePool, context.metadata, () => producers.logCount);
   const diskWatch = new DiskWatch(host.clock, healthTiming(context.config.zookeeperSessionTimeoutMs).disk);
   const storage = await openStorage(context, {
-    disk: diskWatch.over(host.disk),
+    disk: new DiskQueue(host, options.config.logDirs, diskWatch).disk,
     directories: options.config.logDirs,
     failedDirectories,
     producers,

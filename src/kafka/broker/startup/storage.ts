@@ -19,6 +19,8 @@ export interface StorageOptions {
 
 export interface Storage {
   readonly logs: LogManager;
+  /** For all work on the logs' files. */
+  readonly disk: Disk;
   /** Reports of failed log directories that are on their way to ZooKeeper. */
   readonly failureReports: TaskGroup;
   /** Registers a listener for the partitions that go offline when a log directory fails. */
@@ -69,5 +71,5 @@ export async function openStorage(context: StartupContext, options: StorageOptio
     },
   });
   await host.scheduler.background().run(logs.producers.relieve("loaded"));
-  return { logs, failureReports, onPartitionsOffline: (listener) => void listeners.push(listener) };
+  return { logs, disk: options.disk, failureReports, onPartitionsOffline: (listener) => void listeners.push(listener) };
 }

@@ -217,7 +217,13 @@ export class LogStore {
   }
 
   async #remove(logDirectory: string, path: string): Promise<void> {
-    if (this.#deleted.delete(path)) await this.onDisk(logDirectory, () => this.options.host.disk.removeDirectory(path));
+    if (!this.#deleted.delete(path)) return;
+    const { disk } = this.options.host;
+    const remove = async (): Promise<void> => {
+      // The next start removes what is left.
+      if (this.state !== "closed") await this.onDisk(logDirectory, () => disk.removeDirectory(path));
+    };
+    await (disk.background?.remove(path, Infinity, remove) ?? remove());
   }
 
   async closeLog(directory: LogDirectory, log: PartitionLog): Promise<void> {

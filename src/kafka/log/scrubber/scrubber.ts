@@ -1,6 +1,7 @@
 import { Condition } from "../../../host/condition.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
 import type { Host } from "../../../host/host.ts";
+import { RateLimiter } from "../../../host/rate-limiter.ts";
 import { Sleeper } from "../../../host/wait.ts";
 import { errorCode, isOperational } from "../../../lib/error.ts";
 import type { PartitionLog } from "../log.ts";
@@ -52,7 +53,8 @@ export class Scrubber {
   readonly #unrepaired: Condition;
   readonly #unsaved: Condition;
   #context: ScrubContext | undefined;
-  #nextReadMs = 0;
+  readonly #limiter: RateLimiter;
+  #lastReadCost = 0;
   #savedMs = -Infinity;
   #isClosed = false;
   readonly #sleeper: Sleeper;
@@ -61,6 +63,7 @@ export class Scrubber {
     const { host } = options;
     this.#options = options;
     this.#sleeper = new Sleeper(host.timers);
+    this.#limiter = new RateLimiter(host, () => options.config.bytesPerSecond);
     this.#tooSlow = new Condition(host, host.log, { lasting: true });
     this.#unrepaired = new Condition(host, host.log, { lasting: true, level: "error" });
     this.#unsaved = new Condition(host, host.log, { lasting: true });
@@ -169,15 +172,15 @@ export class Scrubber {
   }
 
   #scrubContext(): ScrubContext {
-    const { host, config } = this.#options;
+    const { host } = this.#options;
     return (this.#context ??= {
       clock: host.clock,
       disk: host.disk,
       buffer: Buffer.allocUnsafeSlow(2 * READ_BYTES),
       isCurrent: (log) => this.#isCurrent(log),
-      pace: async (bytes) => {
-        await this.#sleepUntil(this.#nextReadMs);
-        this.#nextReadMs = this.#nowMs + (1000 * readCost(bytes)) / config.bytesPerSecond;
+      pace: async (bytes, directory) => {
+        await this.#limiter.take(this.#lastReadCost, directory, this.#sleeper);
+        this.#lastReadCost = readCost(bytes);
         this.counts.bytes += bytes;
       },
       onRewritten: (path, position) => {

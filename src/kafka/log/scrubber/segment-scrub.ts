@@ -26,7 +26,7 @@ export interface ScrubContext {
   /** Whether the log is still the partition's. */
   isCurrent(log: PartitionLog): boolean;
   /** Resolves when the I/O budget allows a read of this size, or the scrubber is closed. */
-  pace(bytes: number): Promise<void>;
+  pace(bytes: number, directory: string): Promise<void>;
   onRewritten(path: string, position: number): void;
 }
 
@@ -105,7 +105,7 @@ export class SegmentScrub {
   async #finish(scan: SegmentScan, onProgress: (offset: number) => Promise<void>): Promise<ScanDamage | "intact"> {
     for (;;) {
       const into = scan.room();
-      await this.#context.pace(into.length);
+      await this.#context.pace(into.length, this.#log.directory);
       const count = await this.#io(async (file) => {
         await scan.readIndexes();
         return this.#read(file, into, scan.readBytes);
@@ -135,7 +135,7 @@ export class SegmentScrub {
     for (let position = from; position < to; position += READ_BYTES) {
       const bytes = Math.min(READ_BYTES, to - position);
       const [stored, cached] = [Buffer.alloc(bytes), Buffer.alloc(bytes)];
-      await this.#context.pace(bytes);
+      await this.#context.pace(bytes, this.#log.directory);
       const isRewritten = await this.#io(async (file) => {
         await disk.readUncached(this.#path, stored, position);
         if ((await file.read(cached, position)) < bytes || cached.equals(stored)) return false;

@@ -31,7 +31,7 @@ const INDEX_WRITE_BYTES = 512;
 const LOCATE_WINDOW_BYTES = 8192;
 /** The batches after the last index entry usually take one or two reads. */
 const END_SCAN: ScanOptions = { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES, syncReads: 4 };
-const FIRST_HEADER_SCAN: ScanOptions = { bodies: "none", windowBytes: 0, syncReads: 1 };
+const FIRST_HEADER_SCAN: ScanOptions = { bodies: "none", windowBytes: 0 };
 
 export interface SegmentOptions {
   readonly disk: Disk;
@@ -292,7 +292,7 @@ export class Segment implements Cached {
     }
     this.#log ??= disk.openSync(this.#path("log"), "write");
     const start = this.offsetIndex.lastPosition;
-    if (start > 0) await this.loadFirstTimestamp();
+    if (start > 0) await this.loadFirstTimestamp({ ...FIRST_HEADER_SCAN, syncReads: 1 });
     let next = this.baseOffset;
     let hasLaterTimestamp = false;
     await scanBatches(this.file, start, this.writtenBytes, END_SCAN, (buffer, at, _size, position) => {
@@ -308,9 +308,9 @@ export class Segment implements Cached {
   }
 
   /** Loads `firstTimestamp` from the file. A segment that this process did not write needs this before any append. */
-  loadFirstTimestamp(): Promise<void> {
+  loadFirstTimestamp(scan: ScanOptions = FIRST_HEADER_SCAN): Promise<void> {
     return this.use(async (file) => {
-      await scanBatches(file, 0, this.writtenBytes, FIRST_HEADER_SCAN, (buffer, at) => {
+      await scanBatches(file, 0, this.writtenBytes, scan, (buffer, at) => {
         this.firstTimestamp = batchMaxTimestamp(buffer, at);
         return true;
       });
@@ -723,8 +723,12 @@ export class Segment implements Cached {
   /** Removes the files once all reads have finished. The segment must not be part of a log. */
   async remove(): Promise<void> {
     await this.close();
-    for (const kind of ["log", "index", "timeindex", "txnindex"] as const)
-      await this.#options.disk.remove(this.#path(kind));
+    const { disk, directory } = this.#options;
+    const removeLog = (): Promise<void> => disk.remove(this.#path("log"));
+    // Somebody waits for the removal of a segment that was never marked as deleted.
+    const background = this.stage === "deleted" ? disk.background : undefined;
+    await (background?.remove(directory.path, this.sizeBytes, removeLog) ?? removeLog());
+    for (const kind of ["index", "timeindex", "txnindex"] as const) await disk.remove(this.#path(kind));
   }
 
   /** Closes the files permanently once all reads have finished, without writing anything. */

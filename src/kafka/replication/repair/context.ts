@@ -1,6 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
-import type { Sleeper } from "../../../host/wait.ts";
+import type { RateLimiter } from "../../../host/rate-limiter.ts";
 import type { Slots } from "../../../lib/async/slots.ts";
 import type { Link } from "../../client/connection/peer-link.ts";
 import type { PartitionLog } from "../../log/log.ts";
@@ -43,8 +43,7 @@ export interface RepairContext extends RepairServices {
   readonly counts: { losses: number; bytes: number };
   /** For work that reads a log: `background` while the partition is available, `urgent` while it is not. */
   readonly turns: Readonly<Record<"background" | "urgent" | "probes", Slots>>;
-  /** Resolves when the rate allows more reading, or the sleeper is closed. */
-  throttle(bytes: number, sleeper: Sleeper): Promise<void>;
+  readonly limiter: RateLimiter;
   /** The pause between two attempts. It grows with the number of repairs. */
   retryMs(): number;
 }

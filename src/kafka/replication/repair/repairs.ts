@@ -1,4 +1,5 @@
 import { Sleeper } from "../../../host/wait.ts";
+import { RateLimiter } from "../../../host/rate-limiter.ts";
 import { minOf } from "../../../lib/collections/lists.ts";
 import { Slots } from "../../../lib/async/slots.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
@@ -14,8 +15,6 @@ import { Repair } from "./repair.ts";
 
 const RETRY_MS = 250;
 const COPIED_GAPS_MAX = 16;
-/** Timers are too coarse for shorter pauses. */
-const PAUSE_MS_MIN = 20;
 
 export interface RepairsOptions extends RepairServices {
   readonly tasks: TaskGroup;
@@ -38,7 +37,6 @@ export class Repairs {
   readonly #rebuilds = new Map<string, Sleeper>();
   /** A rebuild holds the new indexes in memory, and must not wait for the repair of a whole log. */
   readonly #rebuildTurns = new Slots(1);
-  #nextReadMs = 0;
 
   constructor(options: RepairsOptions) {
     this.#options = options;
@@ -47,11 +45,7 @@ export class Repairs {
       counts: this.counts,
       turns: { background: new Slots(2), urgent: new Slots(4), probes: new Slots(100) },
       retryMs: () => RETRY_MS + this.size / 2,
-      throttle: async (bytes, sleeper) => {
-        const nowMs = options.host.clock.monotonicMs();
-        this.#nextReadMs = Math.max(this.#nextReadMs, nowMs) + (1000 * bytes) / options.config.bytesPerSecond;
-        if (this.#nextReadMs - nowMs >= PAUSE_MS_MIN) await sleeper.sleep(this.#nextReadMs - nowMs);
-      },
+      limiter: new RateLimiter(options.host, () => options.config.bytesPerSecond),
     };
   }
 
@@ -89,7 +83,7 @@ export class Repairs {
     const pace = async (bytes: number): Promise<void> => {
       if (!this.#rebuilds.has(key)) throw new SegmentGone();
       this.counts.bytes += bytes;
-      await this.#context.throttle(bytes, sleeper);
+      await this.#context.limiter.take(bytes, log.directory, sleeper);
     };
     tasks.run(async () => {
       const outcome = await this.#rebuildTurns.run(() => log.rebuildIndexes(baseOffset, pace));

@@ -1,0 +1,107 @@
+import type { Timer } from "./clock.ts";
+import type { Host } from "./host.ts";
+
+/** An operation is slow if it outlasts a whole round: this long, and then the event loop's next look at its input. */
+export const ROUND_MS = 25;
+/** What a lane holds at most beyond its threads. That is a fetcher's truncations, or a follower's response. */
+export const LANE_MAX = { count: 256, bytes: 10 * 1024 * 1024 } as const;
+/** After such a pause, quick operations say nothing about the next ones. */
+const IDLE_MS = 1000;
+
+/**
+ * Passes one kind of disk work to the thread pool, in order. Slow operations get only the lane's threads. Quick ones may
+ * queue in the pool, where they delay nobody, because a busy event loop could otherwise start only a few in each turn.
+ */
+export class DiskLane {
+  readonly #host: Pick<Host, "clock" | "timers">;
+  readonly #threads: number;
+  readonly #firstWidth: number;
+  readonly #waiting: { readonly bytes: number; readonly start: () => void }[] = [];
+  /** How many operations may run. A slow one halves it, and a quick one adds one if others are waiting. */
+  #width: number;
+  #count = 0;
+  #bytes = 0;
+  #round = 0;
+  #lastStartRound = 0;
+  /** Undefined unless a running operation may still turn out to be quick. */
+  #roundTimer: Timer | undefined;
+  #idleSinceMs = 0;
+  #slowAtMs = -Infinity;
+
+  constructor(host: Pick<Host, "clock" | "timers">, threads: number, expected: "quick" | "slow") {
+    this.#host = host;
+    this.#threads = threads;
+    this.#firstWidth = expected === "quick" ? LANE_MAX.count : threads;
+    this.#width = this.#firstWidth;
+  }
+
+  /** Whether operations are running, and one has lately been slow. */
+  get isBusy(): boolean {
+    return this.#count > 0 && this.#host.clock.monotonicMs() - this.#slowAtMs < IDLE_MS;
+  }
+
+  async run<T>(bytes: number, operation: () => Promise<T>): Promise<T> {
+    const wasIdle = this.#count === 0 && this.#host.clock.monotonicMs() - this.#idleSinceMs >= IDLE_MS;
+    if (wasIdle) this.#width = Math.min(this.#width, this.#firstWidth);
+    if (this.#waiting.length === 0 && this.#hasRoom(bytes)) this.#enter(bytes);
+    else await new Promise<void>((start) => this.#waiting.push({ bytes, start }));
+    const firstRound = this.#round;
+    try {
+      return await operation();
+    } finally {
+      this.#adapt(this.#isSlow(firstRound));
+      this.#leave(bytes);
+    }
+  }
+
+  /** The clock alone would count a long turn of the event loop against the disk. */
+  #beginRound(): void {
+    const { timers } = this.#host;
+    const timer = timers.after(ROUND_MS, () =>
+      timers.soon(() => {
+        if (this.#roundTimer !== timer) return;
+        this.#round++;
+        if (this.#isSlow(this.#lastStartRound)) this.#roundTimer = undefined;
+        else this.#beginRound();
+      }),
+    );
+    this.#roundTimer = timer;
+  }
+
+  #isSlow(startRound: number): boolean {
+    return this.#round > startRound + 1;
+  }
+
+  #hasRoom(bytes: number): boolean {
+    if (this.#count < this.#threads) return true;
+    return this.#count < this.#width && this.#bytes + bytes <= LANE_MAX.bytes;
+  }
+
+  #enter(bytes: number): void {
+    this.#count++;
+    this.#bytes += bytes;
+    this.#lastStartRound = this.#round;
+    if (this.#roundTimer === undefined) this.#beginRound();
+  }
+
+  #adapt(wasSlow: boolean): void {
+    if (wasSlow) {
+      this.#slowAtMs = this.#host.clock.monotonicMs();
+      this.#width = Math.max(this.#threads, Math.floor(Math.min(this.#width, this.#count) / 2));
+    } else if (this.#waiting.length > 0) this.#width = Math.min(LANE_MAX.count, this.#width + 1);
+  }
+
+  #leave(bytes: number): void {
+    this.#count--;
+    this.#bytes -= bytes;
+    for (let next = this.#waiting[0]; next !== undefined && this.#hasRoom(next.bytes); next = this.#waiting[0]) {
+      this.#waiting.shift();
+      this.#enter(next.bytes);
+      next.start();
+    }
+    if (this.#count > 0) return;
+    this.#roundTimer?.cancel();
+    this.#roundTimer = undefined;
+    this.#idleSinceMs = this.#host.clock.monotonicMs();
+  }
+}
