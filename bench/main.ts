@@ -6,6 +6,7 @@ const PROGRAMS = new Map<string, () => Promise<unknown>>([
   ["apache-state", () => import("./client-state/apache.ts")],
   ["outages", () => import("./outages/run.ts")],
   ["busy", () => import("./busy/run.ts")],
+  ["large", () => import("./large/run.ts")],
 ]);
 
 const program = PROGRAMS.get(process.argv[2] ?? "");

@@ -1,7 +1,10 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { succeed } from "../test/servers/shell.ts";
 import { run } from "../test/support/harness/processes.ts";
 import type { Contestant } from "./contestants/contestant.ts";
+
+const DROP = 'for file; do dd if="$file" iflag=nocache count=0 status=none; done';
 
 /** The kernel may evict pages that are idle for a minute (DAMON). */
 export function readIntoCache(contestant: Contestant, topic: string): Promise<void> {
@@ -10,7 +13,13 @@ export function readIntoCache(contestant: Contestant, topic: string): Promise<vo
 
 /** It drops only pages that have been synced, which the harness does before each round. */
 export function dropFromCache(contestant: Contestant, topic: string): Promise<void> {
-  return withSegments(contestant, topic, 'for file; do dd if="$file" iflag=nocache count=0 status=none; done');
+  return withSegments(contestant, topic, DROP);
+}
+
+/** Includes the indexes, but no file of a single page. */
+export async function dropDirectoryFromCache(directory: string): Promise<void> {
+  const script = 'sync -f "$0"; find "$0" -type f -size +4k -exec sh -ec "$1" sh {} +';
+  await succeed(["sh", "-ec", script, directory, DROP], { timeoutMs: 1_800_000 });
 }
 
 /** Runs a shell script with the topic's segments as its arguments. */

@@ -23,7 +23,7 @@ const ORDERS = ["123", "231", "312", "132", "213", "321"].map((order) => Array.f
 export const SETTLE_MS_MAX = 300_000;
 const PREFERRED_ELECTION = 0;
 
-function settingsOf(engine: Engine): Settings {
+export function settingsOf(engine: Engine): Settings {
   return {
     // Its timer would move leaders in some rounds and not in others.
     "auto.leader.rebalance.enable": false,

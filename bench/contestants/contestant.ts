@@ -37,7 +37,8 @@ export interface Contestant {
   brokerProcess(id: number): number;
   /** The process with that index. Throws if it was not started. */
   node(index: number): ServerProcess;
-  startNode(index: number): void;
+  /** `prefix` is a command that runs the rest of its arguments in its own process, as `env` does. */
+  startNode(index: number, prefix?: readonly string[]): void;
   /** The last output of its processes, for failure messages. */
   recentOutput(): string;
   /** Both clusters must be stopped. */

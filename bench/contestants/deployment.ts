@@ -338,11 +338,12 @@ class Deployment implements Contestant {
     for (const index of this.#plan.commands.keys()) if (this.#processes[index]?.running !== true) this.startNode(index);
   }
 
-  startNode(index: number): void {
+  startNode(index: number, prefix: readonly string[] = []): void {
     const command = this.#plan.commands[index];
     if (command === undefined) throw new RangeError(`${this.name} has no process ${index}`);
     if (!planned.has(this)) throw new Error(`${this.name} was discarded`);
-    this.#processes[index] = new ServerProcess(command.program, command.args, { env: this.#plan.env ?? {} });
+    const [program = "", ...args] = [...prefix, command.program, ...command.args];
+    this.#processes[index] = new ServerProcess(program, args, { env: this.#plan.env ?? {} });
   }
 
   async serving(): Promise<void> {

@@ -23,17 +23,17 @@ export interface Running {
 /** A driver that runs longer is stuck. */
 const DRIVER_MS_MAX = 300_000;
 
-export async function startDriver(driver: Driver, given: Arguments): Promise<Running> {
+export async function startDriver(driver: Driver, given: Arguments, msMax = DRIVER_MS_MAX): Promise<Running> {
   const program = await built(driver);
   return startProgram(
     program,
     Object.entries(given).map(([key, value]) => `${key}=${value}`),
-    { name: driver },
+    { name: driver, msMax },
   );
 }
 
-export async function drive(driver: Driver, given: Arguments): Promise<Printed> {
-  return (await startDriver(driver, given)).result;
+export async function drive(driver: Driver, given: Arguments, msMax?: number): Promise<Printed> {
+  return (await startDriver(driver, given, msMax)).result;
 }
 
 /** Starts a process that does not outlive the benchmark, even if its step is abandoned. */
@@ -46,7 +46,11 @@ export function startChild(command: string, args: readonly string[], options: Se
 }
 
 /** Runs a program that must print a line of JSON and exit with 0. */
-export function startProgram(command: string, args: readonly string[], { name }: { readonly name: string }): Running {
+export function startProgram(
+  command: string,
+  args: readonly string[],
+  { name, msMax = DRIVER_MS_MAX }: { readonly name: string; readonly msMax?: number },
+): Running {
   let printed: Printed | undefined;
   let isReady: () => void = () => undefined;
   let resolveFirstLine: (what: Readonly<Record<string, unknown>>) => void = () => undefined;
@@ -58,7 +62,7 @@ export function startProgram(command: string, args: readonly string[], { name }:
       else if (line === "ready") isReady();
     },
   });
-  const timer = setTimeout(() => server.child.kill("SIGKILL"), DRIVER_MS_MAX);
+  const timer = setTimeout(() => server.child.kill("SIGKILL"), msMax);
   const result = server.ended().then((code) => {
     clearTimeout(timer);
     if (code !== 0 || printed === undefined)

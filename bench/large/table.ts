@@ -1,0 +1,38 @@
+import type { Origin } from "../busy/results.ts";
+import { ENGINES, type Engine } from "../busy/scenario.ts";
+import { HEADINGS } from "../outages/tables.ts";
+import { markdownTable } from "../report.ts";
+import { memoryRow, repairRow, replayRow, searchRow, slowDiskRow, standbyRow, terabytesRow } from "./forged-rows.ts";
+import type { Figures, Row } from "./row.ts";
+import { unforgedRow } from "./unforged-row.ts";
+
+export const ROWS: ReadonlyMap<string, Row> = new Map([
+  ["memory", memoryRow],
+  ["replay", replayRow],
+  ["search", searchRow],
+  ["slow-disk", slowDiskRow],
+  ["repair", repairRow],
+  ["standby", standbyRow],
+  ["terabytes", terabytesRow],
+  ["unforged", unforgedRow],
+]);
+
+/** By row. */
+export type Results = Record<string, Partial<Record<Engine, Origin & { readonly figures: Figures }>>>;
+
+export function table(results: Results): string {
+  const cells = Object.values(results).flatMap((row) => Object.values(row));
+  if (cells.length === 0) return "";
+  const lines = [...ROWS].flatMap(([id, { title, isOursOnly }]) => {
+    const names = new Set(Object.values(results[id] ?? {}).flatMap(({ figures }) => Object.keys(figures)));
+    const absent = isOursOnly === true ? "no such feature" : "not measured";
+    return Array.from(names, (name, index) => [
+      index === 0 ? title : "",
+      name,
+      ...ENGINES.map((engine) => results[id]?.[engine]?.figures[name] ?? absent),
+    ]);
+  });
+  const distinct = (key: keyof Origin): string => [...new Set(cells.map((cell) => cell[key]))].join(" or ");
+  const headings = ["Case", "Figure", ...ENGINES.map((engine) => HEADINGS[engine])];
+  return `Commit ${distinct("commit")}, on ${distinct("machine")}.\n\n${markdownTable(headings, lines)}`;
+}
