@@ -35,7 +35,7 @@ type Phase = "starting" | "serving" | "ending";
 /** Which received requests are handled. Source: Selector.close (closingChannels). */
 type Peer =
   | "connected"
-  /** Responses are lost. Requests are handled up to the first one that is not pipelined or has a retry window. */
+  /** The client has ended its side. Requests are handled up to the first one that is not pipelined or has a retry window. */
   | "closed"
   /** The client may have reconnected and resumed from that request, so only those that it never resends are handled. */
   | "mayHaveResent";
@@ -91,6 +91,7 @@ export class AdmissionCore<Response> {
   readonly #queueLimit: RequestQueueLimit;
   #phase: Phase = "starting";
   #peer: Peer = "connected";
+  #isSocketClosed = false;
   #throttledUntilMs: number | undefined;
   /** Oldest first, and empty while `ending`. */
   readonly #queued: Slot<Response>[] = [];
@@ -116,17 +117,24 @@ export class AdmissionCore<Response> {
   }
 
   get isClosed(): boolean {
-    return this.#peer !== "connected";
+    return this.#isSocketClosed;
   }
 
   get mustEndSocket(): boolean {
-    return this.isEnding && this.#inFlight.length === 0;
+    if (this.isEnding && this.#inFlight.length === 0) return true;
+    // A client that has ended its side may still read. Other requests than Produce could keep the socket for minutes.
+    return this.#peer !== "connected" && (this.#inFlight[0] ?? this.#preparing ?? this.next)?.isPipelined !== true;
+  }
+
+  /** Whether every request that has been read has reached its handler. */
+  get hasDispatchedAll(): boolean {
+    return this.#queued.length === 0 && this.#preparing === undefined;
   }
 
   /** Whether the socket is closed, and no request is left to handle. */
   get isDone(): boolean {
     if (!this.isClosed) return false;
-    return this.isEnding || (this.#queued.length === 0 && this.#preparing === undefined && this.#inFlight.length === 0);
+    return this.isEnding || (this.hasDispatchedAll && this.#inFlight.length === 0);
   }
 
   /** Whether another request may be taken from the input. */
@@ -237,6 +245,12 @@ export class AdmissionCore<Response> {
   }
 
   socketClosed(): void {
+    this.inputEnded();
+    this.#isSocketClosed = true;
+  }
+
+  inputEnded(): void {
+    if (this.#peer !== "connected") return;
     this.#peer = this.#inFlight.some(({ retryWindow }) => retryWindow < Infinity) ? "mayHaveResent" : "closed";
   }
 

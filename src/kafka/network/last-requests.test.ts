@@ -34,10 +34,10 @@ async function serve(isTls: boolean) {
     route(
       produce,
       "none",
-      async ({ timeoutMs }) => {
+      async ({ timeoutMs, acks }) => {
         handled.push(timeoutMs);
         await sleep(host.timers, 2);
-        return noResponse;
+        return acks === 0 ? noResponse : { responses: [] };
       },
       { pipelinedFrom: 3, releasesFrame: true, isOneWay: ({ acks }) => acks === 0 },
     ),
@@ -73,4 +73,19 @@ describe.for([{ isTls: false }, { isTls: true }])("a producer with acks=0 that c
     await expect.poll(() => server.connectionCount, { timeout: 30_000 }).toBe(0);
     expect(handled).toEqual(sent);
   });
+});
+
+test.for([
+  { last: "the end of its side", count: 150, topics: 0 },
+  { last: "an invalid length", count: 3, topics: 2001 },
+])("a producer gets all responses to what it sent before $last", async ({ last, count, topics }) => {
+  const RESPONSE_BYTES = 16;
+  const { server } = await serve(false);
+  const topicData = Array.from({ length: topics }, (_, at) => ({ name: `t${at}`, partitionData: [] }));
+  const socket = createConnection({ host: "127.0.0.1", port: server.port }).resume();
+  socket.write(Buffer.concat(Array(count).fill(frameOf(produce, 3, { acks: 1, timeoutMs: 1, topicData }))));
+  if (last === "an invalid length") socket.write(Buffer.alloc(4, 0xff));
+  else socket.end();
+  await once(socket, "close");
+  expect(socket.bytesRead).toBe(count * RESPONSE_BYTES);
 });

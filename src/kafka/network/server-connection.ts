@@ -92,7 +92,10 @@ export class ServerConnection implements DispatchOwner, Conditions {
       chunksAreBorrowed: true,
       space: () => this.#reader.space,
       drain: () => this.#drained(),
-      end: () => this.#sender.writer.end(),
+      end: () => {
+        this.#core.inputEnded();
+        this.advance();
+      },
       close: () => this.#closed(),
     });
   }
@@ -159,7 +162,6 @@ export class ServerConnection implements DispatchOwner, Conditions {
       if (!next.slot.isPipelined) this.account.charge(sentMs - next.handledMs);
       sendingMs = sentMs;
     }
-    if (core.mustEndSocket) this.#sender.writer.end();
     this.advance();
   }
 
@@ -170,13 +172,14 @@ export class ServerConnection implements DispatchOwner, Conditions {
     while (this.#beginRequest() || this.#readRequest());
     this.#isAdvancing = false;
     const { isBlocked, refusedLength } = this.#reader;
-    if (this.isClosed) this.#finishIfDone();
-    else if (refusedLength !== undefined && !this.#core.isEnding) this.#rejectLength(refusedLength);
-    else this.#setSocketPaused(isBlocked);
+    if (this.isClosed) return this.#finishIfDone();
+    if (refusedLength === undefined || this.#core.isEnding) this.#setSocketPaused(isBlocked);
+    else if (this.#core.hasDispatchedAll) this.#rejectLength(refusedLength);
+    if (this.#core.mustEndSocket) this.#sender.writer.end();
   }
 
   #receive(chunk: Buffer): void {
-    if (this.#core.isEnding) return;
+    if (this.#core.isEnding || this.#reader.refusedLength !== undefined) return;
     this.#receivedMs = this.#services.host.clock.monotonicMs();
     this.account.wasIdleFor(this.#receivedMs - this.idleSince);
     this.idleSince = this.#receivedMs;
