@@ -7,7 +7,7 @@ const EXHAUSTIVE_IN_GATE = [
   "src/cli/{odradek/{maintenance/rebalance-faults,health/verify},deploy/move-replicas,records/share-consume}.test.ts",
   "src/deploy/{plan/member-change,engine/full-stop}.test.ts",
   "src/host/sim/power-loss.test.ts",
-  "src/kafka/broker/{fuzz,outage,repair-faults}.test.ts",
+  "src/kafka/broker/{fuzz,outage,repair-{faults,cost}}.test.ts",
   "src/kafka/log/{cleaner/{cleaner,cleaner.property,crash},recovery/{corruption,recovery},manager/log-manager}.test.ts",
   "src/kafka/{replication/fetcher-core,coordinators/group/group-core}.property.test.ts",
   "src/zookeeper/quorum/election/{simulation,election.property}.test.ts",

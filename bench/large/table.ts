@@ -32,7 +32,8 @@ export function table(results: Results): string {
       ...ENGINES.map((engine) => results[id]?.[engine]?.figures[name] ?? absent),
     ]);
   });
-  const distinct = (key: keyof Origin): string => [...new Set(cells.map((cell) => cell[key]))].join(" or ");
+  const ours = Object.values(results).flatMap(({ odradek }) => odradek ?? []);
+  const distinct = (key: keyof Origin, of = cells): string => [...new Set(of.map((cell) => cell[key]))].join(" or ");
   const headings = ["Case", "Figure", ...ENGINES.map((engine) => HEADINGS[engine])];
-  return `Commit ${distinct("commit")}, on ${distinct("machine")}.\n\n${markdownTable(headings, lines)}`;
+  return `Commit ${distinct("commit", ours)}, on ${distinct("machine")}.\n\n${markdownTable(headings, lines)}`;
 }

@@ -22,7 +22,7 @@ describe.each([false, true])("clients that stay open across reset(), inProcess: 
   let client: KafkaClient;
   beforeAll(async () => {
     cluster = await startCluster({ inProcess, topics: [{ name: "orders", partitions: PARTITIONS.length }] });
-    const bootstrap = cluster.nodes.map(({ kafka }) => kafka);
+    const bootstrap = cluster.brokers.map((at) => ({ host: "localhost", port: Number(at.split(":")[1]) }));
     client = new KafkaClient({ host, bootstrap, clientId: "test", requestTimeoutMs: 30_000, random: host.random });
   });
   afterAll(async () => {
@@ -36,7 +36,7 @@ describe.each([false, true])("clients that stay open across reset(), inProcess: 
     const request = () => ({ topics: [{ name: "orders" }], allowAutoTopicCreation: true });
     const seen = new Set<number>();
     const progress = { isDone: false };
-    const asking = cluster.nodes.map(async ({ id }) => {
+    const asking = [1, 2, 3].map(async (id) => {
       while (!progress.isDone)
         seen.add((await client.send(id, metadata, request)).response.topics[0].partitions.length);
     });

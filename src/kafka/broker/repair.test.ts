@@ -43,7 +43,12 @@ describe("with a healthy leader", () => {
   });
 
   test("a repair keeps to its rate, and reports its progress", async () => {
-    const c = await filled(2, { "segment.bytes": "6000" }, ["odradek.repair.io.max.bytes.per.second=1024"], "x".repeat(5000));
+    const c = await filled(
+      2,
+      { "segment.bytes": "6000" },
+      ["odradek.repair.io.max.bytes.per.second=1024"],
+      "x".repeat(5000),
+    );
     const beganMs = c.world.nowMs;
     c.flip(2, 0);
     await c.settle();

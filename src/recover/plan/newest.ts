@@ -1,7 +1,7 @@
 import type { Metadata } from "../report.ts";
 import type { Inventory } from "./inventory.ts";
 
-/** Decides whether ZooKeeper's or the backup's version of a setting is the newer one. restore/rules then merges the two. */
+/** Decides whether ZooKeeper's or the backup's version of a setting is the newer one. backup/rules then merges the two. */
 
 export interface Comparison extends Inventory {
   /** ZooKeeper's data is known to have every change to a setting up to this time. */

@@ -101,9 +101,7 @@ describe("time index", () => {
     index.append(1000, 110);
     index.append(2000, 120);
     const offsetFor = async (timestamp: number) => (await index.entryFor(timestamp))?.offset ?? index.baseOffset;
-    expect(await Promise.all([999, 1000, 1999, 2000, 9999].map(offsetFor))).toEqual([
-      100, 110, 110, 120, 120,
-    ]);
+    expect(await Promise.all([999, 1000, 1999, 2000, 9999].map(offsetFor))).toEqual([100, 110, 110, 120, 120]);
     expect(stored(index).toString("hex")).toBe("00000000000003e80000000a00000000000007d000000014");
   });
 

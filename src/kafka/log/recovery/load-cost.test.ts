@@ -25,6 +25,6 @@ test.each(["a clean stop", "a crash", "the loss of an index"])(
   "after %s, an old segment costs a load one stat",
   async (after) => {
     const [small, large] = [await costOf(10, after), await costOf(100, after)];
-        expect(large).toEqual({ ...small, stats: small.stats + 90 });
+    expect(large).toEqual({ ...small, stats: small.stats + 90 });
   },
 );

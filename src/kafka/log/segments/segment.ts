@@ -342,10 +342,16 @@ export class Segment implements Cached {
       if (start === undefined) times = await this.timeIndex.planCut(-Infinity);
       const txns = await this.txns.planCut(offset);
       let max = times.last ?? { timestamp: NO_TIMESTAMP, offset: this.baseOffset };
-      await scanBatches(file, start ?? 0, position, { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES }, (buffer, at) => {
-        const timestamp = batchMaxTimestamp(buffer, at);
-        if (timestamp > max.timestamp) max = { timestamp, offset: batchLastOffset(buffer, at) };
-      });
+      await scanBatches(
+        file,
+        start ?? 0,
+        position,
+        { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES },
+        (buffer, at) => {
+          const timestamp = batchMaxTimestamp(buffer, at);
+          if (timestamp > max.timestamp) max = { timestamp, offset: batchLastOffset(buffer, at) };
+        },
+      );
       return { position, max, offsets, times, txns };
     });
   }
