@@ -1,6 +1,5 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { succeed } from "../test/servers/shell.ts";
 import { run } from "../test/support/harness/processes.ts";
 import type { Contestant } from "./contestants/contestant.ts";
 
@@ -19,7 +18,8 @@ export function dropFromCache(contestant: Contestant, topic: string): Promise<vo
 /** Includes the indexes, but no file of a single page. */
 export async function dropDirectoryFromCache(directory: string): Promise<void> {
   const script = 'sync -f "$0"; find "$0" -type f -size +4k -exec sh -ec "$1" sh {} +';
-  await succeed(["sh", "-ec", script, directory, DROP], { timeoutMs: 1_800_000 });
+  const { code, stderr } = await run("sh", ["-ec", script, directory, DROP], { timeoutMs: 1_800_000 });
+  if (code !== 0) throw new Error(`${directory} can't be dropped from the cache: ${stderr}`);
 }
 
 /** Runs a shell script with the topic's segments as its arguments. */

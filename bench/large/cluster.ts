@@ -1,20 +1,16 @@
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { realDisk } from "../../src/host/real/disk.ts";
 import type { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { partitionOffsets, type OffsetSpec } from "../../src/kafka/client/partition-offsets.ts";
-import { readTextFile, withOffsets } from "../../src/kafka/log/files/checkpoint.ts";
-import { HIGH_WATERMARK_FILE, RECOVERY_POINT_FILE } from "../../src/kafka/log/files/names.ts";
 import { must } from "../../src/lib/assert.ts";
-import { succeed } from "../../test/servers/shell.ts";
 import { ownClient } from "../../test/support/clusters/own-client.ts";
 import type { ServerProcess } from "../../test/support/harness/processes.ts";
-import { LoopDisk } from "../../test/twins/loop-disk.ts";
+import { BrokerDisk } from "../../test/support/large/broker-disk.ts";
+import { Cgroups } from "../../test/support/large/cgroups.ts";
+import { forge, plant, type ForgedLog, type Shape } from "../../test/support/large/forge.ts";
 import type { Contestant } from "../contestants/contestant.ts";
 import { dropDirectoryFromCache } from "../page-cache.ts";
 import { createPartitionsEverywhere, retried } from "../topics.ts";
-import { Cgroups } from "./cgroups.ts";
-import { forge, type ForgedLog, type Shape } from "./forge.ts";
 
 export const TOPIC = "large";
 export const MIB = 2 ** 20;
@@ -23,8 +19,6 @@ export const MEMORY_BYTES = 1024 * MIB;
 export const STEP_MS_MAX = 1_800_000;
 /** Kafka's usual heap alone would fill the limit. */
 const MEMORY_SETTINGS = ["ODRADEK_MEMORY=1g", "_JAVA_OPTIONS=-Xms64m -Xmx512m"];
-/** The image is sparse. */
-const DISK_SIZE = "16G";
 
 /** The servers of one row. Each broker runs within MEMORY_BYTES. */
 export class LargeCluster {
@@ -32,7 +26,7 @@ export class LargeCluster {
   readonly client: KafkaClient;
   readonly ids: readonly number[];
   readonly #cgroups = new Map<number, Cgroups>();
-  readonly #disks: LoopDisk[] = [];
+  readonly #disks: BrokerDisk[] = [];
   #discarded: Promise<void> | undefined;
 
   constructor(servers: Contestant) {
@@ -47,24 +41,14 @@ export class LargeCluster {
       const cgroups = new Cgroups();
       this.#cgroups.set(id, cgroups);
       cgroups.limitMemory(MEMORY_BYTES);
-      if (diskBytesPerSecond !== undefined) cgroups.throttle(await this.#mountDisk(id), diskBytesPerSecond);
+      if (diskBytesPerSecond === undefined) continue;
+      const disk = new BrokerDisk(this.logDir(id));
+      this.#disks.push(disk);
+      cgroups.throttle(await disk.attach(), diskBytesPerSecond);
     }
     for (const id of this.ids) this.startBroker(id);
     this.servers.launch();
     await this.servers.serving();
-  }
-
-  /** Returns the device. */
-  async #mountDisk(id: number): Promise<string> {
-    const [path, formatted] = [this.logDir(id), this.scratch(`formatted-${id}`)];
-    const disk = new LoopDisk(path);
-    this.#disks.push(disk);
-    await succeed(["cp", "-aT", path, formatted]);
-    await disk.create(DISK_SIZE);
-    await succeed(["cp", "-aT", formatted, path]);
-    // Otherwise the image's pages would be a second cache.
-    await succeed(["losetup", "--direct-io=on", (await succeed(["findmnt", "-no", "SOURCE", path])).trim()]);
-    return (await succeed(["mountpoint", "-d", path])).trim();
   }
 
   startBroker(id: number): void {
@@ -107,12 +91,8 @@ export class LargeCluster {
     for (const id of replicas.toReversed()) await this.broker(id).stop();
     const model = this.scratch("model");
     const log = await forge(model, shape);
-    const ends = new Map(assignment.map((_, partition) => [{ topic: TOPIC, partition }, log.endOffset]));
     for (const directory of replicas.map((id) => this.logDir(id))) {
-      for (const partition of assignment.keys())
-        await succeed(["cp", "-rT", model, join(directory, `${TOPIC}-${partition}`)], { timeoutMs: STEP_MS_MAX });
-      for (const path of [RECOVERY_POINT_FILE, HIGH_WATERMARK_FILE].map((name) => join(directory, name)))
-        writeFileSync(path, withOffsets(await readTextFile(realDisk, path), path, ends));
+      await plant(log, directory, TOPIC, partitions);
       await dropDirectoryFromCache(directory);
     }
     rmSync(model, { recursive: true });

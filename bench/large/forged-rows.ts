@@ -1,20 +1,18 @@
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { execFile } from "node:child_process";
 import { join } from "node:path";
 import process from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { segmentFileName } from "../../src/kafka/log/files/names.ts";
-import { SCRUBBER_FILE } from "../../src/kafka/log/scrubber/checkpoint.ts";
+import { promisify } from "node:util";
 import { must } from "../../src/lib/assert.ts";
 import { maxOf } from "../../src/lib/collections/lists.ts";
-import { succeed } from "../../test/servers/shell.ts";
 import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { eventually } from "../../test/support/harness/processes.ts";
+import { flipBit, type ForgedLog, type Shape } from "../../test/support/large/forge.ts";
 import { drive } from "../drivers/run.ts";
 import { cpuMs } from "../processes.ts";
 import { quantile } from "../statistics.ts";
 import { createTopic, untilEveryPartition, writeToEveryPartition } from "../topics.ts";
 import { counter, MIB, STEP_MS_MAX, TOPIC, type LargeCluster } from "./cluster.ts";
-import type { ForgedLog, Shape } from "./forge.ts";
 import { FETCH_BYTES, replay, writesDuring } from "./loads.ts";
 import { secondsOf, type Row } from "./row.ts";
 
@@ -24,6 +22,8 @@ const SOLID: Shape = { segments: 1, segmentBytes: 64 * MIB, valueBytes: 16_384, 
 /** It would find the holes. */
 const NO_SCRUBBER = { "odradek.scrubber.enable": false };
 const REPLAYED_PARTITIONS = 48;
+
+const execute = promisify(execFile);
 
 export const memoryRow: Row = {
   title: "300 full active segments",
@@ -95,12 +95,8 @@ export const repairRow: Row = {
   settings: { "odradek.scrubber.period.ms": 60_000 },
   async measure(cluster, scaled) {
     const log = await cluster.plant(1, { ...SOLID, segments: 2 + scaled(38) }, [1, 2]);
-    const name = segmentFileName(must(log.baseOffsets[1], "a second segment"), "log");
-    const pathOn = (id: number): string => join(cluster.logDir(id), `${TOPIC}-0`, name);
-    const bytes = readFileSync(pathOn(2));
-    bytes.writeUInt8(bytes.readUInt8(20e6) ^ 1, 20e6);
-    writeFileSync(pathOn(2), bytes);
-    rmSync(join(cluster.logDir(2), SCRUBBER_FILE), { force: true });
+    const replicaOn = (id: number): string => join(cluster.logDir(id), `${TOPIC}-0`);
+    const name = flipBit(replicaOn(2), must(log.baseOffsets[1], "a second segment"), 20e6);
     await cluster.serve(1, log);
     cluster.startBroker(2);
     const inSync = (): Promise<void> =>
@@ -112,7 +108,7 @@ export const repairRow: Row = {
     const { waitsMs } = await writesDuring(cluster, TOPIC, () =>
       eventually("the replica is repaired", bytesRead, STEP_MS_MAX).then(inSync),
     );
-    await succeed(["cmp", pathOn(1), pathOn(2)]);
+    await execute("cmp", [join(replicaOn(1), name), join(replicaOn(2), name)]);
     return { "Reads of the repair, MiB": Number(bytesRead()) / MIB, "Longest write, s": maxOf(waitsMs) / 1000 };
   },
 };
@@ -125,16 +121,16 @@ export const standbyRow: Row = {
     await cluster.serve(1, await cluster.plant(1, { ...SOLID, segments: scaled(16) }));
     const { bootstrap } = cluster.servers;
     const common = [cluster.scratch("backup"), "--topic", TOPIC, "--bootstrap", bootstrap];
-    const odradek = (...words: string[]): Promise<string> =>
-      succeed([join(packageRoot, "bin/odradek"), ...words, ...common], { timeoutMs: STEP_MS_MAX });
+    const odradek = async (...words: string[]): Promise<string> =>
+      (await execute(join(packageRoot, "bin/odradek"), [...words, ...common], { timeout: STEP_MS_MAX })).stdout;
     await odradek("backup");
     await odradek("restore", "--as", "standby");
     await drive("produce", { bootstrap, topic: TOPIC, records: 100 });
     await odradek("backup");
     // A process's counter includes its children that have ended.
     const before = counter(process.pid, "io", "rchar");
-    const output = await odradek("restore", "--as", "standby");
-    if (!output.includes(" 100 records")) throw new Error(`The restore did not add 100 records: ${output}`);
+    const output = await odradek("restore", "--as", "standby", "--json");
+    if (!/"records":100\b/.test(output)) throw new Error(`The restore did not add 100 records: ${output}`);
     return { "Reads of the restore, MiB": (counter(process.pid, "io", "rchar") - before) / MIB };
   },
 };

@@ -1,10 +1,10 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { apis } from "../../src/kafka/protocol/apis.ts";
 import { ErrorCode, errorName } from "../../src/kafka/protocol/error-codes.ts";
-import { batchBaseOffset, isBatchChecksumValid, wholeBatchSize } from "../../src/kafka/records/batch.ts";
 import { must } from "../../src/lib/assert.ts";
 import { ignoreOperational } from "../../src/lib/error.ts";
 import { encodeProduce, ReplayConnection, REQUEST_MS_MAX } from "../../test/support/busy/replay-connection.ts";
+import { advance } from "../../test/support/large/forge.ts";
 import { connectTo } from "../topics.ts";
 import { MIB, TOPIC, type LargeCluster } from "./cluster.ts";
 
@@ -45,18 +45,6 @@ export async function replay(address: string, partitions: number, bytes: number)
     connection.close();
   }
   return cursors.reduce((sum, { received }) => sum + received, 0);
-}
-
-function advance(cursor: { fetchOffset: number; received: number }, records: Buffer): void {
-  for (let at = 0; ;) {
-    const size = wholeBatchSize(records, at, records.length);
-    if (size === 0) return;
-    if (size < 0 || batchBaseOffset(records, at) !== cursor.fetchOffset || !isBatchChecksumValid(records, at, size))
-      throw new Error(`The batch at offset ${cursor.fetchOffset} is wrong`);
-    cursor.fetchOffset++;
-    cursor.received += size;
-    at += size;
-  }
 }
 
 export interface Writes {
