@@ -10,6 +10,7 @@ import { securityOf } from "../../src/cli/connection/client-security.ts";
 import { realHost } from "../../src/host/real/host.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { freePlace, up, type Ready } from "../support/clusters/local-cluster.ts";
+import { layoutProblems, recordCanvasTexts } from "./text-layout.ts";
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const SCREENSHOTS = process.env["SCREENSHOTS"];
@@ -33,6 +34,7 @@ export async function openPage(browser: Browser, url: string, locale = "en-US"):
     reducedMotion: "reduce",
   });
   context.setDefaultTimeout(20_000);
+  await recordCanvasTexts(context);
   const page = await context.newPage();
   const errors: string[] = [];
   page.on("pageerror", (error) => errors.push(error.stack ?? error.message));
@@ -99,7 +101,7 @@ export function useConsole(flags: readonly string[] = []): ConsoleUnderTest {
   return subject;
 }
 
-/** Fails if axe-core finds a serious or critical problem in what the page shows now, or if a table is clipped. */
+/** Fails if axe-core finds a serious or critical problem in what the page shows now, or if text is unreadable. */
 export async function expectAccessible(page: Page): Promise<void> {
   await page.evaluate(AXE);
   const { violations } = await page.evaluate<AxeResults>('axe.run({ resultTypes: ["violations"], preload: false })');
@@ -107,14 +109,15 @@ export async function expectAccessible(page: Page): Promise<void> {
   expect(
     serious.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html}: ${failureSummary}`)),
   ).toEqual([]);
-  await expectTablesFit(page);
+  await expectReadable(page);
 }
 
-/** In both languages. A cell may shorten a long value, but a table and its headers must be whole. */
-async function expectTablesFit(page: Page): Promise<void> {
+/** In both languages. No text may overlap, tables and their headers must be whole, and a cell is cut only for lack of room. */
+export async function expectReadable(page: Page): Promise<void> {
   const parts = page.locator("[role=table], [role=columnheader]");
-  if ((await parts.count()) === 0) return;
-  for (let language = 0; language < 2; language++) {
+  // The sign-in page has no switches.
+  const languages = (await page.locator(".sidebar-tools").count()) === 0 ? 1 : 2;
+  for (let language = 0; language < languages; language++) {
     const clipped = await parts.evaluateAll((all) =>
       all
         .filter((part) => part.scrollWidth > part.clientWidth)
@@ -122,8 +125,8 @@ async function expectTablesFit(page: Page): Promise<void> {
           (part) => `${part.ariaLabel ?? part.textContent} needs ${part.scrollWidth} px, and has ${part.clientWidth}`,
         ),
     );
-    expect.soft(clipped).toEqual([]);
-    await switchThemeAndLanguage(page);
+    expect.soft([...clipped, ...(await layoutProblems(page))]).toEqual([]);
+    if (languages > 1) await switchThemeAndLanguage(page);
   }
 }
 

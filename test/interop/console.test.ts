@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { launchBrowser, openPage } from "../console/harness.ts";
+import { expectReadable, launchBrowser, openPage } from "../console/harness.ts";
 import { apacheKafkaClassPath } from "../support/apache/apache-kafka.ts";
 import { startApacheZooKeeper } from "../support/apache/apache-zookeeper.ts";
 import { jvm } from "../support/apache/jvm.ts";
@@ -69,5 +69,6 @@ test.skipIf(classPath === undefined)("every page of the console works against Ap
     await page.goto(path);
     await page.getByRole("main").getByText(text).first().waitFor();
     expect([path, await page.getByRole("alert").allTextContents()]).toEqual([path, []]);
+    await expectReadable(page);
   }
 });

@@ -52,7 +52,7 @@ export function Chart({ label, times, series, format, height = 180 }: ChartProps
         width: element.clientWidth,
         height,
         ms: 1,
-        padding: [8, 22, 0, 0],
+        padding: [8, 26, 0, 0],
         legend: { show: false },
         cursor: { y: false, drag: { x: false, y: false } },
         scales: { y: { range: (_plot, _min, max) => [0, Math.max(4, max * 1.15)] } },
@@ -63,7 +63,7 @@ export function Chart({ label, times, series, format, height = 180 }: ChartProps
             space: 90,
             grid: { show: false },
             incrs: TIME_STEPS_MS,
-            values: (_plot, ticks) => ticks.map(f.time),
+            values: (_plot, ticks) => ticks.map(timeOfDay),
           },
           {
             ...axis,
@@ -127,6 +127,11 @@ export function Chart({ label, times, series, format, height = 180 }: ChartProps
       )}
     </figure>
   );
+}
+
+/** The date and the zone are shown for the time under the pointer. */
+function timeOfDay(ms: number): string {
+  return new Date(ms).toTimeString().slice(0, "00:00:00".length);
 }
 
 const BYTE_STEPS = Array.from({ length: 50 }, (_, power) => 2 ** power);

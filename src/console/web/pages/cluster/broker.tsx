@@ -106,7 +106,6 @@ function Directories({ id }: { readonly id: number }): ReactNode {
                 rowKey={({ path }) => path}
                 columns={[
                   {
-                    width: "minmax(240px, 3fr)",
                     id: "directory",
                     header: t.directory,
                     cell: ({ path }) => <code>{path}</code>,
@@ -148,7 +147,6 @@ function Directories({ id }: { readonly id: number }): ReactNode {
                     cell: ({ role }) => <Badge tone={REPLICA_TONES[role]}>{t.replicaRoles[role]}</Badge>,
                   },
                   {
-                    width: "minmax(240px, 3fr)",
                     id: "directory",
                     header: t.directory,
                     cell: ({ directory }) => <code>{directory}</code>,
@@ -185,9 +183,8 @@ function Settings({ id }: { readonly id: number }): ReactNode {
             empty={<Empty title={words.noMatch} />}
             rowKey={({ name }) => name}
             columns={[
-              { width: "minmax(300px, 2fr)", id: "name", header: t.name, cell: ({ name }) => <code>{name}</code> },
+              { id: "name", header: t.name, cell: ({ name }) => <code>{name}</code> },
               {
-                width: "minmax(200px, 2fr)",
                 id: "value",
                 header: t.value,
                 cell: ({ value, sensitive }) =>

@@ -64,7 +64,7 @@ function BrokerTable({ brokers }: { readonly brokers: readonly Broker[] }): Reac
   const share = (header: string, of: keyof Broker["skew"]) => ({
     id: of,
     header,
-    width: of === "bytes" ? "minmax(140px, 1fr)" : "minmax(110px, 1fr)",
+    minWidth: of === "bytes" ? 140 : 110,
     cell: (broker: Broker) => <Share broker={broker} all={brokers} of={of} />,
   });
   return (
@@ -87,7 +87,6 @@ function BrokerTable({ brokers }: { readonly brokers: readonly Broker[] }): Reac
             ),
           },
           {
-            width: "minmax(170px, 2fr)",
             id: "address",
             header: words.addressAndBuild,
             cell: (broker) => <AddressAndBuild address={broker.address ?? "–"} build={<Build broker={broker} />} />,

@@ -190,7 +190,6 @@ function PlanTables({ plan }: { readonly plan: Plan }): ReactNode {
       id: key,
       header,
       align: "right" as const,
-      width: key === "bytes" ? "minmax(180px, 2fr)" : "minmax(90px, 1fr)",
       cell,
     };
   };

@@ -44,7 +44,6 @@ function Members({ members }: { readonly members: readonly Member[] }): ReactNod
   const stat = (header: string, show: (stats: NonNullable<Member["stats"]>) => ReactNode) => ({
     id: header,
     header,
-    width: "minmax(85px, 1fr)",
     align: "right" as const,
     cell: ({ stats }: Member) => (stats === null ? "–" : show(stats)),
   });
@@ -76,7 +75,6 @@ function Members({ members }: { readonly members: readonly Member[] }): ReactNod
           },
           { id: "role", header: t.role, width: 135, cell: ({ role }) => <RoleBadge role={role} /> },
           {
-            width: "minmax(170px, 2fr)",
             id: "address",
             header: words.addressAndBuild,
             cell: (member) => <AddressAndBuild address={member.address} build={buildOf(member)} />,

@@ -175,7 +175,6 @@ function Offsets({
           {
             id: "topic",
             header: t.common.topic,
-            width: "minmax(9rem, 2fr)",
             sort: ({ topic }) => topic,
             cell: ({ topic }) => <Link href={links.topic(topic)}>{topic}</Link>,
           },
@@ -214,7 +213,6 @@ function Offsets({
             ? {
                 id: "member",
                 header: isShare ? t.groups.members : t.groups.member,
-                width: "minmax(9rem, 2fr)",
                 cell: ({ topic, partition }) => <Clients members={assigned.get(`${topic}-${partition}`) ?? []} />,
               }
             : {
@@ -287,13 +285,11 @@ function Members({ members }: { readonly members: readonly GroupMemberView[] }):
           {
             id: "client",
             header: t.groups.client,
-            width: "minmax(8rem, 1fr)",
             cell: ({ clientId }) => visible(clientId),
           },
           {
             id: "member",
             header: t.groups.member,
-            width: "minmax(10rem, 2fr)",
             cell: ({ memberId, instanceId }) => (
               <span className="mono muted" title={memberId}>
                 {visible(instanceId ?? memberId)}
@@ -304,7 +300,6 @@ function Members({ members }: { readonly members: readonly GroupMemberView[] }):
           {
             id: "assignment",
             header: t.groups.assignment,
-            width: "minmax(10rem, 2fr)",
             cell: ({ partitions }) => <Assignment partitions={partitions} />,
           },
           ...(members.some(({ target }) => target !== null)
@@ -312,7 +307,6 @@ function Members({ members }: { readonly members: readonly GroupMemberView[] }):
                 {
                   id: "target",
                   header: protocol.target,
-                  width: "minmax(10rem, 2fr)",
                   cell: ({ target }: GroupMemberView) => <Assignment partitions={target ?? []} />,
                 },
                 { id: "epoch", header: protocol.epoch, width: 90, cell: ({ epoch }: GroupMemberView) => epoch },

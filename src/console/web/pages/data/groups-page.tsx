@@ -99,7 +99,6 @@ export function GroupsPage(): ReactNode {
                 {
                   id: "group",
                   header: t.groups.group,
-                  width: "minmax(12rem, 2fr)",
                   sort: ({ id }) => id,
                   cell: ({ id, type }) => <GroupLink id={id} isShare={type === "share"} />,
                 },
@@ -113,7 +112,6 @@ export function GroupsPage(): ReactNode {
                 {
                   id: "topics",
                   header: t.groups.topics,
-                  width: "minmax(8rem, 2fr)",
                   cell: ({ id }) => <span className="muted">{topicsOf(id)}</span>,
                 },
                 {
@@ -178,7 +176,6 @@ export function GroupsOfTopic({ topic }: { readonly topic: string }): ReactNode 
                 {
                   id: "group",
                   header: t.groups.group,
-                  width: "1fr",
                   sort: ({ id }) => id,
                   cell: ({ id, isShare }) => <GroupLink id={id} isShare={isShare} />,
                 },

@@ -247,13 +247,11 @@ function RecordTable({
         {
           id: "key",
           header: t.records.key,
-          width: "minmax(7rem, 1fr)",
           cell: ({ key }) => <Inline payload={key} />,
         },
         {
           id: "value",
           header: t.records.value,
-          width: "minmax(9rem, 4fr)",
           cell: ({ value }) => <Inline payload={value} />,
         },
         ...(narrow

@@ -71,7 +71,6 @@ function TopicPicker(): ReactNode {
                 {
                   id: "topic",
                   header: t.common.topic,
-                  width: "1fr",
                   cell: ({ name }) => <Link href={recordsPath(name)}>{name}</Link>,
                 },
                 {

@@ -113,7 +113,6 @@ export function ResetOffsets({
                   {
                     id: "partition",
                     header: t.common.partition,
-                    width: "1fr",
                     cell: (row) => `${row.topic}-${row.partition}`,
                   },
                   {

@@ -70,13 +70,11 @@ export function SettingsTable({
           {
             id: "name",
             header: t.topics.name,
-            width: "minmax(16rem, 2fr)",
             cell: ({ name }) => <span className="mono">{name}</span>,
           },
           {
             id: "value",
             header: t.topics.value,
-            width: "minmax(10rem, 2fr)",
             cell: ({ value, sensitive }) =>
               sensitive ? <Badge>{t.topics.hidden}</Badge> : <span className="mono">{value}</span>,
           },

@@ -203,7 +203,7 @@ function PartitionMap({ view }: { readonly view: TopicView }): ReactNode {
           ...view.brokers.map(({ id, live }) => ({
             id: `broker-${id}`,
             header: `${t.common.broker(id)}${live ? "" : ` (${t.topics.down})`}`,
-            width: "minmax(11rem, 1fr)",
+            minWidth: "11rem",
             sort: ({ replicas }: PartitionView) => replicas.find(({ broker }) => broker === id)?.bytes ?? -1,
             cell: (partition: PartitionView) => replicaOn(id, partition),
           })),

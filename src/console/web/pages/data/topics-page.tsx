@@ -75,7 +75,6 @@ export function TopicsPage(): ReactNode {
                 {
                   id: "name",
                   header: t.topics.name,
-                  width: "minmax(12rem, 3fr)",
                   sort: ({ name }) => name,
                   cell: (topic) => (
                     <>

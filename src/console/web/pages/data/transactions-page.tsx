@@ -90,7 +90,6 @@ function Held({ held, now, onAbort }: ListProps & { readonly held: readonly Held
           {
             id: "partition",
             header: t.common.partition,
-            width: "minmax(8rem, 1fr)",
             cell: ({ topic, partition }) => (
               <Link href={links.topic(topic)}>
                 {topic}-{partition}
@@ -100,7 +99,6 @@ function Held({ held, now, onAbort }: ListProps & { readonly held: readonly Held
           {
             id: "heldBy",
             header: t.transactions.heldBy,
-            width: "minmax(8rem, 1fr)",
             cell: ({ transactionalId, producerId }) =>
               visible(transactionalId ?? (producerId === null ? "–" : t.transactions.producer(producerId))),
           },
@@ -173,14 +171,12 @@ function Open({ open, now, onAbort }: ListProps & { readonly open: TransactionsV
           {
             id: "id",
             header: t.transactions.id,
-            width: "minmax(8rem, 1fr)",
             sort: (one) => one.transactionalId,
             cell: (one) => visible(one.transactionalId),
           },
           {
             id: "partitions",
             header: t.common.partitions,
-            width: "minmax(8rem, 1fr)",
             cell: ({ partitions }) => (
               <span className="muted">
                 {partitions.map(({ topic, partition }) => `${topic}-${partition}`).join(", ")}

@@ -58,7 +58,6 @@ export function SubjectsPage(): ReactNode {
                 {
                   id: "subject",
                   header: t.subject,
-                  width: "minmax(12rem, 1fr)",
                   cell: (subject) => <Link href={links.subject(subject)}>{subject}</Link>,
                 },
                 {

@@ -47,7 +47,6 @@ export function AclsPage(): ReactNode {
     {
       id: "principal",
       header: t.principal,
-      width: "minmax(9rem, 2fr)",
       sort: (rule) => rule.principal,
       cell: (rule) => <strong title={rule.principal}>{rule.principal}</strong>,
     },
@@ -58,11 +57,10 @@ export function AclsPage(): ReactNode {
       sort: (rule) => rule.permission,
       cell: (rule) => <Permission rule={rule} />,
     },
-    { id: "operations", header: t.operations, width: "minmax(14rem, 3fr)", cell: (rule) => <Operations rule={rule} /> },
+    { id: "operations", header: t.operations, cell: (rule) => <Operations rule={rule} /> },
     {
       id: "resource",
       header: t.resource,
-      width: "minmax(12rem, 3fr)",
       sort: (rule) => `${rule.resourceType} ${rule.name}`,
       cell: (rule) => <Resource rule={rule} />,
     },

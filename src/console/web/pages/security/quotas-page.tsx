@@ -54,13 +54,11 @@ export function QuotasPage(): ReactNode {
     {
       id: "entity",
       header: t.entity,
-      width: "minmax(14rem, 3fr)",
       cell: ({ entity }) => <EntityName entity={entity} />,
     },
     ...[...CLIENT_KEYS, IP_KEY].map((key): Column<Quota> => ({
       id: key,
       header: t.keys[key],
-      width: "minmax(124px, 1fr)",
       align: "right",
       sort: ({ values }) => values[key],
       cell: ({ values }) => <Limit of={key} value={values[key]} />,

@@ -82,14 +82,12 @@ export function UsersPage(): ReactNode {
                 {
                   id: "user",
                   header: t.user,
-                  width: "minmax(10rem, 2fr)",
                   sort: ({ user }) => user,
                   cell: ({ user }) => <strong title={user}>{user}</strong>,
                 },
                 {
                   id: "mechanisms",
                   header: t.mechanisms,
-                  width: "minmax(17rem, 2fr)",
                   cell: ({ credentials, error }) => (
                     <span className="row">
                       {error !== undefined && <Badge tone="bad">{error}</Badge>}
