@@ -248,7 +248,7 @@ test("shows a share group's members, lag and redeliveries, resets it, and delete
   await sees("No groups yet");
 });
 
-test("shows dropped jobs, sets a dead-letter topic, and links a dead letter to its original", async () => {
+test("shows dropped jobs, sets a dead-letter topic, links a dead letter to its original, and runs it again", async () => {
   const { admin } = app;
   const groupId = "mailers";
   await fill("mails", 2, 1);
@@ -285,7 +285,24 @@ test("shows dropped jobs, sets a dead-letter topic, and links a dead letter to i
   await check("dead-letter");
   await page.getByRole("link", { name: "Original record: mails-0, offset 1" }).click();
   await page.getByRole("region", { name: "Key", exact: true }).getByText("customer-1").waitFor();
-  await admin.groups.delete([groupId]);
+
+  const end = async () => (await admin.cluster.offsets([{ topic: "mails", partition: 0 }], "latest"))[0].offset;
+  await open(`/groups?id=${groupId}`);
+  await press("Run failed jobs again");
+  await dialog().getByRole("link", { name: "mails-0, offset 1" }).waitFor();
+  await check("retry-jobs");
+  expect(await end()).toBe(2);
+  await confirm("Queue these jobs");
+  await sees("Jobs queued again: 1");
+  await press("Run failed jobs again");
+  await sees("Jobs to queue: 0");
+  expect(await end()).toBe(3);
+
+  await rejectOne();
+  await sees("Dead letters: 2");
+  await Promise.all(upTo(2).map(() => page.request.post("/api/group/retry", { data: { group: groupId } })));
+  expect(await end()).toBe(4);
+  await admin.groups.delete([groupId, `${groupId}.retry`]);
 });
 
 test("shows which transaction blocks a partition, and aborts it", async () => {

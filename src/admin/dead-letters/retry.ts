@@ -39,6 +39,14 @@ export interface RetryRequest {
   readonly onNotice: (text: string) => void;
 }
 
+export interface RetryCounts {
+  jobs: number;
+  /** Those of the `jobs` whose original is gone, so that the letter's copy is used. */
+  withoutHeaders: number;
+  /** With the postponed ones. */
+  skipped: number;
+}
+
 interface Letter {
   readonly record: FoundRecord;
   readonly origin: Origin;
@@ -48,7 +56,7 @@ interface Letter {
  * Appends the jobs of a share group's dead letters to their partitions again. The consumer group GROUP.retry records how
  * far that has come. Its offset follows the writes, so an interrupted run may repeat jobs, but skips none.
  */
-export async function retryDeadLetters(admin: Admin, request: RetryRequest): Promise<void> {
+export async function retryDeadLetters(admin: Admin, request: RetryRequest): Promise<RetryCounts> {
   const { group, timeoutMs } = request;
   if (!(await isShareGroup(admin, group)))
     throw new OperationalError("GROUP_ID_NOT_FOUND", `share group ${group} does not exist`);
@@ -62,7 +70,7 @@ export async function retryDeadLetters(admin: Admin, request: RetryRequest): Pro
   // A job may fit its topic only when it is compressed.
   const producer = copyProducer(admin.client, timeoutMs, Codec.gzip);
   try {
-    await new RetryRun(admin, producer, request).run(topic);
+    return await new RetryRun(admin, producer, request).run(topic);
   } finally {
     await producer.close();
   }
@@ -74,6 +82,7 @@ class RetryRun {
   readonly #request: RetryRequest;
   /** By topic. */
   readonly #isCompacted = new Map<string, boolean>();
+  readonly #counts: RetryCounts = { jobs: 0, withoutHeaders: 0, skipped: 0 };
   readonly #seen = new Set<string>();
   /** The partitions that the group reads. A forged letter must not lead to a write anywhere else. */
   #sources: ReadonlySet<string> = new Set();
@@ -84,7 +93,7 @@ class RetryRun {
     this.#request = request;
   }
 
-  async run(topic: string): Promise<void> {
+  async run(topic: string): Promise<RetryCounts> {
     const { group, onNotice } = this.#request;
     this.#sources = new Set((await this.#admin.shareGroups.offsetsOrErrors(group)).map(partitionName));
     const stored = await readProgress(this.#admin, group);
@@ -102,6 +111,7 @@ class RetryRun {
       const left = new Set([...postponed].filter((due) => due >= start));
       await this.#retryPartition(at, { offset: Math.max(offset, start), postponed: left }, end);
     }
+    return this.#counts;
   }
 
   async #retryPartition(at: TopicPartition, progress: Progress, end: number): Promise<void> {
@@ -119,6 +129,8 @@ class RetryRun {
       for (const one of due) postponed.delete(one.offset);
       await this.#retryLetters(this.#ownLetters(due), ({ record, origin }, outcome) => {
         if (outcome.kind === "postponed") postponed.add(record.offset);
+        this.#counts["reason" in outcome ? "skipped" : "jobs"]++;
+        if (outcome.kind === "copy") this.#counts.withoutHeaders++;
         this.#request.onJob(origin, outcome);
       });
       progress.offset = Math.max(progress.offset, Math.min(next, end));

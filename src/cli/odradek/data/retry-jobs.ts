@@ -15,10 +15,8 @@ export async function retryJobs(group: string, options: RetryJobsOptions, io: Ad
   const { json = false, timeout: timeoutMs } = options;
   const execute = isConfirmed(options);
   const verb = execute ? "queued" : "would queue";
-  const counts = { original: 0, copy: 0, skipped: 0 };
   const onJob = (job: RecordPlace, outcome: RetryOutcome): void => {
     const isPostponed = outcome.kind === "postponed";
-    counts[outcome.kind === "postponed" ? "skipped" : outcome.kind]++;
     if ("reason" in outcome)
       io.err(
         `skipped the job at ${placeText(job)}: ${outcome.reason}${isPostponed ? ". The next run tries it again" : ""}`,
@@ -28,12 +26,10 @@ export async function retryJobs(group: string, options: RetryJobsOptions, io: Ad
         placeText(job) + (outcome.kind === "copy" ? " is gone: using the dead letter's copy, without headers" : ""),
       );
   };
-  await withCluster(options, io, (admin) =>
+  const { jobs, withoutHeaders, skipped } = await withCluster(options, io, (admin) =>
     retryDeadLetters(admin, { group, execute, timeoutMs, onJob, onNotice: io.err }),
   );
-  const { original, copy, skipped } = counts;
-  const jobs = original + copy;
-  if (json) io.out(JSON.stringify({ group, executed: execute, jobs, withoutHeaders: copy, skipped }));
+  if (json) io.out(JSON.stringify({ group, executed: execute, jobs, withoutHeaders, skipped }));
   else io.out(`${verb} ${counted(jobs, "job")} again`);
   if (options.execute !== true && jobs > 0) io.err("dry run: add --execute to queue these jobs");
   return skipped > 0 ? ExitCode.failed : ExitCode.ok;

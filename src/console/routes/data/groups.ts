@@ -6,6 +6,7 @@ import { UsageError } from "../../../lib/error.ts";
 import { route } from "../../server/route.ts";
 import { groupPage, type GroupPage, type GroupPageQuery } from "../../views/group-pages.ts";
 import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "../../views/groups.ts";
+import { executeRetry, previewRetry } from "../../views/job-retries.ts";
 import { groupSettings } from "../../views/settings.ts";
 import { identifier, offset, partitionNumber, PARTITIONS_MAX, settingChanges, topicName } from "./schemas.ts";
 
@@ -96,6 +97,18 @@ export const groupRoutes = {
     handle: async ({ group, offsets }, { admin }) => {
       await applyReset(admin, group, offsets);
     },
+  }),
+  "GET /group/retry": route({
+    changes: false,
+    summary: "Counts a share group's failed jobs that a retry would queue or skip, and lists the first 100 of each.",
+    input: named,
+    handle: ({ group }, context) => previewRetry(context, group),
+  }),
+  "POST /group/retry": route({
+    changes: true,
+    summary: "Queues a share group's failed jobs again, as `odradek groups retry` does. Check `skipped` in the result.",
+    input: named,
+    handle: ({ group }, context) => executeRetry(context, group),
   }),
   "POST /group/delete": route({
     changes: true,

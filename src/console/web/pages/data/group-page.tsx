@@ -23,6 +23,7 @@ import { largest, Pending, recordsPath } from "./parts.tsx";
 import { visible } from "./payload.ts";
 import { useProtocolText, useShareText } from "./protocol-texts.ts";
 import { ResetOffsets, type ResetTarget } from "./reset-offsets.tsx";
+import { RetryJobs } from "./retry-jobs.tsx";
 import { useText } from "./texts.ts";
 
 const SAMPLE_EVERY_MS = 2000;
@@ -56,6 +57,7 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
       actions={
         detail && (
           <>
+            {isShare && <RetryJobs group={group} />}
             <Button changes variant="danger" disabled={active} onClick={() => setDeleting(true)}>
               {t.groups.delete}
             </Button>

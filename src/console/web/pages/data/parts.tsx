@@ -1,4 +1,5 @@
 import type { ReactNode } from "react";
+import type { RecordPlace } from "../../../../admin/records-at.ts";
 import { SCHEMAS_TOPIC } from "../../../../schemas/topic.ts";
 import { Checkbox, links } from "../../ui/index.ts";
 import { zonedTime } from "../../ui/quantities.ts";
@@ -10,6 +11,11 @@ export function recordsPath(
 ): string {
   const start = at?.offset === undefined ? {} : { from: "offset", at: at.offset };
   return links.records(topic, { partition: at?.partition, ...start });
+}
+
+/** Opens the record's details. */
+export function recordPath({ topic, partition, offset }: RecordPlace): string {
+  return links.records(topic, { partition, from: "offset", at: offset, record: `${partition}-${offset}` });
 }
 
 export function includes(text: string, search: string): boolean {

@@ -1,0 +1,93 @@
+import { useState, type ReactNode } from "react";
+import type { RetryReport } from "../../../views/job-retries.ts";
+import { Button, Dialog, Link, Loaded, Loading, messages, Notice, toast, useApi, useFormat } from "../../ui/index.ts";
+import { call } from "./forms.tsx";
+import { recordPath } from "./parts.tsx";
+
+const useRetryText = messages({
+  en: {
+    title: "Run failed jobs again",
+    action: "Queue these jobs",
+    due: (count: string) => `Jobs to queue: ${count}`,
+    queued: (count: string) => `Jobs queued again: ${count}`,
+    skipped: (count: string) => `Jobs that cannot be queued: ${count}`,
+    withoutHeaders: (count: string) => `Jobs that lose their headers, because the original record is gone: ${count}`,
+    job: (partition: string, offset: number) => `${partition}, offset ${offset}`,
+    more: (count: string) => `and ${count} more`,
+    warning: "Each job is appended to its partition as a new record. Every other group that reads the topic gets it too.",
+  },
+  zh: {
+    title: "重新运行失败的任务",
+    action: "将这些任务重新入队",
+    due: (count) => `待入队的任务：${count}`,
+    queued: (count) => `已重新入队的任务：${count}`,
+    skipped: (count) => `无法入队的任务：${count}`,
+    withoutHeaders: (count) => `因原始记录已不存在而丢失消息头的任务：${count}`,
+    job: (partition, offset) => `${partition}，偏移量 ${offset}`,
+    more: (count) => `另有 ${count} 个`,
+    warning: "每个任务都会作为新记录追加到原分区。读取该主题的其他组也会收到它。",
+  },
+});
+
+/** A button for a share group that has a dead-letter topic. */
+export function RetryJobs({ group }: { readonly group: string }): ReactNode {
+  const [t, { number }] = [useRetryText(), useFormat()];
+  const [isAsking, setAsking] = useState(false);
+  const [incomplete, setIncomplete] = useState<RetryReport>();
+  const settings = useApi("GET /group/settings", { group });
+  const preview = useApi("GET /group/retry", { group }, { enabled: isAsking });
+  if (!settings.data?.deadLetterTopic) return null;
+  const hasLetters = preview.isSuccess && !preview.isFetching && preview.data.listed.length > 0;
+  const run = async (): Promise<void> => {
+    const report = await call("POST /group/retry", { group });
+    if (report.skipped > 0) setIncomplete(report);
+    else toast(t.queued(number(report.jobs)));
+  };
+  return (
+    <>
+      <Button changes onClick={() => setAsking(true)}>
+        {t.title}
+      </Button>
+      {isAsking && (
+        <Dialog title={t.title} submit={{ label: t.action, run, danger: true, disabled: !hasLetters }} onClose={() => setAsking(false)}>
+          {preview.isFetching ? <Loading /> : <Loaded query={preview}>{(report) => <Report report={report} heading={t.due} />}</Loaded>}
+          <Notice tone="warn">{t.warning}</Notice>
+        </Dialog>
+      )}
+      {incomplete && (
+        <Dialog title={t.title} onClose={() => setIncomplete(undefined)}>
+          <Report report={incomplete} heading={t.queued} />
+        </Dialog>
+      )}
+    </>
+  );
+}
+
+interface ReportProps {
+  readonly report: RetryReport;
+  readonly heading: (count: string) => string;
+}
+
+function Report({ report: { jobs, skipped, withoutHeaders, listed, notices }, heading }: ReportProps): ReactNode {
+  const [t, { number }] = [useRetryText(), useFormat()];
+  const unlisted = jobs + skipped - listed.length;
+  return (
+    <>
+      <strong>{heading(number(jobs))}</strong>
+      {skipped > 0 && <Notice tone="bad">{t.skipped(number(skipped))}</Notice>}
+      {withoutHeaders > 0 && <Notice tone="warn">{t.withoutHeaders(number(withoutHeaders))}</Notice>}
+      <ul className="data-jobs">
+        {listed.map((job, index) => (
+          <li key={index}>
+            <Link href={recordPath(job)}>{t.job(`${job.topic}-${job.partition}`, job.offset)}</Link>
+            {job.reason !== undefined && `: ${job.reason}`}
+          </li>
+        ))}
+        {unlisted > 0 && <li>{t.more(number(unlisted))}</li>}
+      </ul>
+      {notices.map((text) => (
+        <Notice key={text}>{text}</Notice>
+      ))}
+    </>
+  );
+}
