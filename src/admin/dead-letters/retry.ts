@@ -30,13 +30,18 @@ export type RetryOutcome =
   /** The next run tries a postponed job again. */
   { readonly kind: "original" | "copy" } | { readonly kind: "skipped" | "postponed"; readonly reason: string };
 
+export type RetryNotice =
+  /** No progress is recorded for this dead-letter topic. */
+  | { readonly kind: "firstRun"; readonly topic: string }
+  | { readonly kind: "deletedLetters"; readonly before: RecordPlace };
+
 export interface RetryRequest {
   readonly group: string;
   /** Otherwise nothing is written. */
   readonly execute: boolean;
   readonly timeoutMs: number;
   readonly onJob: (job: RecordPlace, outcome: RetryOutcome) => void;
-  readonly onNotice: (text: string) => void;
+  readonly onNotice: (notice: RetryNotice) => void;
 }
 
 export interface RetryCounts {
@@ -103,11 +108,11 @@ class RetryRun {
     const shortened = ranges.filter(({ at, end }) => (stored.get(partitionName(at))?.offset ?? 0) > end);
     if (shortened.length > 0) throw pastTheEnd(group, shortened);
     if (ranges.some(({ at, start, end }) => start < end && !stored.has(partitionName(at))))
-      onNotice(`no earlier retry is recorded, so this one begins with the oldest dead letters in ${topic}`);
+      onNotice({ kind: "firstRun", topic });
     for (const { at, start, end } of ranges) {
       const { offset, postponed } = stored.get(partitionName(at)) ?? { offset: start, postponed: [] };
       if ([offset, ...postponed].some((due) => due < start))
-        onNotice(`dead letters before ${placeText({ ...at, offset: start })} were deleted without a retry`);
+        onNotice({ kind: "deletedLetters", before: { ...at, offset: start } });
       const left = new Set([...postponed].filter((due) => due >= start));
       await this.#retryPartition(at, { offset: Math.max(offset, start), postponed: left }, end);
     }

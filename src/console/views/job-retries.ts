@@ -1,4 +1,4 @@
-import { retryDeadLetters, type RetryCounts } from "../../admin/dead-letters/retry.ts";
+import { retryDeadLetters, type RetryCounts, type RetryNotice } from "../../admin/dead-letters/retry.ts";
 import type { RecordPlace } from "../../admin/records-at.ts";
 import type { ConsoleContext } from "../server/context.ts";
 import { HttpError } from "../server/errors.ts";
@@ -11,7 +11,7 @@ const LISTED_MAX = 100;
 export interface RetryReport extends Readonly<RetryCounts> {
   /** The first skipped jobs, with their reasons, and then the first queued ones. */
   readonly listed: (RecordPlace & { readonly reason?: string })[];
-  readonly notices: string[];
+  readonly notices: RetryNotice[];
 }
 
 /** For `context.shared`. */
@@ -37,7 +37,7 @@ export async function executeRetry(context: ConsoleContext, group: string): Prom
 async function retry({ admin }: ConsoleContext, group: string, execute: boolean): Promise<RetryReport> {
   const skipped: RetryReport["listed"] = [];
   const queued: RetryReport["listed"] = [];
-  const notices: string[] = [];
+  const notices: RetryNotice[] = [];
   const counts = await retryDeadLetters(admin, {
     group,
     execute,
@@ -46,7 +46,7 @@ async function retry({ admin }: ConsoleContext, group: string, execute: boolean)
       if ("reason" in outcome) keep(skipped, { topic, partition, offset, reason: outcome.reason });
       else keep(queued, { topic, partition, offset });
     },
-    onNotice: (text) => keep(notices, text),
+    onNotice: (notice) => keep(notices, notice),
   });
   return { ...counts, listed: [...skipped, ...queued], notices };
 }

@@ -1,4 +1,4 @@
-import { retryDeadLetters, type RetryOutcome } from "../../../admin/dead-letters/retry.ts";
+import { retryDeadLetters, type RetryNotice, type RetryOutcome } from "../../../admin/dead-letters/retry.ts";
 import { placeText, type RecordPlace } from "../../../admin/records-at.ts";
 import { counted } from "../../../lib/text/wording.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
@@ -27,10 +27,16 @@ export async function retryJobs(group: string, options: RetryJobsOptions, io: Ad
       );
   };
   const { jobs, withoutHeaders, skipped } = await withCluster(options, io, (admin) =>
-    retryDeadLetters(admin, { group, execute, timeoutMs, onJob, onNotice: io.err }),
+    retryDeadLetters(admin, { group, execute, timeoutMs, onJob, onNotice: (notice) => io.err(noticeText(notice)) }),
   );
   if (json) io.out(JSON.stringify({ group, executed: execute, jobs, withoutHeaders, skipped }));
   else io.out(`${verb} ${counted(jobs, "job")} again`);
   if (options.execute !== true && jobs > 0) io.err("dry run: add --execute to queue these jobs");
   return skipped > 0 ? ExitCode.failed : ExitCode.ok;
+}
+
+function noticeText(notice: RetryNotice): string {
+  return notice.kind === "firstRun"
+    ? `no earlier retry is recorded, so this one begins with the oldest dead letters in ${notice.topic}`
+    : `dead letters before ${placeText(notice.before)} were deleted without a retry`;
 }

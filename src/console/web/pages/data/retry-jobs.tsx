@@ -1,4 +1,5 @@
 import { useState, type ReactNode } from "react";
+import type { RecordPlace } from "../../../../admin/records-at.ts";
 import type { RetryReport } from "../../../views/job-retries.ts";
 import { Button, Dialog, Link, Loaded, Loading, messages, Notice, toast, useApi, useFormat } from "../../ui/index.ts";
 import { call } from "./forms.tsx";
@@ -14,7 +15,10 @@ const useRetryText = messages({
     withoutHeaders: (count: string) => `Jobs that lose their headers, because the original record is gone: ${count}`,
     job: (partition: string, offset: number) => `${partition}, offset ${offset}`,
     more: (count: string) => `and ${count} more`,
-    warning: "Each job is appended to its partition as a new record. Every other group that reads the topic gets it too.",
+ firstRun: (topic: string) => `No earlier retry is recorded, so this one begins with the oldest dead letters in ${topic}.`,
+ deleted: (place: string) => `The dead letters before ${place} were deleted without a retry.`,
+    warning:
+      "Each job is appended to its partition as a new record. Every other group that reads the topic gets it too.",
   },
   zh: {
     title: "重新运行失败的任务",
@@ -25,6 +29,8 @@ const useRetryText = messages({
     withoutHeaders: (count) => `因原始记录已不存在而丢失消息头的任务：${count}`,
     job: (partition, offset) => `${partition}，偏移量 ${offset}`,
     more: (count) => `另有 ${count} 个`,
+ firstRun: (topic) => `没有以往的重试记录，因此本次从 ${topic} 中最早的死信开始。`,
+ deleted: (place) => `${place} 之前的死信未经重试就已被删除。`,
     warning: "每个任务都会作为新记录追加到原分区。读取该主题的其他组也会收到它。",
   },
 });
@@ -49,8 +55,16 @@ export function RetryJobs({ group }: { readonly group: string }): ReactNode {
         {t.title}
       </Button>
       {isAsking && (
-        <Dialog title={t.title} submit={{ label: t.action, run, danger: true, disabled: !hasLetters }} onClose={() => setAsking(false)}>
-          {preview.isFetching ? <Loading /> : <Loaded query={preview}>{(report) => <Report report={report} heading={t.due} />}</Loaded>}
+        <Dialog
+          title={t.title}
+          submit={{ label: t.action, run, danger: true, disabled: !hasLetters }}
+          onClose={() => setAsking(false)}
+        >
+          {preview.isFetching ? (
+            <Loading />
+          ) : (
+            <Loaded query={preview}>{(report) => <Report report={report} heading={t.due} />}</Loaded>
+          )}
           <Notice tone="warn">{t.warning}</Notice>
         </Dialog>
       )}
@@ -70,6 +84,7 @@ interface ReportProps {
 
 function Report({ report: { jobs, skipped, withoutHeaders, listed, notices }, heading }: ReportProps): ReactNode {
   const [t, { number }] = [useRetryText(), useFormat()];
+  const placeText = ({ topic, partition, offset }: RecordPlace): string => t.job(`${topic}-${partition}`, offset);
   const unlisted = jobs + skipped - listed.length;
   return (
     <>
@@ -79,14 +94,14 @@ function Report({ report: { jobs, skipped, withoutHeaders, listed, notices }, he
       <ul className="data-jobs">
         {listed.map((job, index) => (
           <li key={index}>
-            <Link href={recordPath(job)}>{t.job(`${job.topic}-${job.partition}`, job.offset)}</Link>
+            <Link href={recordPath(job)}>{placeText(job)}</Link>
             {job.reason !== undefined && `: ${job.reason}`}
           </li>
         ))}
         {unlisted > 0 && <li>{t.more(number(unlisted))}</li>}
       </ul>
-      {notices.map((text) => (
-        <Notice key={text}>{text}</Notice>
+      {notices.map((notice, index) => (
+        <Notice key={index}>{notice.kind === "firstRun" ? t.firstRun(notice.topic) : t.deleted(placeText(notice.before))}</Notice>
       ))}
     </>
   );
