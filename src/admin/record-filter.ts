@@ -3,8 +3,10 @@ import type { ConsumedRecord } from "../kafka/client/fetch/fetched-batches.ts";
 import { toError, UsageError } from "../lib/error.ts";
 import { compareDecimals, parseDecimal, type Decimal } from "../schemas/decimal.ts";
 import { digitsOf, isObject, own, parseJson, printJson, type Json } from "../schemas/exact-json.ts";
-import { isPlainText, namesSchema, type Decoder } from "../schemas/record-decoder.ts";
+import { chosenText, namesSchema, type Decoder } from "../schemas/record-decoder.ts";
 import { asDate, exactTime } from "../schemas/times.ts";
+import { asUuid, isUuid } from "../schemas/uuid.ts";
+import { binaryNumberIn } from "./dead-letters/frameworks.ts";
 
 /** Conditions on records, such as `value.items[0].price>=10`. The manual has the rules: reference/records.md#filters. */
 
@@ -131,7 +133,9 @@ class RecordJudge {
   apply(filter: RecordFilter): Verdict {
     const { target } = filter;
     if (target.part !== "header") return this.#applyToData(filter, target);
-    const values = this.#record.headers.filter(({ key }) => key === target.name).map(({ value }) => value);
+    const values = this.#record.headers
+      .filter(({ key }) => key === target.name)
+      .map((header) => binaryNumberIn(header) ?? header.value);
     return holds(filter, values.length > 0 ? values : [null]);
   }
 
@@ -140,7 +144,8 @@ class RecordJudge {
     const bytes = this.#record[part];
     if (bytes === null) return holds(filter, [null]);
     const decoded = this.#decoder?.get(bytes);
-    const isText = isPlainText(decoded);
+    const utf8 = chosenText(bytes, decoded);
+    const isText = utf8 !== undefined;
     if (!isText && decoded !== undefined && "json" in decoded)
       return this.#applyToJson(filter, target, decoded.json, decoded.logicalTypes?.[["", ...path].join("/")]);
 
@@ -153,9 +158,9 @@ class RecordJudge {
         problem: `the ${part} seems to have a schema. Name the registry with --registry or --decode, or choose its format`,
       };
     }
-    if (isWhole) return holds(filter, [bytes]);
+    if (isWhole) return holds(filter, [utf8 ?? bytes]);
     // This also removes a byte order mark.
-    const text = bytes.toString().trimStart();
+    const text = (utf8 ?? bytes).toString().trimStart();
     return mayHaveField(text, target) ? this.#applyToJson(filter, target, text) : holds(filter, [null]);
   }
 
@@ -172,7 +177,8 @@ class RecordJudge {
 }
 
 /** Only the schema tells a decimal from a text such as "1.10", and gives a timestamp its unit. */
-function comparable(value: Json, logicalType: string | undefined, { time }: RecordFilter): Json {
+function comparable(value: Json, logicalType: string | undefined, { time, text }: RecordFilter): Json {
+  if (isUuid(text)) return asUuid(value, logicalType);
   if (logicalType === "decimal" && typeof value === "string" && isNumber(value)) return new LosslessNumber(value);
   return time === undefined ? value : asDate(value, logicalType);
 }

@@ -1,6 +1,10 @@
+import { buffer } from "node:stream/consumers";
+import avsc from "avsc";
 import { expect, test } from "vitest";
+import { avroContainer } from "../../test/support/schemas/avro-container.ts";
 import { inlineSchemaWork } from "../../test/support/registry/schemas.ts";
 import { applyFilters, parseFilters } from "../admin/record-filter.ts";
+import { formatter } from "../cli/records/output-format.ts";
 import { decoderFor, encodeAs } from "./data-formats.ts";
 import { parseSchema } from "./parse.ts";
 import { framed } from "./record-decoder.ts";
@@ -8,7 +12,7 @@ import { openSchemaFile } from "./schema-file.ts";
 import { withDates } from "./times.ts";
 
 const open = (name, text, message, imports = {}) =>
-  openSchemaFile({ name, text, message, readImport: (path) => imports[path] }, inlineSchemaWork());
+  openSchemaFile({ name, text, message, readImport: (path) => imports[path], readOthers: () => imports }, inlineSchemaWork());
 const avro = (type) => open("a.avsc", JSON.stringify(type));
 const time = (logicalType) => ({ type: logicalType === "date" ? "int" : "long", logicalType });
 const record = (fields) => ({
@@ -134,4 +138,97 @@ test.each([
   });
   expect(JSON.parse(schema.decode(schema.encode(schema.example())))).toBeTypeOf("object");
   expect(JSON.parse(schema.example())).toEqual(example);
+});
+
+const hex = (digits) => Buffer.from(digits.replaceAll(" ", ""), "hex");
+const UUID = "123e4567-e89b-12d3-a456-426614174000";
+
+test.each([
+  ["gbk", ' "中"\n', "2022d6d0220a", "😀"],
+  ["latin1", " é\x80", "20e980", "中"],
+  ["uuid16", UUID, UUID.replaceAll("-", ""), "123"],
+])("%s is read and written exactly", async (format, text, digits, misfit) => {
+  expect(await encodeAs(format, text)).toEqual({ value: hex(digits) });
+  expect(await read(format, hex(digits))).toMatchObject({ text });
+  expect(await encodeAs(format, misfit)).toHaveProperty("problem");
+});
+
+test("a filter finds the fields of JSON in GBK, and half a character is a problem", async () => {
+  expect((await written("gbk", { city: "上海" })).matches("value.city=上海")).toBe(true);
+  expect(await read("gbk", hex("d6"))).toHaveProperty("problem");
+});
+
+test("an Avro UUID of 16 bytes is written, shown and found as text, and stays Base64 for scripts", async () => {
+  const id = { type: "fixed", name: "Id", size: 16, logicalType: "uuid" };
+  const decoded = await written(await avro(record({ id })), { id: UUID });
+  const printed = (readable) => String(formatter({ template: "%s", readable }, { get: () => decoded })({ value: hex("00") }));
+  expect([false, true].map(printed)).toEqual(['{"id":"Ej5FZ+ibEtOkVkJmFBdAAA=="}', `{"id":"${UUID}"}`]);
+  expect([`value.id=${UUID}`, "value.id=Ej5FZ+ibEtOkVkJmFBdAAA=="].map(decoded.matches)).toEqual([true, true]);
+});
+
+test.each([
+  [{ precision: "10" }, 'precision "10" is in quotes'],
+  [{ scale: "2" }, 'scale "2" is in quotes'],
+  [{ scale: 11 }, "a scale from 0 to the precision"],
+])("a decimal with %o says why it is not read as one", async (change, reason) => {
+  const format = await avro(record({ n: { ...DECIMAL, ...change } }));
+  expect((await read(format, hex("0404ce"))).schemaFlaw).toMatch(new RegExp(`^/n: .*${reason}`));
+  expect((await encodeAs(format, '{"n":"12.30"}')).problem).toContain(reason);
+});
+
+test("Avro files may use each other's types, and must agree on them", async () => {
+  const file = (name, fields) => ({ name: `${name}.avsc`, text: JSON.stringify({ ...record(fields), name, namespace: "shop" }) });
+  const openWith = (...others) => open("A.avsc", file("A", { b: "shop.B" }).text, undefined, others);
+  const [b, c, broken] = [file("B", { c: "C" }), file("C", { a: ["null", "A"] }), { name: "x.avsc", text: "{" }];
+  const value = { b: { c: { a: null } } };
+  expect((await written(await openWith(broken, c, b, c), value)).json).toBe(JSON.stringify(value));
+  await expect(openWith(b, broken)).rejects.toThrow(/unknown type "shop.C".* beside this one. x.avsc cannot be read/);
+  await expect(openWith(b, c, file("C", {}))).rejects.toThrow(/C.avsc.* already defined/);
+});
+
+test("a single object is read only with its own schema, and bare data may start like one", async () => {
+  const single = hex("c301 c70345637248018f 0241");
+  expect(await read(await avro("string"), single)).toMatchObject({ json: '"A"', framing: "single-object" });
+  expect((await read(await avro("int"), single)).problem).toContain("single object of another schema");
+  const bare = await written(await avro(record({ n: "int", s: "string" })), { n: -98, s: "long enough" });
+  expect(bare.json).toBe('{"n":-98,"s":"long enough"}');
+});
+
+test("a container that avsc wrote is read with its own schema", async () => {
+  const encoder = new avsc.streams.BlockEncoder(record({ n: "int" }), { codec: "deflate", blockSize: 8 });
+  const values = Array.from({ length: 20 }, (_, n) => ({ n }));
+  for (const value of values) encoder.write(value);
+  expect((await read(await avro("int"), await buffer(encoder.end()))).json).toBe(JSON.stringify(values));
+});
+
+test.each(["null", "deflate", "snappy", "zstandard"])("a %s container is read within its limit", async (codec) => {
+  const format = await avro("int");
+  const whole = avroContainer("bytes", [[1, hex("0241")]], codec);
+  expect(await read(format, whole)).toMatchObject({ json: '"QQ=="', framing: "container" });
+  const large = [1, Buffer.alloc(3 << 20)];
+  expect((await read(format, avroContainer("int", [large, large], codec))).problem).toContain("exceeds 4 MiB");
+  for (let end = 4; end < whole.length; end++) {
+    const { problem, json } = await read(format, whole.subarray(0, end));
+    expect(problem ?? json).toMatch(/^Avro container: |^\[\]$/);
+  }
+});
+
+test.each([
+  ["a string for a number", "0a06 383030383031", {}, "M #1"],
+  ["a nested field", "1204 0801 7801", { m: { n: 1, es: [], by: {} } }, "M #15"],
+  ["a closed enum's value in a list", "1a03 010901", { es: ["B", "B"] }, "M #3"],
+  ["a closed enum's value in a map", "2204 0801 1009", {}, "M #4"],
+  ["a field in an Any", "2a09 0a022f4e 1203 0a0141", { any: { "@type": "/N" } }, "N #1"],
+  ["a field in a group", "33 0a0141 0802 34", { g: { n: 2 } }, "M.G #1"],
+  ["an extension", "4a0141", {}, "M #9"],
+])("Protobuf leaves out and names %s that does not fit", async (_, digits, known, field) => {
+  const format = await open(
+    "m.proto",
+    `syntax = "proto2"; import "google/protobuf/any.proto"; enum E { A = 0; B = 1; }
+     message M { optional int32 n = 1; optional M m = 2; repeated E es = 3; map<int32, E> by = 4;
+       optional google.protobuf.Any any = 5; optional group G = 6 { optional int32 n = 1; } extensions 9; }
+     message N { optional int32 n = 1; } extend M { optional int32 x = 9; }`,
+  );
+  const { json, unknownFields } = await read(format, hex(digits));
+  expect([JSON.parse(json), unknownFields]).toEqual([{ es: [], by: {}, ...known }, [field]]);
 });

@@ -5,6 +5,7 @@ import type { Converted } from "./jobs.ts";
 import { decodePlain, encodePlain } from "./plain-formats.ts";
 import { jobsOf, type DecodableRecord, type Decoded, type Decoder } from "./record-decoder.ts";
 import type { SchemaFile } from "./schema-file.ts";
+import { UUID_BYTES } from "./uuid.ts";
 
 /** The format that a user chooses for keys or values, in `consume`, `produce` and the console. */
 export type DataFormat = PlainFormat | SchemaFile;
@@ -76,5 +77,11 @@ function plainResult(format: PlainFormat, bytes: Buffer): Decoded {
   const result = decodePlain(format, bytes);
   if ("problem" in result) return { format, ...result };
   const { value } = result;
-  return { format, json: printJson(value), ...(typeof value === "string" && { text: value }) };
+  const isBinaryUuid = format === "uuid" && bytes.length === UUID_BYTES;
+  return {
+    format,
+    json: printJson(value),
+    ...(typeof value === "string" && { text: value }),
+    ...(isBinaryUuid && { framing: "uuid16" }),
+  };
 }

@@ -1,9 +1,18 @@
 /** The formats of keys and values that need no schema. The numbers and UUID are those of Java's serializers. */
-export const PLAIN_FORMATS = ["text", "hex", "integer", "long", "double", "uuid"] as const;
+export const PLAIN_FORMATS = ["text", "gbk", "latin1", "hex", "integer", "long", "double", "uuid", "uuid16"] as const;
 export type PlainFormat = (typeof PLAIN_FORMATS)[number];
 
 export function isPlainFormat(name: string): name is PlainFormat {
   return PLAIN_FORMATS.some((format) => format === name);
+}
+
+/** Whether the format is text in another encoding than UTF-8. */
+export function isCharset(format: unknown): boolean {
+  return format === "gbk" || format === "latin1";
+}
+
+export function isAvroFile(name: string): boolean {
+  return /\.avsc$/i.test(name);
 }
 
 export const PARTS = ["key", "value"] as const;

@@ -1,4 +1,5 @@
 import type {
+  AvroNames,
   CompatibilityLevel,
   CompatibilityPolicy,
   DecodeNotes,
@@ -40,10 +41,11 @@ export interface SchemaJobs {
     source: SchemaSource;
     payloads: readonly Buffer[];
     message: string | undefined;
-    needsNotes: boolean;
+    needsTypes: boolean;
   }): DecodeResult[];
   example(input: { source: SchemaSource; message: string | undefined }): string;
   imports(input: { text: string }): string[];
+  avroNames(input: { text: string }): AvroNames;
   encode(input: {
     source: SchemaSource;
     lines: readonly string[];

@@ -1,8 +1,10 @@
 import { counted } from "../lib/text/wording.ts";
 import { nearestFloat, wholeNumber } from "./decimal.ts";
 import { excerpt, jsonNumber, type Json } from "./exact-json.ts";
-import type { PlainFormat } from "./format-names.ts";
+import { isCharset, type PlainFormat } from "./format-names.ts";
+import { decodeGbk, encodeGbk } from "./gbk.ts";
 import type { Converted } from "./jobs.ts";
+import { isUuid, UUID_BYTES, uuidBytes, uuidText } from "./uuid.ts";
 
 /** Both functions return undefined for input that does not fit. */
 interface Codec {
@@ -12,7 +14,12 @@ interface Codec {
   encode(text: string): Buffer | undefined;
 }
 
-const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
+const BINARY_UUID: Codec = {
+  expectedBytes: "16 bytes",
+  expectedText: "a UUID such as 123e4567-e89b-12d3-a456-426614174000",
+  decode: (bytes) => (bytes.length === UUID_BYTES ? uuidText(bytes) : undefined),
+  encode: uuidBytes,
+};
 
 function integerCodec(size: number): Codec {
   const bits = 8 * size;
@@ -37,6 +44,18 @@ const CODECS: Record<PlainFormat, Codec> = {
     expectedText: "text",
     decode: (bytes) => bytes.toString(),
     encode: (text) => Buffer.from(text),
+  },
+  gbk: {
+    expectedBytes: "text in GBK",
+    expectedText: "only characters that GBK has",
+    decode: decodeGbk,
+    encode: encodeGbk,
+  },
+  latin1: {
+    expectedBytes: "bytes",
+    expectedText: "only characters that Latin-1 has",
+    decode: (bytes) => bytes.toString("latin1"),
+    encode: (text) => (/[\u0100-\uffff]/.test(text) ? undefined : Buffer.from(text, "latin1")),
   },
   hex: {
     expectedBytes: "bytes",
@@ -67,11 +86,12 @@ const CODECS: Record<PlainFormat, Codec> = {
   },
   // Java's UUIDSerializer writes the text, not 16 bytes.
   uuid: {
-    expectedBytes: "a UUID as 36 characters",
-    expectedText: "a UUID such as 123e4567-e89b-12d3-a456-426614174000",
-    decode: (bytes) => (UUID.test(bytes.toString()) ? bytes.toString().toLowerCase() : undefined),
-    encode: (text) => (UUID.test(text) ? Buffer.from(text.toLowerCase()) : undefined),
+    expectedBytes: "a UUID as 36 characters or 16 bytes",
+    expectedText: BINARY_UUID.expectedText,
+    decode: (bytes) => (isUuid(bytes.toString()) ? bytes.toString().toLowerCase() : BINARY_UUID.decode(bytes)),
+    encode: (text) => (isUuid(text) ? Buffer.from(text.toLowerCase()) : undefined),
   },
+  uuid16: BINARY_UUID,
 };
 
 /** The value is a number or a string. */
@@ -87,6 +107,6 @@ export function decodePlain(format: PlainFormat, bytes: Buffer): Converted<Json>
 /** Apart from text, a value may be in double quotes, as it is in JSON. */
 export function encodePlain(format: PlainFormat, text: string): Converted<Buffer> {
   const codec = CODECS[format];
-  const value = codec.encode(format === "text" ? text : text.trim().replace(/^"(.*)"$/, "$1"));
+  const value = codec.encode(format === "text" || isCharset(format) ? text : text.trim().replace(/^"(.*)"$/, "$1"));
   return value === undefined ? { problem: `expected ${codec.expectedText}, not ${excerpt(text)}` } : { value };
 }

@@ -1,8 +1,16 @@
 import type { Clock } from "../host/clock.ts";
 import { OperationalError } from "../lib/error.ts";
 import { RegistryError, type RegistryClient } from "./client.ts";
+import { isCharset } from "./format-names.ts";
 import { SchemaGuesses } from "./schema-guesses.ts";
-import { HEADER_BYTES, type DecodeNotes, type SchemaSource, type SchemaType } from "./types.ts";
+import {
+  HEADER_BYTES,
+  startsLikeAvroContainer,
+  type DecodeNotes,
+  type SchemaSource,
+  type SchemaType,
+} from "./types.ts";
+import { uuidText } from "./uuid.ts";
 import type { SchemaWorker } from "./worker.ts";
 
 /** In a record header, a schema id may also be a byte of 1 and a GUID. The data then has no prefix. */
@@ -34,6 +42,13 @@ export type Decoder = Pick<RecordDecoder, "decode" | "get" | "awaitsRegistry">;
 /** Whether the user chose to take the bytes as they are. */
 export function isPlainText(decoded: Decoded | undefined): boolean {
   return decoded !== undefined && "format" in decoded && decoded.format === "text";
+}
+
+/** The data in UTF-8, if the user chose to read it as text in any encoding. */
+export function chosenText(bytes: Buffer, decoded: Decoded | undefined): Buffer | undefined {
+  if (isPlainText(decoded)) return bytes;
+  const isConverted = decoded !== undefined && "format" in decoded && "json" in decoded && isCharset(decoded.format);
+  return isConverted ? Buffer.from(decoded.text ?? "") : undefined;
 }
 
 export interface DecodableRecord {
@@ -73,7 +88,7 @@ export class RecordDecoder {
   readonly #client: RegistryClient;
   readonly #worker: SchemaWorker;
   readonly #clock: Clock;
-  readonly #needsNotes: boolean;
+  readonly #needsTypes: boolean;
   readonly #guesses: SchemaGuesses;
   readonly #sources = new Map<string, { schemaId: number; source: SchemaSource }>();
   /** Both are by the key of a group. Under "" is a failure of the registry as a whole. */
@@ -81,9 +96,9 @@ export class RecordDecoder {
   readonly #results = new WeakMap<Buffer, Decoded>();
   readonly #postponed = new WeakSet<Buffer>();
 
-  /** Notes cost time, and only filters and the console read them. */
-  constructor(client: RegistryClient, worker: SchemaWorker, clock: Clock, { needsNotes = true } = {}) {
-    this.#needsNotes = needsNotes;
+  /** Logical types cost time, and plain printing does not need them. */
+  constructor(client: RegistryClient, worker: SchemaWorker, clock: Clock, { needsTypes = true } = {}) {
+    this.#needsTypes = needsTypes;
     this.#client = client;
     this.#worker = worker;
     this.#clock = clock;
@@ -159,7 +174,7 @@ export class RecordDecoder {
           source,
           job.map(({ payload }) => payload),
           undefined,
-          this.#needsNotes,
+          this.#needsTypes,
         );
         for (const [index, { bytes }] of job.entries()) {
           const result = results[index] ?? { problem: "not decoded" };
@@ -202,7 +217,7 @@ function schemaNamed(
   const after = (size: number): Buffer =>
     header === null ? bytes.subarray(size) : Buffer.concat([header.subarray(size), bytes]);
   if (header?.[0] === 1 && header.length >= GUID_BYTES) {
-    const id = header.toString("hex", 1, GUID_BYTES).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+    const id = uuidText(header.subarray(1, GUID_BYTES));
     return { id, payload: after(GUID_BYTES) };
   }
   const id = prefix.length >= HEADER_BYTES && prefix[0] === 0 ? prefix.readInt32BE(1) : 0;
@@ -221,7 +236,8 @@ export function* jobsOf(all: readonly Item[]): Generator<Item[]> {
   let size = 0;
   for (const item of all) {
     job.push(item);
-    size += item.payload.length;
+    // A small container may hold much compressed data.
+    size += startsLikeAvroContainer(item.payload) ? JOB_BYTES_MAX : item.payload.length;
     if (job.length < JOB_RECORDS_MAX && size < JOB_BYTES_MAX) continue;
     yield job;
     [job, size] = [[], 0];

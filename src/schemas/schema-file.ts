@@ -1,4 +1,6 @@
 import { errorCode, toError } from "../lib/error.ts";
+import { neededAvroFiles, type TextFile } from "./avro-files.ts";
+import { isAvroFile } from "./format-names.ts";
 import { resolveReferences } from "./references.ts";
 import { invalidSchema, type SchemaReference, type SchemaSource } from "./types.ts";
 import type { SchemaWorker } from "./worker.ts";
@@ -19,6 +21,8 @@ interface GivenFile {
   readonly message: string | undefined;
   /** Undefined if there is no such file. */
   readonly readImport: (path: string) => string | undefined | Promise<string | undefined>;
+  /** The other .avsc files beside it. */
+  readonly readOthers: () => readonly TextFile[] | Promise<readonly TextFile[]>;
 }
 
 /** Rejects with ERR_SCHEMA, and the file's name, if the schema cannot be used or lacks the message. */
@@ -33,10 +37,13 @@ export async function openSchemaFile(file: GivenFile, worker: SchemaWorker): Pro
   }
 }
 
-async function sourceOf({ name, text, message, readImport }: GivenFile, worker: SchemaWorker): Promise<SchemaSource> {
-  if (/\.avsc$/i.test(name)) {
+async function sourceOf(
+  { name, text, message, readImport, readOthers }: GivenFile,
+  worker: SchemaWorker,
+): Promise<SchemaSource> {
+  if (isAvroFile(name)) {
     if (message !== undefined) throw invalidSchema("", "only a .proto file has messages to choose from");
-    return { type: "AVRO", text, dependencies: [], isLocal: true };
+    return { type: "AVRO", text, dependencies: await neededAvroFiles(text, readOthers, worker), isLocal: true };
   }
   if (!/\.proto$/i.test(name)) throw invalidSchema("", "expected a .proto or .avsc file");
   const importsOf = async (proto: string): Promise<SchemaReference[]> =>

@@ -3,7 +3,7 @@ import type { ThreadProgram } from "../host/threads.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import type { Converted, SchemaJobs } from "./jobs.ts";
 import { levelReasons } from "./levels.ts";
-import { parseSchema, protoImports } from "./parse.ts";
+import { avroNames, parseSchema, protoImports } from "./parse.ts";
 import type { DecodeNotes, ParsedSchema, SchemaSource } from "./types.ts";
 
 const CACHED_CHARACTERS_MAX = 2 * 1024 ** 2;
@@ -62,12 +62,12 @@ const JOBS: SchemaJobs = {
   check: ({ level, candidate, earlier, policy }) => levelReasons(level, candidate, earlier, policy),
   example: ({ source, message }) => cached(source).example(message),
   imports: ({ text }) => protoImports(text),
-  decode({ source, payloads, message, needsNotes }) {
+  avroNames: ({ text }) => avroNames(text),
+  decode({ source, payloads, message, needsTypes }) {
     const schema = cached(source);
     return payloads.map((payload) => {
-      if (!needsNotes) return convert(() => schema.decode(payload, { message }));
       const notes: DecodeNotes = {};
-      const result = convert(() => schema.decode(payload, { message, notes }));
+      const result = convert(() => schema.decode(payload, { message, notes, needsTypes }));
       return "value" in result && Object.keys(notes).length > 0 ? { ...result, notes } : result;
     });
   },

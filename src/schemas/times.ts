@@ -3,6 +3,7 @@ import { lacksZone, parseTime } from "../lib/text/time.ts";
 import { rescale, type Decimal } from "./decimal.ts";
 import { digitsOf, isObject, printJson, type Json } from "./exact-json.ts";
 import type { DecodeNotes } from "./types.ts";
+import { asUuid } from "./uuid.ts";
 
 /** Avro's dates and timestamps, which are stored as numbers, in ISO 8601. */
 
@@ -62,12 +63,12 @@ export function exampleTime(logicalType: string): string {
   return logicalType.startsWith("local") ? "2026-01-31T12:00:00" : "2026-01-31T12:00:00Z";
 }
 
-/** A decoded record's JSON with its times in ISO form. Undefined if it has none. */
+/** A decoded record's JSON with its times in ISO form, and its UUIDs as text. Undefined if it has neither. */
 export function withDates({ json, logicalTypes = {} }: DecodeNotes & { readonly json: string }): string | undefined {
-  if (!Object.values(logicalTypes).some(isTimeType)) return undefined;
+  if (!Object.values(logicalTypes).some((type) => isTimeType(type) || type === "uuid")) return undefined;
   const dated = (value: Json, path: string): Json => {
     if (Array.isArray(value)) return value.map((item, index) => dated(item, `${path}/${index}`));
-    if (!isObject(value)) return asDate(value, logicalTypes[path]);
+    if (!isObject(value)) return asUuid(asDate(value, logicalTypes[path]), logicalTypes[path]);
     return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, dated(item, `${path}/${key}`)]));
   };
   return printJson(dated(parse(json) as Json, ""));

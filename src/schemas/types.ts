@@ -28,6 +28,8 @@ export const SCHEMA_LIMITS = {
   dependencyBytes: 8 * 1024 ** 2,
   /** Values in one record. Some take no bytes, so the record's size does not bound them. */
   values: 1_000_000,
+  /** Of the data in one Avro container, after decompression. */
+  containerBytes: 4 * 1024 ** 2,
   /** In one message. */
   protobufFields: 3000,
   reasons: 50,
@@ -90,9 +92,31 @@ export interface VersionedSource {
 /** Confluent's wire format starts with a zero byte and the schema's id in four bytes. */
 export const HEADER_BYTES = 5;
 
+export function startsLikeAvroContainer(bytes: Buffer): boolean {
+  return bytes.length >= 4 && bytes.readUInt32BE() === 0x4f_62_6a_01;
+}
+
+/** The full names of the types in an Avro file. */
+export interface AvroNames {
+  /** The outermost one comes first. */
+  readonly defined: string[];
+  /** For each type that it uses without defining it, the names that may be meant, the likeliest first. */
+  readonly missing: string[][];
+}
+
+/** What a user must know before relying on a record's JSON, or copying it. */
+export interface Caveats {
+  /** The first Protobuf fields that were left out, such as `shop.Money #3`. */
+  unknownFields?: string[];
+  /** How the data is stored, if encoding it in the same format would store it differently. */
+  framing?: "single-object" | "container" | "uuid16";
+  /** Why a value is not shown as its schema's author meant. */
+  schemaFlaw?: string;
+}
+
 /** What a record's JSON does not show. */
-export interface DecodeNotes {
-  /** By a path such as `/items/0/price`: `decimal` for a number in a string, or the type of an Avro date or timestamp. */
+export interface DecodeNotes extends Caveats {
+  /** By a path such as `/items/0/price`: `decimal` for a number in a string, or Avro's type of a time or a UUID. */
   logicalTypes?: Record<string, string>;
   /** The Protobuf message, unless it is the file's first. */
   message?: string;
@@ -103,6 +127,8 @@ export interface DecodeOptions {
   readonly message?: string | undefined;
   /** Filled in by the decoder. */
   readonly notes?: DecodeNotes;
+  /** False leaves `logicalTypes` out of the notes. */
+  readonly needsTypes?: boolean;
 }
 
 /** What each format implements. All of it may run long or run generated code, so it belongs in a `SchemaWorker`. */

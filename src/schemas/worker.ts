@@ -3,6 +3,7 @@ import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import type { Converted, DecodeResult, Forms, Identity, SchemaJobs } from "./jobs.ts";
 import {
   invalidSchema,
+  type AvroNames,
   type CompatibilityLevel,
   type CompatibilityPolicy,
   type SchemaFormat,
@@ -66,13 +67,17 @@ export class SchemaWorker {
     return this.#run("imports", { text });
   }
 
+  avroNames(text: string): Promise<AvroNames> {
+    return this.#run("avroNames", { text });
+  }
+
   decode(
     source: SchemaSource,
     payloads: readonly Buffer[],
     message?: string,
-    needsNotes = true,
+    needsTypes = true,
   ): Promise<DecodeResult[]> {
-    return this.#run("decode", { source, payloads, message, needsNotes });
+    return this.#run("decode", { source, payloads, message, needsTypes });
   }
 
   encode(source: SchemaSource, lines: readonly string[], message?: string): Promise<Converted<Uint8Array>[]> {

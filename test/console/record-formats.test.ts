@@ -4,6 +4,7 @@ import type { Page } from "playwright-core";
 import { beforeAll, expect, test } from "vitest";
 import { ODRADEK } from "../support/clusters/local-cluster.ts";
 import { run } from "../support/harness/processes.ts";
+import { avroContainer } from "../support/schemas/avro-container.ts";
 import { expectAccessible, screenshot, useConsole } from "./harness.ts";
 
 // What the pages show goes back into the forms and the commands. The browser's zone is Asia/Shanghai.
@@ -249,3 +250,89 @@ test("a copy keeps its record's schema in a topic with several", async () => {
   page = await app.open("/records?topic=events&record=0-0");
   await expectExactCopy("events");
 });
+
+const binary = (hex) => ({ base64: Buffer.from(hex, "hex").toString("base64") });
+
+test("text is shown with escapes and in its encoding, and is copied exactly", async () => {
+  await odradek("topics create logs --partitions 1");
+  const key = binary("123e4567e89b12d3a456426614174000");
+  await put("logs", [
+    { key, value: binary("d2d1b7a2bbf50a5c6e20") },
+    { key, value: "\x1b[32mINFO\x1b[0m 1001\x01shipped" },
+  ]);
+  page = await app.open("/records?topic=logs");
+  await page.getByLabel("Read keys as").selectOption("uuid");
+  await page.getByLabel("Read values as").selectOption("text");
+  await text(String.raw`\u001b[32mINFO\u001b[0m 1001\u0001shipped`).waitFor();
+  await text("123e4567-e89b-12d3-a456-426614174000").waitFor();
+  await look("escapes");
+  await page.getByLabel("Read values as").selectOption("GBK");
+  await text("已发货").click();
+  await expectExactCopy("logs");
+
+  const printed = await odradek("consume logs -e -n 1 --json --value-format gbk --filter value~发货");
+  await odradek("produce logs --json --value-format gbk", printed.stdout);
+  const records = await contents("logs");
+  expect(records[3]).toEqual(records[0]);
+});
+
+test("fields that a schema lacks are named, and a copy keeps them or warns", async () => {
+  await odradek("topics create sums --partitions 1");
+  await put("sums", [{ value: binary("08051007") }]);
+  page = await app.open("/records?topic=sums");
+  await page.getByLabel("Read values as").selectOption("Schema file…");
+  await page.getByLabel("Schema files").setInputFiles(join(app.directory, "shop/money.proto"));
+  await confirm("Use this schema");
+  await text("partial").click();
+  await text("Money #2").waitFor();
+  await look("unknown-fields");
+  await expectExactCopy("sums");
+
+  const printed = await odradek("consume sums -e --json --value-format shop/money.proto");
+  expect(printed.stderr).toMatch(/^warning: .*Money #2.*--raw keeps them\n$/);
+  const copied = await odradek("produce sums --json --value-format shop/money.proto", printed.stdout);
+  expect(copied.stderr).toMatch(/^warning: a value is written without the fields .*\n$/);
+});
+
+test("an Avro schema may span files, and a compressed container is read and copied", async () => {
+  const tour = join(app.directory, "tour.avsc");
+  writeFileSync(tour, '{"type":"record","name":"Tour","fields":[{"name":"first","type":"Visit"}]}');
+  await odradek("topics create tours --partitions 1");
+  await put("tours", [
+    { value: binary(avroContainer("string", [[1, Buffer.from("\x0cPrague")]], "snappy").toString("hex")) },
+  ]);
+  await odradek("produce tours --value-format tour.avsc", '{"first":{"at":0}}');
+  expect((await odradek("consume tours -e --value-format tour.avsc")).stdout).toBe('"Prague"\n{"first":{"at":0}}\n');
+  page = await app.open("/records?topic=tours&record=0-0");
+  await page.getByLabel("Read values as").selectOption("Schema file…");
+  await page.getByLabel("Schema files").setInputFiles([join(app.directory, "visit.avsc"), tour]);
+  await confirm("Use this schema");
+  await text('{"first":{"at":"1970').waitFor();
+  await text("Stored as an Avro container").waitFor();
+  await expectExactCopy("tours");
+});
+
+test.each([
+  ["spring", "kafka_dlt-original-", binary("00000003"), binary("000000000000bc55"), "kafka_dlt-exception-stacktrace"],
+  ["connect", "__connect.errors.", "3", "48213", "__connect.errors.exception.stacktrace"],
+])(
+  "a dead letter of %s links to its original, and has its whole trace",
+  async (topic, prefix, partition, offset, name) => {
+    const trace = `Listener failed\n${"\tat org.example.OrderListener.onMessage(OrderListener.java:27)\n".repeat(99)}Caused by: OutOfStock`;
+    const place = Object.entries({ topic: "orders", partition, offset }).map(([key, value]) => ({
+      key: prefix + key,
+      value,
+    }));
+    await odradek(`topics create ${topic} --partitions 1`);
+    await put(topic, [{ value: "{}", headers: [...place, { key: name, value: trace }] }]);
+    page = await app.open(`/records?topic=${topic}&record=0-0`);
+    expect(await page.getByRole("group", { name }).textContent()).toBe(trace);
+    await text(/^48213$/).waitFor();
+    expect(await text("Original record: orders-3, offset 48213").getAttribute("href")).toMatch(
+      /topic=orders.*record=3-48213/,
+    );
+    await look(`dead-letter-${topic}`);
+    const printed = await odradek(`consume ${topic} -e --print origin,value --filter header.${prefix}offset=48213`);
+    expect(printed.stdout).toBe("Origin:orders-3@48213\t{}\n");
+  },
+);

@@ -105,7 +105,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "zookeeper/client",
   ],
 
-  schemas: ["lib", "host"],
+  schemas: ["lib", "host", "kafka/records"],
   registry: ["lib", "host", "kafka/protocol", "kafka/records", "kafka/client", "kafka/security", "schemas"],
   admin: [
     "marks",

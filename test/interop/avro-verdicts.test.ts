@@ -2,6 +2,8 @@ import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SEED_OFFSET } from "../support/harness/seed.ts";
+import { fingerprintOf } from "../../src/schemas/avro/fingerprint.ts";
+import { linkSchema, readSchema } from "../../src/schemas/avro/link.ts";
 import { schemaOf } from "../../src/schemas/testing.ts";
 import { mavenClassPath } from "../support/apache/apache-kafka.ts";
 import { jvm } from "../support/apache/jvm.ts";
@@ -14,7 +16,7 @@ const PAIRS = 5000;
 const classPath = await mavenClassPath("avro-1.12.0", ["org.apache.avro:avro:1.12.0"]);
 
 test.skipIf(classPath === undefined)(
-  "verdicts and canonical forms equal those of Apache Avro's Java library",
+  "verdicts, canonical forms and fingerprints equal those of Apache Avro's Java library",
   async () => {
     const lines = fc
       .sample(related(avroSchema), { numRuns: 2 * PAIRS, seed: SEED_OFFSET + 1 })
@@ -30,7 +32,9 @@ test.skipIf(classPath === undefined)(
     const differences = pairs.flatMap((pair, index) => {
       const [readerText, writerText] = pair.split("\t");
       const reader = schemaOf("AVRO", readerText);
-      const ours = `${reader.reasons(schemaOf("AVRO", writerText)).length === 0 ? "" : "IN"}COMPATIBLE\t${reader.canonical()}`;
+      const fingerprint = fingerprintOf(linkSchema(readSchema(readerText), new Map()));
+      const verdict = reader.reasons(schemaOf("AVRO", writerText)).length === 0 ? "COMPATIBLE" : "INCOMPATIBLE";
+      const ours = [verdict, reader.canonical(), fingerprint].join("\t");
       return ours === theirs[index] ? [] : [{ pair, ours, theirs: theirs[index] }];
     });
     expect(differences.toSorted((a, b) => a.pair.length - b.pair.length).slice(0, 3)).toEqual([]);

@@ -9,12 +9,15 @@ export interface Origin extends RecordPlace {
 
 /** Undefined unless the record has a dead letter's headers. Any producer can write those, so they prove nothing. */
 export function originOf({ headers }: Pick<ConsumedRecord, "headers">): Origin | undefined {
-  const read = (name: string, form: RegExp): string | undefined =>
-    form.exec(headers.findLast(({ key }) => key === name)?.value?.toString() ?? "")?.[0];
-  const topic = read(DeadLetterHeader.topic, /^[\w.-]{1,249}$/);
-  const partition = read(DeadLetterHeader.partition, /^\d{1,9}$/);
-  const offset = read(DeadLetterHeader.offset, /^\d{1,15}$/);
-  const group = read(DeadLetterHeader.group, /^.{1,32767}$/s);
-  if (topic === undefined || partition === undefined || offset === undefined || group === undefined) return undefined;
-  return { topic, partition: Number(partition), offset: Number(offset), group };
+  const textOf = (field: keyof Origin): string =>
+    headers.findLast(({ key }) => key === DeadLetterHeader[field])?.value?.toString() ?? "";
+  const [place, group] = [placeIn(textOf), textOf("group")];
+  return place !== undefined && /^.{1,32767}$/s.test(group) ? { ...place, group } : undefined;
+}
+
+/** Undefined unless all three fields are valid. */
+export function placeIn(textOf: (field: keyof RecordPlace) => string | undefined): RecordPlace | undefined {
+  const [topic = "", partition = "", offset = ""] = [textOf("topic"), textOf("partition"), textOf("offset")];
+  const isValid = /^[\w.-]{1,249}$/.test(topic) && /^\d{1,9}$/.test(partition) && /^\d{1,15}$/.test(offset);
+  return isValid ? { topic, partition: Number(partition), offset: Number(offset) } : undefined;
 }

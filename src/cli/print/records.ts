@@ -21,6 +21,8 @@ export interface RecordFormat {
   readonly showKey?: FieldFormatter | undefined;
   readonly showValue?: FieldFormatter | undefined;
   readonly showHeader?: FieldFormatter | undefined;
+  /** Adds a field before the headers, with the place that a dead letter came from. */
+  readonly showOrigin?: ((record: ConsumedRecord) => string) | undefined;
 }
 
 export const DEFAULT_FORMAT: RecordFormat = {
@@ -55,6 +57,7 @@ export function formatRecord(record: ConsumedRecord, format: RecordFormat): Buff
   if (format.offset) fields.push([Buffer.from(`Offset:${offset}`)]);
   if (format.delivery) fields.push([Buffer.from(`Delivery:${deliveryCount ?? "NOT_PRESENT"}`)]);
   if (format.epoch) fields.push([Buffer.from(`Epoch:${leaderEpoch < 0 ? "NOT_PRESENT" : leaderEpoch}`)]);
+  if (format.showOrigin) fields.push([Buffer.from(`Origin:${format.showOrigin(record)}`)]);
   if (format.headers)
     fields.push(
       headers.length === 0

@@ -3,11 +3,13 @@ import type { Command } from "commander";
 import type { Disk } from "../../host/disk.ts";
 import { boundedThread } from "../../host/real/threads.ts";
 import { errorCode, ignoreOperational, toError, UsageError } from "../../lib/error.ts";
+import { sizeText } from "../../lib/text/wording.ts";
+import type { TextFile } from "../../schemas/avro-files.ts";
 import type { DataFormat, Formats } from "../../schemas/data-formats.ts";
-import { isPlainFormat, PLAIN_FORMATS } from "../../schemas/format-names.ts";
+import { isAvroFile, isPlainFormat, PLAIN_FORMATS } from "../../schemas/format-names.ts";
 import { openSchemaFile } from "../../schemas/schema-file.ts";
 import { SchemaWorker } from "../../schemas/worker.ts";
-import { readUserText } from "../options/user-file.ts";
+import { readUserText, type UserFile } from "../options/user-file.ts";
 
 export interface FormatOptions {
   readonly keyFormat?: string;
@@ -18,7 +20,10 @@ const CHOICES = `${PLAIN_FORMATS.join(", ")}, FILE.avsc or FILE.proto[:MESSAGE]`
 const ALIASES = new Map([
   ["int", "integer"],
   ["string", "text"],
+  ["latin-1", "latin1"],
+  ["iso-8859-1", "latin1"],
 ]);
+const SEARCHED_BYTES_MAX = 64 * 1024 ** 2;
 
 export function addFormatOptions(command: Command): Command {
   return command
@@ -48,10 +53,33 @@ async function formatOf(option: string, given: string | undefined, disk: Disk): 
       if (found !== undefined || directory === dirname(directory)) return found;
     }
   };
+  const readOthers = (): Promise<TextFile[]> => avroFilesBeside(disk, { option, path });
   const text = await readUserText(disk, { option, path });
   try {
-    return await openSchemaFile({ name: basename(path), text, message, readImport }, new SchemaWorker(boundedThread));
+    return await openSchemaFile(
+      { name: basename(path), text, message, readImport, readOthers },
+      new SchemaWorker(boundedThread),
+    );
   } catch (error) {
     throw errorCode(error) === "ERR_SCHEMA" ? new UsageError(`${option}: ${toError(error).message}`) : error;
   }
+}
+
+/** Leaves out what cannot be read, such as the dangling link that an editor uses as a lock. */
+async function avroFilesBeside(disk: Disk, { option, path }: UserFile): Promise<TextFile[]> {
+  const directory = dirname(path);
+  const names = (await disk.readDirectory(directory)).map(({ name }) => name);
+  const files: TextFile[] = [];
+  let bytes = 0;
+  for (const name of names.filter((one) => isAvroFile(one) && one !== basename(path)).toSorted()) {
+    const text = await readUserText(disk, { option, path: join(directory, name) }).catch(ignoreOperational);
+    if (text === undefined) continue;
+    bytes += Buffer.byteLength(text);
+    if (bytes > SEARCHED_BYTES_MAX)
+      throw new UsageError(
+        `${option}: the .avsc files beside ${path} exceed ${sizeText(SEARCHED_BYTES_MAX)}. Move the unneeded ones away`,
+      );
+    files.push({ name, text });
+  }
+  return files;
 }

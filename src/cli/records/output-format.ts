@@ -1,12 +1,15 @@
+import { frameworkOriginOf } from "../../admin/dead-letters/frameworks.ts";
+import { originOf } from "../../admin/dead-letters/origin.ts";
 import type { ConsumedRecord } from "../../kafka/client/consumer/consumer.ts";
 import { printable } from "../../lib/text/printable.ts";
 import { PARTS, type Part } from "../../schemas/format-names.ts";
-import { isPlainText, type Decoder } from "../../schemas/record-decoder.ts";
+import { chosenText, type Decoder } from "../../schemas/record-decoder.ts";
+import { withDates } from "../../schemas/times.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat } from "../print/records.ts";
 import { jsonLine, jsonPart } from "./record-json.ts";
 import { parseTemplate } from "./template.ts";
 
-export const FIELDS = ["timestamp", "partition", "offset", "delivery", "headers", "key", "value"] as const;
+export const FIELDS = ["timestamp", "partition", "offset", "delivery", "headers", "key", "value", "origin"] as const;
 export type Field = (typeof FIELDS)[number];
 
 /** The options of `consume` that say how a record is printed. */
@@ -14,21 +17,27 @@ export interface OutputOptions {
   readonly print: readonly Field[];
   readonly separator: string;
   readonly json?: boolean;
+  readonly readable?: boolean;
   readonly template?: string;
 }
+
+type Results = Pick<Decoder, "get">;
 
 export function printedParts({ print, json = false, template }: OutputOptions): readonly Part[] {
   return template === undefined ? PARTS.filter((part) => json || print.includes(part)) : parseTemplate(template).parts;
 }
 
 export function formatter(
-  { print, separator, json = false, template }: OutputOptions,
-  decoder: Decoder | undefined,
+  { print, separator, json = false, readable = false, template }: OutputOptions,
+  results: Results | undefined,
 ): (record: ConsumedRecord) => Buffer {
+  const decoder = readable ? results && readableResults(results) : results;
   if (json) return (record) => jsonLine(record, decoder);
   const show = (bytes: Buffer): Buffer => {
     const decoded = decoder?.get(bytes);
-    if (decoded === undefined || isPlainText(decoded)) return bytes;
+    if (decoded === undefined) return bytes;
+    const text = chosenText(bytes, decoded);
+    if (text !== undefined) return text;
     return Buffer.from("json" in decoded ? printable(decoded.text ?? decoded.json) : jsonPart(bytes, decoder));
   };
   if (template !== undefined) {
@@ -41,6 +50,21 @@ export function formatter(
     keySeparator: Buffer.from(separator),
     showKey: show,
     showValue: show,
+    showOrigin: print.includes("origin") ? originText : undefined,
   };
   return (record) => formatRecord(record, format);
+}
+
+function originText(record: ConsumedRecord): string {
+  const origin = originOf(record) ?? frameworkOriginOf(record);
+  return origin === undefined ? "NOT_PRESENT" : `${origin.topic}-${origin.partition}@${origin.offset}`;
+}
+
+function readableResults(results: Results): Results {
+  return {
+    get(bytes) {
+      const decoded = results.get(bytes);
+      return decoded && "json" in decoded ? { ...decoded, json: withDates(decoded) ?? decoded.json } : decoded;
+    },
+  };
 }

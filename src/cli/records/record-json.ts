@@ -4,6 +4,7 @@ import { toLong, type Long } from "../../lib/bytes/long.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { printable } from "../../lib/text/printable.ts";
 import { digitsOf, excerpt, isObject, parseJson, printJson, type Json } from "../../schemas/exact-json.ts";
+import { isCharset, type Part } from "../../schemas/format-names.ts";
 import { isPlainText, type Decoder } from "../../schemas/record-decoder.ts";
 import type { LineRecord } from "./record-line.ts";
 
@@ -17,20 +18,23 @@ function jsonBytes(bytes: Buffer | null): string | null | { readonly base64: str
 }
 
 /** The JSON text of a key or value. Decoded JSON is put in as it is, so that its numbers keep their digits. */
-export function jsonPart(bytes: Buffer | null, decoder: Decoder | undefined): string {
+export function jsonPart(bytes: Buffer | null, decoder: Pick<Decoder, "get"> | undefined): string {
   const decoded = decoder?.get(bytes);
   if (decoded === undefined || isPlainText(decoded)) return JSON.stringify(jsonBytes(bytes));
   const named =
     "format" in decoded
       ? { format: decoded.format }
       : { [typeof decoded.schemaId === "string" ? "schemaGuid" : "schemaId"]: decoded.schemaId };
-  if ("json" in decoded) return printable(`${JSON.stringify(named).slice(0, -1)},"json":${decoded.json}}`);
+  if ("json" in decoded) {
+    const { unknownFields, framing, json } = decoded;
+    return printable(`${JSON.stringify({ ...named, unknownFields, framing }).slice(0, -1)},"json":${json}}`);
+  }
   return printable(JSON.stringify({ base64: bytes?.toString("base64"), ...named, error: decoded.problem }));
 }
 
 export function jsonLine(
   { topic, partition, offset, deliveryCount, timestamp, timestampType, key, value, headers }: ConsumedRecord,
-  decoder: Decoder | undefined,
+  decoder: Pick<Decoder, "get"> | undefined,
 ): Buffer {
   const place = JSON.stringify({ topic, partition, offset, deliveryCount });
   const content = [
@@ -49,11 +53,15 @@ const NO_TIMESTAMP = -1;
 
 type Fail = (problem: string) => OperationalError;
 
-/** Parses line `number`, or throws ERR_LINE. A decoded key or value is accepted only if it will be `encoded` again. */
+/**
+ * Parses line `number`, or throws ERR_LINE. A decoded key or value is accepted only if it will be `encoded` again.
+ * `onLoss` is told what its original had beyond the JSON.
+ */
 export function parseJsonLine(
   line: Buffer,
   number: number,
   encoded: { readonly key: boolean; readonly value: boolean },
+  onLoss?: (part: Part, lost: string) => void,
 ): LineRecord {
   const fail: Fail = (problem) => new OperationalError("ERR_LINE", `line ${number}: ${problem}`);
   if (!isUtf8(line)) throw fail("the text is not UTF-8. Convert it with iconv -t UTF-8");
@@ -70,7 +78,12 @@ export function parseJsonLine(
     if (hasFormat && decoded === undefined && encoded[name])
       throw fail(`the ${name} did not fit its format. To copy its bytes, use consume --raw, and no format here`);
     if (decoded === undefined) return bytesOf(part, `the ${name}`, fail);
-    if (encoded[name]) return Buffer.from(printJson(decoded));
+    if (encoded[name] && isObject(part)) {
+      const { format, unknownFields, framing } = part;
+      if (unknownFields !== undefined) onLoss?.(name, "the fields that its schema lacked");
+      if (framing === "single-object" || framing === "container") onLoss?.(name, `its ${framing} framing`);
+      return Buffer.from(isCharset(format) && typeof decoded === "string" ? decoded : printJson(decoded));
+    }
     const subjectOption = name === "key" ? "--key-subject" : "--subject";
     const option = hasFormat ? `--${name}-format` : subjectOption;
     throw fail(`the ${name} was decoded. Add --raw to consume to copy its bytes, or ${option} here to encode it again`);

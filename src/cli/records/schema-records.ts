@@ -13,8 +13,8 @@ import { SchemaWorker } from "../../schemas/worker.ts";
 import { writerSource } from "../../schemas/writer-source.ts";
 import type { LineRecord } from "./record-line.ts";
 
-export function recordDecoder(address: RegistryAddress, { clock }: Host, needsNotes = true): RecordDecoder {
-  return new RecordDecoder(registryClient(address), new SchemaWorker(boundedThread), clock, { needsNotes });
+export function recordDecoder(address: RegistryAddress, { clock }: Host, needsTypes = true): RecordDecoder {
+  return new RecordDecoder(registryClient(address), new SchemaWorker(boundedThread), clock, { needsTypes });
 }
 
 export function registryClient(address: RegistryAddress): RegistryClient {

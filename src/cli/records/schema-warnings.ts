@@ -34,7 +34,17 @@ export async function plainDataWarner(
   };
 }
 
-/** Warns, once for each topic and each of `parts`, of data that seems to be read in the wrong format. */
+/** Returns a function that warns, once of each kind, of what a copy of a decoded record lacks. */
+export function lossWarner(err: ToolIo["err"]): (part: Part, lost: string) => void {
+  const warned = new Set<string>();
+  return (part, lost) => {
+    const warning = `warning: a ${part} is written without ${lost}. For an exact copy, use consume --json --raw`;
+    if (!warned.has(warning)) err(warning);
+    warned.add(warning);
+  };
+}
+
+/** Warns of data that seems to be read in the wrong format, or in part: once for each topic, part and kind of doubt. */
 export function withFormatWarnings(decoder: Decoder, parts: readonly Part[], err: ToolIo["err"]): Decoder {
   const warned = new Set<string>();
   return {
@@ -44,17 +54,19 @@ export function withFormatWarnings(decoder: Decoder, parts: readonly Part[], err
       await decoder.decode(records);
       for (const record of records)
         for (const part of parts) {
-          const doubt = doubtAbout(decoder.get(record[part]), record[part], part);
-          if (doubt === undefined || warned.has(`${record.topic}-${part}`)) continue;
-          warned.add(`${record.topic}-${part}`);
-          err(`warning: a ${part} of ${record.topic} ${doubt}`);
+          const decoded = decoder.get(record[part]);
+          if (decoded === undefined) continue;
+          for (const [kind, doubt] of [doubtAbout(decoded, record[part], part), ...caveatsOf(decoded)].entries()) {
+            if (doubt === undefined || warned.has(`${record.topic}-${part} ${kind}`)) continue;
+            warned.add(`${record.topic}-${part} ${kind}`);
+            err(`warning: a ${part} of ${record.topic} ${doubt}`);
+          }
         }
     },
   };
 }
 
-function doubtAbout(decoded: Decoded | undefined, bytes: Buffer | null, part: Part): string | undefined {
-  if (decoded === undefined) return undefined;
+function doubtAbout(decoded: Decoded, bytes: Buffer | null, part: Part): string | undefined {
   if ("format" in decoded)
     return "problem" in decoded ? `does not fit --${part}-format: ${decoded.problem}` : undefined;
   const ifLong = bytes?.length === LONG_BYTES ? `If it is a Java Long, add --${part}-format long` : undefined;
@@ -62,4 +74,18 @@ function doubtAbout(decoded: Decoded | undefined, bytes: Buffer | null, part: Pa
   if (decoded.isGuess !== true) return undefined;
   const advice = ifLong ?? `If it looks wrong, add --${part}-format or --raw`;
   return `is decoded by a guess: schema ${decoded.schemaId} is not registered for this topic's ${part}s. ${advice}`;
+}
+
+/** Each kind has its own index. */
+function caveatsOf(decoded: Decoded): (string | undefined)[] {
+  if ("problem" in decoded) return [];
+  const { unknownFields, schemaFlaw, framing } = decoded;
+  const advice = "format" in decoded ? "If it is another message, name that as FILE.proto:MESSAGE. " : "";
+  return [
+    unknownFields &&
+      `has fields that are not printed, because its schema lacks them or gives them another type: ${unknownFields.join(", ")}. ` +
+        `${advice}Only a copy with --raw keeps them`,
+    schemaFlaw && `has a mistake in its schema at ${schemaFlaw}`,
+    framing === "uuid16" ? "is a UUID of 16 bytes. To write such UUIDs, use the format uuid16" : undefined,
+  ];
 }

@@ -1,8 +1,9 @@
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
 import { must } from "../../lib/assert.ts";
+import { outermostAvroFiles, type TextFile } from "../../schemas/avro-files.ts";
 import { decoderFor, type DataFormat } from "../../schemas/data-formats.ts";
-import { isPlainFormat } from "../../schemas/format-names.ts";
+import { isAvroFile, isPlainFormat } from "../../schemas/format-names.ts";
 import type { Decoder } from "../../schemas/record-decoder.ts";
 import { openSchemaFile, type SchemaFile } from "../../schemas/schema-file.ts";
 import type { ConsoleContext } from "../server/context.ts";
@@ -14,11 +15,6 @@ import { recordDecoder, schemaWorker } from "./schemas.ts";
  * here reads the disk. A schema is too long for the URL of a tail or a download, so it is kept under its digest.
  */
 
-export interface UploadedFile {
-  readonly name: string;
-  readonly text: string;
-}
-
 export interface FormatNames {
   readonly keyFormat?: string | undefined;
   readonly valueFormat?: string | undefined;
@@ -29,21 +25,31 @@ const SCHEMAS_KEPT = 32;
 /** For `context.shared`. The least recently sent comes first. */
 const schemaFiles = (): Map<string, SchemaFile> => new Map();
 
-/** `files` are a schema and its imports, in any order. */
+/** `files` are a schema and the files that it needs, in any order. `message` may also name the type of an Avro file. */
 export async function keepSchemaFiles(
   context: ConsoleContext,
-  files: readonly UploadedFile[],
+  files: readonly TextFile[],
   message: string | undefined,
 ): Promise<{ format: string; name: string; example: string }> {
   const worker = context.shared(schemaWorker);
-  const find = (path: string): UploadedFile | undefined => files.find(({ name }) => name === posix.basename(path));
-  const imported = new Set<UploadedFile | undefined>();
+  const find = (path: string): TextFile | undefined => files.find(({ name }) => name === posix.basename(path));
+  const imported = new Set<TextFile | undefined>();
   for (const { text } of files.length > 1 ? files.filter(({ name }) => /\.proto$/i.test(name)) : [])
     for (const path of await worker.imports(text)) imported.add(find(path));
-  const roots = files.filter((file) => !imported.has(file));
-  if (roots.length !== 1)
-    throw new HttpError(422, "ERR_SCHEMA", "choose one .avsc file, or one .proto file and the files that it imports");
-  const given = { ...must(roots[0], "schema file"), message, readImport: (path: string) => find(path)?.text };
+  const isAvro = files.every(({ name }) => isAvroFile(name));
+  const outermost = isAvro ? await outermostAvroFiles(files, message, worker) : undefined;
+  const roots = files.filter((file) => outermost?.includes(file.name) ?? !imported.has(file));
+  if (roots.length !== 1) {
+    const advice = isAvro ? ", or name the Avro type of one of the files" : "";
+    throw new HttpError(422, "ERR_SCHEMA", `choose one .avsc or .proto file and the files that it needs${advice}`);
+  }
+  const root = must(roots[0], "schema file");
+  const given = {
+    ...root,
+    message: isAvro ? undefined : message,
+    readImport: (path: string) => find(path)?.text,
+    readOthers: () => files.filter((other) => other !== root),
+  };
   const file = await openSchemaFile(given, worker);
 
   const format = `file:${createHash("sha256")

@@ -1,17 +1,19 @@
 import { isUtf8 } from "node:buffer";
 import { formatCsv, spreadsheetText } from "../../admin/csv.ts";
+import { binaryNumberIn, frameworkOriginOf, isStackTrace } from "../../admin/dead-letters/frameworks.ts";
 import { originOf, type Origin } from "../../admin/dead-letters/origin.ts";
+import type { RecordPlace } from "../../admin/records-at.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
 import { must } from "../../lib/assert.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import { printable } from "../../lib/text/printable.ts";
 import { isPlainText, type Decoded, type Decoder } from "../../schemas/record-decoder.ts";
 import { withDates } from "../../schemas/times.ts";
-import type { SchemaType } from "../../schemas/types.ts";
+import type { Caveats, SchemaType } from "../../schemas/types.ts";
 
 /** Records as JSON values and as files. */
 
-interface Content {
+interface Content extends Readonly<Caveats> {
   readonly json: Payload;
   /** If it differs from `json`: with Avro's dates and timestamps in ISO form, or a plain format's string without quotes. */
   readonly display?: Payload;
@@ -25,6 +27,8 @@ export interface Payload {
   readonly encoding: "utf8" | "base64";
   readonly data: string;
   readonly truncated: boolean;
+  /** Although it needs base64, it is to be shown as text. */
+  readonly isText?: true;
   /** For data that names a schema: its JSON, or why there is none. */
   readonly schema?:
     | (Content & { readonly id: number; readonly type: SchemaType; readonly isGuess?: true })
@@ -34,6 +38,14 @@ export interface Payload {
   readonly format?: { readonly name: string } & (Content | { readonly problem: string });
 }
 
+export interface HeaderView {
+  readonly name: string;
+  readonly isNameCut?: true;
+  readonly value: Payload | null;
+  /** The digits of a value that is known to be a binary number. */
+  readonly number?: string;
+}
+
 export interface RecordView {
   readonly partition: number;
   readonly offset: number;
@@ -41,10 +53,12 @@ export interface RecordView {
   readonly timestampType: string;
   readonly key: Payload | null;
   readonly value: Payload | null;
-  readonly headers: { readonly name: string; readonly isNameCut?: true; readonly value: Payload | null }[];
+  readonly headers: HeaderView[];
   readonly headerCount: number;
   /** Only in the detail of a dead letter. */
   readonly origin?: Origin;
+  /** The same for a dead letter of Spring or Kafka Connect. */
+  readonly frameworkOrigin?: RecordPlace;
 }
 
 export interface ViewLimits {
@@ -71,14 +85,16 @@ export async function recordViews(
 }
 
 export function recordView(record: ConsumedRecord, limits: ViewLimits, decoder?: Decoder): RecordView {
-  const { payloadBytesMax, headerBytesMax, headersMax } = limits;
+  const { payloadBytesMax, headersMax } = limits;
   const decodedPayload = (bytes: Buffer | null): Payload | null => {
-    const payload = payloadOf(bytes, payloadBytesMax);
     const decoded = decoder?.get(bytes);
-    if (payload === null || decoded === undefined || isPlainText(decoded)) return payload;
+    if (bytes !== null && isPlainText(decoded)) return textPayload(bytes, payloadBytesMax);
+    const payload = payloadOf(bytes, payloadBytesMax);
+    if (payload === null || decoded === undefined) return payload;
     return { ...payload, ...decodedView(decoded, payloadBytesMax) };
   };
   const origin = limits === DETAIL ? originOf(record) : undefined;
+  const frameworkOrigin = limits === DETAIL ? frameworkOriginOf(record) : undefined;
   return {
     partition: record.partition,
     offset: record.offset,
@@ -86,14 +102,30 @@ export function recordView(record: ConsumedRecord, limits: ViewLimits, decoder?:
     timestampType: record.timestampType,
     key: decodedPayload(record.key),
     value: decodedPayload(record.value),
-    headers: record.headers.slice(0, headersMax).map(({ key, value }) => ({
-      name: key.length > headerBytesMax ? `${key.slice(0, headerBytesMax)}…` : key,
-      ...(key.length > headerBytesMax && { isNameCut: true }),
-      value: payloadOf(value, headerBytesMax),
-    })),
+    headers: record.headers.slice(0, headersMax).map((header) => headerView(header, limits)),
     headerCount: record.headers.length,
     ...(origin && { origin }),
+    ...(frameworkOrigin && { frameworkOrigin }),
   };
+}
+
+function headerView(header: ConsumedRecord["headers"][number], limits: ViewLimits): HeaderView {
+  const { key, value } = header;
+  const { headerBytesMax, payloadBytesMax } = limits;
+  const number = binaryNumberIn(header);
+  // A stack trace names the cause at its end.
+  const showsTrace = limits === DETAIL && isStackTrace(header);
+  return {
+    name: key.length > headerBytesMax ? `${key.slice(0, headerBytesMax)}…` : key,
+    ...(key.length > headerBytesMax && { isNameCut: true }),
+    value: showsTrace && value !== null ? textPayload(value, payloadBytesMax) : payloadOf(value, headerBytesMax),
+    ...(number !== undefined && { number }),
+  };
+}
+
+function textPayload(bytes: Buffer, bytesMax: number): Payload {
+  const payload = must(payloadOf(bytes, bytesMax) ?? undefined, "payload");
+  return payload.encoding === "utf8" ? payload : { ...payload, isText: true };
 }
 
 function decodedView(decoded: Decoded, bytesMax: number): Pick<Payload, "schema" | "format"> {
@@ -103,13 +135,17 @@ function decodedView(decoded: Decoded, bytesMax: number): Pick<Payload, "schema"
       ? { format: { name: decoded.format, problem } }
       : { schema: { id: decoded.schemaId, problem } };
   }
-  const cut = (text: string): Payload =>
-    must(payloadOf(Buffer.from(printable(text)), bytesMax) ?? undefined, "payload");
-  const display = decoded.text ?? withDates(decoded);
+  const cut = (text: string): Payload => textPayload(Buffer.from(text), bytesMax);
+  const readable = withDates(decoded);
+  const display = decoded.text ?? (readable && printable(readable));
+  const { unknownFields, framing, schemaFlaw } = decoded;
   const content: Content = {
-    json: cut(decoded.json),
+    json: cut(printable(decoded.json)),
     ...(display !== undefined && { display: cut(display) }),
     ...(decoded.message !== undefined && { message: decoded.message }),
+    ...(unknownFields && { unknownFields }),
+    ...(framing && { framing }),
+    ...(schemaFlaw !== undefined && { schemaFlaw }),
   };
   if ("format" in decoded) return { format: { name: decoded.format, ...content } };
   const { schemaId: id, schemaType: type, isGuess } = decoded;

@@ -5,9 +5,10 @@ import { nearestFloat, parseDecimal, rescale, twosComplement, wholeNumber } from
 import { digitsOf, excerpt, isObject, own, type Json } from "../exact-json.ts";
 import { exampleTime, storedTime } from "../times.ts";
 import { invalidData, SCHEMA_LIMITS } from "../types.ts";
+import { uuidBytes } from "../uuid.ts";
 import { defaultOf, defaultProblem } from "./defaults.ts";
 import { typeName, type AvroOf, type AvroType } from "./model.ts";
-import { decimalOf, timeTypeOf } from "./values.ts";
+import { decimalFlaw, decimalOf, isBinaryUuid, timeTypeOf } from "./values.ts";
 
 interface Place {
   readonly path: string;
@@ -23,8 +24,8 @@ interface Place {
 /** No further field is checked once the message is this long. */
 const PROBLEMS_LENGTH_MAX = 1000;
 const MAP_KEY: AvroType = { kind: "string", json: {} };
-/** A string becomes a time only if no other branch of its union takes it. */
-const ROUNDING = { double: 1, float: 2, time: 3 } as const;
+/** A string becomes a time or a UUID only if no other branch of its union takes it. */
+const ROUNDING = { double: 1, float: 2, time: 3, uuid: 3 } as const;
 
 export function encodeAvro(root: AvroType, value: Json): Buffer {
   const top = { path: "", depth: 0, isDefault: false, isTrial: false, loss: { worst: 0 } };
@@ -44,8 +45,11 @@ function inside({ path, depth, isDefault, isTrial, loss }: Place, step: string |
   return { path: `${path}/${step}`, depth: depth + 1, isDefault, isTrial, loss };
 }
 
-function mismatch(at: Place, expected: string, value: Json): Error {
-  return invalidData(at.path, `expected ${expected}, not ${excerpt(value)}`);
+function mismatch(at: Place, expected: string, value: Json, reason?: string): Error {
+  return invalidData(
+    at.path,
+    `expected ${expected}, not ${excerpt(value)}${reason === undefined ? "" : `: ${reason}`}`,
+  );
 }
 
 function writeBytes(writer: BinaryWriter, bytes: Buffer): BinaryWriter {
@@ -197,10 +201,21 @@ function bytesOf(type: AvroType, value: Json, at: Place): Buffer {
     if (bytes.toString("latin1") !== value) throw mismatch(at, "a default of one character for each byte", value);
     return bytes;
   }
+  const uuid = isBinaryUuid(type) && typeof value === "string" ? uuidBytes(value) : undefined;
+  if (uuid !== undefined) {
+    at.loss.worst = ROUNDING.uuid;
+    return uuid;
+  }
   const decimal = decimalOf(type);
   if (decimal === undefined) {
     const bytes = Buffer.from(typeof value === "string" ? value : "", "base64");
-    if (bytes.toString("base64") !== value) throw mismatch(at, "bytes in base64", value);
+    if (bytes.toString("base64") !== value)
+      throw mismatch(
+        at,
+        isBinaryUuid(type) ? "a UUID, or bytes in base64" : "bytes in base64",
+        value,
+        decimalFlaw(type),
+      );
     return bytes;
   }
   const { precision, scale } = decimal;
@@ -211,6 +226,7 @@ function bytesOf(type: AvroType, value: Json, at: Place): Buffer {
       at,
       `a decimal of at most ${precision - scale} digits before the point and ${scale} after it`,
       value,
+      decimalFlaw(type),
     );
   return twosComplement(unscaled, type.kind === "fixed" ? Math.min(type.size, 1000) : 1);
 }

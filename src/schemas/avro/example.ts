@@ -3,7 +3,9 @@ import { jsonNumber, type Json } from "../exact-json.ts";
 import { exampleTime } from "../times.ts";
 import { SCHEMA_LIMITS } from "../types.ts";
 import { typeName, type AvroType } from "./model.ts";
-import { decimalOf, isTagged, timeTypeOf } from "./values.ts";
+import { decimalOf, isBinaryUuid, isTagged, timeTypeOf } from "./values.ts";
+
+const NIL_UUID = "00000000-0000-0000-0000-000000000000";
 
 /** Optional fields and collections are filled in too, unless a type would then contain itself. */
 export function avroExample(root: AvroType): Json {
@@ -24,9 +26,10 @@ export function avroExample(root: AvroType): Json {
         return time === undefined ? jsonNumber(0) : exampleTime(time);
       }
       case "string":
-        return type.json["logicalType"] === "uuid" ? "00000000-0000-0000-0000-000000000000" : "";
+        return type.json["logicalType"] === "uuid" ? NIL_UUID : "";
       case "bytes":
       case "fixed": {
+        if (isBinaryUuid(type)) return NIL_UUID;
         const decimal = decimalOf(type);
         if (decimal !== undefined) return decimalText(Buffer.of(0), decimal.scale);
         const size = type.kind === "fixed" ? Math.min(type.size, SCHEMA_LIMITS.exampleValues) : 0;

@@ -1,7 +1,13 @@
-import { digitsOf, excerpt, isObject, own, type Json, type JsonObject } from "../exact-json.ts";
+import stripJsonComments from "strip-json-comments";
+import { digitsOf, excerpt, isObject, own, parseJson, type Json, type JsonObject } from "../exact-json.ts";
 import { invalidSchema } from "../types.ts";
 import { namespaceOf, PRIMITIVES, type AvroOf, type AvroType, type NamedType } from "./model.ts";
 import { printAvro } from "./print.ts";
+
+/** Avro's Java parser allows comments. They become spaces, so that a message has the right line and column. */
+export function readSchema(schema: string): Json {
+  return parseJson(stripJsonComments(schema), invalidSchema);
+}
 
 function qualify(name: string, namespace: string): string {
   return name.includes(".") || namespace === "" ? name.replace(/^\./, "") : `${namespace}.${name}`;
@@ -12,6 +18,12 @@ function qualify(name: string, namespace: string): string {
  * its definition, and defined again in the same way, as when two references both have a type written out.
  */
 export function linkSchema(root: Json, names: Map<string, NamedType>): AvroType {
+  return declareSchema(root, names).finish();
+}
+
+/** The first half of `linkSchema`. Other schemas may add to `names` before `finish`. `used` has each name's possible meanings. */
+export function declareSchema(root: Json, names: Map<string, NamedType>): { used: string[][]; finish: () => AvroType } {
+  const used: string[][] = [];
   const repeated: { type: NamedType; first: NamedType; at: string }[] = [];
 
   /** Defines the types in `json`. The result links their names, once all are defined. */
@@ -36,6 +48,7 @@ export function linkSchema(root: Json, names: Map<string, NamedType>): AvroType 
     if (object === json && ["record", "error", "enum", "fixed"].includes(kind))
       return declareNamed(object, namespace, at);
     const find = (): NamedType | undefined => names.get(qualify(kind, namespace)) ?? names.get(kind);
+    used.push([qualify(kind, namespace), kind]);
     const earlier = find();
     return () => {
       const named = earlier ?? find();
@@ -73,12 +86,16 @@ export function linkSchema(root: Json, names: Map<string, NamedType>): AvroType 
     });
   }
 
-  const linked = declare(root, "", "")();
-  const declaration = (type: NamedType): string => printAvro(type, (other) => other !== type, "identity");
-  for (const { type, first, at } of repeated)
-    if (declaration(type) !== declaration(first))
-      throw invalidSchema(`${at}/name`, `${type.name} is already defined, in another way`);
-  return linked;
+  const linkRoot = declare(root, "", "");
+  function finish(): AvroType {
+    const linked = linkRoot();
+    const declaration = (type: NamedType): string => printAvro(type, (other) => other !== type, "identity");
+    for (const { type, first, at } of repeated)
+      if (declaration(type) !== declaration(first))
+        throw invalidSchema(`${at}/name`, `${type.name} is already defined, in another way`);
+    return linked;
+  }
+  return { used, finish };
 }
 
 /** A record gets its fields later. */

@@ -1,11 +1,7 @@
-import stripJsonComments from "strip-json-comments";
-import { isOperational } from "../../lib/error.ts";
-import { parseJson, printJson, type Json } from "../exact-json.ts";
+import { parseJson, printJson } from "../exact-json.ts";
 import {
-  HEADER_BYTES,
   inDependency,
   invalidData,
-  invalidSchema,
   type DecodeOptions,
   type IdentityOptions,
   type Incompatibility,
@@ -18,12 +14,11 @@ import { avroReasons } from "./compatibility.ts";
 import { decodeAvro } from "./decode.ts";
 import { encodeAvro } from "./encode.ts";
 import { avroExample } from "./example.ts";
-import { linkSchema } from "./link.ts";
+import { decodeFramed } from "./framings.ts";
+import { declareSchema, linkSchema, readSchema } from "./link.ts";
 import type { AvroType, NamedType } from "./model.ts";
 import { printAvro } from "./print.ts";
 import { validateAvro } from "./validate.ts";
-
-const LIKELY_ID_MAX = 0xff_ffff;
 
 export class AvroSchema implements ParsedSchema {
   readonly #root: AvroType;
@@ -34,11 +29,11 @@ export class AvroSchema implements ParsedSchema {
   constructor({ text, dependencies, isLocal = false }: SchemaSource, strictness: Strictness) {
     this.#isLocal = isLocal;
     const names = new Map<string, NamedType>();
-    for (const dependency of dependencies)
+    for (const dependency of isLocal ? [] : dependencies)
       inDependency(dependency, () => linkSchema(readSchema(dependency.text), names));
     this.#referenced = new Set(names.values());
     this.#isAmbiguous = dependencies.some(({ isAmbiguous }) => isAmbiguous === true);
-    this.#root = linkSchema(readSchema(text), names);
+    this.#root = isLocal ? linkFiles(text, dependencies) : linkSchema(readSchema(text), names);
     if (strictness !== "stored") validateAvro(this.#root, this.#referenced, strictness);
   }
 
@@ -68,17 +63,8 @@ export class AvroSchema implements ParsedSchema {
     return avroReasons(this.#root, writer.#root);
   }
 
-  decode(payload: Buffer, { notes }: DecodeOptions = {}): string {
-    // Data with a schema id can happen to decode from its first byte too, so the id is tried first.
-    const mayHaveSchemaId = this.#isLocal && payload.length >= HEADER_BYTES && payload[0] === 0;
-    if (mayHaveSchemaId && payload.readInt32BE(1) > 0 && payload.readInt32BE(1) <= LIKELY_ID_MAX) {
-      try {
-        return printJson(decodeAvro(this.#root, payload.subarray(HEADER_BYTES), notes));
-      } catch (error) {
-        if (!isOperational(error)) throw error;
-      }
-    }
-    return printJson(decodeAvro(this.#root, payload, notes));
+  decode(payload: Buffer, options: DecodeOptions = {}): string {
+    return printJson((this.#isLocal ? decodeFramed : decodeAvro)(this.#root, payload, options));
   }
 
   example(): string {
@@ -90,7 +76,12 @@ export class AvroSchema implements ParsedSchema {
   }
 }
 
-/** Avro's Java parser allows comments. They become spaces, so that a message has the right line and column. */
-function readSchema(text: string): Json {
-  return parseJson(stripJsonComments(text), invalidSchema);
+/** Unlike a registry's references, files come in any order, and may use each other's types. */
+function linkFiles(text: string, others: SchemaSource["dependencies"]): AvroType {
+  const names = new Map<string, NamedType>();
+  const own = declareSchema(readSchema(text), names);
+  const declared = others.map((file) => ({ file, ...declareSchema(readSchema(file.text), names) }));
+  const root = own.finish();
+  for (const { file, finish } of declared) inDependency(file, finish);
+  return root;
 }

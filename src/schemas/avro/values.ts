@@ -1,6 +1,7 @@
 import { DECIMAL_DIGITS_MAX } from "../decimal.ts";
-import { digitsOf } from "../exact-json.ts";
+import { digitsOf, excerpt } from "../exact-json.ts";
 import { isTimeType } from "../times.ts";
+import { UUID_BYTES } from "../uuid.ts";
 import type { AvroOf, AvroType } from "./model.ts";
 
 /** Undefined unless the type is a valid decimal. The specification has an invalid logical type ignored. */
@@ -10,6 +11,23 @@ export function decimalOf({ json }: AvroType): { precision: number; scale: numbe
   const scale = Number(digitsOf(json["scale"]) ?? 0);
   const isValid = Number.isInteger(precision) && Number.isInteger(scale) && precision > 0 && scale >= 0;
   return isValid && scale <= precision && precision <= DECIMAL_DIGITS_MAX ? { precision, scale } : undefined;
+}
+
+/** Why a type that is declared as a decimal is not read as its author meant. */
+export function decimalFlaw(type: AvroType): string | undefined {
+  const { logicalType, precision, scale } = type.json;
+  if (logicalType !== "decimal") return undefined;
+  if (typeof precision === "string")
+    return `the decimal is Base64, because its precision ${excerpt(precision)} is in quotes. Remove them from the schema`;
+  if (decimalOf(type) === undefined)
+    return `the decimal is Base64, because it needs a precision from 1 to ${DECIMAL_DIGITS_MAX}, and a scale from 0 to the precision`;
+  if (typeof scale === "string")
+    return `the decimal has no point, because its scale ${excerpt(scale)} is in quotes. Remove them from the schema`;
+  return undefined;
+}
+
+export function isBinaryUuid(type: AvroType): boolean {
+  return type.kind === "fixed" && type.size === UUID_BYTES && type.json["logicalType"] === "uuid";
 }
 
 /** The logical type, if it is a valid date or timestamp. */

@@ -1,6 +1,7 @@
 import {
   create,
   createRegistry,
+  fromBinary,
   getExtension,
   hasExtension,
   isMessage,
@@ -11,8 +12,9 @@ import {
   type Registry,
 } from "@bufbuild/protobuf";
 import { isReflectMessage, reflect, type ReflectMessage } from "@bufbuild/protobuf/reflect";
-import { anyUnpack, BytesValueSchema, type Any } from "@bufbuild/protobuf/wkt";
+import { BytesValueSchema, type Any } from "@bufbuild/protobuf/wkt";
 import { SCHEMA_LIMITS } from "../types.ts";
+import type { KnownFields } from "./known-fields.ts";
 
 /**
  * The library prints no message with an Any that it can't unpack. Such an Any is repacked as bytes, with a mark after
@@ -23,7 +25,7 @@ const ANY = "google.protobuf.Any";
 const MARK = `\0/${BytesValueSchema.typeName}`;
 
 /** Changes `message`, and returns the registry to print it with. */
-export function repackUnknown(type: DescMessage, message: Message, registry: Registry): Registry {
+export function repackUnknown(type: DescMessage, message: Message, registry: Registry, known: KnownFields): Registry {
   if (registry.getMessage(ANY) === undefined) return registry;
   let isRepacked = false;
 
@@ -51,7 +53,7 @@ export function repackUnknown(type: DescMessage, message: Message, registry: Reg
 
   function repack(any: Any, depth: number): void {
     if (any.typeUrl === "" && any.value.length === 0) return;
-    const inner = depth < SCHEMA_LIMITS.depth / 2 ? unpacked(any, registry) : undefined;
+    const inner = depth < SCHEMA_LIMITS.depth / 2 ? unpacked(any) : undefined;
     const innerType = inner && registry.getMessage(inner.$typeName);
     if (inner !== undefined && innerType !== undefined) {
       visit(reflect(innerType, inner), depth + 1);
@@ -63,17 +65,21 @@ export function repackUnknown(type: DescMessage, message: Message, registry: Reg
     any.value = toBinary(BytesValueSchema, create(BytesValueSchema, { value: any.value }));
   }
 
+  /** Undefined if the type is unknown, or the bytes are not of that type. */
+  function unpacked({ typeUrl, value }: Any): Message | undefined {
+    const innerType = registry.getMessage(typeUrl.slice(typeUrl.lastIndexOf("/") + 1));
+    if (innerType === undefined) return undefined;
+    try {
+      const bytes = known.of(innerType, value);
+      isRepacked ||= bytes !== value;
+      return fromBinary(innerType, bytes);
+    } catch {
+      return undefined;
+    }
+  }
+
   visit(reflect(type, message), 0);
   return isRepacked ? createRegistry(registry, BytesValueSchema) : registry;
-}
-
-/** Undefined if the type is unknown, or the bytes are not of that type. */
-function unpacked(any: Any, registry: Registry): Message | undefined {
-  try {
-    return anyUnpack(any, registry);
-  } catch {
-    return undefined;
-  }
 }
 
 /** The JSON for an Any that was repacked. Undefined for any other. */

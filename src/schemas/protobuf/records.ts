@@ -17,6 +17,7 @@ import { parseJson, plainJson, type Json } from "../exact-json.ts";
 import { HEADER_BYTES, invalidData, invalidSchema, type DecodeOptions } from "../types.ts";
 import { repackUnknown } from "./any.ts";
 import { join } from "./descriptors.ts";
+import { KnownFields } from "./known-fields.ts";
 import { mapValues, readable, writable } from "./values.ts";
 
 type Options = DecodeOptions & { readonly isLocal: boolean };
@@ -32,7 +33,7 @@ const QUOTED_NUMBERS = new Set<unknown>([
 ]);
 
 export function decodeProtobuf(schema: DescFile, registry: Registry, payload: Buffer, options: Options): string {
-  const { isLocal, notes = {} } = options;
+  const { isLocal, notes = {}, needsTypes = true } = options;
   return asDataError(() => {
     const reader = new BinaryReader(payload);
     // No message starts with a zero byte.
@@ -44,14 +45,16 @@ export function decodeProtobuf(schema: DescFile, registry: Registry, payload: Bu
         ? messageAt(schema, registry, indexes)
         : messageNamed(schema, registry, options.message).type;
     if (indexes.join() !== "0") notes.message = type.typeName;
-    const message = fromBinary(type, payload.subarray(reader.pos));
+    const known = new KnownFields(registry);
+    const message = fromBinary(type, known.of(type, payload.subarray(reader.pos)));
     const json = toJson(type, message, {
-      registry: repackUnknown(type, message, registry),
+      registry: repackUnknown(type, message, registry, known),
       useProtoFieldName: true,
       alwaysEmitImplicit: true,
     });
+    if (known.unknown.size > 0) notes.unknownFields = [...known.unknown];
     const shown = mapValues(registry, type, json, (kind, value, path) => {
-      if (QUOTED_NUMBERS.has(kind)) (notes.logicalTypes ??= {})[path] = "decimal";
+      if (needsTypes && QUOTED_NUMBERS.has(kind)) (notes.logicalTypes ??= {})[path] = "decimal";
       return readable(kind, value);
     });
     return JSON.stringify(shown);

@@ -142,7 +142,8 @@ async function decodingOf(
       ? requireRegistry(options, host.disk)
       : registryOf({ ...options, ignoresClientFile: true }, host.disk);
   const registry = needsRegistry ? await findRegistry() : undefined;
-  const decoder = decoderFor(formats, registry && recordDecoder(registry, host, options.filter !== undefined));
+  const needsTypes = options.filter !== undefined || options.readable === true;
+  const decoder = decoderFor(formats, registry && recordDecoder(registry, host, needsTypes));
   return { registry, decoder: decoder && withFormatWarnings(decoder, parts, err) };
 }
 
@@ -329,6 +330,7 @@ export function addConsume(program: Command, directory: string, run: (command: T
     )
     .option("--print <fields>", `comma-separated fields to print: ${FIELDS.join(",")}`, fields, ["value"] as Field[])
     .option("--separator <text>", "separator between printed fields", "\t")
+    .option("--readable", "print Avro's dates, timestamps and UUIDs as text, as the console does")
     .option("--json", "print one JSON object per record, which produce --json can read")
     .addOption(
       new Option("-f, --template <text>", "print each record like this, as in '%k: %s\\n' (see below)").conflicts([

@@ -1,7 +1,7 @@
 import { Option, type Command } from "commander";
 import { ignoreOperational, UsageError } from "../../../lib/error.ts";
 import type { Formats } from "../../../schemas/data-formats.ts";
-import { PARTS, type Part } from "../../../schemas/format-names.ts";
+import { isCharset, PARTS, type Part } from "../../../schemas/format-names.ts";
 import { bootstrapOf, type BootstrapOptions } from "../../connection/bootstrap.ts";
 import { readCommandConfig, securityOf } from "../../connection/client-security.ts";
 import {
@@ -12,7 +12,7 @@ import {
 } from "../../connection/registry-address.ts";
 import { lineEncoder, type Subjects } from "../../records/schema-records.ts";
 import { addFormatOptions, formatsOf, type FormatOptions } from "../../records/format-options.ts";
-import { plainDataWarner } from "../../records/schema-warnings.ts";
+import { lossWarner, plainDataWarner } from "../../records/schema-warnings.ts";
 import { duration } from "../../options/quantities.ts";
 import { collect, positive } from "../cluster-command.ts";
 import { wholeNumber } from "./consume.ts";
@@ -54,13 +54,13 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
   const transaction = transactionOf(options);
   const formats = await formatsOf(options, io.host.disk);
   const encoded = encodedParts(options, formats);
-  const parse = parserOf({ ...rules, acceptsPrintedHeaders: true }, options, encoded);
+  const parse = parserOf({ ...rules, acceptsPrintedHeaders: true }, options, encoded, io.err);
   const encode = encoded.key || encoded.value ? await encoderOf(topic, options, formats, io) : undefined;
   const plainParts = PARTS.filter((part) => !encoded[part] && formats[part] === undefined);
   const registry = await registryOf(options, io.host.disk).catch(ignoreOperational);
   const warn = registry && (await plainDataWarner(registry, topic, plainParts, io.err));
   // In text and hex, a blank line is an empty value.
-  const hasTypedValues = encoded.value && formats.value !== "hex";
+  const hasTypedValues = encoded.value && formats.value !== "hex" && !isCharset(formats.value);
   const {
     ended,
     failed,
@@ -119,13 +119,15 @@ function parserOf(
   rules: LineRules,
   options: ProduceOptions,
   encoded: Record<Part, boolean>,
+  err: ToolIo["err"],
 ): (line: Buffer, number: number) => LineRecord {
   const { json = false, repartition = false, partition, key, header = [] } = options;
   if (repartition && !json) throw new UsageError("--repartition requires --json");
   const fixedKey = key === undefined ? undefined : Buffer.from(key);
   const addedHeaders = header.map(parseHeader);
+  const onLoss = lossWarner(err);
   return (line, number) => {
-    const record = json ? parseJsonLine(line, number, encoded) : parseLine(line, number, rules);
+    const record = json ? parseJsonLine(line, number, encoded, onLoss) : parseLine(line, number, rules);
     return {
       ...record,
       key: fixedKey ?? record.key,

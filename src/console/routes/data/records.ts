@@ -151,7 +151,8 @@ export const recordRoutes = {
   }),
   "POST /schema-files/check": route({
     changes: false,
-    summary: "Checks the text of an .avsc file, or of a .proto file and its imports, and returns a `format` for it.",
+    summary:
+      "Checks the text of an .avsc or .proto file and of the files that it needs, and returns a `format` for it.",
     input: z.object({
       files: z
         .array(z.object({ name: z.string().max(255), text: z.string().max(SCHEMA_LIMITS.bytes) }))

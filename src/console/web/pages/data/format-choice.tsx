@@ -1,5 +1,11 @@
 import { useState, type ReactNode } from "react";
-import { isPlainFormat, PLAIN_FORMATS, type Part, type PlainFormat } from "../../../../schemas/format-names.ts";
+import {
+  isAvroFile,
+  isPlainFormat,
+  PLAIN_FORMATS,
+  type Part,
+  type PlainFormat,
+} from "../../../../schemas/format-names.ts";
 import { api, Dialog, Field, Input, Select, toast, useApi, type InputOf, type OutputOf } from "../../ui/index.ts";
 import { withStorage } from "../../ui/storage.ts";
 import { useFormatText } from "./format-texts.ts";
@@ -87,6 +93,7 @@ function SchemaFileDialog({ onChosen, ...dialog }: DialogProps): ReactNode {
   const [t, { records }] = [useFormatText(), useText()];
   const [picked, setPicked] = useState<readonly File[]>([]);
   const [message, setMessage] = useState("");
+  const isAvro = picked.some(({ name }) => isAvroFile(name));
   const run = async (): Promise<void> => {
     if (picked.reduce((sum, { size }) => sum + size, 0) > FILES_BYTES_MAX) throw new Error(t.filesTooLarge);
     const files = await Promise.all(picked.map(async (file) => ({ name: file.name, text: await file.text() })));
@@ -104,9 +111,9 @@ function SchemaFileDialog({ onChosen, ...dialog }: DialogProps): ReactNode {
           onChange={(event) => setPicked([...(event.target.files ?? [])])}
         />
       </Field>
-      <Field label={records.message}>
+      <Field label={isAvro ? t.avroType : records.message}>
         <Input
-          placeholder={records.firstMessage}
+          placeholder={isAvro ? t.outermostType : records.firstMessage}
           value={message}
           onChange={(event) => setMessage(event.target.value)}
         />

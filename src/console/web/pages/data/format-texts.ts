@@ -1,14 +1,25 @@
 import { messages } from "../../ui/index.ts";
 
-const JAVA_TYPES = { hex: "Hex", integer: "Integer", long: "Long", double: "Double", uuid: "UUID" };
+const UNTRANSLATED = {
+  gbk: "GBK",
+  latin1: "Latin-1",
+  hex: "Hex",
+  integer: "Integer",
+  long: "Long",
+  double: "Double",
+  uuid: "UUID",
+  uuid16: "UUID16",
+};
 
 export const useFormatText = messages({
   en: {
-    names: { auto: "Automatic", text: "Text", ...JAVA_TYPES },
+    names: { auto: "Automatic", text: "Text", ...UNTRANSLATED },
     readPartAs: { key: "Read keys as", value: "Read values as" },
     chooseFile: "Schema file…",
     files: "Schema files",
-    filesHint: "One .avsc file, or one .proto file together with the files that it imports.",
+    filesHint: "One .avsc or .proto file, together with the files that it needs.",
+    avroType: "Avro type",
+    outermostType: "The one that no other file uses",
     filesTooLarge: "The files may have 1 MiB together.",
     use: "Use this schema",
     notRemembered: "The browser's storage is full or blocked, so this choice will not be remembered.",
@@ -17,6 +28,16 @@ export const useFormatText = messages({
       `This is a guess: schema ${id} is not registered for this topic. If it looks wrong, choose a format above the list.`,
     mayBeLong: "Eight bytes may be a Java Long. You can choose that format above the list.",
     misfit: (format: string) => `Could not be read as ${format}:`,
+    partial: "partial",
+    unknownFields: (fields: string) =>
+      `These fields are not shown, because the schema lacks them or gives them another type: ${fields}. ` +
+      "Check the schema and its message. A copy is edited as hex, which keeps them.",
+    schemaFlaw: "The schema has a mistake:",
+    framings: {
+      "single-object": "Stored in Avro's single-object encoding.",
+      container: "Stored as an Avro container, and read with the schema in it.",
+      uuid16: "Stored as 16 bytes.",
+    },
     copy: "Edit as new record",
     tooLargeToCopy: "This record is too large for the form. Download it instead.",
     ownSchema: (id: number) =>
@@ -28,11 +49,13 @@ export const useFormatText = messages({
     badTime: "Enter a time such as 2026-01-31 20:00:00 +08:00, epoch milliseconds, or an age such as 10m.",
   },
   zh: {
-    names: { auto: "自动", text: "文本", ...JAVA_TYPES },
+    names: { auto: "自动", text: "文本", ...UNTRANSLATED },
     readPartAs: { key: "键的读取格式", value: "值的读取格式" },
     chooseFile: "Schema 文件…",
     files: "Schema 文件",
-    filesHint: "一个 .avsc 文件，或一个 .proto 文件及其导入的文件。",
+    filesHint: "一个 .avsc 或 .proto 文件，以及它依赖的文件。",
+    avroType: "Avro 类型",
+    outermostType: "未被其他文件引用的类型",
     filesTooLarge: "文件总大小不能超过 1 MiB。",
     use: "使用此 Schema",
     notRemembered: "浏览器存储已满或被禁用，因此不会记住此选择。",
@@ -40,6 +63,15 @@ export const useFormatText = messages({
     guessed: (id) => `这是推测的结果：Schema ${id} 并未注册到此主题。如果内容不对，请在列表上方选择格式。`,
     mayBeLong: "8 个字节可能是 Java 的 Long。可以在列表上方选择该格式。",
     misfit: (format) => `无法按 ${format} 读取：`,
+    partial: "不完整",
+    unknownFields: (fields) =>
+      `以下字段未显示，因为 Schema 中没有它们，或类型不同：${fields}。请检查 Schema 及所选消息。副本以十六进制编辑，因此会保留这些字段。`,
+    schemaFlaw: "Schema 有误：",
+    framings: {
+      "single-object": "以 Avro 单对象编码存储。",
+      container: "以 Avro 容器存储，并按其中的 Schema 读取。",
+      uuid16: "以 16 个字节存储。",
+    },
     copy: "编辑为新记录",
     tooLargeToCopy: "此记录太大，无法填入表单。请改为下载。",
     ownSchema: (id) => `与原记录一样使用 Schema ${id} 编码。“重新填写”会改用最新版本。`,

@@ -1,3 +1,4 @@
+import type { Caveats } from "../../../../schemas/types.ts";
 import type { Payload } from "../../../views/record-formats.ts";
 
 /** Turns keys and values into text. Nothing here produces markup. */
@@ -8,12 +9,16 @@ export function bytesOf({ encoding, data }: Payload): Uint8Array {
     : Uint8Array.from(atob(data), (char) => char.charCodeAt(0));
 }
 
-interface Content {
+export function isBinary({ encoding, isText }: Payload): boolean {
+  return encoding === "base64" && isText !== true;
+}
+
+interface Content extends Readonly<Caveats> {
   /** The chosen format, or the type of the schema. */
   readonly name: string;
   readonly shown: Payload;
   readonly isGuess: boolean;
-  readonly message: string | undefined;
+  readonly message?: string;
 }
 
 /** Undefined unless the data was decoded. */
@@ -21,7 +26,7 @@ export function contentOf({ schema, format }: Payload): Content | undefined {
   const decoded = format ?? schema;
   if (decoded === undefined || "problem" in decoded) return undefined;
   const name = "name" in decoded ? decoded.name : decoded.type.toLowerCase();
-  return { name, shown: decoded.display ?? decoded.json, isGuess: "isGuess" in decoded, message: decoded.message };
+  return { ...decoded, name, shown: decoded.display ?? decoded.json, isGuess: "isGuess" in decoded };
 }
 
 /** Invalid UTF-8 becomes U+FFFD, and characters that are invisible or reorder their neighbours become escapes. */

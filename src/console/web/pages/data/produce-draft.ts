@@ -52,8 +52,11 @@ function partDraft(record: RecordView, part: Part): PartDraft {
   const content = contentOf(payload);
   const hasIdInHeader = record.headers.some(({ name }) => name === `__${part}_schema_id`);
   if (content === undefined || content.isGuess || content.shown.truncated || hasIdInHeader) return rawDraft(payload);
-  const { name, shown, message } = content;
-  if (isPlainFormat(name)) return { format: name, text: shown.data };
+  const { name, shown, message, unknownFields, framing } = content;
+  if (framing === "uuid16") return { format: framing, text: shown.data };
+  const wouldLoseBytes = unknownFields !== undefined || framing !== undefined;
+  if (wouldLoseBytes) return hexDraft(payload);
+  if (isPlainFormat(name)) return isEditable(shown) ? { format: name, text: shown.data } : hexDraft(payload);
   if (payload.schema !== undefined)
     return { format: "schema", text: indented(shown.data), message, schemaId: Number(payload.schema.id) };
   // Encoding with the file would drop the schema id that a registry's serializer put first.
@@ -62,9 +65,16 @@ function partDraft(record: RecordView, part: Part): PartDraft {
 }
 
 /** A text area drops carriage returns, and an empty key as text would be null. */
+function isEditable({ encoding, data }: Payload): boolean {
+  return encoding === "utf8" && /^[^\r]+$/.test(data);
+}
+
 function rawDraft(payload: Payload): PartDraft {
-  const isEditable = payload.encoding === "utf8" && /^[^\r]+$/.test(payload.data);
-  return isEditable ? { format: "text", text: payload.data } : { format: "hex", text: hexOf(bytesOf(payload)) };
+  return isEditable(payload) ? { format: "text", text: payload.data } : hexDraft(payload);
+}
+
+function hexDraft(payload: Payload): PartDraft {
+  return { format: "hex", text: hexOf(bytesOf(payload)) };
 }
 
 /** A header that `name=value` cannot express is JSON, as in a download. */

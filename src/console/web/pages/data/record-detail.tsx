@@ -1,6 +1,6 @@
 import { useMemo, useState, type ReactNode } from "react";
 import type { FormatNames } from "../../../views/chosen-formats.ts";
-import type { Payload, RecordView } from "../../../views/record-formats.ts";
+import type { HeaderView, Payload } from "../../../views/record-formats.ts";
 import {
   Button,
   Card,
@@ -15,8 +15,8 @@ import {
 } from "../../ui/index.ts";
 import { FORMAT_NAMES } from "../schemas/schema-text.tsx";
 import { useFormatText } from "./format-texts.ts";
-import { timestampText } from "./parts.tsx";
-import { bytesOf, contentOf, hexDump, jsonTokens, textOf, visible } from "./payload.ts";
+import { recordPath, timestampText } from "./parts.tsx";
+import { bytesOf, contentOf, hexDump, isBinary, jsonTokens, textOf, visible } from "./payload.ts";
 import { draftOf, type Draft } from "./produce-draft.ts";
 import { useShareText } from "./protocol-texts.ts";
 import { Inline, useDecodingProblem } from "./record-lists.tsx";
@@ -65,12 +65,13 @@ export function RecordDetail({ formats, onCopy, onClose, ...place }: DetailProps
         }
       >
         <Loaded query={query}>
-          {({ timestamp, timestampType, key, value, headers, headerCount, origin }) => (
+          {({ timestamp, timestampType, key, value, headers, headerCount, origin, frameworkOrigin }) => (
             <>
               <p className="mono muted">
                 {timestampText(timestamp)} · {timestampType}
               </p>
               {origin && <OriginLinks {...origin} />}
+              {frameworkOrigin && <OriginLinks {...frameworkOrigin} />}
               <PayloadView place={place} part="key" payload={key} />
               <PayloadView place={place} part="value" payload={value} />
               {headers.length > 0 && (
@@ -81,7 +82,7 @@ export function RecordDetail({ formats, onCopy, onClose, ...place }: DetailProps
                       <div key={index}>
                         <dt className="mono muted">{visible(header.name)}</dt>
                         <dd>
-                          <Inline payload={header.value} />
+                          <HeaderValue {...header} />
                         </dd>
                       </div>
                     ))}
@@ -99,15 +100,45 @@ export function RecordDetail({ formats, onCopy, onClose, ...place }: DetailProps
   );
 }
 
-function OriginLinks({ topic, partition, offset, group }: NonNullable<RecordView["origin"]>): ReactNode {
+function OriginLinks({ group, ...place }: Place & { readonly group?: string }): ReactNode {
   const share = useShareText();
-  const original = links.records(topic, { partition, from: "offset", at: offset, record: `${partition}-${offset}` });
   return (
     <Notice>
-      {share.droppedBy} <Link href={links.group(group)}>{visible(group)}</Link>
-      <br />
-      <Link href={original}>{share.original(`${topic}-${partition}`, offset)}</Link>
+      {group !== undefined && (
+        <div>
+          {share.droppedBy} <Link href={links.group(group)}>{visible(group)}</Link>
+        </div>
+      )}
+      <Link href={recordPath(place)}>{share.original(`${place.topic}-${place.partition}`, place.offset)}</Link>
     </Notice>
+  );
+}
+
+function HeaderValue({ name, value, number }: HeaderView): ReactNode {
+  if (number !== undefined) return <span className="mono">{number}</span>;
+  const hasLines = value !== null && !isBinary(value) && textOf(value).trim().includes("\n");
+  if (!hasLines) return <Inline payload={value} />;
+  return (
+    <pre className="data-payload" tabIndex={0} role="group" aria-label={visible(name)}>
+      {textOf(value)}
+      {value.truncated && "…"}
+    </pre>
+  );
+}
+
+function CaveatNotices({ payload }: { readonly payload: Payload }): ReactNode {
+  const words = useFormatText();
+  const { unknownFields, framing, schemaFlaw } = contentOf(payload) ?? {};
+  return (
+    <>
+      {framing && <p className="muted small">{words.framings[framing]}</p>}
+      {unknownFields && <Notice tone="warn">{words.unknownFields(unknownFields.join(", "))}</Notice>}
+      {schemaFlaw !== undefined && (
+        <Notice tone="warn">
+          {words.schemaFlaw} {visible(schemaFlaw)}
+        </Notice>
+      )}
+    </>
   );
 }
 
@@ -131,7 +162,7 @@ function PayloadView({
     [readable],
   );
   const [view, setView] = useState(
-    readable?.encoding === "base64" ? "hex" : (tokens?.length ?? 0) > 1 ? "json" : "text",
+    readable && isBinary(readable) ? "hex" : (tokens?.length ?? 0) > 1 ? "json" : "text",
   );
   const name = t.records[part];
   if (payload === null || payload.bytes === 0)
@@ -180,6 +211,7 @@ function PayloadView({
           {schema.isGuess && <Notice tone="warn">{words.guessed(schema.id)}</Notice>}
         </>
       )}
+      <CaveatNotices payload={payload} />
       {problem !== undefined && <Notice tone="warn">{problem}</Notice>}
       {shown.truncated ? (
         <Notice tone="warn">

@@ -21,7 +21,7 @@ import {
 } from "../../ui/index.ts";
 import { useFormatText } from "./format-texts.ts";
 import { timestampText } from "./parts.tsx";
-import { bytesOf, contentOf, hexOf, textOf, visible } from "./payload.ts";
+import { bytesOf, contentOf, hexOf, isBinary, textOf, visible } from "./payload.ts";
 import { useText } from "./texts.ts";
 
 export interface Selection extends FormatNames {
@@ -232,21 +232,21 @@ function RecordTable({
               {
                 id: "time",
                 header: t.records.time,
-                width: "17rem",
+                minWidth: "max-content",
                 cell: (one: RecordView) => <span className="mono muted">{timestampText(one.timestamp)}</span>,
               },
             ]),
         {
           id: "partition",
           header: t.common.partition,
-          width: "5.5rem",
           align: "right",
           cell: ({ partition }) => partition,
         },
-        { id: "offset", header: t.records.offset, width: "6rem", align: "right", cell: ({ offset }) => offset },
+        { id: "offset", header: t.records.offset, align: "right", cell: ({ offset }) => offset },
         {
           id: "key",
           header: t.records.key,
+ minWidth: "6rem",
           cell: ({ key }) => <Inline payload={key} />,
         },
         {
@@ -260,7 +260,6 @@ function RecordTable({
               {
                 id: "size",
                 header: t.records.size,
-                width: "6rem",
                 align: "right" as const,
                 cell: ({ value }: RecordView) => <span className="muted">{format.bytes(value?.bytes ?? 0)}</span>,
               },
@@ -296,10 +295,11 @@ export function Inline({ payload }: { readonly payload: Payload | null }): React
         <span className={classes("data-tag", content.isGuess && "data-guess")}>
           {content.isGuess ? words.guess : content.name}
         </span>
+        {content.unknownFields && <span className="data-tag data-guess">{words.partial}</span>}
         <Inline payload={content.shown} />
       </>
     );
-  const binary = payload.encoding === "base64";
+  const binary = isBinary(payload);
   return (
     <span className="mono" title={problem}>
       {binary && <span className="data-tag">hex</span>}
