@@ -61,15 +61,16 @@ function textLayers() {
       const edge = (side, inner) => clips.reduce((at, clip) => inner(at, clip[side]), whole[side]);
       const [left, top] = [edge("left", Math.max), edge("top", Math.max)];
       const [right, bottom] = [edge("right", Math.min), edge("bottom", Math.min)];
-      if (left < right && top < bottom) layers.get(layer).push({ text: data.slice(0, 40), node, left, right, top, bottom });
+      if (left < right && top < bottom)
+        layers.get(layer).push({ text: data.slice(0, 40), node, left, right, top, bottom });
     }
   }
   return [...layers.values()];
 }
 
-/** Cells that are cut although another column of their table is mostly empty. */
+/** Cells that are cut although another column of their table has room to spare. */
 function needlessCuts(): string[] {
-  const SPARE_PIXELS_MAX = 130;
+  const SPARE_PIXELS_MAX = 100;
   const range = new Range();
   const spareIn = (cell) => {
     range.selectNodeContents(cell);
@@ -79,6 +80,8 @@ function needlessCuts(): string[] {
     const rows = [...table.querySelectorAll("[role=row]")].map((row) => [...row.children]);
     const cut = rows.flat().find((cell) => cell.scrollWidth > cell.clientWidth + 1);
     const roomy = rows[0].find((_, column) => rows.every((row) => spareIn(row[column]) > SPARE_PIXELS_MAX));
-    return cut && roomy ? [`"${cut.textContent.slice(0, 40)}" is cut, but the column "${roomy.textContent}" has room`] : [];
+    return cut && roomy
+      ? [`"${cut.textContent.slice(0, 40)}" is cut, but the column "${roomy.textContent}" has room`]
+      : [];
   });
 }

@@ -12,12 +12,7 @@ export interface Column<Row> {
   readonly cell: (row: Row) => ReactNode;
   /** Makes the column sortable by this value. */
   readonly sort?: (row: Row) => string | number | null | undefined;
-  /**
-   * The usual width, in pixels or as a CSS length, of a column whose contents are short and never cut. The columns without
-   * one share the remaining room by their contents.
-   */
-  readonly width?: number | string;
-  /** For a column without a `width`. */
+  /** Columns follow their contents, and the widest are cut first. By default, a right-aligned one is never cut. */
   readonly minWidth?: number | string;
   readonly align?: "right" | "center";
 }
@@ -53,11 +48,6 @@ function sorted<Row>(rows: readonly Row[], by: Column<Row>["sort"], sign: number
         sign * (typeof a === "number" && typeof b === "number" ? a - b || 0 : collator.compare(String(a), String(b))),
     )
     .map(({ row }) => row);
-}
-
-function trackOf(width: Column<unknown>["width"]): string {
-  if (width === undefined) return "auto";
-  return `minmax(max-content, ${typeof width === "number" ? `${width}px` : width})`;
 }
 
 /** Renders only the rows in view. The arrow keys move through the rows of a table that has `onOpen`. */
@@ -106,7 +96,7 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
     const isOwn = (event.target as Element).closest("a, button, input, select") === null;
     if (isOwn && getSelection()?.isCollapsed !== false) onOpen?.(row);
   };
-  const gridTemplateColumns = columns.map(({ width }) => trackOf(width)).join(" ");
+  const gridTemplateColumns = `repeat(${columns.length}, auto)`;
   return (
     <div
       ref={scroller}
@@ -115,7 +105,11 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
       aria-rowcount={rows.length + 1}
       tabIndex={0}
       className={classes("table", onOpen && "table-opens")}
-      style={{ gridTemplateColumns, gridTemplateRows: `${HEADER_HEIGHT}px max-content`, maxHeight: props.maxHeight ?? "max(320px, 100vh - 260px)" }}
+      style={{
+        gridTemplateColumns,
+        gridTemplateRows: `${HEADER_HEIGHT}px max-content`,
+        maxHeight: props.maxHeight ?? "max(320px, 100vh - 260px)",
+      }}
       onKeyDown={onKeyDown}
     >
       <div role="row" aria-rowindex={1} className="table-head" style={{ height: HEADER_HEIGHT }}>
@@ -153,8 +147,8 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
               style={{ height: rowHeight }}
               onClick={(event) => onClick(event, row)}
             >
-              {columns.map(({ id, cell, align, width, minWidth = "5rem" }) => (
-                <div key={id} role="cell" data-align={align} style={width === undefined ? { minWidth } : undefined}>
+              {columns.map(({ id, cell, align, minWidth = align === "right" ? "max-content" : "5rem" }) => (
+                <div key={id} role="cell" data-align={align} style={{ minWidth }}>
                   {cell(row)}
                 </div>
               ))}

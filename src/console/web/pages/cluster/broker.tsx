@@ -191,7 +191,6 @@ function Settings({ id }: { readonly id: number }): ReactNode {
                   sensitive ? <span className="quiet">{t.hidden}</span> : <code title={value ?? ""}>{value}</code>,
               },
               {
-                width: 170,
                 id: "source",
                 header: t.source,
                 cell: (one) => (
@@ -199,7 +198,6 @@ function Settings({ id }: { readonly id: number }): ReactNode {
                 ),
               },
               {
-                width: 150,
                 id: "change",
                 header: t.change,
                 cell: (one) =>

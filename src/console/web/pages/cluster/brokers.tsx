@@ -75,9 +75,8 @@ function BrokerTable({ brokers }: { readonly brokers: readonly Broker[] }): Reac
         rowHeight={52}
         rowKey={({ id }) => String(id)}
         columns={[
-          { id: "brokerColumn", header: t.brokerColumn, width: 110, cell: ({ id }) => <BrokerLink id={id} /> },
+          { id: "brokerColumn", header: t.brokerColumn, cell: ({ id }) => <BrokerLink id={id} /> },
           {
-            width: 200,
             id: "state",
             header: words.state,
             cell: (broker) => (
@@ -100,7 +99,6 @@ function BrokerTable({ brokers }: { readonly brokers: readonly Broker[] }): Reac
           {
             id: "outOfSync",
             header: t.outOfSync,
-            width: 96,
             align: "right",
             cell: ({ outOfSync }) => format.number(outOfSync),
           },

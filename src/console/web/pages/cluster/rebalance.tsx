@@ -207,7 +207,7 @@ function PlanTables({ plan }: { readonly plan: Plan }): ReactNode {
         rows={plan.brokers}
         rowKey={({ id }) => String(id)}
         columns={[
-          { width: 80, id: "brokerColumn", header: t.brokerColumn, cell: ({ id }) => id },
+          { id: "brokerColumn", header: t.brokerColumn, cell: ({ id }) => id },
           change(words.leaders, "leaders"),
           change(words.replicas, "replicas"),
           change(words.size, "bytes"),

@@ -161,7 +161,6 @@ function Offsets({
     ({
       id: count,
       header: share[count],
-      width: count === "dropped" ? 115 : 140,
       align: "right",
       sort: (row: GroupPartition) => row[count] ?? -1,
       cell: (row: GroupPartition) => <Pending value={row[count]} format={format.number} />,
@@ -183,7 +182,6 @@ function Offsets({
           {
             id: "partition",
             header: t.common.partition,
-            width: 120,
             align: "right",
             sort: ({ partition }) => partition,
             cell: ({ partition }) => partition,
@@ -191,7 +189,6 @@ function Offsets({
           {
             id: "committed",
             header: isShare ? share.startOffset : t.groups.committed,
-            width: 120,
             align: "right",
             cell: ({ topic, partition, committed }) =>
               committed === null ? (
@@ -200,11 +197,10 @@ function Offsets({
                 <Link href={recordsPath(topic, { partition, offset: committed })}>{committed}</Link>
               ),
           },
-          { id: "end", header: t.groups.end, width: 120, align: "right", cell: ({ end }) => end ?? "–" },
+          { id: "end", header: t.groups.end, align: "right", cell: ({ end }) => end ?? "–" },
           {
             id: "lag",
             header: t.common.lag,
-            width: showsDropped ? "10rem" : "13rem",
             align: "right",
             sort: ({ lag }) => lag ?? -1,
             cell: ({ lag }) => <Lag lag={lag} max={max} />,
@@ -220,7 +216,6 @@ function Offsets({
             : {
                 id: "actions",
                 header: t.common.actions,
-                width: 120,
                 align: "right",
                 cell: ({ topic, partition }) => (
                   <Button
@@ -298,7 +293,7 @@ function Members({ members }: { readonly members: readonly GroupMemberView[] }):
               </span>
             ),
           },
-          { id: "host", header: t.groups.host, width: "9rem", cell: ({ host }) => host.replace(/^\//, "") },
+          { id: "host", header: t.groups.host, cell: ({ host }) => host.replace(/^\//, "") },
           {
             id: "assignment",
             header: t.groups.assignment,
@@ -311,7 +306,7 @@ function Members({ members }: { readonly members: readonly GroupMemberView[] }):
                   header: protocol.target,
                   cell: ({ target }: GroupMemberView) => <Assignment partitions={target ?? []} />,
                 },
-                { id: "epoch", header: protocol.epoch, width: 90, cell: ({ epoch }: GroupMemberView) => epoch },
+                { id: "epoch", header: protocol.epoch, cell: ({ epoch }: GroupMemberView) => epoch },
               ]
             : []),
         ]}

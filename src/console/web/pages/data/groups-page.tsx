@@ -53,7 +53,6 @@ export function GroupsPage(): ReactNode {
     ({
       id: count,
       header: share[count],
-      width: count === "dropped" ? 115 : 140,
       align: "right",
       sort: ({ id }: GroupSummary) => lags.get(id)?.[count] ?? -1,
       cell: ({ id, type }: GroupSummary) =>
@@ -105,7 +104,6 @@ export function GroupsPage(): ReactNode {
                 {
                   id: "state",
                   header: t.common.state,
-                  width: "11rem",
                   sort: ({ state }) => state,
                   cell: ({ state }) => <GroupState state={state} />,
                 },
@@ -117,7 +115,6 @@ export function GroupsPage(): ReactNode {
                 {
                   id: "members",
                   header: t.groups.members,
-                  width: 120,
                   align: "right",
                   sort: ({ members }) => members ?? -1,
                   cell: ({ members }) => members ?? "–",
@@ -127,7 +124,6 @@ export function GroupsPage(): ReactNode {
                 {
                   id: "lag",
                   header: t.common.lag,
-                  width: showsDropped ? "10rem" : "13rem",
                   align: "right",
                   sort: ({ id }) => lags.get(id)?.lag ?? -1,
                   cell: ({ id }) => <Lag lag={lags.get(id)?.lag} max={lagMax} />,
@@ -182,7 +178,6 @@ export function GroupsOfTopic({ topic }: { readonly topic: string }): ReactNode 
                 {
                   id: "lag",
                   header: t.common.lag,
-                  width: "13rem",
                   align: "right",
                   sort: ({ lag }) => lag ?? -1,
                   cell: ({ lag }) => <Lag lag={lag} max={max} />,

@@ -76,7 +76,6 @@ function TopicPicker(): ReactNode {
                 {
                   id: "partitions",
                   header: t.common.partitions,
-                  width: 120,
                   align: "right",
                   cell: ({ partitions }) => partitions,
                 },

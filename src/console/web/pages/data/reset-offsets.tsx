@@ -118,21 +118,18 @@ export function ResetOffsets({
                   {
                     id: "committed",
                     header: isShare ? share.startOffset : t.groups.committed,
-                    width: 120,
                     align: "right",
                     cell: ({ committed }) => <span className="muted">{committed ?? "–"}</span>,
                   },
                   {
                     id: "newOffset",
                     header: t.groups.newOffset,
-                    width: 120,
                     align: "right",
                     cell: ({ offset }) => <strong>{offset}</strong>,
                   },
                   {
                     id: "newLag",
                     header: t.groups.newLag,
-                    width: 120,
                     align: "right",
                     cell: ({ lag }) => (lag === null ? "–" : format.number(lag)),
                   },

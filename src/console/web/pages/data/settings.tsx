@@ -93,7 +93,6 @@ export function SettingsTable({
           {
             id: "actions",
             header: t.common.actions,
-            width: 120,
             align: "right",
             cell: (one) => (
               <Button

@@ -196,7 +196,6 @@ function PartitionMap({ view }: { readonly view: TopicView }): ReactNode {
           {
             id: "partition",
             header: t.common.partition,
-            width: "6.5rem",
             sort: ({ partition }) => partition,
             cell: ({ partition }) => <Link href={recordsPath(view.name, { partition })}>{partition}</Link>,
           },
@@ -210,7 +209,6 @@ function PartitionMap({ view }: { readonly view: TopicView }): ReactNode {
           {
             id: "offsets",
             header: t.topics.offsets,
-            width: "11rem",
             align: "right",
             cell: ({ leader, start, end }) =>
               leader < 0 ? (
@@ -224,7 +222,6 @@ function PartitionMap({ view }: { readonly view: TopicView }): ReactNode {
           {
             id: "records",
             header: t.common.records,
-            width: 120,
             align: "right",
             sort: (one) => recordCount(one) ?? -1,
             cell: (one) => (recordCount(one) === null ? "–" : format.number(recordCount(one) ?? 0)),

@@ -86,14 +86,12 @@ export function TopicsPage(): ReactNode {
                 {
                   id: "health",
                   header: t.topics.health,
-                  width: "12rem",
                   sort: (one) => one.offline + one.underReplicated,
                   cell: (topic) => <Health topic={topic} />,
                 },
                 {
                   id: "partitions",
                   header: t.common.partitions,
-                  width: 120,
                   align: "right",
                   sort: (one) => one.partitions,
                   cell: (one) => format.number(one.partitions),
@@ -101,7 +99,6 @@ export function TopicsPage(): ReactNode {
                 {
                   id: "replicas",
                   header: t.topics.replicas,
-                  width: 120,
                   align: "right",
                   sort: (one) => one.replicationFactor,
                   cell: (one) => one.replicationFactor,
@@ -109,7 +106,6 @@ export function TopicsPage(): ReactNode {
                 {
                   id: "records",
                   header: t.common.records,
-                  width: 120,
                   align: "right",
                   sort: ({ name }) => usage.get(name)?.records ?? -1,
                   cell: ({ name }) => <Pending value={usage.get(name)?.records} format={format.number} />,
@@ -117,7 +113,6 @@ export function TopicsPage(): ReactNode {
                 {
                   id: "size",
                   header: t.topics.size,
-                  width: 120,
                   align: "right",
                   sort: ({ name }) => usage.get(name)?.bytes ?? -1,
                   cell: ({ name }) => <Pending value={usage.get(name)?.bytes} format={format.bytes} />,

@@ -102,11 +102,10 @@ function Held({ held, now, onAbort }: ListProps & { readonly held: readonly Held
             cell: ({ transactionalId, producerId }) =>
               visible(transactionalId ?? (producerId === null ? "–" : t.transactions.producer(producerId))),
           },
-          { id: "state", header: t.common.state, width: 130, cell: ({ state }) => <State state={state} /> },
+          { id: "state", header: t.common.state, cell: ({ state }) => <State state={state} /> },
           {
             id: "age",
             header: t.transactions.age,
-            width: 120,
             align: "right",
             cell: ({ since }) =>
               typeof since === "number" && since >= 0 ? format.duration(Math.max(0, now - since)) : "–",
@@ -114,7 +113,6 @@ function Held({ held, now, onAbort }: ListProps & { readonly held: readonly Held
           {
             id: "stable",
             header: t.transactions.stable,
-            width: 120,
             align: "right",
             cell: ({ topic, partition, lastStableOffset: offset }) => (
               <Link href={recordsPath(topic, { partition, offset })}>{offset}</Link>
@@ -123,7 +121,6 @@ function Held({ held, now, onAbort }: ListProps & { readonly held: readonly Held
           {
             id: "high",
             header: t.transactions.high,
-            width: "9rem",
             align: "right",
             sort: heldOffsets,
             cell: ({ highWatermark }) => highWatermark,
@@ -131,7 +128,6 @@ function Held({ held, now, onAbort }: ListProps & { readonly held: readonly Held
           {
             id: "actions",
             header: t.common.actions,
-            width: 120,
             align: "right",
             cell: ({ topic, partition, lastStableOffset: startOffset, state }) =>
               (state === "Hanging" || state === "Ongoing") && (
@@ -183,11 +179,10 @@ function Open({ open, now, onAbort }: ListProps & { readonly open: TransactionsV
               </span>
             ),
           },
-          { id: "state", header: t.common.state, width: 130, cell: ({ state }) => <State state={state} /> },
+          { id: "state", header: t.common.state, cell: ({ state }) => <State state={state} /> },
           {
             id: "age",
             header: t.transactions.age,
-            width: 120,
             align: "right",
             sort: (one) => -one.startTimeMs,
             cell: (one) => format.duration(Math.max(0, now - one.startTimeMs)),
@@ -195,21 +190,18 @@ function Open({ open, now, onAbort }: ListProps & { readonly open: TransactionsV
           {
             id: "timeout",
             header: t.transactions.timeout,
-            width: 120,
             align: "right",
             cell: ({ timeoutMs }) => format.duration(timeoutMs),
           },
           {
             id: "coordinator",
             header: t.common.coordinator,
-            width: "9rem",
             align: "right",
             cell: ({ coordinator: id }) => <Link href={`/brokers/${id}`}>{t.common.broker(id)}</Link>,
           },
           {
             id: "actions",
             header: t.common.actions,
-            width: 120,
             align: "right",
             cell: ({ transactionalId, state }) =>
               state === "Ongoing" && (

@@ -63,13 +63,11 @@ export function SubjectsPage(): ReactNode {
                 {
                   id: "format",
                   header: t.format,
-                  width: 160,
                   cell: (subject) => <Latest subject={subject} part="format" />,
                 },
                 {
                   id: "version",
                   header: t.version,
-                  width: 120,
                   align: "right",
                   cell: (subject) => <Latest subject={subject} part="version" />,
                 },

@@ -53,7 +53,6 @@ export function AclsPage(): ReactNode {
     {
       id: "permission",
       header: t.permission,
-      width: 116,
       sort: (rule) => rule.permission,
       cell: (rule) => <Permission rule={rule} />,
     },
@@ -77,7 +76,6 @@ export function AclsPage(): ReactNode {
     {
       id: "actions",
       header: <span className="sr-only">{t.actions}</span>,
-      width: 56,
       align: "right",
       cell: (rule) => (
         <Button variant="ghost" small changes icon={Trash2} label={t.remove} onClick={() => setRemoving(rule)} />

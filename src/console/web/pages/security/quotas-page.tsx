@@ -66,7 +66,6 @@ export function QuotasPage(): ReactNode {
     {
       id: "actions",
       header: <span className="sr-only">{t.actions}</span>,
-      width: 96,
       align: "right",
       cell: (quota) => (
         <span className="row">

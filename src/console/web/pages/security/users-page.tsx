@@ -124,7 +124,6 @@ export function UsersPage(): ReactNode {
                 {
                   id: "actions",
                   header: <span className="sr-only">{t.actions}</span>,
-                  width: 96,
                   align: "right",
                   cell: ({ user }) => (
                     <span className="row">
