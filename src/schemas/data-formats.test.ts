@@ -12,7 +12,10 @@ import { openSchemaFile } from "./schema-file.ts";
 import { withDates } from "./times.ts";
 
 const open = (name, text, message, imports = {}) =>
-  openSchemaFile({ name, text, message, readImport: (path) => imports[path], readOthers: () => imports }, inlineSchemaWork());
+  openSchemaFile(
+    { name, text, message, readImport: (path) => imports[path], readOthers: () => imports },
+    inlineSchemaWork(),
+  );
 const avro = (type) => open("a.avsc", JSON.stringify(type));
 const time = (logicalType) => ({ type: logicalType === "date" ? "int" : "long", logicalType });
 const record = (fields) => ({
@@ -161,7 +164,8 @@ test("a filter finds the fields of JSON in GBK, and half a character is a proble
 test("an Avro UUID of 16 bytes is written, shown and found as text, and stays Base64 for scripts", async () => {
   const id = { type: "fixed", name: "Id", size: 16, logicalType: "uuid" };
   const decoded = await written(await avro(record({ id })), { id: UUID });
-  const printed = (readable) => String(formatter({ template: "%s", readable }, { get: () => decoded })({ value: hex("00") }));
+  const printed = (readable) =>
+    String(formatter({ template: "%s", readable }, { get: () => decoded })({ value: hex("00") }));
   expect([false, true].map(printed)).toEqual(['{"id":"Ej5FZ+ibEtOkVkJmFBdAAA=="}', `{"id":"${UUID}"}`]);
   expect([`value.id=${UUID}`, "value.id=Ej5FZ+ibEtOkVkJmFBdAAA=="].map(decoded.matches)).toEqual([true, true]);
 });
@@ -177,7 +181,10 @@ test.each([
 });
 
 test("Avro files may use each other's types, and must agree on them", async () => {
-  const file = (name, fields) => ({ name: `${name}.avsc`, text: JSON.stringify({ ...record(fields), name, namespace: "shop" }) });
+  const file = (name, fields) => ({
+    name: `${name}.avsc`,
+    text: JSON.stringify({ ...record(fields), name, namespace: "shop" }),
+  });
   const openWith = (...others) => open("A.avsc", file("A", { b: "shop.B" }).text, undefined, others);
   const [b, c, broken] = [file("B", { c: "C" }), file("C", { a: ["null", "A"] }), { name: "x.avsc", text: "{" }];
   const value = { b: { c: { a: null } } };

@@ -1,5 +1,5 @@
 /** The formats of keys and values that need no schema. The numbers and UUID are those of Java's serializers. */
-export const PLAIN_FORMATS = ["text", "gbk", "latin1", "hex", "integer", "long", "double", "uuid", "uuid16"] as const;
+export const PLAIN_FORMATS = ["text", "hex", "integer", "long", "double", "uuid", "uuid16", "gbk", "latin1"] as const;
 export type PlainFormat = (typeof PLAIN_FORMATS)[number];
 
 export function isPlainFormat(name: string): name is PlainFormat {

@@ -246,7 +246,7 @@ function RecordTable({
         {
           id: "key",
           header: t.records.key,
- minWidth: "6rem",
+          minWidth: "6rem",
           cell: ({ key }) => <Inline payload={key} />,
         },
         {

@@ -15,8 +15,9 @@ const useRetryText = messages({
     withoutHeaders: (count: string) => `Jobs that lose their headers, because the original record is gone: ${count}`,
     job: (partition: string, offset: number) => `${partition}, offset ${offset}`,
     more: (count: string) => `and ${count} more`,
- firstRun: (topic: string) => `No earlier retry is recorded, so this one begins with the oldest dead letters in ${topic}.`,
- deleted: (place: string) => `The dead letters before ${place} were deleted without a retry.`,
+    firstRun: (topic: string) =>
+      `No earlier retry is recorded, so this one begins with the oldest dead letters in ${topic}.`,
+    deleted: (place: string) => `The dead letters before ${place} were deleted without a retry.`,
     warning:
       "Each job is appended to its partition as a new record. Every other group that reads the topic gets it too.",
   },
@@ -29,8 +30,8 @@ const useRetryText = messages({
     withoutHeaders: (count) => `因原始记录已不存在而丢失消息头的任务：${count}`,
     job: (partition, offset) => `${partition}，偏移量 ${offset}`,
     more: (count) => `另有 ${count} 个`,
- firstRun: (topic) => `没有以往的重试记录，因此本次从 ${topic} 中最早的死信开始。`,
- deleted: (place) => `${place} 之前的死信未经重试就已被删除。`,
+    firstRun: (topic) => `没有以往的重试记录，因此本次从 ${topic} 中最早的死信开始。`,
+    deleted: (place) => `${place} 之前的死信未经重试就已被删除。`,
     warning: "每个任务都会作为新记录追加到原分区。读取该主题的其他组也会收到它。",
   },
 });
@@ -101,7 +102,9 @@ function Report({ report: { jobs, skipped, withoutHeaders, listed, notices }, he
         {unlisted > 0 && <li>{t.more(number(unlisted))}</li>}
       </ul>
       {notices.map((notice, index) => (
-        <Notice key={index}>{notice.kind === "firstRun" ? t.firstRun(notice.topic) : t.deleted(placeText(notice.before))}</Notice>
+        <Notice key={index}>
+          {notice.kind === "firstRun" ? t.firstRun(notice.topic) : t.deleted(placeText(notice.before))}
+        </Notice>
       ))}
     </>
   );
