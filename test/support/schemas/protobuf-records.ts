@@ -27,7 +27,7 @@ export function protobufRecord(pick: Pick): { schema: string; value: object } {
   const message = (name: string, nested: object[]) => {
     const value = {};
     const fields = [1, 2, pick([3, 4, 20])].map((number) => {
-      const [type, values] = pick([...Object.entries(SCALARS), ...nested.map((one) => ["Inner", [one, {}]])]);
+      const [type, values] = pick([...Object.entries(SCALARS), ...nested.map((one) => ["Inner", [one, {}]] as const)]);
       const [field, first, second] = [`${type.toLowerCase()}_${number}`, pick(values), pick(values)];
       const shape = pick(["single", "single", "list", "map", "oneof"]);
       // Java's dynamic messages differ from its generated ones for a closed enum in a map.
