@@ -48,3 +48,21 @@ test("nothing is read ahead during a login or a throttle", () => {
   core.throttle(1000);
   expect(core.mayRead(calm)).toBe(false);
 });
+
+test.each([true, false])(
+  "a request's memory and its room in the pipeline are freed, keepsMemory: %s",
+  (keepsMemory) => {
+    const core = coreWith();
+    const large = request(HANDLED_BYTES_MAX);
+    core.receive(large, 0, true);
+    const slot = core.begin();
+    core.admit(slot, false, Infinity);
+    core.dispatched(slot, keepsMemory);
+    expect([core.takeReleased(), core.waitToReserve(true, calm)]).toEqual([
+      keepsMemory ? undefined : large,
+      "pipelineRoom",
+    ]);
+    core.answered(slot, "response");
+    expect([core.takeReleased(), core.waitToReserve(true, calm)]).toEqual([keepsMemory ? large : undefined, undefined]);
+  },
+);
