@@ -7,16 +7,25 @@ export const ROUND_MS = 25;
 export const LANE_MAX = { count: 256, bytes: 10 * 1024 * 1024 } as const;
 /** After such a pause, quick operations say nothing about the next ones. */
 const IDLE_MS = 1000;
+/** A search takes a dozen small reads in a row, so those go first. After so many, one large operation has its turn. */
+const SMALL = { bytesMax: 64 * 1024, inRowMax: 64 } as const;
+
+interface Waiter {
+  readonly bytes: number;
+  readonly start: () => void;
+}
 
 /**
- * Passes one kind of disk work to the thread pool, in order. Slow operations get only the lane's threads. Quick ones may
+ * Passes one kind of disk work to the thread pool. Slow operations get only the lane's threads. Quick ones may
  * queue in the pool, where they delay nobody, because a busy event loop could otherwise start only a few in each turn.
  */
 export class DiskLane {
   readonly #host: Pick<Host, "clock" | "timers">;
   readonly #threads: number;
   readonly #firstWidth: number;
-  readonly #waiting: { readonly bytes: number; readonly start: () => void }[] = [];
+  readonly #small: Waiter[] = [];
+  readonly #large: Waiter[] = [];
+  #smallInRow = 0;
   /** How many operations may run. A slow one halves it, and a quick one adds one if others are waiting. */
   #width: number;
   #count = 0;
@@ -44,7 +53,8 @@ export class DiskLane {
     const wasIdle = this.#count === 0 && this.#host.clock.monotonicMs() - this.#idleSinceMs >= IDLE_MS;
     if (wasIdle) this.#width = Math.min(this.#width, this.#firstWidth);
     if (this.#waiting.length === 0 && this.#hasRoom(bytes)) this.#enter(bytes);
-    else await new Promise<void>((start) => this.#waiting.push({ bytes, start }));
+    else
+      await new Promise<void>((start) => (bytes <= SMALL.bytesMax ? this.#small : this.#large).push({ bytes, start }));
     const firstRound = this.#round;
     try {
       return await operation();
@@ -68,6 +78,12 @@ export class DiskLane {
     this.#roundTimer = timer;
   }
 
+  /** The waiters whose turn it is. Empty only if nothing waits. */
+  get #waiting(): Waiter[] {
+    const isLargeDue = this.#large.length > 0 && this.#smallInRow >= SMALL.inRowMax;
+    return isLargeDue || this.#small.length === 0 ? this.#large : this.#small;
+  }
+
   #isSlow(startRound: number): boolean {
     return this.#round > startRound + 1;
   }
@@ -78,6 +94,7 @@ export class DiskLane {
   }
 
   #enter(bytes: number): void {
+    this.#smallInRow = bytes <= SMALL.bytesMax ? this.#smallInRow + 1 : 0;
     this.#count++;
     this.#bytes += bytes;
     this.#lastStartRound = this.#round;

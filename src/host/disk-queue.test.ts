@@ -126,10 +126,13 @@ test("long syncs and large removals take one thread each, and a close waits for 
 
 test("background work shares its rate evenly, and slows down but goes on while clients keep the disk busy", async () => {
   const { world, node, disk, replay } = setUp({ readBytesPerSecond: 10 * MIB });
-  const limiter = new RateLimiter({ ...node.host, disk }, () => 40);
+  const limiter = new RateLimiter(node.host, () => 40);
   const steps = [0, 0];
   const work = async (index) => {
-    for (const sleeper = new Sleeper(node.host.timers); ; steps[index]++) await limiter.take(1, "/a/log", sleeper);
+    for (const sleeper = new Sleeper(node.host.timers); ; steps[index]++) {
+      await limiter.take(1, sleeper);
+      await disk.background.giveWay("/a/log");
+    }
   };
   void Promise.all([work(0), work(1)]);
   await world.run({ forMs: 2010 });
@@ -140,4 +143,13 @@ test("background work shares its rate evenly, and slows down but goes on while c
   await world.run({ forMs: 10 * GIVE_WAY_MS_MAX });
   expect(Math.min(...steps)).toBeGreaterThanOrEqual(8);
   expect(Math.max(...steps)).toBeLessThanOrEqual(10);
+});
+
+test("small old reads overtake a replay, but cannot stop it", async () => {
+  const { world, replay } = setUp({ readBytesPerSecond: 10 * MIB });
+  const [large, few, many] = [replay(64), replay(10, Buffer.alloc(4096)), replay(640, Buffer.alloc(4096))];
+  await world.run({ until: () => few.left === 0, withinMs: 10_000 });
+  expect(large.left).toBe(62);
+  await world.run({ until: () => many.left === 0, withinMs: 10_000 });
+  expect(large.left).toBe(52);
 });

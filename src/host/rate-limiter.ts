@@ -6,29 +6,28 @@ const SLEEP_MS_MIN = 10;
 /** A longer sleep is split, so that a new rate takes effect soon. */
 const SLEEP_MS_MAX = 100;
 
-/** Holds background work to a rate of bytes, and lets clients use a busy disk first. Source: kafka.utils.Throttler. */
+/** Holds background work to a rate of bytes. Source: kafka.utils.Throttler. */
 export class RateLimiter {
   /** All bytes so far. */
   bytes = 0;
-  readonly #host: Pick<Host, "clock" | "disk">;
+  readonly #host: Pick<Host, "clock">;
   readonly #bytesPerSecond: () => number;
   /** How many of `bytes` the rate had allowed at `#settledMs`. */
   #allowedBytes = 0;
   #settledMs: number;
 
   /** A rate of 0 or less means no limit. */
-  constructor(host: Pick<Host, "clock" | "disk">, bytesPerSecond: () => number) {
+  constructor(host: Pick<Host, "clock">, bytesPerSecond: () => number) {
     this.#host = host;
     this.#bytesPerSecond = bytesPerSecond;
     this.#settledMs = host.clock.monotonicMs();
   }
 
-  /** Call for each transfer in `directory`. Resolves when the work may go on, or the sleeper is closed. */
-  async take(bytes: number, directory: string, sleeper: Pick<Sleeper, "sleep" | "isClosed">): Promise<void> {
+  /** Call for each transfer. Resolves when the work may go on, or the sleeper is closed. */
+  async take(bytes: number, sleeper: Pick<Sleeper, "sleep" | "isClosed">): Promise<void> {
     const total = (this.bytes += bytes);
     for (let ms = this.#msUntil(total); ms >= SLEEP_MS_MIN && !sleeper.isClosed; ms = this.#msUntil(total))
       await sleeper.sleep(Math.min(Math.ceil(ms), SLEEP_MS_MAX));
-    if (!sleeper.isClosed) await this.#host.disk.background?.giveWay(directory);
   }
 
   #msUntil(total: number): number {

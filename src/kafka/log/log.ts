@@ -61,7 +61,7 @@ export class PartitionLog {
    * it has moved the cleaner's offset back.
    */
   onTruncated: ((activeBase: number) => boolean) | undefined;
-  /** Called when a read finds a corrupt batch, with the base offset of its segment. See `CorruptRead`. */
+  /** Called when a read finds a corrupt batch or a wrong index entry, with the base offset of its segment. */
   onCorrupt: ((baseOffset: number, suspect?: "index") => void) | undefined;
   /** Called when a follower's next batches start beyond its end. */
   onGap: ((gap: OffsetRange) => void) | undefined;
@@ -384,7 +384,7 @@ export class PartitionLog {
       if (this.#successor !== undefined) return this.#successor.read(limits);
       const tail = this.readTail(limits);
       if (tail !== undefined) return tail;
-      const read = await this.guarded(() => this.#reader.files(limits));
+      const read = await this.guarded(() => this.#reader.files(limits, (base) => this.onCorrupt?.(base, "index")));
       if (this.#successor !== undefined) continue;
       if (read?.kind === "corrupt") return this.#reportCorrupt(read);
       if (read !== undefined) return this.#unreadable(limits.offset) ?? read;
@@ -403,8 +403,8 @@ export class PartitionLog {
     return this.#reader.bytesMax(offset);
   }
 
-  #reportCorrupt({ baseOffset, suspect }: CorruptRead): Refusal {
-    this.onCorrupt?.(baseOffset, suspect);
+  #reportCorrupt({ baseOffset }: CorruptRead): Refusal {
+    this.onCorrupt?.(baseOffset);
     return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `The log of ${this.name} is damaged on this broker.`);
   }
 

@@ -240,7 +240,7 @@ export class CleanerPass {
         await cleaned.file.write(kept, position).finally(() => reserve.written(bytes));
         cleaned.markWritten(cleaned.sizeBytes);
         kept = [];
-        await pacer.transferred(bytes, this.#log.directory, this.#checkAborted);
+        await pacer.transferred(bytes, this.#checkAborted);
       },
     );
   }

@@ -42,7 +42,7 @@ export interface PassStats {
 }
 
 export interface LogCleanerOptions {
-  readonly host: Pick<Host, "clock" | "timers" | "disk" | "random" | "log" | "fail">;
+  readonly host: Pick<Host, "clock" | "timers" | "random" | "log" | "fail">;
   /** The logs to compact. */
   readonly logs: () => Iterable<PartitionLog>;
   /** The checkpointed offset below which keys are unique, or undefined if there is none. */

@@ -12,7 +12,7 @@ export class Pacer {
   #resumedMs = 0;
 
   /** A rate of 0 or less means no limit. */
-  constructor(host: Pick<Host, "clock" | "timers" | "disk">, bytesPerSecond: () => number) {
+  constructor(host: Pick<Host, "clock" | "timers">, bytesPerSecond: () => number) {
     this.#host = host;
     this.#limiter = new RateLimiter(host, bytesPerSecond);
   }
@@ -38,9 +38,9 @@ export class Pacer {
   }
 
   /** Called after a read or write. Waits until the rate allows more. `checkAborted` ends the wait by throwing. */
-  async transferred(bytes: number, directory: string, checkAborted: () => void): Promise<void> {
+  async transferred(bytes: number, checkAborted: () => void): Promise<void> {
     const sleeper = { isClosed: false, sleep: (ms: number) => sleep(this.#host.timers, ms).then(checkAborted) };
-    await this.#limiter.take(bytes, directory, sleeper);
+    await this.#limiter.take(bytes, sleeper);
     checkAborted();
     this.resumed();
   }

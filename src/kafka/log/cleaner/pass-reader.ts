@@ -70,7 +70,7 @@ export class PassReader {
       try {
         for (let bytesMin = 0; ahead !== undefined;) {
           const window = await ahead;
-          await pacer.transferred(window.length, log.directory, checkAborted);
+          await pacer.transferred(window.length, checkAborted);
           const whole = wholeBatchesBytes(window);
           const nextSize = declaredBatchSize(window, whole, window.length);
           const stuck = whole === 0 && (nextSize === 0 || nextSize === bytesMin);

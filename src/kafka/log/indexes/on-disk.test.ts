@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { diskUse } from "../../../../test/support/simulated/disk-use.ts";
 import { must } from "../../../lib/assert.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import type { LogConfig } from "../log-config.ts";
@@ -184,7 +185,7 @@ test.each(["a later batch", "beyond the file"])("an offset entry that points to 
   const reported = damage(fixture, "index", (bytes) =>
     bytes.writeInt32BE(where === "a later batch" ? bytes.readInt32BE(200 * 8 + 4) : 2 ** 30, 99 * 8 + 4),
   );
-  await expect(fixture.read(100)).rejects.toThrow("damaged");
+  await expectFound(fixture, 100);
   expect(reported).toEqual([0]);
   expect(await fixture.settle(fixture.log.offsetForTimestamp(1101))).toMatchObject({ offset: 101 });
   await fixture.settle(fixture.log.truncateTo(100));
@@ -197,7 +198,7 @@ test.each([1, 10])("a rebuild of the indexes reads one segment of %i, while appe
   damage(fixture, "timeindex", (bytes) => (bytes[99 * 12 + 7] ^= 64));
   const reported: unknown[] = [];
   fixture.log.onCorrupt = (...report) => void reported.push(report);
-  await expect(fixture.read(100)).rejects.toThrow("damaged");
+  await expectFound(fixture, 100);
   expect(reported).toEqual([[0, "index"]]);
   let bytesRead = 0;
   const pace = async (bytes: number) => void ((bytesRead += bytes), fixture.append());
@@ -268,4 +269,24 @@ test("a start reads only the end of a large transaction index, and a search chec
   expect(await indexBytesRead(fixture, reopen)).toBeLessThanOrEqual(3 * BLOCK);
   await expectFound(fixture, 3000);
   expect(await aborted(fixture, 0, 1)).toMatchObject({ kind: "refused" });
+});
+
+test("a full disk leaves the damaged indexes and the log as they are", async () => {
+  const fixture = await filled(600, 0, { segmentBytes: 60_000 });
+  const names = [...fixture.files().keys()];
+  fixture.node.disk.inject = ({ path, operation }) =>
+    path.endsWith("index.tmp") && operation === "write" ? "ENOSPC" : undefined;
+  expect(await fixture.settle(fixture.log.rebuildIndexes(0, async () => {}))).toBe("diskFull");
+  expect([[...fixture.files().keys()], fixture.context.ioErrors]).toEqual([names, []]);
+  await expectFound(fixture, 100);
+});
+
+test.each([50, 500])("a search by time skips the %i batches of the timestamp before", async (count) => {
+  const fixture = new LogFixture({ indexIntervalBytes: 1, segmentIndexBytes: 200_000 }, { tailBytesMax: 0 });
+  for (let at = 0; at < count + 5; at++) fixture.append({ timestamp: at < count ? 1000 : 2000, bytes: 4000 });
+  await fixture.settle(fixture.log.flush());
+  const { readBytes } = await diskUse([fixture.node], /\.log$/, async () => {
+    expect(await fixture.settle(fixture.log.offsetForTimestamp(2000))).toMatchObject({ offset: count });
+  });
+  expect(readBytes).toBeLessThan(50_000);
 });

@@ -1,3 +1,4 @@
+import { isDiskFull } from "../../../lib/error.ts";
 import { NO_TIMESTAMP, BATCH_PREFIX_BYTES, batchLastOffset, batchMaxTimestamp } from "../../records/batch.ts";
 import { DamagedIndex } from "../indexes/index-file.ts";
 import { fitsSegment, OffsetIndex } from "../indexes/offset-index.ts";
@@ -12,7 +13,7 @@ const WINDOW_BYTES = 256 * 1024;
 type Pace = (bytes: number) => Promise<void>;
 
 /** With "needsRepair", more than those indexes is damaged. With "changed", the log was truncated or closed, or the segment deleted. */
-export type IndexRebuild = "rebuilt" | "needsRepair" | "changed";
+export type IndexRebuild = "rebuilt" | "needsRepair" | "changed" | "diskFull";
 
 /** Replaces a segment's offset and time index while the log serves. An active segment is rolled first. */
 export async function rebuildIndexes(log: LogState, baseOffset: number, pace: Pace): Promise<IndexRebuild> {
@@ -34,8 +35,13 @@ export async function rebuildIndexes(log: LogState, baseOffset: number, pace: Pa
     return access.swap(async () => {
       checkUnchanged();
       if (built === undefined) return "needsRepair";
-      await segment.replaceIndexes(built.offsets, built.times);
-      return "rebuilt";
+      try {
+        await segment.replaceIndexes(built.offsets, built.times);
+        return "rebuilt";
+      } catch (thrown) {
+        if (isDiskFull(thrown)) return "diskFull";
+        throw thrown;
+      }
     });
   });
   return outcome ?? "changed";

@@ -1,6 +1,6 @@
 import type { FileRange } from "../../../host/file-range.ts";
 import type { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
-import { addLongs, maxLong, type Long } from "../../../lib/bytes/long.ts";
+import { maxLong, type Long } from "../../../lib/bytes/long.ts";
 import {
   BATCH_HEADER_BYTES,
   NO_LEADER_EPOCH,
@@ -100,17 +100,20 @@ export class LogReader {
   }
 
   /** Reads from the files. Anything that is not in the tail cache has been written to them. */
-  async files(limits: ReadLimits): Promise<LogRead | CorruptRead> {
+  async files(limits: ReadLimits, onMisindexed: (baseOffset: number) => void): Promise<LogRead | CorruptRead> {
     for (
       let segment = this.#segments.floor(limits.offset);
       segment !== undefined;
       segment = this.#segments.after(segment)
     ) {
       const truncations = this.#truncations;
-      const read = (await this.#range(segment, limits)) ?? (await this.#file(segment, limits));
+      let read = (await this.#range(segment, limits)) ?? (await this.#file(segment, limits));
       if (read?.kind === "corrupt") {
         segment.verified.isRevoked = true;
-        if (await segment.isMisindexed(limits.offset)) return { ...read, suspect: "index" };
+        if (await segment.isMisindexed(limits.offset)) {
+          read = await this.#file(segment, limits, { checksIndex: true });
+          if (read?.kind !== "corrupt") onMisindexed(segment.baseOffset);
+        }
       }
       if (read !== undefined) return read;
       // The cleaner may have replaced this segment and its neighbours in the meantime.
@@ -148,15 +151,20 @@ export class LogReader {
   }
 
   /** Returns undefined if the segment has no batch at or after the offset. */
-  async #file(segment: Segment, limits: ReadLimits): Promise<LogRead | CorruptRead | undefined> {
+  async #file(
+    segment: Segment,
+    limits: ReadLimits,
+    { checksIndex = false } = {},
+  ): Promise<LogRead | CorruptRead | undefined> {
     const truncations = this.#truncations;
+    const from = checksIndex ? await segment.checkedPositionFor(limits.offset) : undefined;
     const known = this.#positions.get(limits.offset);
     const place: Partial<BatchLocation> | undefined =
-      known?.segment === segment ? known : await segment.locate(limits.offset);
+      known?.segment === segment ? known : await segment.locate(limits.offset, from);
     const position = place?.position;
     const corrupt = { kind: "corrupt", baseOffset: segment.baseOffset } as const;
     const skipped = place === undefined || (place.baseOffset ?? 0) > limits.offset;
-    if (skipped && !(await isGapIntact(segment, limits.offset, position))) {
+    if (skipped && !(await isGapIntact(segment, limits.offset, { from, position }))) {
       if (truncations !== this.#truncations) throw new SegmentGone();
       return corrupt;
     }
@@ -290,8 +298,7 @@ function findInSegment(
   work: RecordWork,
 ): Promise<TimestampOffset | undefined> {
   return segment.use(async (file) => {
-    // An entry with the timestamp itself could point to any of the batches that share it, and still be confirmed.
-    const entry = await segment.timeIndex.entryFor(addLongs(maxLong(timestamp, 0), -1));
+    const entry = await segment.timeIndex.entryFor(timestamp);
     const indexed = entry && (await segment.checkedPositionBefore(entry));
     // A compressed v1 batch's first offset is known only from the previous batch, so start the scan before it.
     let position = Math.max(indexed ?? 0, await segment.checkedPositionFor(startOffset - 1));

@@ -11,8 +11,6 @@ const WINDOW_BYTES = 8192;
 export interface CorruptRead {
   readonly kind: "corrupt";
   readonly baseOffset: number;
-  /** The index has led to no batch, so the batches may be intact. */
-  readonly suspect?: "index";
 }
 
 /**
@@ -37,9 +35,13 @@ export function areBatchesIntact(bytes: Buffer, end: number, leftBytes: number, 
 }
 
 /** Whether the batches that a search for `offset` has skipped, up to `position`, are valid: else they may contain it. */
-export function isGapIntact(segment: Segment, offset: number, position = segment.writtenBytes): Promise<boolean> {
+export function isGapIntact(
+  segment: Segment,
+  offset: number,
+  { from, position = segment.writtenBytes }: Record<"from" | "position", number | undefined>,
+): Promise<boolean> {
   return segment.use(async (file) => {
-    const indexed = await segment.offsetIndex.positionFor(offset);
+    const indexed = from ?? (await segment.offsetIndex.positionFor(offset));
     // Without a batch between the index entry and the gap, nothing shows that the entry has not led past the offset.
     const isEntryInDoubt = indexed >= position;
     const start = isEntryInDoubt ? 0 : indexed;

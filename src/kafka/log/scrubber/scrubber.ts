@@ -179,7 +179,8 @@ export class Scrubber {
       buffer: Buffer.allocUnsafeSlow(2 * READ_BYTES),
       isCurrent: (log) => this.#isCurrent(log),
       pace: async (bytes, directory) => {
-        await this.#limiter.take(this.#lastReadCost, directory, this.#sleeper);
+        await this.#limiter.take(this.#lastReadCost, this.#sleeper);
+        if (!this.#isClosed) await host.disk.background?.giveWay(directory);
         this.#lastReadCost = readCost(bytes);
         this.counts.bytes += bytes;
       },

@@ -54,7 +54,6 @@ export interface BatchLocation {
   /** For a v0/v1 wrapper this is its last offset, because the format does not store the first. */
   readonly baseOffset: number;
   readonly leaderEpoch: number;
-  readonly maxTimestamp: Long;
 }
 
 /** Everything that a truncation must read, so that the change itself needs no await. */
@@ -404,9 +403,14 @@ export class Segment implements Cached {
     this.txns = new TxnIndex(content, this.#indexFile("txnindex"));
   }
 
-  #replaceFile(kind: SegmentFileKind, content: Buffer): Promise<void> {
+  async #replaceFile(kind: SegmentFileKind, content: Buffer): Promise<void> {
     const { disk, directory } = this.#options;
-    return replaceFile(disk, directory.path, segmentFileName(this.baseOffset, kind), [content]);
+    try {
+      await replaceFile(disk, directory.path, segmentFileName(this.baseOffset, kind), [content]);
+    } catch (thrown) {
+      await disk.remove(`${this.#path(kind)}.tmp`);
+      throw thrown;
+    }
   }
 
   /** See `TxnIndex.collect`. */
@@ -419,30 +423,43 @@ export class Segment implements Cached {
     return this.#indexes?.offsets.positionInTail(offset) ?? 0;
   }
 
-  /** Like `OffsetIndex.positionFor`, but 0 if the batch there disagrees, because no checksum covers the index. */
+  /** Like `OffsetIndex.positionFor`, but goes back to an entry whose batch agrees, because no checksum covers the index. */
   checkedPositionFor(offset: number): Promise<number> {
     return this.use(async (file) => {
-      const start = await this.offsetIndex.positionFor(offset);
-      const isBeingWritten = start >= this.writtenBytes && start < this.sizeBytes;
-      if (start === 0 || isBeingWritten) return start;
-      let first = -1;
-      await scanBatches(file, start, this.writtenBytes, { bodies: "none", windowBytes: 0 }, (buffer, at) => {
-        first = batchBaseOffset(buffer, at);
-        return true;
-      });
-      return first > this.baseOffset && first <= offset ? start : 0;
+      for (let back = 0; ; back = 2 * back + 1) {
+        const start = await this.offsetIndex.positionFor(offset - back);
+        const isBeingWritten = start >= this.writtenBytes && start < this.sizeBytes;
+        if (start === 0 || isBeingWritten) return start;
+        let first = -1;
+        await scanBatches(file, start, this.writtenBytes, FIRST_HEADER_SCAN, (buffer, at) => {
+          first = batchBaseOffset(buffer, at);
+          return true;
+        });
+        if (first > this.baseOffset && first <= offset - back) return start;
+      }
     });
   }
 
-  /** A position before the entry's batch. Undefined if that batch disagrees, because no checksum covers the index. */
-  async checkedPositionBefore({ offset, timestamp }: TimeEntry): Promise<number | undefined> {
-    const position = await this.checkedPositionFor(offset - 1);
-    return (await this.locate(offset, position))?.maxTimestamp === timestamp ? position : undefined;
+  /** A position before the entry's batch. Undefined unless that batch is the first from there to reach the timestamp. */
+  checkedPositionBefore({ offset, timestamp }: TimeEntry): Promise<number | undefined> {
+    return this.use(async (file) => {
+      const position = await this.checkedPositionFor(offset - 1);
+      const options = { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES } as const;
+      let agrees = false;
+      await scanBatches(file, position, this.writtenBytes, options, (buffer, at) => {
+        const hasOffset = batchLastOffset(buffer, at) >= offset;
+        agrees = hasOffset && batchMaxTimestamp(buffer, at) === timestamp;
+        return hasOffset || batchMaxTimestamp(buffer, at) >= timestamp;
+      });
+      return agrees ? position : undefined;
+    });
   }
 
   /** Whether the offset index leads to a position at which no batch for `offset` starts. */
   isMisindexed(offset: number): Promise<boolean> {
-    return this.use(async () => (await this.offsetIndex.positionFor(offset)) > (await this.checkedPositionFor(offset)));
+    return this.use(
+      async () => (await this.offsetIndex.positionFor(offset)) !== (await this.checkedPositionFor(offset)),
+    );
   }
 
   /** Finds the first written batch that ends at or above `offset`, if any. By default, the index says where to start. */
@@ -462,7 +479,6 @@ export class Segment implements Cached {
             sizeBytes,
             baseOffset: batchBaseOffset(buffer, at),
             leaderEpoch: batchLeaderEpoch(buffer, at),
-            maxTimestamp: batchMaxTimestamp(buffer, at),
           };
           return true;
         },

@@ -97,9 +97,7 @@ export class GapCheck {
     const others = assignment.replicas.filter((id) => id !== brokerId);
     for (const broker of others) {
       const link = () => (this.#isClosed ? undefined : cluster.linkTo(broker));
-      const peer = new Peer(broker, link, log, (bytes) =>
-        this.#context.limiter.take(bytes, log.directory, this.#sleeper),
-      );
+      const peer = new Peer(broker, link, log, (bytes) => this.#context.limiter.take(bytes, this.#sleeper));
       const missing = await this.#ask(peer);
       if (missing.length > 0) return missing;
     }

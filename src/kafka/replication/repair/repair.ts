@@ -270,7 +270,7 @@ export class Repair {
       const { name: partition, sizeBytes: logBytes } = this.log;
       this.#context.logger.info("Repair in progress", { partition, bytesRead: progress.bytes, logBytes });
     }
-    if (progress.isThrottled) await this.#context.limiter.take(bytes, this.log.directory, this.#sleeper);
+    if (progress.isThrottled) await this.#context.limiter.take(bytes, this.#sleeper);
   }
 }
 

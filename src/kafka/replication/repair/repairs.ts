@@ -83,7 +83,7 @@ export class Repairs {
     const pace = async (bytes: number): Promise<void> => {
       if (!this.#rebuilds.has(key)) throw new SegmentGone();
       this.counts.bytes += bytes;
-      await this.#context.limiter.take(bytes, log.directory, sleeper);
+      await this.#context.limiter.take(bytes, sleeper);
     };
     tasks.run(async () => {
       const outcome = await this.#rebuildTurns.run(() => log.rebuildIndexes(baseOffset, pace));
