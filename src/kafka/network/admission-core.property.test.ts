@@ -270,3 +270,13 @@ test("in any order of events, responses keep their order, no due request is drop
   });
   await fc.assert(property, { numRuns: 300 });
 });
+
+test("bulk requests give way to a new connection, and then pause after each burst", async () => {
+  const run = new Run(Array(4).fill({ kind: "pipelined", size: "small", busyMs: 6, throttleMs: 0 }));
+  await run.server.bind();
+  run.events.start();
+  run.events.input(1000);
+  const counts = new Set([run.handled.length]);
+  for (; run.soon.length > 0; counts.add(run.handled.length)) await run.events.turn();
+  expect([...counts]).toEqual([0, 2, 4]);
+});
