@@ -141,3 +141,21 @@ test.each([3, -1])("a leader serves while the damaged index of segment %i is reb
   expect([c.said("Rebuilt the damaged indexes").length, c.said(REPAIRED), c.cluster.leaderId("t")]).toEqual([1, [], 1]);
   expect(disk.peek(path)).toEqual(intact);
 });
+
+test.each([40, 400])("a copy of the first abort after %i records reads a few segments", async (count) => {
+  const c = await damagedCluster(2);
+  const producer = await c.producer();
+  const values = (length) => Array.from({ length }, (_, n) => `k${n}`);
+  await producer.commit(...values(count));
+  await producer.abort(...values(15));
+  await producer.commit(...values(60));
+  const log = () => c.cluster.replica(2, "t").log;
+  await c.world.settle(log().flush());
+  await c.world.settle(log().pruneSnapshots());
+  const aborted = () => c.world.settle(log().readAbortedTransactions(0, Infinity));
+  const before = await aborted();
+  c.flip(2, before[0].lastOffset);
+  await c.settle();
+  expect([c.stored(2).equals(c.stored(1)), await aborted()]).toEqual([true, before]);
+  expect(Number(/bytesRead: (\d+)/.exec(c.said(REPAIRED).join())[1])).toBeLessThan(7 * SEGMENT_BYTES);
+});

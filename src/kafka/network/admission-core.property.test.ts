@@ -272,7 +272,7 @@ test("in any order of events, responses keep their order, no due request is drop
 });
 
 test("bulk requests give way to a new connection, and then pause after each burst", async () => {
-  const run = new Run(Array(4).fill({ kind: "pipelined", size: "small", busyMs: 6, throttleMs: 0 }));
+  const run = new Run([6, 6, 6, 6].map((busyMs) => ({ kind: "pipelined", size: "small", busyMs, throttleMs: 0 })));
   await run.server.bind();
   run.events.start();
   run.events.input(1000);

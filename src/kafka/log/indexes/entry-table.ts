@@ -141,6 +141,10 @@ export class EntryTable<Entry> {
     return this.#format.decode(this.tail, this.#at(slot));
   }
 
+  get firstIfInMemory(): Entry | undefined {
+    return this.count > 0 && this.#tailStart === 0 ? this.entry(0) : undefined;
+  }
+
   /** Like `search`, but returns undefined if the answer needs the file. */
   searchTail(holds: (entry: Entry) => boolean): Prefix<Entry> | undefined {
     const found = this.#searchIn(this.tail, this.#tailStart, this.count - this.#tailStart, holds);

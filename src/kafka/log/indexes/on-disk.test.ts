@@ -290,3 +290,28 @@ test.each([50, 500])("a search by time skips the %i batches of the timestamp bef
   });
   expect(readBytes).toBeLessThan(50_000);
 });
+
+test.each(["index", "timeindex"])(
+  "a segment that has lost its .%s before its first read is served and reported",
+  async (kind) => {
+    const fixture = await filled(600, 0, { segmentBytes: 30_000 });
+    await fixture.settle(fixture.log.close());
+    await fixture.reopen({ clean: true, recoveryPoint: 1200 });
+    fixture.context.disk.removeSync(`${fixture.directory}/${FIRST}.${kind}`);
+    const reported: unknown[] = [];
+    fixture.log.onCorrupt = (...report) => void reported.push(report);
+    await expectFound(fixture, 100);
+    expect([reported, (await scrub(fixture)).kind, fixture.context.ioErrors]).toEqual([[[0, "index"]], "damaged", []]);
+    await fixture.settle(fixture.log.rebuildIndexes(0, async () => {}));
+    expect(await scrub(fixture)).toEqual({ kind: "intact" });
+  },
+);
+
+test("a start rebuilds an active index whose last entry is beyond the log's end", async () => {
+  const fixture = await filled(50);
+  await fixture.settle(fixture.log.close());
+  damage(fixture, "index", (bytes) => (bytes[bytes.length - 6] ^= 1));
+  await fixture.reopen({ clean: true, recoveryPoint: 100 });
+  await abort(fixture, 5, 2);
+  expect([fixture.log.endOffset, await scrub(fixture)]).toEqual([110, { kind: "intact" }]);
+});

@@ -1,3 +1,4 @@
+import type { AbortedTxn } from "../indexes/txn-index.ts";
 import { batchIsControl, isBatchChecksumValid } from "../../records/batch.ts";
 import { readEndTxnMarker } from "../../records/control.ts";
 import { scanBatches, type ScanOptions } from "../segments/scan.ts";
@@ -10,10 +11,18 @@ const WINDOW_BYTES = 256 * 1024;
 /**
  * Replays just enough into `state` to rebuild the transaction indexes of `run`, which are adjacent segments from `upTo`
  * on. Old segments have no snapshots, so the whole state would need the whole log. `state` is fit for nothing else.
+ * `firstAbort` is the run's, if that is known.
  */
-export async function replayOpenTransactions(replay: Replay, run: readonly Segment[]): Promise<void> {
+export async function replayOpenTransactions(
+  replay: Replay,
+  run: readonly Segment[],
+  firstAbort?: AbortedTxn,
+): Promise<void> {
   const { state, snapshots, segments, upTo, pace } = replay;
-  const startOffset = Math.min(upTo, Math.max(replay.startOffset, stableBaseBefore(segments, upTo)));
+  const startOffset = Math.min(
+    upTo,
+    Math.max(replay.startOffset, stableBaseAt(segments, firstAbort ?? lastAbortBefore(segments, upTo))),
+  );
   const readsNothing = startOffset === upTo || snapshots.offsets.includes(upTo);
   if (readsNothing || (await hasAbortMarker(run, pace)))
     await replayProducers({ ...replay, startOffset, isPartial: true });
@@ -21,14 +30,17 @@ export async function replayOpenTransactions(replay: Replay, run: readonly Segme
 }
 
 /**
- * A base offset before every transaction that is open at `baseOffset`. Each abort is indexed with the last stable offset
- * of its moment, and no transaction that began below that was still open.
+ * A base offset before every transaction that is open at the abort or later. Each abort is indexed with the last stable
+ * offset of its moment, and no transaction that began below that was still open.
  */
-function stableBaseBefore(segments: SegmentList, baseOffset: number): number {
+function stableBaseAt(segments: SegmentList, abort: AbortedTxn | undefined): number {
+  const stable = abort && segments.floor(Math.min(abort.firstOffset, abort.lastStableOffset));
+  return (stable ?? segments.first).baseOffset;
+}
+
+function lastAbortBefore(segments: SegmentList, baseOffset: number): AbortedTxn | undefined {
   const table = segments.all.findLast((one) => one.baseOffset < baseOffset && one.txns.table.count > 0)?.txns.table;
-  if (table === undefined) return segments.first.baseOffset;
-  const { firstOffset, lastStableOffset } = table.entry(table.count - 1);
-  return (segments.floor(Math.min(firstOffset, lastStableOffset)) ?? segments.first).baseOffset;
+  return table?.entry(table.count - 1);
 }
 
 async function hasAbortMarker(run: readonly Segment[], pace: ScanOptions["pace"]): Promise<boolean> {

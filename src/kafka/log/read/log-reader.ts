@@ -115,6 +115,7 @@ export class LogReader {
           if (read?.kind !== "corrupt") onMisindexed(segment.baseOffset);
         }
       }
+      if (segment.lacksIndex) onMisindexed(segment.baseOffset);
       if (read !== undefined) return read;
       // The cleaner may have replaced this segment and its neighbours in the meantime.
       if (segment.stage === "deleted" || truncations !== this.#truncations) throw new SegmentGone();

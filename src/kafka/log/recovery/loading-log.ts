@@ -2,6 +2,7 @@ import { closeAll } from "../../../lib/async/close-all.ts";
 import type { Slots } from "../../../lib/async/slots.ts";
 import type { NewLogOptions } from "../create-log.ts";
 import type { UndecidedGap } from "../files/damage.ts";
+import type { AbortedTxn } from "../indexes/txn-index.ts";
 import { LeaderEpochs } from "../files/leader-epochs.ts";
 import { segmentFileName, type SegmentFile, type SegmentFileKind } from "../files/names.ts";
 import type { SideFiles } from "../files/side-files.ts";
@@ -29,6 +30,8 @@ export interface OpenLogOptions extends NewLogOptions {
   /** A repair has just changed the files. If it `ends`, the log is recovered from its damage on. */
   readonly repair?: LoadFacts["repair"];
   readonly within?: LoadFacts["within"];
+  /** By base offset, the first abort that each replaced segment had indexed. */
+  readonly firstAborts?: ReadonlyMap<number, AbortedTxn | undefined>;
   readonly pace?: ScanOptions["pace"];
 }
 

@@ -142,9 +142,9 @@ async function openActiveSegment(log: LoadingLog, plan: LoadPlan): Promise<numbe
 
 /** Returns the segment's end offset. */
 async function resumeOrRecover(log: LoadingLog, plan: LoadPlan, last: Segment): Promise<number> {
-  const { endOffset, isTimeIndexed } = await last.resume();
+  const { endOffset, isIndexed } = await last.resume();
   const isUnexpected = plan.expectedEndOffset !== undefined && endOffset !== plan.expectedEndOffset;
-  const hasBadIndex = plan.checksHeaders && !isTimeIndexed;
+  const hasBadIndex = plan.checksHeaders && !isIndexed;
   const needsRecovery = isUnexpected || hasBadIndex;
   if (!needsRecovery || log.recovered.has(last)) return endOffset;
   last.deactivate();

@@ -44,6 +44,7 @@ async function reindex(log: LoadingLog, plan: LoadPlan, run: Run): Promise<void>
   await replayOpenTransactions(
     { state: producers, snapshots, segments, pace, startOffset, upTo: run[0].baseOffset },
     run,
+    log.options.firstAborts?.get(run[0].baseOffset),
   );
   const epochs = plan.recovers.kind === "within" ? new LeaderEpochs() : undefined;
   for (const segment of run) await rebuild(log, plan, segment, { producers, epochs });

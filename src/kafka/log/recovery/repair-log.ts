@@ -39,7 +39,7 @@ interface Decision {
   readonly outcome: TransactionOutcome;
 }
 
-type LoadOptions = Pick<OpenLogOptions, "repair" | "within" | "startOffset">;
+type LoadOptions = Pick<OpenLogOptions, "repair" | "within" | "firstAborts" | "startOffset">;
 
 /** The last step of a copy, a fill or a decision. */
 interface EndOfRepair {
@@ -156,7 +156,9 @@ async function endRepair(context: LogContext, log: PartitionLog, step: EndOfRepa
   const [first, second] = await files.from(0);
   const needsFirst = second !== undefined && second.baseOffset > startOffset;
   if (first?.sizeBytes === 0 && !needsFirst) await files.remove(first);
-  return { startOffset, repair: "ends", within: step.within };
+  const replaced = step.within === undefined ? [] : log.segments.filter((one) => isInRanges(one.baseOffset, ranges));
+  const firstAborts = new Map(replaced.map(({ baseOffset, txns }) => [baseOffset, txns.table.firstIfInMemory]));
+  return { startOffset, repair: "ends", within: step.within, firstAborts };
 }
 
 /** Turns the ranges into holes. */

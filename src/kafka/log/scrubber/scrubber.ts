@@ -14,6 +14,8 @@ import { SegmentScrub, type ScrubContext, type ScrubOutcome } from "./segment-sc
 
 /** The disk is busy just after startup. */
 const START_DELAY_MS_MAX = 10_000;
+/** On a busy disk, it pauses after this much. That still allows 10 MiB/s, or 12 TB in two weeks. */
+const GIVE_WAY_BYTES = 2 * 1024 * 1024;
 const BUSY_POLL_MS = 50;
 /** A repair that takes longer is waiting for something, or reads the rest of its log itself. */
 const REPAIR_WAIT_MS_MAX = 600_000;
@@ -180,7 +182,8 @@ export class Scrubber {
       isCurrent: (log) => this.#isCurrent(log),
       pace: async (bytes, directory) => {
         await this.#limiter.take(this.#lastReadCost, this.#sleeper);
-        if (!this.#isClosed) await host.disk.background?.giveWay(directory);
+        const endsStep = (this.counts.bytes % GIVE_WAY_BYTES) + bytes >= GIVE_WAY_BYTES;
+        if (endsStep && !this.#isClosed) await host.disk.background?.giveWay(directory);
         this.#lastReadCost = readCost(bytes);
         this.counts.bytes += bytes;
       },

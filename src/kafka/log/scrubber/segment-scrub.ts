@@ -58,6 +58,7 @@ export class SegmentScrub {
       for (let rewrittenTo = 0; ;) {
         const beganMs = this.#context.clock.wallMs();
         const scan = await this.#startScan(fromOffset);
+        if (this.#segment.lacksIndex) return { kind: "damaged", damage: { what: "index", position: 0, checksum: 0 } };
         const start = scan.readBytes;
         const damage = await this.#finish(scan, onProgress);
         if (damage === "intact") {

@@ -2,6 +2,7 @@ import { assert, AssertionFailure } from "../../../lib/assert.ts";
 import { closeAll } from "../../../lib/async/close-all.ts";
 import type { Disk, File, OpenMode } from "../../../host/disk.ts";
 import { replaceFile } from "../../../host/durable-file.ts";
+import { errorCode } from "../../../lib/error.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import {
   batchBaseOffset,
@@ -102,6 +103,8 @@ export class Segment implements Cached {
   stage: SegmentStage = "live";
   /** A recovery or a replay has met corrupt bytes here, so what the log has derived from them may be wrong. */
   hasMisledLog = false;
+  /** Its offset or time index was missing when it was opened. */
+  lacksIndex = false;
 
   readonly #options: SegmentOptions;
   #createdMs: number;
@@ -247,7 +250,9 @@ export class Segment implements Cached {
 
   async #loadIndexes(): Promise<void> {
     const [offsets, times] = await Promise.all([
-      OffsetIndex.open(this.baseOffset, this.#options.config.segmentIndexBytes, this.#indexFile("index")),
+      OffsetIndex.open(this.baseOffset, this.#options.config.segmentIndexBytes, this.#indexFile("index")).catch(
+        async (thrown: unknown) => (await this.#emptyIndexesAfter(thrown)).offsets,
+      ),
       this.#openTimeIndex(),
     ]);
     this.#indexes ??= { offsets, times };
@@ -255,7 +260,17 @@ export class Segment implements Cached {
   }
 
   #openTimeIndex(): Promise<TimeIndex> {
-    return TimeIndex.open(this.baseOffset, this.#options.config.segmentIndexBytes, this.#indexFile("timeindex"));
+    return TimeIndex.open(this.baseOffset, this.#options.config.segmentIndexBytes, this.#indexFile("timeindex")).catch(
+      async (thrown: unknown) => (await this.#emptyIndexesAfter(thrown)).times,
+    );
+  }
+
+  /** Rethrows unless only an index file is missing. Searches then start at the segment's beginning. */
+  async #emptyIndexesAfter(thrown: unknown): Promise<Indexes> {
+    if (errorCode(thrown) !== "ENOENT" || (await this.#options.disk.stat(this.#path("log"))) === undefined)
+      throw thrown;
+    this.lacksIndex = true;
+    return this.#indexesOf(Buffer.alloc(0), Buffer.alloc(0));
   }
 
   /** The arguments are the whole files. */
@@ -276,9 +291,9 @@ export class Segment implements Cached {
   /**
    * Makes the last segment of a log that is being loaded the active one. Returns the offset after its last batch, or
    * the base offset if it is empty. Small reads are synchronous, because a broker does this for thousands of logs.
-   * `isTimeIndexed` is false if the last batches contradict the last entry of the time index.
+   * `isIndexed` is false if the last batches contradict the last entry of an index.
    */
-  async resume(): Promise<{ readonly endOffset: number; readonly isTimeIndexed: boolean }> {
+  async resume(): Promise<{ readonly endOffset: number; readonly isIndexed: boolean }> {
     const { disk, cache } = this.#options;
     cache.forget(this);
     this.#active = true;
@@ -302,8 +317,9 @@ export class Segment implements Cached {
     this.#bytesSinceEntry = 0;
     // Trimmed index files are complete, so they can stay closed until they get an entry.
     if (this.#indexFiles !== undefined || this.offsetIndex.untrimmed || this.timeIndex.untrimmed) this.activate();
-    const isEntryInSegment = this.timeIndex.lastOffset <= Math.max(this.baseOffset, next - 1);
-    return { endOffset: next, isTimeIndexed: isEntryInSegment && !hasLaterTimestamp };
+    const isEntryInSegment =
+      Math.max(this.offsetIndex.lastOffset, this.timeIndex.lastOffset) <= Math.max(this.baseOffset, next - 1);
+    return { endOffset: next, isIndexed: isEntryInSegment && !hasLaterTimestamp };
   }
 
   /** Loads `firstTimestamp` from the file. A segment that this process did not write needs this before any append. */
@@ -389,6 +405,7 @@ export class Segment implements Cached {
     return this.#hold(async () => {
       await this.#replaceFile("index", offsets);
       await this.#replaceFile("timeindex", times);
+      this.lacksIndex = false;
       this.#indexes = this.#indexesOf(offsets, times);
       this.#maxTimestamp = undefined;
       this.#adoptMaxTimestamp(this.timeIndex);

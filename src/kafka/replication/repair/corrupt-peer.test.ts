@@ -102,7 +102,7 @@ describe.each(Object.entries(FAULTS))("if a peer's batch has %s", (_, fault) => 
       cluster: { assignmentOf: () => ({ replicas: [1, 2], isr: [1, 2] }), linkTo: () => broker },
       logs: { isCompacted: () => true },
       turns: { background: new Slots(1) },
-      throttle: () => Promise.resolve(),
+      limiter: { take: () => Promise.resolve() },
     };
     const missing = new GapCheck(context, log).run(false);
     await fixture.run(590_000);
