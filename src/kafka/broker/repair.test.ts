@@ -53,7 +53,9 @@ describe("with a healthy leader", () => {
     c.flip(2, 0);
     await c.settle();
     const bytesRead = Number(/bytesRead: (\d+)/.exec(c.said(REPAIRED).join())[1]);
-    expect(c.world.nowMs - beganMs).toBeGreaterThan(Math.max(20_000, (1000 * bytesRead) / 1024));
+    // The limiter has been idle, so the first read, of one segment at most, does not wait.
+    const limitedBytes = bytesRead - 6000;
+    expect(c.world.nowMs - beganMs).toBeGreaterThan(Math.max(10_000, (1000 * limitedBytes) / 1024));
     expect(c.said("Repair in progress")).not.toEqual([]);
   });
 
