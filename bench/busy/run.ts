@@ -9,6 +9,7 @@ import { discardAll } from "../contestants/deployment.ts";
 import { configure } from "../contestants/plan.ts";
 import { writeGenerated } from "../docs/generated.ts";
 import { aboutThisRun } from "../saved-run.ts";
+import { isEnding, runToExit } from "../run-to-exit.ts";
 import { BusyCluster } from "./cluster.ts";
 import { Members } from "./members.ts";
 import { measureOneBroker } from "./one-broker.ts";
@@ -22,8 +23,6 @@ import { goalTable, tables } from "./tables.ts";
 const SAVED = join(packageRoot, ".cache/bench/busy.json");
 const NO_RESULTS: Results = { rounds: {}, oneBroker: {} };
 const PARTS = { restart: restartCells, "one-broker": oneBrokerCells } as const;
-
-let isEnding = false;
 
 async function main(): Promise<number> {
   const options = optionsOf(process.argv.slice(2));
@@ -39,7 +38,7 @@ async function main(): Promise<number> {
   let hasFailed = false;
   for (const engine of options.engines)
     for (const part of options.parts) {
-      if (isEnding) return 130;
+      if (isEnding()) return 130;
       try {
         for await (const cell of PARTS[part](engine, options, origin)) {
           console.log(`\n${tables(cell)}`);
@@ -94,18 +93,4 @@ async function* oneBrokerCells(engine: Engine, { scale }: Options, origin: Origi
   yield { ...NO_RESULTS, oneBroker: { [engine]: { ...origin, ...figures } } };
 }
 
-/** A repeated signal must not interrupt the cleanup. */
-function end(code: number): void {
-  if (!isEnding) void discardAll().finally(() => process.exit(code));
-  isEnding = true;
-}
-
-function fail(error: unknown): void {
-  console.error(toError(error).message);
-  end(2);
-}
-
-for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => end(130));
-process.stdout.on("error", () => end(130));
-process.on("unhandledRejection", fail);
-await main().then(end, fail);
+await runToExit(main, discardAll);

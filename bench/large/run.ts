@@ -15,6 +15,7 @@ import { writeGenerated } from "../docs/generated.ts";
 import { built, whatIsMissing } from "../drivers/build.ts";
 import { choices, integer } from "../flags.ts";
 import { aboutThisRun } from "../saved-run.ts";
+import { isEnding, runToExit } from "../run-to-exit.ts";
 import { LargeCluster } from "./cluster.ts";
 import type { Figures, Row } from "./row.ts";
 import { ROWS, table, type Results } from "./table.ts";
@@ -30,7 +31,6 @@ const FLAGS = {
 } as const;
 
 let cluster: LargeCluster | undefined;
-let isEnding = false;
 
 async function main(): Promise<number> {
   const { values } = parseArgs({ options: FLAGS });
@@ -50,7 +50,7 @@ async function main(): Promise<number> {
   for (const id of ids) {
     const row = must(ROWS.get(id), "the row");
     for (const engine of engines.filter((each) => each === "odradek" || row.isOursOnly !== true)) {
-      if (isEnding) return 130;
+      if (isEnding()) return 130;
       say(`${id}: ${engine}`);
       const figures = await measure(row, engine, percent);
       if (figures === undefined) hasFailed = true;
@@ -96,18 +96,4 @@ async function cleanUp(): Promise<void> {
   await discardAll();
 }
 
-/** A repeated signal must not interrupt the cleanup. */
-function end(code: number): void {
-  if (!isEnding) void cleanUp().finally(() => process.exit(code));
-  isEnding = true;
-}
-
-function fail(error: unknown): void {
-  console.error(toError(error).message);
-  end(2);
-}
-
-for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => end(130));
-process.stdout.on("error", () => end(130));
-process.on("unhandledRejection", fail);
-await main().then(end, fail);
+await runToExit(main, cleanUp);
