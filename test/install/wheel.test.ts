@@ -99,8 +99,10 @@ describe("from archives", () => {
   ] as const)("the wheel for %s has that platform's binaries", async (platform, tag, program) => {
     const directory = newDirectory(platform);
     writeNodeArchive(directory, platform, platform);
-    await serveAsMirror(directory);
-    await runWheels("--platform", platform, "--out", directory);
+    // A reader's build downloads Node.js, and a release's is given the archives.
+    const downloads = platform === "darwin-arm64";
+    if (downloads) await serveAsMirror(directory);
+    await runWheels("--platform", platform, ...(downloads ? [] : ["--node-archives", directory]), "--out", directory);
     const product = await unzipProduct(join(directory, `odradek-${version}-py3-none-${tag}.whl`), tag);
     expect(readFileSync(join(product, "runtime/bin", program), "utf8")).toBe(platform);
     const files = readdirSync(product, { recursive: true, encoding: "utf8" });
