@@ -100,3 +100,21 @@ describe("small appends of one turn", () => {
     expect([done, fixture.log.writtenOffset, fixture.context.ioErrors.length]).toEqual([["EIO", "EIO"], 0, 1]);
   });
 });
+
+test("an append is asynchronous if the file's last page may have left the cache", async () => {
+  const { fixture, done, append } = setUp();
+  const isSynchronous = async () => {
+    const before = done.length;
+    append({}, false);
+    const hasCompleted = done.length > before;
+    await fixture.run(1000);
+    expect(done).toHaveLength(before + 1);
+    return hasCompleted;
+  };
+  expect([await isSynchronous(), await isSynchronous()]).toEqual([true, true]);
+  await fixture.run(5000);
+  expect([await isSynchronous(), await isSynchronous()]).toEqual([false, true]);
+  await fixture.settle(fixture.log.close());
+  await fixture.reopen({ clean: true, recoveryPoint: 4 });
+  expect([await isSynchronous(), await isSynchronous()]).toEqual([false, true]);
+});

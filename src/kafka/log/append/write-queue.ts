@@ -13,6 +13,8 @@ const SYNC_BYTES_MAX = 64 * 1024;
  */
 const SLOW_WRITE_MS = 2;
 const COPIED_BYTES_PER_MS = 500_000;
+/** After so long without a write, a file's last page may have left the cache, and a write must first read it. */
+const CACHED_MS = 5000;
 /** Below this size the system call costs more than the bytes, so it is worth sharing. */
 const GATHERED_BYTES_MAX = 4096;
 /** Maximum size of one vectored write. */
@@ -32,9 +34,9 @@ interface Queued {
 
 /**
  * Writes a log's bytes in order. A write is synchronous if the queue is empty, the batch is small and the previous
- * write was fast. Otherwise writes are queued, coalesced and issued asynchronously, one at a time. Nothing is written
- * after a failure. A write that `gathers` may wait for the end of the event loop's turn, and shares one synchronous write
- * with those that follow. Any other call ends that wait, so they are all in one segment.
+ * write was fast and recent. Otherwise writes are queued, coalesced and issued asynchronously, one at a time. Nothing is
+ * written after a failure. A write that `gathers` may wait for the end of the event loop's turn, and shares one synchronous
+ * write with those that follow. Any other call ends that wait, so they are all in one segment.
  */
 export class WriteQueue {
   /** Everything below this offset is written to the files. */
@@ -51,6 +53,7 @@ export class WriteQueue {
   #queuedBytes = 0;
   #draining: Promise<void> | undefined;
   #slow = false;
+  #lastWriteMs = -Infinity;
 
   constructor(options: {
     writtenOffset: number;
@@ -82,11 +85,17 @@ export class WriteQueue {
     if (!waits) this.#writeGathered();
     if (this.failure !== undefined) return done(this.failure);
     const queued = { segment, bytes, position, endOffset, done };
-    if (this.#draining !== undefined || this.#slow || bytes.length > SYNC_BYTES_MAX) return this.#enqueue(queued);
+    if (this.#draining !== undefined || this.#mayBlock(queued)) return this.#enqueue(queued);
     this.#queue.push(queued);
     this.#queuedBytes += bytes.length;
     if (!waits) this.#writeGathered();
     else if (this.#queue.length === 1) this.#timers.soon(this.#writeGathered);
+  }
+
+  #mayBlock({ bytes, position }: Queued): boolean {
+    if (this.#slow || bytes.length > SYNC_BYTES_MAX) return true;
+    const startsRun = this.#queue.length === 0;
+    return startsRun && position > 0 && this.#clock.monotonicMs() - this.#lastWriteMs > CACHED_MS;
   }
 
   /** Calls `done` after all earlier writes have completed and before any later one does. */
@@ -122,6 +131,7 @@ export class WriteQueue {
     }
     const elapsedMs = this.#clock.monotonicMs() - startMs;
     this.#times.written.observe(elapsedMs);
+    this.#lastWriteMs = startMs;
     this.#slow = wasSlow(elapsedMs, this.#queuedBytes);
     this.#queue = [];
     this.#settle(run);
@@ -156,6 +166,7 @@ export class WriteQueue {
       }
       const elapsedMs = this.#clock.monotonicMs() - startMs;
       this.#times.writtenAsync.observe(elapsedMs);
+      this.#lastWriteMs = startMs;
       this.#slow = wasSlow(
         elapsedMs,
         run.reduce((sum, queued) => sum + queued.bytes.length, 0),

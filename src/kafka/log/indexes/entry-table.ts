@@ -5,6 +5,8 @@ import { DamagedIndex, type IndexFile } from "./index-file.ts";
 const GROW_FROM_BYTES = 512;
 /** A block has as many whole entries as fit in this. */
 const BLOCK_BYTES_MAX = 4096;
+/** The unit in which file systems usually cache a file. */
+export const PAGE_BYTES = 4096;
 
 export interface EntryFormat<Entry> {
   readonly entryBytes: number;
@@ -100,7 +102,8 @@ export class EntryTable<Entry> {
   /** Reserves one more entry and returns its position in `tail`. */
   append(): number {
     if (this.#at(this.count + 1) > this.tail.length) {
-      const start = this.#tailStartFor(this.count - this.#blockSlots);
+      const pageSlot = Math.floor(this.#unpersistedPageStart / this.#entryBytes);
+      const start = this.#tailStartFor(Math.min(this.count - this.#blockSlots, pageSlot));
       const keptBytes = (this.count - start) * this.#entryBytes;
       const roomBytesMax = this.#file === undefined ? Infinity : this.#blockBytes - (keptBytes % this.#blockBytes);
       const roomBytes = Math.min(Math.max(GROW_FROM_BYTES, keptBytes), roomBytesMax);
@@ -248,6 +251,17 @@ export class EntryTable<Entry> {
   /** The entries not yet in the file. The caller writes them at `persistedBytes` and then calls `markPersisted`. */
   unpersisted(): Buffer {
     return this.tail.subarray(this.#at(this.#persistedCount), this.#at(this.count));
+  }
+
+  /** Like `unpersisted`, with the entries before them in the same page, as far as the tail has those. */
+  unpersistedFromPageStart(): { readonly bytes: Buffer; readonly position: number } {
+    const tailPosition = this.#tailStart * this.#entryBytes;
+    const position = Math.max(tailPosition, this.#unpersistedPageStart);
+    return { bytes: this.tail.subarray(position - tailPosition, this.#at(this.count)), position };
+  }
+
+  get #unpersistedPageStart(): number {
+    return this.persistedBytes - (this.persistedBytes % PAGE_BYTES);
   }
 
   markPersisted(): void {

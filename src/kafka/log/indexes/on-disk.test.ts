@@ -315,3 +315,27 @@ test("a start rebuilds an active index whose last entry is beyond the log's end"
   await abort(fixture, 5, 2);
   expect([fixture.log.endOffset, await scrub(fixture)]).toEqual([110, { kind: "intact" }]);
 });
+
+test("active indexes are written in whole pages, so that the kernel need not read one first", async () => {
+  const fixture = await filled(0);
+  const { disk } = fixture.context;
+  const openSync = disk.openSync.bind(disk);
+  const writes: { position: number; bytes: number }[] = [];
+  disk.openSync = (path, mode) => {
+    const file = openSync(path, mode);
+    const writeSync = file.writeSync.bind(file);
+    if (/\.(time)?index$/.test(path))
+      file.writeSync = (chunks, position) => {
+        writes.push({ position, bytes: Buffer.concat(chunks).length });
+        writeSync(chunks, position);
+      };
+    return file;
+  };
+  await restart(fixture);
+  await abort(fixture, 2000);
+  expect(writes.length).toBeGreaterThan(100);
+  expect(writes.filter(({ position, bytes }) => position % BLOCK !== 0 || bytes % BLOCK !== 0)).toEqual([]);
+  await restart(fixture);
+  expect(fixture.content(`${FIRST}.timeindex`)).toHaveLength(12 * 3999);
+  for (const offset of [0, 682, 1366, 3998]) await expectFound(fixture, offset);
+});

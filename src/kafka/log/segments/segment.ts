@@ -1,8 +1,7 @@
 import { assert, AssertionFailure } from "../../../lib/assert.ts";
 import { closeAll } from "../../../lib/async/close-all.ts";
-import type { Disk, File, OpenMode } from "../../../host/disk.ts";
+import type { Disk, File } from "../../../host/disk.ts";
 import { replaceFile } from "../../../host/durable-file.ts";
-import { errorCode } from "../../../lib/error.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import {
   batchBaseOffset,
@@ -13,21 +12,16 @@ import {
   NO_TIMESTAMP,
 } from "../../records/batch.ts";
 import type { Cut } from "../indexes/entry-table.ts";
-import { IndexFile } from "../indexes/index-file.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentFileName, stageSuffix, type SegmentFileKind, type SegmentStage } from "../files/names.ts";
-import { fitsSegment, OffsetIndex, type OffsetEntry } from "../indexes/offset-index.ts";
+import { fitsSegment, type OffsetEntry, type OffsetIndex } from "../indexes/offset-index.ts";
 import { scanBatches, type ScanOptions } from "./scan.ts";
 import type { Cached, SegmentCache } from "./segment-cache.ts";
+import { SegmentIndexes } from "./segment-indexes.ts";
 import { VerifiedBytes } from "./verified-bytes.ts";
-import { TimeIndex, type TimeEntry } from "../indexes/time-index.ts";
+import type { TimeEntry, TimeIndex } from "../indexes/time-index.ts";
 import { TxnIndex, type AbortedTxn } from "../indexes/txn-index.ts";
 
-/**
- * Index entries are buffered up to this many bytes, since recovery rebuilds them after a crash anyway. The first entry
- * is written immediately, for tools that inspect a live index.
- */
-const INDEX_WRITE_BYTES = 512;
 /** Large enough to find a batch between two index entries in one read. */
 const LOCATE_WINDOW_BYTES = 8192;
 /** The batches after the last index entry usually take one or two reads. */
@@ -67,16 +61,6 @@ interface TruncationPlan {
   readonly txns: Cut<AbortedTxn>;
 }
 
-interface Indexes {
-  readonly offsets: OffsetIndex;
-  readonly times: TimeIndex;
-}
-
-interface IndexFiles {
-  readonly offsets: File;
-  readonly times: File;
-}
-
 /** The segment was deleted, truncated or closed during a read. Retry against the log's current segments. */
 export class SegmentGone extends Error {
   override readonly name = "SegmentGone";
@@ -86,7 +70,7 @@ export class SegmentGone extends Error {
  * A log segment: a `.log` file and its three indexes, named after the base offset. The last segment of a log is active:
  * it takes appends, its files stay open and its indexes are preallocated, as in Kafka, though after a restart only from
  * their next entry on. Other segments are opened on demand and released by the SegmentCache. The log's WriteQueue writes
- * `.log`; this class writes the indexes. Source: kafka.log.LogSegment, AbstractIndex.
+ * `.log`; SegmentIndexes writes the indexes. Source: kafka.log.LogSegment, AbstractIndex.
  */
 export class Segment implements Cached {
   readonly baseOffset: number;
@@ -103,18 +87,13 @@ export class Segment implements Cached {
   stage: SegmentStage = "live";
   /** A recovery or a replay has met corrupt bytes here, so what the log has derived from them may be wrong. */
   hasMisledLog = false;
-  /** Its offset or time index was missing when it was opened. */
-  lacksIndex = false;
 
   readonly #options: SegmentOptions;
   #createdMs: number;
   #active = false;
   #closed = false;
   #log: File | undefined;
-  #indexes: Indexes | undefined;
-  #indexFiles: IndexFiles | undefined;
-  /** Whether the index files have changed since the last sync. */
-  #indexesChanged = false;
+  readonly #indexes: SegmentIndexes;
   #txnFile: File | undefined;
   #bytesSinceEntry = 0;
   /** -1 if no record has a timestamp. Undefined until the time index is loaded. */
@@ -133,7 +112,8 @@ export class Segment implements Cached {
     this.writtenBytes = options.sizeBytes;
     this.#createdMs = options.createdMs;
     this.verified = new VerifiedBytes(options.sizeBytes, options.createdMs);
-    this.txns = new TxnIndex(Buffer.alloc(0), this.#indexFile("txnindex"));
+    this.#indexes = new SegmentIndexes(options, (kind) => this.#path(kind));
+    this.txns = new TxnIndex(Buffer.alloc(0), this.#indexes.file("txnindex"));
   }
 
   /** Creates an empty active segment, overwriting any existing files. A `cleaned` segment will replace others. */
@@ -157,7 +137,7 @@ export class Segment implements Cached {
       this.#preallocated = true;
     }
     disk.removeSync(this.#path("txnindex"));
-    this.#startIndexes("truncate");
+    this.#indexes.clear("truncate");
     this.#maxTimestamp = NO_TIMESTAMP;
     this.#offsetOfMaxTimestamp = this.baseOffset;
     this.activate();
@@ -172,7 +152,12 @@ export class Segment implements Cached {
   }
 
   get weightBytes(): number {
-    return (this.#indexes?.offsets.memoryBytes ?? 0) + (this.#indexes?.times.table.tail.length ?? 0);
+    return this.#indexes.memoryBytes;
+  }
+
+  /** Whether its offset or time index was missing when it was opened. */
+  get lacksIndex(): boolean {
+    return this.#indexes.isMissing;
   }
 
   /** The open `.log` file. */
@@ -181,11 +166,11 @@ export class Segment implements Cached {
   }
 
   get offsetIndex(): OffsetIndex {
-    return (this.#indexes ?? this.#lacks("indexes")).offsets;
+    return this.#indexes.offsets;
   }
 
   get timeIndex(): TimeIndex {
-    return (this.#indexes ?? this.#lacks("indexes")).times;
+    return this.#indexes.times;
   }
 
   /** -1 if no record has a timestamp. The segment must have been opened. */
@@ -201,14 +186,10 @@ export class Segment implements Cached {
     return `${this.#options.directory.path}/${segmentFileName(this.baseOffset, kind)}${stageSuffix(stage)}`;
   }
 
-  #indexFile(kind: SegmentFileKind): IndexFile {
-    return new IndexFile(this.#options.disk, this.#options.cache.blocks, () => this.#path(kind));
-  }
-
   /** Runs `task`, keeping the file and the indexes open until it ends. */
   use<T>(task: (file: File) => Promise<T>): Promise<T> {
     return this.#hold(() =>
-      this.#indexes === undefined ? this.#loadIndexes().then(() => this.#withLog(task)) : this.#withLog(task),
+      this.#indexes.isLoaded ? this.#withLog(task) : this.#loadIndexes().then(() => this.#withLog(task)),
     );
   }
 
@@ -230,7 +211,7 @@ export class Segment implements Cached {
     } catch (thrown) {
       throw this.stage === "deleted" && !(thrown instanceof AssertionFailure) ? new SegmentGone() : thrown;
     } finally {
-      const isOpen = this.#log !== undefined || this.#indexes !== undefined;
+      const isOpen = this.#log !== undefined || this.#indexes.isLoaded;
       if (isOpen && !this.#active && this.stage !== "deleted") this.#options.cache.touch(this);
       this.#endUse();
     }
@@ -249,37 +230,8 @@ export class Segment implements Cached {
   }
 
   async #loadIndexes(): Promise<void> {
-    const [offsets, times] = await Promise.all([
-      OffsetIndex.open(this.baseOffset, this.#options.config.segmentIndexBytes, this.#indexFile("index")).catch(
-        async (thrown: unknown) => (await this.#emptyIndexesAfter(thrown)).offsets,
-      ),
-      this.#openTimeIndex(),
-    ]);
-    this.#indexes ??= { offsets, times };
-    this.#adoptMaxTimestamp(times);
-  }
-
-  #openTimeIndex(): Promise<TimeIndex> {
-    return TimeIndex.open(this.baseOffset, this.#options.config.segmentIndexBytes, this.#indexFile("timeindex")).catch(
-      async (thrown: unknown) => (await this.#emptyIndexesAfter(thrown)).times,
-    );
-  }
-
-  /** Rethrows unless only an index file is missing. Searches then start at the segment's beginning. */
-  async #emptyIndexesAfter(thrown: unknown): Promise<Indexes> {
-    if (errorCode(thrown) !== "ENOENT" || (await this.#options.disk.stat(this.#path("log"))) === undefined)
-      throw thrown;
-    this.lacksIndex = true;
-    return this.#indexesOf(Buffer.alloc(0), Buffer.alloc(0));
-  }
-
-  /** The arguments are the whole files. */
-  #indexesOf(offsets: Buffer, times: Buffer): Indexes {
-    const { segmentIndexBytes } = this.#options.config;
-    return {
-      offsets: new OffsetIndex(this.baseOffset, segmentIndexBytes, offsets, { file: this.#indexFile("index") }),
-      times: new TimeIndex(this.baseOffset, segmentIndexBytes, times, { file: this.#indexFile("timeindex") }),
-    };
+    await this.#indexes.load();
+    this.#adoptMaxTimestamp(this.timeIndex);
   }
 
   #adoptMaxTimestamp(times: TimeIndex): void {
@@ -297,11 +249,8 @@ export class Segment implements Cached {
     const { disk, cache } = this.#options;
     cache.forget(this);
     this.#active = true;
-    if (this.#indexes === undefined) {
-      const offsets = disk.readSmallFileSync(this.#path("index"));
-      const times = offsets && disk.readSmallFileSync(this.#path("timeindex"));
-      if (offsets !== undefined && times !== undefined) this.#indexes = this.#indexesOf(offsets, times);
-      else await this.#loadIndexes();
+    if (!this.#indexes.isLoaded) {
+      if (!this.#indexes.loadIfSmall()) await this.#indexes.load();
       this.#adoptMaxTimestamp(this.timeIndex);
     }
     this.#log ??= disk.openSync(this.#path("log"), "write");
@@ -316,7 +265,7 @@ export class Segment implements Cached {
     });
     this.#bytesSinceEntry = 0;
     // Trimmed index files are complete, so they can stay closed until they get an entry.
-    if (this.#indexFiles !== undefined || this.offsetIndex.untrimmed || this.timeIndex.untrimmed) this.activate();
+    if (this.#indexes.isOpen || this.offsetIndex.untrimmed || this.timeIndex.untrimmed) this.activate();
     const isEntryInSegment =
       Math.max(this.offsetIndex.lastOffset, this.timeIndex.lastOffset) <= Math.max(this.baseOffset, next - 1);
     return { endOffset: next, isIndexed: isEntryInSegment && !hasLaterTimestamp };
@@ -334,7 +283,7 @@ export class Segment implements Cached {
 
   /** Like `maxTimestamp`, but reads the end of the time index if necessary. */
   async loadMaxTimestamp(): Promise<Long> {
-    if (this.#maxTimestamp === undefined) this.#adoptMaxTimestamp(await this.#hold(() => this.#openTimeIndex()));
+    if (this.#maxTimestamp === undefined) this.#adoptMaxTimestamp(await this.#hold(() => this.#indexes.readTimes()));
     return this.maxTimestamp;
   }
 
@@ -393,7 +342,7 @@ export class Segment implements Cached {
 
   /** Loads `.txnindex`, which must exist. */
   async loadTxns(): Promise<void> {
-    const file = this.#indexFile("txnindex");
+    const file = this.#indexes.file("txnindex");
     const small = this.#options.disk.readSmallFileSync(file.path());
     this.txns = small === undefined ? await TxnIndex.open(file) : new TxnIndex(small, file);
     this.#hasTxnFile = true;
@@ -405,8 +354,7 @@ export class Segment implements Cached {
     return this.#hold(async () => {
       await this.#replaceFile("index", offsets);
       await this.#replaceFile("timeindex", times);
-      this.lacksIndex = false;
-      this.#indexes = this.#indexesOf(offsets, times);
+      this.#indexes.replaceWith(offsets, times);
       this.#maxTimestamp = undefined;
       this.#adoptMaxTimestamp(this.timeIndex);
     });
@@ -417,7 +365,7 @@ export class Segment implements Cached {
     this.#txnFile?.closeSync();
     this.#txnFile = undefined;
     await this.#replaceFile("txnindex", content);
-    this.txns = new TxnIndex(content, this.#indexFile("txnindex"));
+    this.txns = new TxnIndex(content, this.#indexes.file("txnindex"));
   }
 
   async #replaceFile(kind: SegmentFileKind, content: Buffer): Promise<void> {
@@ -437,7 +385,7 @@ export class Segment implements Cached {
 
   /** A position at or before the batch with this offset. It is 0 if the index entry is not in memory. */
   positionBefore(offset: number): number {
-    return this.#indexes?.offsets.positionInTail(offset) ?? 0;
+    return this.#indexes.isLoaded ? this.offsetIndex.positionInTail(offset) : 0;
   }
 
   /** Like `OffsetIndex.positionFor`, but goes back to an entry whose batch agrees, because no checksum covers the index. */
@@ -517,18 +465,11 @@ export class Segment implements Cached {
     this.#active = true;
     this.#bytesSinceEntry = 0;
     this.#log ??= disk.openSync(this.#path("log"), "write");
-    this.#indexFiles ??= this.#openIndexFiles("write");
-    this.#writeIndexes();
-    this.#indexesChanged = true;
+    this.#indexes.open();
+    this.#indexes.write();
     this.unsynced = true;
     // The cleaner's copy is trimmed before anyone sees it.
-    if (this.stage === "cleaned") return;
-    // Shrink the file and then grow it, so that everything after the entries is zeros.
-    this.#indexFiles.offsets.truncateSync(this.offsetIndex.table.sizeBytes);
-    // The size limit may have been lowered since the entries were written.
-    this.#indexFiles.offsets.truncateSync(Math.max(this.offsetIndex.maxBytes, this.offsetIndex.table.sizeBytes));
-    this.#indexFiles.times.truncateSync(this.timeIndex.table.sizeBytes);
-    this.#indexFiles.times.truncateSync(Math.max(this.timeIndex.maxBytes, this.timeIndex.table.sizeBytes));
+    if (this.stage !== "cleaned") this.#indexes.preallocate();
   }
 
   /** Ends appends: adds the final time index entry with the maximum timestamp, and trims both indexes. */
@@ -537,13 +478,11 @@ export class Segment implements Cached {
     this.unsynced = true;
     this.txns.table.shrink();
     // Nothing that was appended since the segment was resumed needs an entry.
-    if (this.#indexFiles === undefined && this.maxTimestamp <= this.timeIndex.lastTimestamp) return;
-    const files = (this.#indexFiles ??= this.#openIndexFiles("write"));
+    if (!this.#indexes.isOpen && this.maxTimestamp <= this.timeIndex.lastTimestamp) return;
+    this.#indexes.open();
     this.timeIndex.append(this.maxTimestamp, this.#offsetOfMaxTimestamp, true);
-    this.#writeIndexes();
-    files.offsets.truncateSync(this.offsetIndex.table.sizeBytes);
-    files.times.truncateSync(this.timeIndex.table.sizeBytes);
-    this.#indexesChanged = true;
+    this.#indexes.write();
+    this.#indexes.trim();
   }
 
   /** Removes the unused preallocated space from `.log`. No writes may be pending. */
@@ -590,13 +529,12 @@ export class Segment implements Cached {
       !this.offsetIndex.isFull &&
       !this.timeIndex.isFull
     ) {
-      if (this.#indexFiles === undefined) this.activate();
+      if (!this.#indexes.isOpen) this.activate();
       const batchBase = batchMagic(buffer, at) >= 2 ? batchBaseOffset(buffer, at) : undefined;
       this.offsetIndex.append(lastOffset, position, batchBase);
       this.timeIndex.append(this.maxTimestamp, this.#offsetOfMaxTimestamp);
       this.#bytesSinceEntry = 0;
-      if (this.offsetIndex.table.count === 1 || this.offsetIndex.table.unpersistedBytes >= INDEX_WRITE_BYTES)
-        this.#writeIndexes();
+      this.#indexes.writeIfDue();
     }
     this.#bytesSinceEntry += size;
     this.sizeBytes += size;
@@ -620,7 +558,7 @@ export class Segment implements Cached {
    * keep old entries until `finishRecovery`. That is quicker than freeing their blocks and allocating new ones.
    */
   startRecovery({ overwritesIndexes }: { overwritesIndexes: boolean }): void {
-    this.#startIndexes(overwritesIndexes ? "write" : "truncate");
+    this.#indexes.clear(overwritesIndexes ? "write" : "truncate");
     this.sizeBytes = 0;
     this.writtenBytes = 0;
     this.#maxTimestamp = NO_TIMESTAMP;
@@ -630,23 +568,7 @@ export class Segment implements Cached {
     this.#txnFile = undefined;
     this.#options.disk.removeSync(this.#path("txnindex"));
     this.#hasTxnFile = false;
-    this.txns = new TxnIndex(Buffer.alloc(0), this.#indexFile("txnindex"));
-  }
-
-  #startIndexes(mode: OpenMode): void {
-    this.#indexes = this.#indexesOf(Buffer.alloc(0), Buffer.alloc(0));
-    this.#indexFiles ??= this.#openIndexFiles(mode);
-  }
-
-  #openIndexFiles(mode: OpenMode): IndexFiles {
-    const { disk } = this.#options;
-    const offsets = disk.openSync(this.#path("index"), mode);
-    try {
-      return { offsets, times: disk.openSync(this.#path("timeindex"), mode) };
-    } catch (error) {
-      offsets.closeSync();
-      throw error;
-    }
+    this.txns = new TxnIndex(Buffer.alloc(0), this.#indexes.file("txnindex"));
   }
 
   /** Ends recovery, and syncs the segment. `cutsFile` truncates `.log` after the last valid batch. */
@@ -679,30 +601,14 @@ export class Segment implements Cached {
     this.activate();
   }
 
-  #writeIndexes(): void {
-    const files = this.#indexFiles ?? this.#lacks("index files");
-    for (const [file, { table }] of [
-      [files.offsets, this.offsetIndex],
-      [files.times, this.timeIndex],
-    ] as const) {
-      if (table.unpersistedBytes === 0) continue;
-      file.writeSync([table.unpersisted()], table.persistedBytes);
-      table.markPersisted();
-      this.#indexesChanged = true;
-    }
-  }
-
   /** Makes all written data durable. The caller must first wait for the `.log` writes that it wants covered. */
   async sync(): Promise<void> {
     this.#users++;
     try {
       this.unsynced = false;
-      if (this.#indexFiles !== undefined) this.#writeIndexes();
+      if (this.#indexes.isOpen) this.#indexes.write();
       await this.#log?.dataSync();
-      if (this.#indexesChanged) {
-        this.#indexesChanged = false;
-        await Promise.all([this.#indexFiles?.offsets.dataSync(), this.#indexFiles?.times.dataSync()]);
-      }
+      await this.#indexes.sync();
       await this.#txnFile?.dataSync();
       if (!this.#active && !this.unsynced) await closeAll(this.#takeIndexFiles());
     } finally {
@@ -712,8 +618,7 @@ export class Segment implements Cached {
   }
 
   #takeIndexFiles(): (File | undefined)[] {
-    const open = [this.#indexFiles?.offsets, this.#indexFiles?.times, this.#txnFile];
-    this.#indexFiles = undefined;
+    const open = [...this.#indexes.takeFiles(), this.#txnFile];
     this.#txnFile = undefined;
     return open;
   }
@@ -726,7 +631,7 @@ export class Segment implements Cached {
   async #closeFiles(): Promise<void> {
     const log = this.#log;
     this.#log = undefined;
-    this.#indexes = undefined;
+    this.#indexes.unload();
     await closeAll([...this.#takeIndexFiles(), log]);
   }
 

@@ -1,0 +1,214 @@
+import type { Disk, File, OpenMode } from "../../../host/disk.ts";
+import { AssertionFailure } from "../../../lib/assert.ts";
+import { errorCode } from "../../../lib/error.ts";
+import type { SegmentFileKind } from "../files/names.ts";
+import { PAGE_BYTES } from "../indexes/entry-table.ts";
+import { IndexFile } from "../indexes/index-file.ts";
+import { OffsetIndex } from "../indexes/offset-index.ts";
+import { TimeIndex } from "../indexes/time-index.ts";
+import type { LogConfig } from "../log-config.ts";
+import type { SegmentCache } from "./segment-cache.ts";
+
+/**
+ * Entries are buffered up to this many bytes, since recovery rebuilds them after a crash anyway. The first entry is
+ * written immediately, for tools that inspect a live index.
+ */
+const BUFFERED_BYTES_MAX = 512;
+const ZEROS = Buffer.alloc(PAGE_BYTES);
+
+interface Options {
+  readonly disk: Disk;
+  readonly cache: SegmentCache;
+  readonly baseOffset: number;
+  readonly config: LogConfig;
+}
+
+interface Pair<Offsets, Times = Offsets> {
+  readonly offsets: Offsets;
+  readonly times: Times;
+}
+
+/** A segment's offset and time index, which are loaded, written and released together. */
+export class SegmentIndexes {
+  /** One of the files was missing when it was opened. */
+  isMissing = false;
+
+  readonly #options: Options;
+  readonly #pathOf: (kind: SegmentFileKind) => string;
+  #loaded: Pair<OffsetIndex, TimeIndex> | undefined;
+  /** Open only while they are written. */
+  #files: Pair<File> | undefined;
+  /** Whether the files have changed since the last sync. */
+  #hasChanged = false;
+  /** Whether the open files have zeros after their entries. */
+  #isPreallocated = false;
+
+  constructor(options: Options, pathOf: (kind: SegmentFileKind) => string) {
+    this.#options = options;
+    this.#pathOf = pathOf;
+  }
+
+  get isLoaded(): boolean {
+    return this.#loaded !== undefined;
+  }
+
+  get isOpen(): boolean {
+    return this.#files !== undefined;
+  }
+
+  get memoryBytes(): number {
+    return (this.#loaded?.offsets.memoryBytes ?? 0) + (this.#loaded?.times.table.tail.length ?? 0);
+  }
+
+  get offsets(): OffsetIndex {
+    return (this.#loaded ?? this.#lacks("indexes")).offsets;
+  }
+
+  get times(): TimeIndex {
+    return (this.#loaded ?? this.#lacks("indexes")).times;
+  }
+
+  #lacks(what: string): never {
+    throw new AssertionFailure(`missing the ${what} of segment ${this.#options.baseOffset}`);
+  }
+
+  /** For reading any of the segment's three indexes. */
+  file(kind: SegmentFileKind): IndexFile {
+    return new IndexFile(this.#options.disk, this.#options.cache.blocks, () => this.#pathOf(kind));
+  }
+
+  /** Reads the last block of each file. */
+  async load(): Promise<void> {
+    const { baseOffset, config } = this.#options;
+    const [offsets, times] = await Promise.all([
+      OffsetIndex.open(baseOffset, config.segmentIndexBytes, this.file("index")).catch(
+        async (thrown: unknown) => (await this.#emptyAfter(thrown)).offsets,
+      ),
+      this.readTimes(),
+    ]);
+    this.#loaded ??= { offsets, times };
+  }
+
+  /** Returns false, and loads nothing, unless both files are small. */
+  loadIfSmall(): boolean {
+    const { disk } = this.#options;
+    const offsets = disk.readSmallFileSync(this.#pathOf("index"));
+    const times = offsets && disk.readSmallFileSync(this.#pathOf("timeindex"));
+    if (offsets !== undefined && times !== undefined) this.#loaded = this.#parse(offsets, times);
+    return this.isLoaded;
+  }
+
+  /** Reads the last block of the time index, without keeping it. */
+  readTimes(): Promise<TimeIndex> {
+    const { baseOffset, config } = this.#options;
+    return TimeIndex.open(baseOffset, config.segmentIndexBytes, this.file("timeindex")).catch(
+      async (thrown: unknown) => (await this.#emptyAfter(thrown)).times,
+    );
+  }
+
+  /** Rethrows unless only an index file is missing. Searches then start at the segment's beginning. */
+  async #emptyAfter(thrown: unknown): Promise<Pair<OffsetIndex, TimeIndex>> {
+    if (errorCode(thrown) !== "ENOENT" || (await this.#options.disk.stat(this.#pathOf("log"))) === undefined)
+      throw thrown;
+    this.isMissing = true;
+    return this.#parse(Buffer.alloc(0), Buffer.alloc(0));
+  }
+
+  /** The arguments are the whole files. */
+  #parse(offsets: Buffer, times: Buffer): Pair<OffsetIndex, TimeIndex> {
+    const { baseOffset, config } = this.#options;
+    return {
+      offsets: new OffsetIndex(baseOffset, config.segmentIndexBytes, offsets, { file: this.file("index") }),
+      times: new TimeIndex(baseOffset, config.segmentIndexBytes, times, { file: this.file("timeindex") }),
+    };
+  }
+
+  /** Takes the contents with which the files have been replaced. */
+  replaceWith(offsets: Buffer, times: Buffer): void {
+    this.isMissing = false;
+    this.#loaded = this.#parse(offsets, times);
+  }
+
+  /** Starts with no entries, and opens the files. */
+  clear(mode: OpenMode): void {
+    this.#loaded = this.#parse(Buffer.alloc(0), Buffer.alloc(0));
+    this.#isPreallocated = false;
+    this.open(mode);
+  }
+
+  open(mode: OpenMode = "write"): void {
+    if (this.#files !== undefined) return;
+    const { disk } = this.#options;
+    const offsets = disk.openSync(this.#pathOf("index"), mode);
+    try {
+      this.#files = { offsets, times: disk.openSync(this.#pathOf("timeindex"), mode) };
+    } catch (error) {
+      offsets.closeSync();
+      throw error;
+    }
+  }
+
+  get #written(): readonly (readonly [File, OffsetIndex | TimeIndex])[] {
+    const files = this.#files ?? this.#lacks("index files");
+    return [
+      [files.offsets, this.offsets],
+      [files.times, this.times],
+    ];
+  }
+
+  writeIfDue(): void {
+    const { count, unpersistedBytes } = this.offsets.table;
+    if (count === 1 || unpersistedBytes >= BUFFERED_BYTES_MAX) this.write();
+  }
+
+  /**
+   * Writes the new entries. An active index is written in whole pages: to change part of a page that has left the cache,
+   * the kernel would first read it, and the event loop would wait behind all other reads of that disk.
+   */
+  write(): void {
+    for (const [file, { table, maxBytes }] of this.#written) {
+      if (table.unpersistedBytes === 0) continue;
+      if (this.#isPreallocated) {
+        const { bytes, position } = table.unpersistedFromPageStart();
+        const end = Math.min(Math.ceil(table.sizeBytes / PAGE_BYTES) * PAGE_BYTES, maxBytes);
+        file.writeSync([bytes, ZEROS.subarray(0, Math.max(0, end - table.sizeBytes))], position);
+      } else file.writeSync([table.unpersisted()], table.persistedBytes);
+      table.markPersisted();
+      this.#hasChanged = true;
+    }
+  }
+
+  /** Cuts the files after their entries, which must be written. */
+  trim(): void {
+    this.#isPreallocated = false;
+    this.#hasChanged = true;
+    for (const [file, { table }] of this.#written) file.truncateSync(table.sizeBytes);
+  }
+
+  /** Shrinks the files and then grows them, so that everything after the entries is zeros. */
+  preallocate(): void {
+    this.trim();
+    // The size limit may have been lowered since the entries were written.
+    for (const [file, { table, maxBytes }] of this.#written) file.truncateSync(Math.max(maxBytes, table.sizeBytes));
+    this.#isPreallocated = true;
+  }
+
+  /** Covers what has been written. */
+  async sync(): Promise<void> {
+    if (!this.#hasChanged) return;
+    this.#hasChanged = false;
+    await Promise.all([this.#files?.offsets.dataSync(), this.#files?.times.dataSync()]);
+  }
+
+  /** The caller closes them. */
+  takeFiles(): (File | undefined)[] {
+    const open = [this.#files?.offsets, this.#files?.times];
+    this.#files = undefined;
+    this.#isPreallocated = false;
+    return open;
+  }
+
+  unload(): void {
+    this.#loaded = undefined;
+  }
+}
