@@ -239,3 +239,16 @@ test.each([
   const { json, unknownFields } = await read(format, hex(digits));
   expect([JSON.parse(json), unknownFields]).toEqual([{ es: [], by: {}, ...known }, [field]]);
 });
+
+test("Protobuf names the proto2 strings that are not UTF-8, and proto3 refuses them", async () => {
+  const proto2 = await open(
+    "m.proto",
+    `syntax = "proto2"; message M { optional string s = 1; repeated string list = 2; optional bytes b = 3; }`,
+  );
+  const { json, nonUtf8Fields } = await read(proto2, hex("0a02 41ff 1201 42 1201 fe 1a01 ff"));
+  expect(JSON.parse(json)).toEqual({ s: "A\ufffd", list: ["B", "\ufffd"], b: "/w==" });
+  expect(nonUtf8Fields).toEqual(["M #1", "M #2"]);
+  expect((await read(proto2, hex("0a03 efbfbd 1a01 ff"))).nonUtf8Fields).toBeUndefined();
+  const proto3 = await open("m.proto", `syntax = "proto3"; message M { string s = 1; }`);
+  expect((await read(proto3, hex("0a02 41ff"))).problem).toBeDefined();
+});

@@ -108,6 +108,8 @@ export interface AvroNames {
 export interface Caveats {
   /** The first Protobuf fields that were left out, such as `shop.Money #3`. */
   unknownFields?: string[];
+  /** The first proto2 strings that are not UTF-8, and so have U+FFFD in the JSON. */
+  nonUtf8Fields?: string[];
   /** How the data is stored, if encoding it in the same format would store it differently. */
   framing?: "single-object" | "container" | "uuid16";
   /** Why a value is not shown as its schema's author meant. */

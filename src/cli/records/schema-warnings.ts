@@ -79,12 +79,14 @@ function doubtAbout(decoded: Decoded, bytes: Buffer | null, part: Part): string 
 /** Each kind has its own index. */
 function caveatsOf(decoded: Decoded): (string | undefined)[] {
   if ("problem" in decoded) return [];
-  const { unknownFields, schemaFlaw, framing } = decoded;
+  const { unknownFields, nonUtf8Fields, schemaFlaw, framing } = decoded;
   const advice = "format" in decoded ? "If it is another message, name that as FILE.proto:MESSAGE. " : "";
   return [
     unknownFields &&
       `has fields that are not printed, because its schema lacks them or gives them another type: ${unknownFields.join(", ")}. ` +
         `${advice}Only a copy with --raw keeps them`,
+    nonUtf8Fields &&
+      `has strings that are not UTF-8, and are printed with U+FFFD: ${nonUtf8Fields.join(", ")}. Only a copy with --raw keeps their bytes`,
     schemaFlaw && `has a mistake in its schema at ${schemaFlaw}`,
     framing === "uuid16" ? "is a UUID of 16 bytes. To write such UUIDs, use the format uuid16" : undefined,
   ];

@@ -138,12 +138,13 @@ function decodedView(decoded: Decoded, bytesMax: number): Pick<Payload, "schema"
   const cut = (text: string): Payload => textPayload(Buffer.from(text), bytesMax);
   const readable = withDates(decoded);
   const display = decoded.text ?? (readable && printable(readable));
-  const { unknownFields, framing, schemaFlaw } = decoded;
+  const { unknownFields, nonUtf8Fields, framing, schemaFlaw } = decoded;
   const content: Content = {
     json: cut(printable(decoded.json)),
     ...(display !== undefined && { display: cut(display) }),
     ...(decoded.message !== undefined && { message: decoded.message }),
     ...(unknownFields && { unknownFields }),
+    ...(nonUtf8Fields && { nonUtf8Fields }),
     ...(framing && { framing }),
     ...(schemaFlaw !== undefined && { schemaFlaw }),
   };

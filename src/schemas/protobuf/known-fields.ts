@@ -56,6 +56,8 @@ const fieldsByNumber = new WeakMap<DescMessage, Map<number, DescField>>();
 export class KnownFields {
   /** The first fields that were left out. */
   readonly unknown = new Set<string>();
+  /** The first strings that are not UTF-8, which proto2 allows. */
+  readonly nonUtf8 = new Set<string>();
   readonly #registry: Registry;
 
   constructor(registry: Registry) {
@@ -72,7 +74,8 @@ export class KnownFields {
     return filterFields(outer, (field) => {
       const declared = fieldOf(type, field.number) ?? this.#registry.getExtensionFor(type, field.number);
       const kept = declared && this.#field(type, declared, field, depth);
-      if (kept === undefined) this.#note(type, field);
+      if (kept === undefined) note(this.unknown, type, field);
+      else if (declared?.fieldKind !== "map" && isBrokenString(declared, kept)) note(this.nonUtf8, type, field);
       return kept;
     });
   }
@@ -84,7 +87,7 @@ export class KnownFields {
     const isPacked = declared.fieldKind === "list" && isNumber && hasLength;
     if (!isPacked) return this.#value(declared, field, depth);
     const kept = knownItems(declared, field.data);
-    if (kept !== field.data) this.#note(owner, field);
+    if (kept !== field.data) note(this.unknown, owner, field);
     return kept;
   }
 
@@ -103,17 +106,21 @@ export class KnownFields {
       const type = isValue ? map : { scalar: map.mapKey };
       const data = isDeclared ? this.#value(type, field, depth) : undefined;
       // Even in proto2, since two keys could otherwise become one.
-      if (data !== undefined && type.scalar === ScalarType.STRING && !isUtf8(data))
+      if (data !== undefined && isBrokenString(type, data))
         throw invalidData("", `a string in the map ${map.name} is not UTF-8`);
-      if (data === undefined) this.#note(map.parent, entry);
+      if (data === undefined) note(this.unknown, map.parent, entry);
       return data;
     });
     return isUnknown ? undefined : kept;
   }
+}
 
-  #note({ typeName }: DescMessage, { number }: WireField): void {
-    if (this.unknown.size < NAMED_MAX) this.unknown.add(`${typeName} #${number}`);
-  }
+function note(names: Set<string>, { typeName }: DescMessage, { number }: WireField): void {
+  if (names.size < NAMED_MAX) names.add(`${typeName} #${number}`);
+}
+
+function isBrokenString(type: ValueType | undefined, data: Uint8Array): boolean {
+  return type?.scalar === ScalarType.STRING && !isUtf8(data);
 }
 
 function fieldOf(type: DescMessage, number: number): DescField | undefined {

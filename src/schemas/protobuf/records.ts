@@ -53,6 +53,7 @@ export function decodeProtobuf(schema: DescFile, registry: Registry, payload: Bu
       alwaysEmitImplicit: true,
     });
     if (known.unknown.size > 0) notes.unknownFields = [...known.unknown];
+    if (known.nonUtf8.size > 0) notes.nonUtf8Fields = [...known.nonUtf8];
     const shown = mapValues(registry, type, json, (kind, value, path) => {
       if (needsTypes && QUOTED_NUMBERS.has(kind)) (notes.logicalTypes ??= {})[path] = "decimal";
       return readable(kind, value);

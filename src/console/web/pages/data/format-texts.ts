@@ -32,6 +32,8 @@ export const useFormatText = messages({
     unknownFields: (fields: string) =>
       `These fields are not shown, because the schema lacks them or gives them another type: ${fields}. ` +
       "Check the schema and its message. A copy is edited as hex, which keeps them.",
+    nonUtf8Fields: (fields: string) =>
+      `These strings are not UTF-8, so some of their bytes are shown as U+FFFD: ${fields}. A copy is edited as hex, which keeps them.`,
     schemaFlaw: "The schema has a mistake:",
     framings: {
       "single-object": "Stored in Avro's single-object encoding.",
@@ -66,6 +68,8 @@ export const useFormatText = messages({
     partial: "不完整",
     unknownFields: (fields) =>
       `以下字段未显示，因为 Schema 中没有它们，或类型不同：${fields}。请检查 Schema 及所选消息。副本以十六进制编辑，因此会保留这些字段。`,
+    nonUtf8Fields: (fields) =>
+      `以下字符串不是 UTF-8，因此部分字节显示为 U+FFFD：${fields}。副本以十六进制编辑，因此会保留这些字节。`,
     schemaFlaw: "Schema 有误：",
     framings: {
       "single-object": "以 Avro 单对象编码存储。",
