@@ -7,8 +7,12 @@ export const ROUND_MS = 25;
 export const LANE_MAX = { count: 256, bytes: 10 * 1024 * 1024 } as const;
 /** After such a pause, quick operations say nothing about the next ones. */
 const IDLE_MS = 1000;
+/** The event loop is busy if it has run for this share of the last period of at least this length. */
+const BUSY_LOOP = { share: 0.5, periodMs: 100 } as const;
 /** A search takes a dozen small reads in a row, so those go first. After so many, one large operation has its turn. */
 const SMALL = { bytesMax: 64 * 1024, inRowMax: 64 } as const;
+
+type LaneHost = Pick<Host, "clock" | "timers" | "threads">;
 
 interface Waiter {
   readonly bytes: number;
@@ -16,17 +20,18 @@ interface Waiter {
 }
 
 /**
- * Passes one kind of disk work to the thread pool. Slow operations get only the lane's threads. Quick ones may
- * queue in the pool, where they delay nobody, because a busy event loop could otherwise start only a few in each turn.
+ * Passes one kind of disk work to the thread pool. Slow operations get only the lane's threads. Quick ones may queue
+ * in the pool while the event loop is busy, since it could otherwise start only a few in each turn. That is a risk: a
+ * few hits in the page cache do not show that the next reads will be quick too.
  */
 export class DiskLane {
-  readonly #host: Pick<Host, "clock" | "timers">;
+  readonly #host: LaneHost;
   readonly #threads: number;
   readonly #firstWidth: number;
   readonly #small: Waiter[] = [];
   readonly #large: Waiter[] = [];
   #smallInRow = 0;
-  /** How many operations may run. A slow one halves it, and a quick one adds one if others are waiting. */
+  /** How many operations may run. A slow one halves it, and a quick one adds one if a busy loop has more. */
   #width: number;
   #count = 0;
   #bytes = 0;
@@ -36,12 +41,14 @@ export class DiskLane {
   #roundTimer: Timer | undefined;
   #idleSinceMs = 0;
   #slowAtMs = -Infinity;
+  #loop: { readonly atMs: number; readonly ranMs: number; readonly isBusy: boolean };
 
-  constructor(host: Pick<Host, "clock" | "timers">, threads: number, expected: "quick" | "slow") {
+  constructor(host: LaneHost, threads: number, expected: "quick" | "slow") {
     this.#host = host;
     this.#threads = threads;
     this.#firstWidth = expected === "quick" ? LANE_MAX.count : threads;
     this.#width = this.#firstWidth;
+    this.#loop = { atMs: host.clock.monotonicMs(), ranMs: host.threads.loopMs(), isBusy: false };
   }
 
   /** Whether operations are running, and one has lately been slow. */
@@ -105,7 +112,20 @@ export class DiskLane {
     if (wasSlow) {
       this.#slowAtMs = this.#host.clock.monotonicMs();
       this.#width = Math.max(this.#threads, Math.floor(Math.min(this.#width, this.#count) / 2));
-    } else if (this.#waiting.length > 0) this.#width = Math.min(LANE_MAX.count, this.#width + 1);
+    } else if (this.#waiting.length > 0) {
+      const widthMax = this.#isLoopBusy() ? LANE_MAX.count : this.#firstWidth;
+      this.#width = Math.min(widthMax, this.#width + 1);
+    }
+  }
+
+  #isLoopBusy(): boolean {
+    const atMs = this.#host.clock.monotonicMs();
+    const periodMs = atMs - this.#loop.atMs;
+    if (periodMs >= BUSY_LOOP.periodMs) {
+      const ranMs = this.#host.threads.loopMs();
+      this.#loop = { atMs, ranMs, isBusy: ranMs - this.#loop.ranMs >= BUSY_LOOP.share * periodMs };
+    }
+    return this.#loop.isBusy;
   }
 
   #leave(bytes: number): void {

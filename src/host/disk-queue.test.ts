@@ -8,11 +8,12 @@ import { Sleeper } from "./wait.ts";
 
 const MIB = 1024 * 1024;
 
-function setUp({ directories = ["/a"], ...options } = {}) {
+function setUp({ directories = ["/a"], isLoopIdle = false, ...options } = {}) {
   const world = new World({ seed: "1", disk: { poolSize: 4, spikesPerMille: 0, ...options } });
   const node = world.addNode("a");
   const watch = new DiskWatch(node.host.clock, { slowMs: 2000, stalledMs: 5000, holdMs: 12_000 });
-  const { disk } = new DiskQueue(node.host, directories, watch);
+  const host = isLoopIdle ? { ...node.host, threads: { ...node.host.threads, loopMs: () => 0 } } : node.host;
+  const { disk } = new DiskQueue(host, directories, watch);
   for (const path of directories) disk.makeDirectorySync(path);
   let names = 0;
   /** A new file, with so many recent bytes. */
@@ -47,8 +48,12 @@ test.each([4, 8])("of %i threads, slow reads leave one for appends and syncs", a
   expect(node.disk.poolWaits).toEqual({ read: 0, write: 0, sync: 0 });
 });
 
-test("when quick reads turn slow, one append waits for a bounded part of them", async () => {
-  const { world, node, replay, append } = setUp();
+test.each([
+  ["a busy broker, one append waits for a bounded part of them", false, 1],
+  ["any other broker, no append waits", true, 0],
+])("when quick reads turn slow on %s", async (_, isLoopIdle, waits) => {
+  const { world, node, replay, append } = setUp({ isLoopIdle });
+  await world.run({ forMs: 100 });
   const reads = replay(500);
   await world.run({ until: () => reads.left < 100, withinMs: 1000 });
   node.disk.options.readBytesPerSecond = 10 * MIB;
@@ -57,7 +62,7 @@ test("when quick reads turn slow, one append waits for a bounded part of them", 
   await append();
   expect(left - reads.left).toBeLessThanOrEqual(LANE_MAX.bytes / MIB);
   for (; reads.left > 0; await world.run({ forMs: 100 })) await append();
-  expect(node.disk.poolWaits).toMatchObject({ write: 1, sync: 0 });
+  expect(node.disk.poolWaits).toMatchObject({ write: waits, sync: 0 });
 });
 
 test("recent bytes are read at once, and old ones soon, however long the turns are", async () => {

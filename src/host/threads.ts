@@ -19,6 +19,8 @@ export interface Threads {
   readonly poolSize: number;
   /** The CPU time that all threads of the process have used. */
   cpuMs(): number;
+  /** The time for which the event loop has run, and not waited for input. */
+  loopMs(): number;
   /**
    * Each call in progress has a thread to itself, so the caller limits their number. The input's buffers must not
    * change until the call settles. Rejects with ERR_THREAD if the program throws or its thread exits.

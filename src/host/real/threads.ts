@@ -1,4 +1,5 @@
 import { availableParallelism } from "node:os";
+import { performance } from "node:perf_hooks";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { SHARE_ENV, Worker } from "node:worker_threads";
@@ -58,6 +59,7 @@ export function realThreads(): Threads {
       const { user, system } = process.cpuUsage();
       return (user + system) / 1000;
     },
+    loopMs: () => performance.eventLoopUtilization().active,
     run<Input extends object, Output extends object>({ module }: ThreadProgram<Input, Output>, input: Input) {
       let thread = [...threads].find((one) => one.isIdle && one.url === module.href);
       if (thread === undefined) {

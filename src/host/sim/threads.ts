@@ -12,8 +12,9 @@ export function simThreads(life: Life, random: Prng, poolSize: number): Threads 
   return {
     cores: 4,
     poolSize,
-    // A simulated process always has a core to itself.
+    // A simulated process always has a core to itself, and always counts as busy.
     cpuMs: () => life.schedule.nowUs / 1000,
+    loopMs: () => life.schedule.nowUs / 1000,
     run: (program, input) =>
       new Promise((resolve, reject) => {
         if (!life.alive) return;
