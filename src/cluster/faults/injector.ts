@@ -16,6 +16,7 @@ const PEER_CLIENT_ID = /^broker-\d+-(fetcher-.+|txn-verifier)$/;
 /** Any connection between brokers may begin with these, also that of the controller, whose client id is its number. */
 const OPENS_CONNECTION = /^(ApiVersions|Sasl)/;
 const ANY_PEER_CLIENT_ID = /^(\d+|broker-\d+-.+)$/;
+const NAMED_PEER_CLIENT_ID = /^broker-\d+-.+$/;
 const CREATES_TOPICS = /^(Metadata|CreateTopics)$/;
 
 /** Applies injections to the requests of one broker. Of the rules that match a request, the oldest applies. */
@@ -54,7 +55,7 @@ export class Injector {
 
   #handle(route: Route, given: Struct, context: RequestContext, nameOf: TopicNameOf): ReturnType<Route["handle"]> {
     const { api } = route;
-    if (this.#waitsForReset(api, context))
+    if (this.#waitsForReset(api, given, context))
       return new Promise<void>((resume) => this.#afterReset.push(resume)).then(() => route.handle(given, context));
     const rules = this.#state.injections.filter(({ apiKey, tally }) => apiKey === api.key && !this.#usedUp.has(tally));
     if (rules.length === 0 || this.#isExempt(api, given, context)) return route.handle(given, context);
@@ -73,9 +74,13 @@ export class Injector {
     return route.handle(request, context);
   }
 
-  #waitsForReset(api: Api, { clientId }: RequestContext): boolean {
-    const isOurs = clientId === this.#state.kitClientId || ANY_PEER_CLIENT_ID.test(clientId ?? "");
-    return this.#state.isResetting && CREATES_TOPICS.test(api.name) && !isOurs;
+  #waitsForReset(api: Api, { topics }: Struct, context: RequestContext): boolean {
+    const clientId = context.clientId ?? "";
+    if (!this.#state.isResetting || !CREATES_TOPICS.test(api.name) || clientId === this.#state.kitClientId)
+      return false;
+    // An application's client id may be a number too. Under that id, a broker names no topics.
+    const namesTopics = Array.isArray(topics) && topics.length > 0;
+    return !(namesTopics ? NAMED_PEER_CLIENT_ID : ANY_PEER_CLIENT_ID).test(clientId);
   }
 
   #isExempt(api: Api, request: Struct, { clientId }: RequestContext): boolean {

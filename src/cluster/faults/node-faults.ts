@@ -3,6 +3,7 @@ import type { BrokerHooks } from "../../kafka/broker/startup/start.ts";
 import { NO_HOST_FAULTS, type FaultState } from "./fault-state.ts";
 import { FaultyHost } from "./faulty-host.ts";
 import { Injector } from "./injector.ts";
+import { LeaderEpochs } from "./leader-epochs.ts";
 import { claimHit } from "./tally.ts";
 
 /** The hooks of one node of `startCluster()`. No other server creates them. */
@@ -11,6 +12,7 @@ export class NodeFaults<Inner extends Host> {
   readonly hooks: BrokerHooks;
   readonly #faulty: FaultyHost<Inner>;
   readonly #injector: Injector;
+  readonly #epochs = new LeaderEpochs();
   #state: FaultState;
 
   constructor(inner: Inner, state: FaultState) {
@@ -18,9 +20,10 @@ export class NodeFaults<Inner extends Host> {
     this.#faulty = new FaultyHost(inner, state.host);
     this.host = this.#faulty.host;
     this.#injector = new Injector(this.host.timers, state, ({ tally, times }) => claimHit(tally, state.node, times));
+    this.#epochs.set(state);
     this.hooks = {
-      wrapRoutes: this.#injector.wrapRoutes,
-      firstLeaderEpoch: (topic) => this.#state.leaderEpochs.find(([name]) => name === topic)?.[1] ?? 0,
+      wrapRoutes: (routes, nameOf) => this.#injector.wrapRoutes(routes.map(this.#epochs.watch), nameOf),
+      firstLeaderEpoch: this.#epochs.firstOf,
     };
   }
 
@@ -32,6 +35,7 @@ export class NodeFaults<Inner extends Host> {
     this.#state = state;
     this.#faulty.set(state.host);
     this.#injector.set(state);
+    this.#epochs.set(state);
   }
 
   /** Releases all that is held back, and with it every timer that the hooks have set. */

@@ -9,7 +9,7 @@ import { leaveGroup } from "../../kafka/protocol/messages/leave-group.ts";
 import { shareGroupHeartbeat } from "../../kafka/protocol/messages/share-groups.ts";
 import { untilHealthy, viewsOf } from "./health.ts";
 import type { Session } from "./session.ts";
-import { createTopics, deleteAllTopics } from "./topics.ts";
+import { createTopics, deleteTopics } from "./topics.ts";
 
 const UNFINISHED = ["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"];
 /** The first LeaveGroup version that takes several members. */
@@ -39,7 +39,7 @@ export async function resetData(
   const names = topics.map(({ name }) => name);
   await Promise.all([
     present.includes(GROUP_METADATA_TOPIC) ? deleteGroups(session) : Promise.resolve(),
-    deleteAllTopics(session, names),
+    deleteTopics(session, () => true, names),
   ]);
   await createTopics(session, topics, { mayExist: false });
   await untilHealthy(session);

@@ -1,8 +1,9 @@
 import type { Host } from "../../host/host.ts";
 import type { NewTopic } from "../../kafka/client/admin/cluster-admin.ts";
 import type { ClientSecurity } from "../../kafka/client/connection/security.ts";
+import { Slots } from "../../lib/async/slots.ts";
 import { formatAddress } from "../../lib/network/address.ts";
-import { OperationalError, UsageError } from "../../lib/error.ts";
+import { errorCode, OperationalError, UsageError } from "../../lib/error.ts";
 import type { RegistryListener } from "../../registry/listener.ts";
 import { clientPaths, kafkajsOptions, librdkafkaOptions, type ClientSetup } from "../../node/security/client-files.ts";
 import type { Cluster } from "../cluster.ts";
@@ -17,7 +18,7 @@ import { newTopic } from "./options.ts";
 import { produce } from "./produce.ts";
 import { raisedLeaderEpochs, resetData } from "./reset.ts";
 import { DEFAULT_TIMEOUT_MS, Session } from "./session.ts";
-import { createTopics } from "./topics.ts";
+import { createTopics, deleteTopics, wasWritten } from "./topics.ts";
 
 export interface ClusterParts {
   readonly host: Host;
@@ -44,6 +45,9 @@ export class RunningCluster {
   readonly #ids: readonly number[];
   /** The calls in progress, with their names. */
   readonly #sessions = new Map<Session, string>();
+  readonly #resets = new Slots(1);
+  /** The topics that a reset has deleted, and that the kit has not created since. */
+  readonly #deletedTopics = new Set<string>();
   #registry: RegistryListener | undefined;
   #closing: Promise<void> | undefined;
   /** Kept for `logs()` after the directory is gone. */
@@ -78,14 +82,14 @@ export class RunningCluster {
           ...(typeof topic === "string" ? { name: topic } : topic),
           ...options,
         });
-        await this.call("createTopic()", (session) => createTopics(session, [wanted], { mayExist: false }));
+        await this.call("createTopic()", (session) => this.#createTopic(session, wanted));
       },
       produce: (topic, records) => this.call("produce()", (session) => produce(session, topic, records)),
       consume: (async (topic: string, options: ConsumeOptions = {}) => {
         checkConsume(topic, options);
         return this.call("consume()", (session) => consume(session, topic, options), options.timeoutMs);
       }) as LocalCluster["consume"],
-      reset: () => this.#reset(),
+      reset: () => this.#resets.run(() => this.#reset()),
       waitUntilHealthy: async (options = {}) => {
         checkOptions("waitUntilHealthy", options, ["timeoutMs"]);
         checkWhole("waitUntilHealthy: timeoutMs", options.timeoutMs, 1);
@@ -157,6 +161,22 @@ export class RunningCluster {
     return (this.#closing ??= close());
   }
 
+  /** An open producer asks for the topics of earlier tests, which makes the broker create them with its defaults. */
+  async #createTopic(session: Session, topic: NewTopic): Promise<void> {
+    const { nodes, plan } = this.#parts;
+    const { name } = topic;
+    const create = (): Promise<void> => createTopics(session, [topic], { mayExist: false });
+    const wasDeleted = this.#deletedTopics.delete(name);
+    try {
+      await create();
+    } catch (error) {
+      const isLeftOver = wasDeleted && errorCode(error) === "TOPIC_ALREADY_EXISTS";
+      if (!isLeftOver || (await wasWritten(session, name))) throw error;
+      const replace = (): Promise<void> => deleteTopics(session, (one) => one === name, [name]).then(create);
+      await plan.whileResetting(() => nodes.updateFaults(), replace);
+    }
+  }
+
   async #reset(): Promise<void> {
     this.#checkOpen();
     const { nodes, plan, topics } = this.#parts;
@@ -170,6 +190,8 @@ export class RunningCluster {
         await update();
         await resetData(session, present, topics);
       });
+      for (const name of present) this.#deletedTopics.add(name);
+      for (const { name } of topics) this.#deletedTopics.delete(name);
     };
     const empty = (): Promise<void> => this.call("reset()", reset);
     await (this.#registry?.whileStopped(empty) ?? empty());

@@ -1,4 +1,5 @@
 import { ClusterAdmin, outcomeText, type NewTopic } from "../../kafka/client/admin/cluster-admin.ts";
+import { partitionOffsets } from "../../kafka/client/partition-offsets.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { createTopics as createTopicsApi } from "../../kafka/protocol/messages/create-topics.ts";
 import { viewsOf } from "./health.ts";
@@ -34,13 +35,27 @@ export async function untilTopicsKnown(session: Session, topics: readonly NewTop
   });
 }
 
-/** Deletes all topics but Kafka's own, and waits until their names and `alsoFree` can be used again. */
-export async function deleteAllTopics(session: Session, alsoFree: readonly string[]): Promise<void> {
+/** Whether the topic has ever had a record. One that has no leaders yet has not. */
+export async function wasWritten({ client }: Session, topic: string): Promise<boolean> {
+  const partitions = (await client.metadata([topic])).topics[0]?.partitions ?? [];
+  const ends = await partitionOffsets(
+    client,
+    partitions.map(({ partitionIndex }) => ({ topic, partition: partitionIndex, at: "latest" })),
+  );
+  return ends.some(({ code, offset }) => code !== ErrorCode.NONE || offset > 0);
+}
+
+/** Deletes the `selected` topics, but never Kafka's own, and waits until their names and `alsoFree` can be used again. */
+export async function deleteTopics(
+  session: Session,
+  selected: (topic: string) => boolean,
+  alsoFree: readonly string[],
+): Promise<void> {
   const { client } = session;
   const names = new Set(alsoFree);
   await session.until(async () => {
     const present = (await client.metadata(null)).topics.flatMap(({ name, isInternal }) =>
-      name === null || isInternal ? [] : [name],
+      name === null || isInternal || !selected(name) ? [] : [name],
     );
     if (present.length > 0) {
       for (const [name, { code }] of await new ClusterAdmin(client).deleteTopics(present)) {
