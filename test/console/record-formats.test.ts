@@ -336,3 +336,17 @@ test.each([
     expect(printed.stdout).toBe("Origin:orders-3@48213\t{}\n");
   },
 );
+
+test("a column keeps its width when its widest row scrolls out of view", async () => {
+  await odradek("topics create uneven --partitions 1");
+  const records = Array.from({ length: 100 }, (_, at) => ({ key: at % 99 === 0 ? "k".repeat(50) : "k", value: "v" }));
+  await put("uneven", records);
+  page = await app.open("/records?topic=uneven");
+  const longKey = page.getByText(records[0].key);
+  const widths = () => page.getByRole("columnheader").evaluateAll((all) => all.map((one) => one.clientWidth));
+  await longKey.waitFor();
+  const atTop = await widths();
+  await page.getByRole("table").evaluate((table) => (table.scrollTop = 1000));
+  await longKey.waitFor({ state: "detached" });
+  expect(await widths()).toEqual(atTop);
+});

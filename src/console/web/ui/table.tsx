@@ -1,6 +1,15 @@
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { ArrowDown, ArrowUp } from "lucide-react";
-import { useEffect, useMemo, useRef, useState, type KeyboardEvent, type MouseEvent, type ReactNode } from "react";
+import {
+  useEffect,
+  useLayoutEffect,
+  useMemo,
+  useRef,
+  useState,
+  type KeyboardEvent,
+  type MouseEvent,
+  type ReactNode,
+} from "react";
 import { classes } from "./controls.tsx";
 import { useCommonText } from "./messages.ts";
 import { useParam } from "./navigation.ts";
@@ -50,6 +59,15 @@ function sorted<Row>(rows: readonly Row[], by: Column<Row>["sort"], sign: number
     .map(({ row }) => row);
 }
 
+/** Widens the sizer's cells to the rendered rows, so that no column shrinks when its widest row scrolls out of view. */
+function rememberWidths(table: HTMLElement, sizer: HTMLElement): void {
+  const template = table.style.gridTemplateColumns;
+  table.style.gridTemplateColumns = `repeat(${sizer.children.length}, max-content)`;
+  const widths = getComputedStyle(table).gridTemplateColumns.split(" ");
+  table.style.gridTemplateColumns = template;
+  for (const [index, cell] of sizer.querySelectorAll("span").entries()) cell.style.width = widths[index] ?? "";
+}
+
 /** Renders only the rows in view. The arrow keys move through the rows of a table that has `onOpen`. */
 export function Table<Row>(props: TableProps<Row>): ReactNode {
   const { label, columns, rowKey, defaultSort = "", sortParam, onOpen, onEnd, rowHeight = 40 } = props;
@@ -77,6 +95,10 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
   useEffect(() => {
     if (atEnd) onEnd?.();
   }, [atEnd, rows.length]);
+  const sizer = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    if (scroller.current !== null && sizer.current !== null) rememberWidths(scroller.current, sizer.current);
+  }, [items[0]?.index, items.length, rows]);
   if (rows.length === 0) return props.empty ?? <Empty title={t.nothing} />;
 
   const onKeyDown = (event: KeyboardEvent): void => {
@@ -134,6 +156,15 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
           </div>
         ))}
       </div>
+      {items.length < rows.length && (
+        <div key={rowKey(rows[0] as Row)} ref={sizer} aria-hidden className="table-sizer">
+          {columns.map(({ id }) => (
+            <div key={id}>
+              <span />
+            </div>
+          ))}
+        </div>
+      )}
       <div role="rowgroup" style={{ height: rows.length * rowHeight, paddingTop: (items[0]?.index ?? 0) * rowHeight }}>
         {items.map(({ index }) => {
           const row = rows[index] as Row;
