@@ -5,6 +5,7 @@ import { compareDecimals, parseDecimal, type Decimal } from "../schemas/decimal.
 import { digitsOf, isObject, own, parseJson, printJson, type Json } from "../schemas/exact-json.ts";
 import { chosenText, namesSchema, type Decoder } from "../schemas/record-decoder.ts";
 import { asDate, exactTime } from "../schemas/times.ts";
+import type { DecodeNotes } from "../schemas/types.ts";
 import { asUuid, isUuid } from "../schemas/uuid.ts";
 import { binaryNumberIn } from "./dead-letters/frameworks.ts";
 
@@ -147,7 +148,7 @@ class RecordJudge {
     const utf8 = chosenText(bytes, decoded);
     const isText = utf8 !== undefined;
     if (!isText && decoded !== undefined && "json" in decoded)
-      return this.#applyToJson(filter, target, decoded.json, decoded.logicalTypes?.[["", ...path].join("/")]);
+      return this.#applyToJson(filter, target, decoded.json, decoded);
 
     const isWhole = path.length === 0;
     const isUndecoded = !isText && (decoded !== undefined || namesSchema(this.#record, part));
@@ -164,11 +165,18 @@ class RecordJudge {
     return mayHaveField(text, target) ? this.#applyToJson(filter, target, text) : holds(filter, [null]);
   }
 
-  #applyToJson(filter: RecordFilter, { part, path }: DataTarget, text: string, logicalType?: string): Verdict {
+  #applyToJson(filter: RecordFilter, { part, path }: DataTarget, text: string, notes: DecodeNotes = {}): Verdict {
     try {
       // As in JSON.parse, the last of a repeated key counts.
-      this.#documents[part] ??= parse(text, null, { onDuplicateKey: ({ newValue }) => newValue }) as Json;
-      return holds(filter, [comparable(path.reduce(child, this.#documents[part]), logicalType, filter)]);
+      const document = (this.#documents[part] ??= parse(text, null, {
+        onDuplicateKey: ({ newValue }) => newValue,
+      }) as Json);
+      const namesField = path.length > 0 && !Number.isInteger(Number(path[0]));
+      const isInEachValue = notes.framing === "container" && Array.isArray(document) && namesField;
+      const paths = isInEachValue ? document.map((_, index) => [index, ...path]) : [path];
+      const valueAt = (steps: DataTarget["path"]): Json =>
+        comparable(steps.reduce(child, document), notes.logicalTypes?.[["", ...steps].join("/")], filter);
+      return holds(filter, paths.map(valueAt));
     } catch (error) {
       if (error instanceof RangeError) return { problem: `the ${part} is nested too deeply` };
       return { problem: `the ${part} looks like JSON, but cannot be read: ${toError(error).message.slice(0, 200)}` };
@@ -198,7 +206,7 @@ function child(parent: Json, step: string | number): Json {
   return isObject(parent) ? (own(parent, String(step)) ?? null) : null;
 }
 
-/** There are several candidates for a repeated header. */
+/** There are several candidates for a repeated header, and for the values of an Avro container. */
 function holds(filter: RecordFilter, candidates: readonly Found[]): boolean {
   switch (filter.operator) {
     case "=":

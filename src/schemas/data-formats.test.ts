@@ -180,6 +180,46 @@ test.each([
   expect((await encodeAs(format, '{"n":"12.30"}')).problem).toContain(reason);
 });
 
+test.each([
+  [{ type: { ...DECIMAL, precision: "10" } }, "is in quotes"],
+  [DECIMAL, "is on the field"],
+  [{ ...DECIMAL, type: ["null", "bytes"] }, "is on the field"],
+])("the field %j takes Base64, but not digits that happen to be Base64", async (field, reason) => {
+  const format = await avro({ type: "record", name: "R", fields: [{ name: "n", ...field }] });
+  expect((await written(format, { n: "BM4=" })).schemaFlaw).toContain(reason);
+  expect((await encodeAs(format, '{"n":"1230"}')).problem).toContain(reason);
+});
+
+test("the format uuid reads 16 bytes unless they are text", async () => {
+  expect(await read("uuid", hex(UUID.replaceAll("-", "")))).toMatchObject({ text: UUID, framing: "uuid16" });
+  for (const text of ["ORDER-0000012345", "订单-000012345"]) {
+    expect((await read("uuid", Buffer.from(text))).problem).toContain("the data has 16 bytes");
+  }
+});
+
+test("text that the format gbk would write differently says so", async () => {
+  const framings = await Promise.all(["80d6d0", "a2e3", "9439fc36"].map((digits) => read("gbk", hex(digits))));
+  expect(framings.map(({ text, framing }) => [text, framing])).toEqual([
+    ["€中", undefined],
+    ["€", "gb18030"],
+    ["😀", "gb18030"],
+  ]);
+});
+
+test("a filter on a field looks at each value of a container", async () => {
+  const type = record({ n: "int" });
+  const { matches } = await read(await avro("null"), avroContainer(type, [[2, hex("02 04")]], "null"));
+  expect(["value.n=2", "value.n=3", "value[0].n=1", "value[0].n=2"].map(matches)).toEqual([true, false, true, false]);
+});
+
+test("Protobuf keeps the sign of a zero", async () => {
+  const format = await open("m.proto", `syntax = "proto3"; message M { double d = 1; float f = 2; int32 n = 3; }`);
+  const bytes = hex("09 0000000000000080 15 00000080 1801");
+  const { json } = await read(format, bytes);
+  expect(json).toBe('{"d":-0.0,"f":-0.0,"n":1}');
+  expect(await encodeAs(format, json)).toEqual({ value: bytes });
+});
+
 test("Avro files may use each other's types, and must agree on them", async () => {
   const file = (name, fields) => ({
     name: `${name}.avsc`,

@@ -1,10 +1,12 @@
 import { must } from "../lib/assert.ts";
-import { printJson } from "./exact-json.ts";
+import { printJson, type Json } from "./exact-json.ts";
 import { PARTS, type Part, type PlainFormat } from "./format-names.ts";
+import { encodeGbk } from "./gbk.ts";
 import type { Converted } from "./jobs.ts";
 import { decodePlain, encodePlain } from "./plain-formats.ts";
 import { jobsOf, type DecodableRecord, type Decoded, type Decoder } from "./record-decoder.ts";
 import type { SchemaFile } from "./schema-file.ts";
+import type { Caveats } from "./types.ts";
 import { UUID_BYTES } from "./uuid.ts";
 
 /** The format that a user chooses for keys or values, in `consume`, `produce` and the console. */
@@ -77,11 +79,17 @@ function plainResult(format: PlainFormat, bytes: Buffer): Decoded {
   const result = decodePlain(format, bytes);
   if ("problem" in result) return { format, ...result };
   const { value } = result;
-  const isBinaryUuid = format === "uuid" && bytes.length === UUID_BYTES;
+  const framing = framingOf(format, bytes, value);
   return {
     format,
     json: printJson(value),
     ...(typeof value === "string" && { text: value }),
-    ...(isBinaryUuid && { framing: "uuid16" }),
+    ...(framing && { framing }),
   };
+}
+
+function framingOf(format: PlainFormat, bytes: Buffer, value: Json): Caveats["framing"] {
+  if (format === "uuid" && bytes.length === UUID_BYTES) return "uuid16";
+  const goesBeyondGbk = format === "gbk" && typeof value === "string" && encodeGbk(value)?.equals(bytes) !== true;
+  return goesBeyondGbk ? "gb18030" : undefined;
 }

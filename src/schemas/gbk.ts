@@ -1,7 +1,7 @@
 /** Node.js decodes GBK, but has no encoder for it. */
 
 let decoder: InstanceType<typeof TextDecoder> | undefined;
-/** The two bytes of each character, as Latin-1. */
+/** The bytes of each character, as Latin-1. */
 let pairs: Map<string, string> | undefined;
 
 /** Also reads GB 18030, which extends GBK. Undefined if the bytes are invalid. */
@@ -27,7 +27,7 @@ export function encodeGbk(text: string): Buffer | undefined {
 }
 
 function allPairs(): Map<string, string> {
-  const all = new Map<string, string>();
+  const all = new Map([["€", "\x80"]]);
   for (let lead = 0x81; lead <= 0xfe; lead++)
     for (let trail = 0x40; trail <= 0xfe; trail++) {
       const char = decodeGbk(Buffer.of(lead, trail));

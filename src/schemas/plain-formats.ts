@@ -86,9 +86,14 @@ const CODECS: Record<PlainFormat, Codec> = {
   },
   // Java's UUIDSerializer writes the text, not 16 bytes.
   uuid: {
-    expectedBytes: "a UUID as 36 characters or 16 bytes",
+    expectedBytes: "a UUID as 36 characters, or as 16 bytes that are not text",
     expectedText: BINARY_UUID.expectedText,
-    decode: (bytes) => (isUuid(bytes.toString()) ? bytes.toString().toLowerCase() : BINARY_UUID.decode(bytes)),
+    decode(bytes) {
+      const text = bytes.toString();
+      if (isUuid(text)) return text.toLowerCase();
+      const isOtherText = !/[\p{Cc}\ufffd]/u.test(text);
+      return isOtherText ? undefined : BINARY_UUID.decode(bytes);
+    },
     encode: (text) => (isUuid(text) ? Buffer.from(text.toLowerCase()) : undefined),
   },
   uuid16: BINARY_UUID,

@@ -17,6 +17,8 @@ import type { SchemaWorker } from "./worker.ts";
 const GUID_BYTES = 17;
 const JOB_RECORDS_MAX = 500;
 const JOB_BYTES_MAX = 256 * 1024;
+/** A container may be compressed, so it counts this many times its size. */
+const CONTAINER_RATIO = 50;
 const SCHEMAS_KEPT = 1000;
 /** Binary data that merely starts with a zero can name any number of ids. */
 const UNKNOWN_IDS_MAX = 50;
@@ -236,8 +238,7 @@ export function* jobsOf(all: readonly Item[]): Generator<Item[]> {
   let size = 0;
   for (const item of all) {
     job.push(item);
-    // A small container may hold much compressed data.
-    size += startsLikeAvroContainer(item.payload) ? JOB_BYTES_MAX : item.payload.length;
+    size += item.payload.length * (startsLikeAvroContainer(item.payload) ? CONTAINER_RATIO : 1);
     if (job.length < JOB_RECORDS_MAX && size < JOB_BYTES_MAX) continue;
     yield job;
     [job, size] = [[], 0];

@@ -111,7 +111,7 @@ export interface Caveats {
   /** The first proto2 strings that are not UTF-8, and so have U+FFFD in the JSON. */
   nonUtf8Fields?: string[];
   /** How the data is stored, if encoding it in the same format would store it differently. */
-  framing?: "single-object" | "container" | "uuid16";
+  framing?: "single-object" | "container" | "uuid16" | "gb18030";
   /** Why a value is not shown as its schema's author meant. */
   schemaFlaw?: string;
 }

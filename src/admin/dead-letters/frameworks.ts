@@ -32,7 +32,9 @@ export function frameworkOriginOf({ headers }: Pick<ConsumedRecord, "headers">):
     const header = headers.findLast(({ key }) => key === name);
     return header && (binaryNumberIn(header) ?? header.value?.toString());
   };
+  const positionOf = (prefix: string): number => headers.findLastIndex(({ key }) => key === `${prefix}topic`);
   return [...SPRING_PREFIXES, CONNECT_PREFIX]
+    .toSorted((a, b) => positionOf(b) - positionOf(a))
     .map((prefix) => placeIn((field) => textOf(prefix + field)))
     .find((place) => place !== undefined);
 }

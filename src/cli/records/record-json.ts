@@ -4,7 +4,7 @@ import { toLong, type Long } from "../../lib/bytes/long.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { printable } from "../../lib/text/printable.ts";
 import { digitsOf, excerpt, isObject, parseJson, printJson, type Json } from "../../schemas/exact-json.ts";
-import { isCharset, type Part } from "../../schemas/format-names.ts";
+import { isCharset, type Part, type PlainFormat } from "../../schemas/format-names.ts";
 import { isPlainText, type Decoder } from "../../schemas/record-decoder.ts";
 import type { LineRecord } from "./record-line.ts";
 
@@ -52,17 +52,17 @@ const READ_FIELDS = ["key", "value", "headers", "timestamp", "partition"];
 const KNOWN_FIELDS = new Set([...READ_FIELDS, "topic", "offset", "deliveryCount", "timestampType"]);
 const NO_TIMESTAMP = -1;
 
+/** Is told what the original of a decoded key or value had beyond its JSON, and which format would keep that. */
+export type OnLoss = (part: Part, lost: string, keptBy?: PlainFormat) => void;
+
 type Fail = (problem: string) => OperationalError;
 
-/**
- * Parses line `number`, or throws ERR_LINE. A decoded key or value is accepted only if it will be `encoded` again.
- * `onLoss` is told what its original had beyond the JSON.
- */
+/** Parses line `number`, or throws ERR_LINE. A decoded key or value is accepted only if it will be `encoded` again. */
 export function parseJsonLine(
   line: Buffer,
   number: number,
   encoded: { readonly key: boolean; readonly value: boolean },
-  onLoss?: (part: Part, lost: string) => void,
+  onLoss?: OnLoss,
 ): LineRecord {
   const fail: Fail = (problem) => new OperationalError("ERR_LINE", `line ${number}: ${problem}`);
   if (!isUtf8(line)) throw fail("the text is not UTF-8. Convert it with iconv -t UTF-8");
@@ -84,6 +84,8 @@ export function parseJsonLine(
       if (unknownFields !== undefined) onLoss?.(name, "the fields that its schema lacked");
       if (nonUtf8Fields !== undefined) onLoss?.(name, "the bytes of its strings that were not UTF-8");
       if (framing === "single-object" || framing === "container") onLoss?.(name, `its ${framing} framing`);
+      if (framing === "uuid16") onLoss?.(name, "its form of 16 bytes, which the format uuid16 keeps", "uuid16");
+      if (framing === "gb18030") onLoss?.(name, "its GB 18030 codes");
       return Buffer.from(isCharset(format) && typeof decoded === "string" ? decoded : printJson(decoded));
     }
     const subjectOption = name === "key" ? "--key-subject" : "--subject";

@@ -1,9 +1,11 @@
 import { sendHttp } from "../../host/real/http/http-request.ts";
 import { ignoreOperational } from "../../lib/error.ts";
 import { RegistryClient, type RegistryAddress } from "../../schemas/client.ts";
+import type { Formats } from "../../schemas/data-formats.ts";
 import type { Part } from "../../schemas/format-names.ts";
 import { namesSchema, type Decoded, type Decoder } from "../../schemas/record-decoder.ts";
 import type { ToolIo } from "../io/tool-io.ts";
+import type { OnLoss } from "./record-json.ts";
 import type { LineRecord } from "./record-line.ts";
 
 /** `produce` works without the registry, so it does not wait long for one. */
@@ -34,10 +36,11 @@ export async function plainDataWarner(
   };
 }
 
-/** Returns a function that warns, once of each kind, of what a copy of a decoded record lacks. */
-export function lossWarner(err: ToolIo["err"]): (part: Part, lost: string) => void {
+/** Returns a function that warns, once of each kind, of what a copy of a decoded record in these formats lacks. */
+export function lossWarner(formats: Formats, err: ToolIo["err"]): OnLoss {
   const warned = new Set<string>();
-  return (part, lost) => {
+  return (part, lost, keptBy) => {
+    if (keptBy !== undefined && formats[part] === keptBy) return;
     const warning = `warning: a ${part} is written without ${lost}. For an exact copy, use consume --json --raw`;
     if (!warned.has(warning)) err(warning);
     warned.add(warning);

@@ -2,9 +2,9 @@ import { counted } from "../../lib/text/wording.ts";
 import { DECIMAL_DIGITS_MAX, decimalText, shortestFloat } from "../decimal.ts";
 import { jsonNumber, type Json } from "../exact-json.ts";
 import { invalidData, SCHEMA_LIMITS, type DecodeOptions } from "../types.ts";
-import { typeName, type AvroType } from "./model.ts";
+import { typeName, type AvroField, type AvroType } from "./model.ts";
 import { AvroReader } from "./reader.ts";
-import { decimalFlaw, decimalOf, isBinaryUuid, isTagged, timeTypeOf } from "./values.ts";
+import { decimalFlaw, decimalOf, fieldFlaw, isBinaryUuid, isTagged, timeTypeOf } from "./values.ts";
 
 interface Options extends DecodeOptions {
   /** The data comes from a single object or a container. */
@@ -38,6 +38,12 @@ export function decodeAvro(root: AvroType, payload: Buffer, options: Options): J
     const value = readAt(step, type);
     path.pop();
     return value;
+  }
+
+  function readField(field: AvroField): Json {
+    const flaw = fieldFlaw(field);
+    if (flaw !== undefined) schemaFlaw ??= `/${[...path, field.name].join("/")}: ${flaw}`;
+    return child(field.name, field.type);
   }
 
   function readAt(step: string, type: AvroType): Json {
@@ -95,7 +101,7 @@ export function decodeAvro(root: AvroType, payload: Buffer, options: Options): J
           }),
         );
       case "record":
-        return Object.fromEntries(type.fields.map((field) => [field.name, child(field.name, field.type)]));
+        return Object.fromEntries(type.fields.map((field) => [field.name, readField(field)]));
       case "union": {
         const branch = choose(type.branches, "union branch");
         return branch.kind !== "null" && isTagged(type)

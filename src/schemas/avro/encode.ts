@@ -8,7 +8,7 @@ import { invalidData, SCHEMA_LIMITS } from "../types.ts";
 import { uuidBytes } from "../uuid.ts";
 import { defaultOf, defaultProblem } from "./defaults.ts";
 import { typeName, type AvroOf, type AvroType } from "./model.ts";
-import { decimalFlaw, decimalOf, isBinaryUuid, timeTypeOf } from "./values.ts";
+import { decimalFlaw, decimalOf, fieldFlaw, isBinaryUuid, timeTypeOf } from "./values.ts";
 
 interface Place {
   readonly path: string;
@@ -50,6 +50,12 @@ function mismatch(at: Place, expected: string, value: Json, reason?: string): Er
     at.path,
     `expected ${expected}, not ${excerpt(value)}${reason === undefined ? "" : `: ${reason}`}`,
   );
+}
+
+/** Digits such as "1230" are valid Base64, but were meant as the decimal that the schema fails to declare. */
+function refuseNumberAsBase64(flaw: string | undefined, value: Json, at: Place): void {
+  if (flaw !== undefined && typeof value === "string" && /^-?[\d.]+$/.test(value))
+    throw mismatch(at, "bytes in base64", value, flaw);
 }
 
 function writeBytes(writer: BinaryWriter, bytes: Buffer): BinaryWriter {
@@ -156,7 +162,10 @@ function writeField(
   given: Json | undefined,
   at: Place,
 ): BinaryWriter {
-  if (given !== undefined) return write(writer, field.type, given, at);
+  if (given !== undefined) {
+    refuseNumberAsBase64(fieldFlaw(field), given, at);
+    return write(writer, field.type, given, at);
+  }
   const problem = defaultProblem(field);
   if (problem !== undefined) throw invalidData(at.path, `the field is missing, and has ${problem}`);
   return write(writer, field.type, defaultOf(field) ?? null, { ...at, isDefault: true });
@@ -208,6 +217,7 @@ function bytesOf(type: AvroType, value: Json, at: Place): Buffer {
   }
   const decimal = decimalOf(type);
   if (decimal === undefined) {
+    refuseNumberAsBase64(decimalFlaw(type), value, at);
     const bytes = Buffer.from(typeof value === "string" ? value : "", "base64");
     if (bytes.toString("base64") !== value)
       throw mismatch(

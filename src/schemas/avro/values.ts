@@ -2,7 +2,7 @@ import { DECIMAL_DIGITS_MAX } from "../decimal.ts";
 import { digitsOf, excerpt } from "../exact-json.ts";
 import { isTimeType } from "../times.ts";
 import { UUID_BYTES } from "../uuid.ts";
-import type { AvroOf, AvroType } from "./model.ts";
+import type { AvroField, AvroOf, AvroType } from "./model.ts";
 
 /** Undefined unless the type is a valid decimal. The specification has an invalid logical type ignored. */
 export function decimalOf({ json }: AvroType): { precision: number; scale: number } | undefined {
@@ -24,6 +24,15 @@ export function decimalFlaw(type: AvroType): string | undefined {
   if (typeof scale === "string")
     return `the decimal has no point, because its scale ${excerpt(scale)} is in quotes. Remove them from the schema`;
   return undefined;
+}
+
+/** The same for a field that declares the decimal itself, where Avro ignores it. */
+export function fieldFlaw({ json, type }: AvroField): string | undefined {
+  if (json["logicalType"] !== "decimal") return undefined;
+  const isPlainBytes = (one: AvroType): boolean =>
+    (one.kind === "bytes" || one.kind === "fixed") && one.json["logicalType"] === undefined;
+  if (!(type.kind === "union" ? type.branches : [type]).some(isPlainBytes)) return undefined;
+  return `the decimal is Base64, because its logicalType is on the field. Move it, with the precision and scale, into the field's type`;
 }
 
 export function isBinaryUuid(type: AvroType): boolean {

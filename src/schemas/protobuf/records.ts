@@ -13,7 +13,7 @@ import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import type { DescriptorProto } from "@bufbuild/protobuf/wkt";
 import { OperationalError, toError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
-import { parseJson, plainJson, type Json } from "../exact-json.ts";
+import { jsonNumber, parseJson, plainJson, printJson, type Json } from "../exact-json.ts";
 import { HEADER_BYTES, invalidData, invalidSchema, type DecodeOptions } from "../types.ts";
 import { repackUnknown } from "./any.ts";
 import { join } from "./descriptors.ts";
@@ -54,11 +54,15 @@ export function decodeProtobuf(schema: DescFile, registry: Registry, payload: Bu
     });
     if (known.unknown.size > 0) notes.unknownFields = [...known.unknown];
     if (known.nonUtf8.size > 0) notes.nonUtf8Fields = [...known.nonUtf8];
+    let hasNegativeZero = false;
     const shown = mapValues(registry, type, json, (kind, value, path) => {
       if (needsTypes && QUOTED_NUMBERS.has(kind)) (notes.logicalTypes ??= {})[path] = "decimal";
-      return readable(kind, value);
+      if (!Object.is(value, -0)) return readable(kind, value);
+      hasNegativeZero = true;
+      return jsonNumber(-0);
     });
-    return JSON.stringify(shown);
+    // JSON.stringify is faster, but drops the sign.
+    return hasNegativeZero ? printJson(shown as Json) : JSON.stringify(shown);
   });
 }
 

@@ -17,7 +17,7 @@ import { duration } from "../../options/quantities.ts";
 import { collect, positive } from "../cluster-command.ts";
 import { wholeNumber } from "./consume.ts";
 import { CODECS, produce, type ProduceRequest } from "../../records/produce.ts";
-import { parseJsonLine } from "../../records/record-json.ts";
+import { parseJsonLine, type OnLoss } from "../../records/record-json.ts";
 import { DEFAULT_LINE_RULES, parseLine, type LineRecord, type LineRules } from "../../records/record-line.ts";
 import { interruptExitCode, type ToolIo, type ToolRun } from "../../io/tool-io.ts";
 import { addBootstrapOptions } from "../bootstrap-options.ts";
@@ -54,7 +54,7 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
   const transaction = transactionOf(options);
   const formats = await formatsOf(options, io.host.disk);
   const encoded = encodedParts(options, formats);
-  const parse = parserOf({ ...rules, acceptsPrintedHeaders: true }, options, encoded, io.err);
+  const parse = parserOf({ ...rules, acceptsPrintedHeaders: true }, options, encoded, lossWarner(formats, io.err));
   const encode = encoded.key || encoded.value ? await encoderOf(topic, options, formats, io) : undefined;
   const plainParts = PARTS.filter((part) => !encoded[part] && formats[part] === undefined);
   const registry = await registryOf(options, io.host.disk).catch(ignoreOperational);
@@ -119,13 +119,12 @@ function parserOf(
   rules: LineRules,
   options: ProduceOptions,
   encoded: Record<Part, boolean>,
-  err: ToolIo["err"],
+  onLoss: OnLoss,
 ): (line: Buffer, number: number) => LineRecord {
   const { json = false, repartition = false, partition, key, header = [] } = options;
   if (repartition && !json) throw new UsageError("--repartition requires --json");
   const fixedKey = key === undefined ? undefined : Buffer.from(key);
   const addedHeaders = header.map(parseHeader);
-  const onLoss = lossWarner(err);
   return (line, number) => {
     const record = json ? parseJsonLine(line, number, encoded, onLoss) : parseLine(line, number, rules);
     return {
