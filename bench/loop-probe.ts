@@ -5,8 +5,11 @@ import { isMainThread } from "node:worker_threads";
 /**
  * Loaded into a server with --import. On SIGUSR2 it prints the longest hold of the event loop since the last signal, by
  * the clock and in CPU time of the main thread. The second does not grow when other processes compete for the machine.
- * It adds the memory in use, after a collection if the server runs with --expose-gc.
+ * It adds the memory in use, after a collection if the server runs with --expose-gc. It also prints when the server exits.
  */
+
+/** A hold is overstated by up to this long. */
+const INTERVAL_MS = Number(process.env["LOOP_PROBE_INTERVAL_MS"] ?? 1);
 
 const cpuMs = (): number => Number(readFileSync("/proc/thread-self/schedstat", "latin1").split(" ")[0]) / 1e6;
 
@@ -19,13 +22,14 @@ if (isMainThread) {
     longest.cpuMs = Math.max(longest.cpuMs, now.cpuMs - last.cpuMs);
     last = now;
   };
-  setInterval(sample, 1).unref();
-  process.on("SIGUSR2", () => {
+  setInterval(sample, INTERVAL_MS).unref();
+  const report = (): void => {
     sample();
     globalThis.gc?.();
     const { heapUsed, arrayBuffers } = process.memoryUsage();
     process.stderr.write(`loop-probe ${JSON.stringify({ ...longest, heapUsed, arrayBuffers })}\n`);
     sample();
     longest = { clockMs: 0, cpuMs: 0 };
-  });
+  };
+  process.on("SIGUSR2", report).on("exit", report);
 }

@@ -7,6 +7,7 @@ const PROGRAMS = new Map<string, () => Promise<unknown>>([
   ["outages", () => import("./outages/run.ts")],
   ["busy", () => import("./busy/run.ts")],
   ["large", () => import("./large/run.ts")],
+  ["wide", () => import("./wide/run.ts")],
 ]);
 
 const program = PROGRAMS.get(process.argv[2] ?? "");
