@@ -34,22 +34,27 @@ async function measure(cluster: WideCluster, action: Action, limitMs: number): P
   const beganMs = performance.now();
   const result = await attempt(cluster, limitMs, async (operator) => ({
     bytes: (await action.run(operator)) ?? undefined,
-    controller: await operator.controller(),
   }));
   const seconds = (performance.now() - beganMs) / 1000;
   const after = cluster.cpuSeconds();
   const memory = memoryMegabytes(cluster.servers.roots);
-  const usedBy = (broker: number): Figures["controller"] => {
-    const pid = cluster.pid(broker);
-    return { broker, cpuSeconds: (after.running.get(pid) ?? Number.NaN) - (before.running.get(pid) ?? 0) };
-  };
   await cluster.probe();
   const logged = loggedIn(cluster.takeOutput(), cluster.running);
   await cluster.saveProfiles(action.id);
   const common = { ...logged, seconds, cpuSeconds: after.total - before.total, memoryMegabytes: memory };
-  return typeof result === "string"
-    ? { ...common, outcome: result, controller: undefined, bytes: undefined }
-    : { ...common, outcome: "finished", controller: usedBy(result.controller), bytes: result.bytes };
+  if (typeof result === "string") return { ...common, outcome: result, controller: undefined, bytes: undefined };
+
+  const usedBy = (broker: number): Figures["controller"] => {
+    const pid = cluster.pid(broker);
+    return { broker, cpuSeconds: (after.running.get(pid) ?? Number.NaN) - (before.running.get(pid) ?? 0) };
+  };
+  const broker = await attempt(cluster, limitMs, (operator) => operator.controller());
+  return {
+    ...common,
+    ...result,
+    outcome: "finished",
+    controller: typeof broker === "string" ? undefined : usedBy(broker),
+  };
 }
 
 async function recover(cluster: WideCluster, limitMs: number): Promise<void> {
@@ -62,7 +67,7 @@ async function recover(cluster: WideCluster, limitMs: number): Promise<void> {
   say(`  It has settled. Meanwhile, sessions lost: ${sessionsLost}, brokers demoted: ${demoted}`);
 }
 
-async function attempt<T extends object | boolean>(
+async function attempt<T extends object | number | boolean>(
   cluster: WideCluster,
   limitMs: number,
   task: (operator: Operator) => Promise<T>,
