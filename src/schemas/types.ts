@@ -155,7 +155,7 @@ export interface ParsedSchema {
 }
 
 export interface Incompatibility {
-  /** A constant such as TYPE_MISMATCH, which docs/develop/schemas.md explains. */
+  /** A constant such as TYPE_MISMATCH. */
   readonly rule: string;
   readonly path: string;
   readonly detail: string;
