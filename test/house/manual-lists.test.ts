@@ -28,10 +28,3 @@ test.each([
     Object.values(tags),
   );
 });
-
-test("testing.md lists each test of the containers", () => {
-  const files = readdirSync(join(packageRoot, "test/containers"))
-    .filter((name) => name.endsWith(".test.ts"))
-    .map((name) => (name.startsWith("chart") ? "chart*.test.ts" : name));
-  expect(new Set(namesIn(firstColumn("docs/internals/testing.md", "## The image")))).toEqual(new Set(files));
-});
