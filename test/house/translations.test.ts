@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -22,6 +23,19 @@ function figures(markdown: string): string[] {
   return markdown.match(/(?<=\| )\d[\d.,]* [\w/]+(?= \|)/g) ?? [];
 }
 
+/** Ignores line breaks, and the table that the benchmarks write into both READMEs. */
+function fingerprint(markdown: string): string {
+  const words = markdown.replace(/<!-- results:begin -->.*<!-- results:end -->/s, "").match(/\S+/g) ?? [];
+  return createHash("sha256").update(words.join(" ")).digest("hex").slice(0, 12);
+}
+
+/** A translation ends with the fingerprint of the English text that it was last compared with. */
+function neededUpdate(chinese: string, english: string, text: string): string | undefined {
+  const line = `<!-- translates ${english} ${fingerprint(text)} -->`;
+  if (readPage(chinese).includes(line)) return undefined;
+  return `${english} has changed. Make the same change in ${chinese}, and update the comment at its end to ${line}`;
+}
+
 const links = (page: string): string[] => linksOf(page, readPage(page));
 
 test.each([{ english: "README.md", chinese: "README.zh.md" }, ...manual])(
@@ -37,6 +51,10 @@ describe.each(manual)("$chinese", ({ english, chinese }) => {
     expect(commands(readPage(chinese))).toEqual(commands(readPage(english)));
   });
 
+  test("is up to date", () => {
+    expect(neededUpdate(chinese, english, readPage(english))).toBeUndefined();
+  });
+
   test("is linked from README.zh.md", () => {
     expect(links("README.zh.md")).toContain(chinese);
   });
@@ -45,18 +63,33 @@ describe.each(manual)("$chinese", ({ english, chinese }) => {
 describe("README.zh.md", () => {
   const chinese = readPage("README.zh.md");
   const readme = readPage("README.md");
+  const steps = readPage("docs/operate/servers.md")
+    .split(/^(?=## )/m)
+    .filter((section) => /^## \d+\. /.test(section));
 
   test("has the code blocks of README.md and of the eight steps in docs/operate/servers.md", () => {
-    const steps = readPage("docs/operate/servers.md")
-      .split(/^(?=## )/m)
-      .filter((section) => /^## \d+\. /.test(section));
     expect(steps).toHaveLength(8);
     expect(steps.map(commands)).not.toContainEqual([]);
     expect(commands(chinese)).toEqual([readme, ...steps].flatMap(commands));
+  });
+
+  test("is up to date with README.md", () => {
+    expect(neededUpdate("README.zh.md", "README.md", readme)).toBeUndefined();
+  });
+
+  test("is up to date with the eight steps", () => {
+    expect(neededUpdate("README.zh.md", "docs/operate/servers.md", steps.join(""))).toBeUndefined();
   });
 
   test("has the figures of README.md", () => {
     expect(figures(readme)).not.toEqual([]);
     expect(figures(chinese)).toEqual(figures(readme));
   });
+});
+
+test("a fingerprint changes with a word, but not with line breaks or generated results", () => {
+  const page = (verb: string, space: string, rate: number) =>
+    `It ${verb}${space}records.\n<!-- results:begin -->\n${rate} MB/s\n<!-- results:end -->\n`;
+  expect(fingerprint(page("keeps", "\n", 2))).toBe(fingerprint(page("keeps", " ", 1)));
+  expect(fingerprint(page("loses", " ", 1))).not.toBe(fingerprint(page("keeps", " ", 1)));
 });
