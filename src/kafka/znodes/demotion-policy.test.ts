@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { healthReports as reports } from "../../../test/support/simulated/health-reports.ts";
+import { healthReports as reports, withReachedPeers } from "../../../test/support/simulated/health-reports.ts";
 import { findFaults } from "./demotion-policy.ts";
 import { decodeObservations, encodeObservations } from "./health.ts";
 import { NO_PARTITIONS, partitionSetOf } from "./partition-set.ts";
@@ -26,6 +26,34 @@ test.each([
 ])("disks [%s] and cut links [%s] demote %j, of which %j are cut off", (disks, links, demoted, cutOff) => {
   expect(findFaults(reports(disks, links))).toMatchObject({ demoted, cutOff });
   expect(findFaults(reports(disks, links).toReversed())).toMatchObject({ demoted, cutOff });
+  // Releases that do not read whom a broker reaches come to the same verdict.
+  expect(findFaults(withReachedPeers(reports(disks, links), ""))).toMatchObject({ demoted, cutOff });
+});
+
+test.each([
+  ["ok ok ok ok", "1>3 2>3", "4?1 4?2 4?3 1?4 2?4 3?4", [3], [3]],
+  ["ok ok ok ok", "1>3 2>3", "4?3", [3], [3]],
+  ["ok ok ok ok", "3>1 3>2", "3?4", [3], [3]],
+  ["ok ok ok", "1>3", "2?3", [3], []],
+  ["ok ok ok", "1>2 2>1", "3?1 3?2", [], []],
+  ["ok ok ok ok ok", "1>3 1>4 2>3 2>4", "5?1 5?2 5?3 5?4", [], []],
+  ["ok ok ok ok ok", "1>4 1>5", "2?4 2?5 3?4 3?5 4?5 4?1 5?1", [4, 5], []],
+])(
+  "disks [%s], cut links [%s] and unsure links [%s] demote %j and cut off %j",
+  (disks, links, unsure, demoted, cutOff) => {
+    expect(findFaults(withReachedPeers(reports(disks, links), unsure))).toMatchObject({ demoted, cutOff });
+  },
+);
+
+test("reports of earlier releases count beside newer ones", () => {
+  const old = reports("ok ok ok ok", "1>3 2>3");
+  const starting = withReachedPeers(old, "4?3").slice(3);
+  expect(findFaults([...old.slice(0, 3), ...starting])).toMatchObject({ demoted: [3], cutOff: [3] });
+});
+
+test("having reached an earlier registration of a broker says nothing about its present one", () => {
+  const [first, ...rest] = withReachedPeers(reports("ok ok ok", "2>3"), "");
+  expect(findFaults([{ ...first!, epoch: 8 }, ...rest]).demoted).toEqual([]);
 });
 
 test("some broker may be the controller, whichever links are cut", () => {
@@ -51,6 +79,7 @@ test("a report keeps an epoch beyond 32 bits, and any topic's name", () => {
   const observed = {
     disk: "stalled",
     unreachable: [{ id: 2, epoch: 2 ** 40 }],
+    reaches: [{ id: 3, epoch: 2 ** 41 }],
     isDemoted: false,
     full: "all",
     keeps: partitionSetOf(["__proto__", "all", "all"].map((topic, partition) => ({ topic, partition }))),
@@ -65,5 +94,5 @@ test("a list that would not fit into a znode stands for all partitions", () => {
 
 test("a full broker of 0.6.0 is full for all its partitions, and keeps none", () => {
   const data = Buffer.from('{"version":1,"disk":"full","unreachable":[],"isDemoted":true,"wasDemoted":true}');
-  expect(decodeObservations("/p", data)).toMatchObject({ full: "all", keeps: NO_PARTITIONS });
+  expect(decodeObservations("/p", data)).toMatchObject({ full: "all", keeps: NO_PARTITIONS, reaches: undefined });
 });

@@ -1,13 +1,8 @@
 import { isInternalTopic } from "../protocol/internal-topics.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { HealthReport } from "./health.ts";
+import { LinkGraph, type CutLink } from "./link-graph.ts";
 import { hasPartition, isEmpty } from "./partition-set.ts";
-
-/** Broker `from` gets no answer from broker `to`. */
-export interface CutLink {
-  readonly from: number;
-  readonly to: number;
-}
 
 /**
  * What the health reports show. Every broker, and the doctor, derives this from the same reports.
@@ -19,7 +14,7 @@ export interface CutLink {
 export interface Faults {
   readonly reports: readonly HealthReport[];
   readonly links: readonly CutLink[];
-  /** The brokers that must not be the controller: they are stalled, or have more cut links than another broker. */
+  /** The brokers that must not be the controller: they are stalled, or are known to have more cut links than another. */
   readonly demoted: readonly number[];
   /** The brokers that are demoted for being cut from several others. One link does not show which end is at fault. */
   readonly cutOff: readonly number[];
@@ -36,30 +31,23 @@ export const NO_FAULTS: Faults = findFaults([]);
 export function findFaults(reports: readonly HealthReport[]): Faults {
   const brokers = (test: (report: HealthReport) => boolean): number[] =>
     reports.flatMap((report) => (test(report) ? [report.id] : [])).toSorted((a, b) => a - b);
-  const links = cutLinks(reports);
+  const graph = new LinkGraph(reports);
   const stalled = brokers((report) => stallsAlone(report, reports));
-  const fewestCuts = brokers(({ id }) => !stalled.includes(id))
-    .map((id) => cutCount(links, id))
-    .reduce((a, b) => Math.min(a, b), Infinity);
-  const cutOff = brokers(({ id }) => cutCount(links, id) > Math.max(fewestCuts, 1));
+  const candidates = brokers(({ id }) => !stalled.includes(id));
+  // A demotion that has begun outlasts a pause or a restart of the better broker.
+  const badlyConnected = brokers(({ id, isDemoted }) =>
+    candidates.some((other) => (isDemoted ? graph.hasMoreCuts(id, other) : graph.surelyHasMoreCuts(id, other))),
+  );
+  const cutOff = badlyConnected.filter((id) => graph.cutCount(id) > 1);
   return {
     reports,
-    links,
-    demoted: brokers(({ id }) => stalled.includes(id) || cutCount(links, id) > fewestCuts),
+    links: graph.cuts,
+    demoted: brokers(({ id }) => stalled.includes(id) || badlyConnected.includes(id)),
     cutOff,
     stalled,
     full: brokers(({ full }) => !isEmpty(full)),
     suspects: brokers(({ id, disk }) => disk === "stalled" || cutOff.includes(id)),
   };
-}
-
-/** A report about an earlier registration of a broker says nothing about its present one. */
-function cutLinks(reports: readonly HealthReport[]): CutLink[] {
-  return reports.flatMap(({ id: from, unreachable }) =>
-    unreachable
-      .filter((peer) => reports.some(({ id, epoch }) => id === peer.id && epoch === peer.epoch))
-      .map(({ id: to }) => ({ from, to })),
-  );
 }
 
 /** The number of brokers from which this one is cut, in either direction. */

@@ -1,6 +1,6 @@
 import { must } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
-import { decodeJson, encodeJson } from "./json.ts";
+import { decodeJson, encodeJson, type Json, type ZnodeObject } from "./json.ts";
 import { decodePartitionSet, encodePartitionSet, NO_PARTITIONS, type PartitionSet } from "./partition-set.ts";
 import { paths } from "./paths.ts";
 import { readBrokersWith, type Incarnation, type ProbedBroker } from "./probes.ts";
@@ -16,6 +16,11 @@ export interface Observations {
   readonly disk: DiskState;
   /** The brokers that have stopped answering this one. */
   readonly unreachable: readonly Incarnation[];
+  /**
+   * While any link is cut: the brokers that answer this one steadily. Undefined from a broker that sends no pings, and
+   * from 0.8.0 and earlier. Such a broker is taken to reach all that it does not report.
+   */
+  readonly reaches?: readonly Incarnation[] | undefined;
   readonly isDemoted: boolean;
   /** The replicas that are in a full log directory. */
   readonly full: PartitionSet;
@@ -27,11 +32,12 @@ export interface HealthReport extends Incarnation, Observations {}
 
 const healthPath = ({ id, epoch }: Incarnation): string => paths.health(id, epoch);
 
-export function encodeObservations({ disk, unreachable, isDemoted, full, keeps }: Observations): Buffer {
+export function encodeObservations({ disk, unreachable, reaches, isDemoted, full, keeps }: Observations): Buffer {
   return encodeJson({
     version: 1,
     disk,
-    unreachable: unreachable.map(({ id, epoch }) => ({ id, epoch: String(epoch) })),
+    unreachable: unreachable.map(encodePeer),
+    ...(reaches !== undefined && { reaches: reaches.map(encodePeer) }),
     isDemoted,
     full: encodePartitionSet(full),
     keeps: encodePartitionSet(keeps),
@@ -43,12 +49,21 @@ export function decodeObservations(path: string, data: Buffer | null): Observati
   const disk = DISK_STATES.find((state) => state === json.text("disk")) ?? "ok";
   return {
     disk,
-    unreachable: json.objects("unreachable").map((peer) => ({ id: peer.int("id"), epoch: Number(peer.text("epoch")) })),
+    unreachable: json.objects("unreachable").map(decodePeer),
+    reaches: json.has("reaches") ? json.objects("reaches").map(decodePeer) : undefined,
     isDemoted: json.value["isDemoted"] === true,
     // The reports of 0.6.0 have neither list.
     full: decodePartitionSet(json, "full") ?? (disk === "full" ? "all" : NO_PARTITIONS),
     keeps: decodePartitionSet(json, "keeps") ?? NO_PARTITIONS,
   };
+}
+
+function encodePeer({ id, epoch }: Incarnation): Json {
+  return { id, epoch: String(epoch) };
+}
+
+function decodePeer(peer: ZnodeObject): Incarnation {
+  return { id: peer.int("id"), epoch: Number(peer.text("epoch")) };
 }
 
 export function* writeHealthReport(broker: Incarnation, data: Buffer): Step<void> {

@@ -16,3 +16,12 @@ export function healthReports(disks: string, links: string, demoted = 0): Health
     })),
   }));
 }
+
+/** The same reports from brokers that say whom they reach. In `unsure`, "1?2" means that broker 1 cannot tell for broker 2. */
+export function withReachedPeers(reports: readonly HealthReport[], unsure: string): HealthReport[] {
+  return reports.map((report) => {
+    const isReached = ({ id }: HealthReport): boolean =>
+      id !== report.id && !unsure.includes(`${report.id}?${id}`) && !report.unreachable.some((peer) => peer.id === id);
+    return { ...report, reaches: reports.filter(isReached).map(({ id, epoch }) => ({ id, epoch })) };
+  });
+}

@@ -3,7 +3,7 @@ import { findFaults, hasFaults, NO_FAULTS, type Faults } from "../../znodes/demo
 import type { HealthReport, Observations } from "../../znodes/health.ts";
 import { LastingFaults } from "./lasting-faults.ts";
 
-type Observed = Pick<Observations, "disk" | "full" | "unreachable">;
+type Observed = Pick<Observations, "disk" | "full" | "unreachable" | "reaches">;
 
 export type HealthInput =
   /** This broker has looked at its disks and its pings. */
@@ -27,6 +27,8 @@ export type HealthEffect =
  * Invariants:
  * - A broker acts only on what it has read from ZooKeeper, never on its own observations. So all reach the same verdict.
  * - A fault counts once it has been reported for `settleMs`, and ends with its report.
+ * - A broker names the peers that it reaches only while a link is cut. So in a healthy cluster a start changes no other
+ *   report, and a broker that has not run since the cut vouches for no link.
  * - The report that reveals a fault already says what its broker keeps, because the controller moves everything else.
  */
 export class HealthCore {
@@ -57,7 +59,13 @@ export class HealthCore {
 
   #report(): HealthEffect[] {
     if (this.#observed === undefined) return [];
-    const own = { ...this.#observed, isDemoted: this.#lasting.demoted.includes(this.#brokerId) };
+    const { unreachable, reaches } = this.#observed;
+    const isAnyLinkCut = unreachable.length + this.#reported.links.length > 0;
+    const own = {
+      ...this.#observed,
+      reaches: isAnyLinkCut || reaches === undefined ? reaches : [],
+      isDemoted: this.#lasting.demoted.includes(this.#brokerId),
+    };
     const afterWrite = this.#reported.reports.map((report) =>
       report.id === this.#brokerId ? { ...report, ...own } : report,
     );

@@ -83,13 +83,16 @@ export class HealthWatch {
   }
 
   tick(elapsedMs: number, disks: Pick<Observations, "disk" | "full">): void {
-    const { timing } = this.#options;
     const unreachable: Incarnation[] = [];
+    const reaches: Incarnation[] = [];
     for (const { broker, pinger } of this.#peers.values()) {
       pinger.tick(elapsedMs);
-      if (pinger.silentMs >= timing.silentMs) unreachable.push(broker);
+      const { state } = pinger;
+      if (state === "silent") unreachable.push(broker);
+      else if (state === "steady") reaches.push(broker);
     }
-    this.#step({ kind: "observed", observed: { ...disks, unreachable } });
+    const observed = { ...disks, unreachable, reaches: this.#options.pings ? reaches : undefined };
+    this.#step({ kind: "observed", observed });
     if (this.#readState === "due") this.#read();
   }
 
@@ -163,13 +166,15 @@ export class HealthWatch {
   }
 
   #pingOnly(brokers: readonly ProbedBroker[]): void {
-    const { brokerId, interBrokerListener, tasks } = this.#options;
+    const { host, brokerId, interBrokerListener, tasks, timing } = this.#options;
     const gone = new Map(this.#peers);
     for (const broker of brokers) {
       const endpoint = broker.endpoints.find(({ listenerName }) => listenerName === interBrokerListener);
       if (broker.id === brokerId || endpoint === undefined) continue;
       const key = `${broker.epoch}@${formatAddress(endpoint)}`;
-      if (!gone.delete(key)) this.#peers.set(key, { broker, pinger: new Pinger(this.#options.open(endpoint), tasks) });
+      if (gone.delete(key)) continue;
+      const pinger = new Pinger(this.#options.open(endpoint), { clock: host.clock, tasks, timing });
+      this.#peers.set(key, { broker, pinger });
     }
     for (const [key, { pinger }] of gone) {
       pinger.close();

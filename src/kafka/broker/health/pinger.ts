@@ -1,37 +1,72 @@
+import type { Clock } from "../../../host/clock.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import { responseOf, type PeerLink } from "../../client/connection/peer-link.ts";
 import { apiVersions } from "../../protocol/messages/api-versions.ts";
+import type { HealthTiming } from "./timing.ts";
 
 const PING = { clientSoftwareName: "", clientSoftwareVersion: "" };
 
-/** Measures for how long another broker has not answered, in the time in which this process ran. */
+export interface PingerOptions {
+  readonly clock: Clock;
+  readonly tasks: TaskGroup;
+  readonly timing: Pick<HealthTiming, "silentMs" | "lateMs">;
+}
+
+/** "unsure": there has been no response yet, or there was a gap lately. This process may be the cause. */
+export type PeerState = "steady" | "unsure" | "silent";
+
+/** Finds out whether another broker responds. */
 export class Pinger {
   readonly #link: PeerLink;
-  readonly #tasks: TaskGroup;
-  /** Since the first unanswered ping. */
+  readonly #options: PingerOptions;
+  /** Since the first unanswered ping, counting only the time in which this process ran. */
   #silentMs: number | undefined;
   #isWaiting = false;
+  #hasResponded = false;
+  /** The time of the last response, or else that of the start. */
+  #heardAtMs: number;
+  #lateAtMs = -Infinity;
 
-  constructor(link: PeerLink, tasks: TaskGroup) {
+  constructor(link: PeerLink, options: PingerOptions) {
     this.#link = link;
-    this.#tasks = tasks;
+    this.#options = options;
+    this.#heardAtMs = options.clock.monotonicMs();
   }
 
-  get silentMs(): number {
-    return this.#silentMs ?? 0;
+  /** As of the last tick. */
+  get state(): PeerState {
+    const { clock, timing } = this.#options;
+    if ((this.#silentMs ?? 0) >= timing.silentMs) return "silent";
+    // The other brokers may need as long to hear a returning peer again as they took to report it.
+    const wasLate = clock.monotonicMs() - this.#lateAtMs < timing.silentMs;
+    return this.#hasResponded && !wasLate ? "steady" : "unsure";
   }
 
   tick(elapsedMs: number): void {
     this.#silentMs = this.#silentMs === undefined ? 0 : this.#silentMs + elapsedMs;
+    this.#noticeGap();
     if (this.#isWaiting) return;
     this.#isWaiting = true;
-    this.#tasks.run(async () => {
-      if ((await responseOf(this.#link.send(apiVersions, 0, PING))) !== undefined) this.#silentMs = undefined;
+    this.#options.tasks.run(async () => {
+      if ((await responseOf(this.#link.send(apiVersions, 0, PING))) !== undefined) this.#responded();
       this.#isWaiting = false;
     });
   }
 
   close(): void {
     this.#link.close();
+  }
+
+  #responded(): void {
+    this.#noticeGap();
+    this.#silentMs = undefined;
+    this.#hasResponded = true;
+    this.#heardAtMs = this.#options.clock.monotonicMs();
+  }
+
+  #noticeGap(): void {
+    const { clock, timing } = this.#options;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.#heardAtMs >= timing.lateMs) this.#lateAtMs = nowMs;
   }
 }

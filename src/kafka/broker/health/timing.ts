@@ -6,6 +6,8 @@ export interface HealthTiming {
   readonly tickMs: number;
   /** How long a peer must be silent before it is reported. */
   readonly silentMs: number;
+  /** After a gap this long between a peer's responses, the link to it is no longer known to work. */
+  readonly lateMs: number;
   /** How long the reports must show a fault. The reports of one fault arrive up to a tick apart. */
   readonly settleMs: number;
   /** How long it may take until a leader that its followers cannot reach is replaced. */
@@ -20,9 +22,11 @@ export function healthTiming(sessionTimeoutMs: number): HealthTiming {
   const tickMs = Math.min(500, Math.floor(timeoutMs / 12));
   const settleMs = 2 * tickMs;
   const stalledMs = timeoutMs - settleMs;
+  const silentMs = stalledMs - tickMs;
   return {
     tickMs,
-    silentMs: stalledMs - tickMs,
+    silentMs,
+    lateMs: silentMs / 2,
     settleMs,
     handOverMs: 1.5 * timeoutMs,
     pauseMs: timeoutMs / 2,

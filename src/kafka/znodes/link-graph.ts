@@ -1,0 +1,64 @@
+import { must } from "../../lib/assert.ts";
+import type { HealthReport } from "./health.ts";
+import type { Incarnation } from "./probes.ts";
+
+/** Broker `from` gets no answer from broker `to`. */
+export interface CutLink {
+  readonly from: number;
+  readonly to: number;
+}
+
+interface Peers {
+  /** In either direction. */
+  readonly cut: Set<number>;
+  /** Undefined if the broker does not say. */
+  readonly reached: ReadonlySet<number> | undefined;
+}
+
+/** What the health reports say about each link between two brokers: it is cut, it works, or that is not known yet. */
+export class LinkGraph {
+  readonly cuts: readonly CutLink[];
+  readonly #peers = new Map<number, Peers>();
+
+  constructor(reports: readonly HealthReport[]) {
+    const epochs = new Map(reports.map(({ id, epoch }) => [id, epoch]));
+    // A report about an earlier registration of a broker says nothing about its present one.
+    const present = (peers: readonly Incarnation[]): number[] =>
+      peers.filter(({ id, epoch }) => epochs.get(id) === epoch).map(({ id }) => id);
+    for (const { id, reaches } of reports)
+      this.#peers.set(id, { cut: new Set(), reached: reaches && new Set(present(reaches)) });
+    this.cuts = reports.flatMap(({ id: from, unreachable }) => present(unreachable).map((to) => ({ from, to })));
+    for (const { from, to } of this.cuts) {
+      this.#peersOf(from).cut.add(to);
+      this.#peersOf(to).cut.add(from);
+    }
+  }
+
+  cutCount(broker: number): number {
+    return this.#peersOf(broker).cut.size;
+  }
+
+  hasMoreCuts(broker: number, other: number): boolean {
+    return this.cutCount(broker) > this.cutCount(other);
+  }
+
+  /** Whether that holds even if `other` turns out to share each cut of `broker` on which it has no verdict yet. */
+  surelyHasMoreCuts(broker: number, other: number): boolean {
+    if (!this.hasMoreCuts(broker, other)) return false;
+    const undecided = [...this.#peersOf(broker).cut].filter((peer) => peer !== other && this.#isUndecided(other, peer));
+    return this.cutCount(broker) > this.cutCount(other) + undecided.length;
+  }
+
+  #isUndecided(one: number, other: number): boolean {
+    if (this.#peersOf(one).cut.has(other)) return false;
+    return !this.#reaches(one, other) || !this.#reaches(other, one);
+  }
+
+  #reaches(from: number, to: number): boolean {
+    return this.#peersOf(from).reached?.has(to) ?? true;
+  }
+
+  #peersOf(broker: number): Peers {
+    return must(this.#peers.get(broker), "a broker with a report");
+  }
+}
