@@ -26,7 +26,6 @@ test.each([
 ])("disks [%s] and cut links [%s] demote %j, of which %j are cut off", (disks, links, demoted, cutOff) => {
   expect(findFaults(reports(disks, links))).toMatchObject({ demoted, cutOff });
   expect(findFaults(reports(disks, links).toReversed())).toMatchObject({ demoted, cutOff });
-  // Releases that do not read whom a broker reaches come to the same verdict.
   expect(findFaults(withReachedPeers(reports(disks, links), ""))).toMatchObject({ demoted, cutOff });
 });
 
@@ -45,10 +44,10 @@ test.each([
   },
 );
 
-test("reports of earlier releases count beside newer ones", () => {
+test.each([0, 1, 2, 3])("beside one report of 0.8.0, at index %i, the verdict is the one of that release", (index) => {
   const old = reports("ok ok ok ok", "1>3 2>3");
-  const starting = withReachedPeers(old, "4?3").slice(3);
-  expect(findFaults([...old.slice(0, 3), ...starting])).toMatchObject({ demoted: [3], cutOff: [3] });
+  const mixed = withReachedPeers(old, "4?3").with(index, old[index]!);
+  expect(findFaults(mixed)).toMatchObject({ demoted: [1, 2, 3], cutOff: [3] });
 });
 
 test("having reached an earlier registration of a broker says nothing about its present one", () => {

@@ -18,7 +18,7 @@ export interface Observations {
   readonly unreachable: readonly Incarnation[];
   /**
    * While any link is cut: the brokers that answer this one steadily. Undefined from a broker that sends no pings, and
-   * from 0.8.0 and earlier. Such a broker is taken to reach all that it does not report.
+   * from 0.8.0 and earlier.
    */
   readonly reaches?: readonly Incarnation[] | undefined;
   readonly isDemoted: boolean;

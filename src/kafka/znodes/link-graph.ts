@@ -11,22 +11,24 @@ export interface CutLink {
 interface Peers {
   /** In either direction. */
   readonly cut: Set<number>;
-  /** Undefined if the broker does not say. */
-  readonly reached: ReadonlySet<number> | undefined;
+  readonly reached: ReadonlySet<number>;
 }
 
 /** What the health reports say about each link between two brokers: it is cut, it works, or that is not known yet. */
 export class LinkGraph {
   readonly cuts: readonly CutLink[];
   readonly #peers = new Map<number, Peers>();
+  /** Brokers of 0.8.0 take every link that is not cut to work. While one is registered, all must judge as it does. */
+  readonly #hasOldReport: boolean;
 
   constructor(reports: readonly HealthReport[]) {
     const epochs = new Map(reports.map(({ id, epoch }) => [id, epoch]));
     // A report about an earlier registration of a broker says nothing about its present one.
     const present = (peers: readonly Incarnation[]): number[] =>
       peers.filter(({ id, epoch }) => epochs.get(id) === epoch).map(({ id }) => id);
-    for (const { id, reaches } of reports)
-      this.#peers.set(id, { cut: new Set(), reached: reaches && new Set(present(reaches)) });
+    this.#hasOldReport = reports.some(({ reaches }) => reaches === undefined);
+    for (const { id, reaches = [] } of reports)
+      this.#peers.set(id, { cut: new Set(), reached: new Set(present(reaches)) });
     this.cuts = reports.flatMap(({ id: from, unreachable }) => present(unreachable).map((to) => ({ from, to })));
     for (const { from, to } of this.cuts) {
       this.#peersOf(from).cut.add(to);
@@ -50,12 +52,8 @@ export class LinkGraph {
   }
 
   #isUndecided(one: number, other: number): boolean {
-    if (this.#peersOf(one).cut.has(other)) return false;
-    return !this.#reaches(one, other) || !this.#reaches(other, one);
-  }
-
-  #reaches(from: number, to: number): boolean {
-    return this.#peersOf(from).reached?.has(to) ?? true;
+    if (this.#hasOldReport || this.#peersOf(one).cut.has(other)) return false;
+    return !this.#peersOf(one).reached.has(other) || !this.#peersOf(other).reached.has(one);
   }
 
   #peersOf(broker: number): Peers {
