@@ -1,5 +1,4 @@
 import { adminOf, type Admin } from "../../admin/admin.ts";
-import { within } from "../../host/wait.ts";
 import { isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { DamagedFile } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
@@ -25,7 +24,7 @@ export async function readApart<T extends object>(
   const client = admin.client.fork(Math.ceil(timeoutMs / 2));
   try {
     return (
-      (await within(client.host.timers, timeoutMs, orFailure(read(adminOf(client, timeoutMs))))) ??
+      (await client.whileReceiving(timeoutMs, orFailure(read(adminOf(client, timeoutMs))))) ??
       new OperationalError(
         "REQUEST_TIMED_OUT",
         `no response in ${timeoutMs} ms; check that the brokers reach ZooKeeper`,

@@ -1,4 +1,3 @@
-import { within } from "../../host/wait.ts";
 import { describedTopics, type TopicDescription } from "../../kafka/client/admin/cluster-admin.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { ignoreOperational, OperationalError } from "../../lib/error.ts";
@@ -29,7 +28,7 @@ export function readTopology({ admin: { client }, options }: Transfer): Promise<
         if (responses.has(from)) return;
         responses.set(from, undefined);
         const request = client.metadata(null, { from, channel: "topology" }).catch(ignoreOperational);
-        const response = await within(client.host.timers, patienceMs, request);
+        const response = await client.whileReceiving(patienceMs, request);
         if (response === undefined || response.brokers.length === 0) return;
         responses.set(from, response);
         await askBrokersOf(response);

@@ -367,3 +367,20 @@ test("close immediately rejects pending requests, connects, pauses and later cal
   await cluster.world.run({ forMs: 2000 });
   expect(cluster.clientNode.resources.connections).toBe(0);
 });
+
+test("whileReceiving waits for a large response on a slow link, but not for a silent broker", async () => {
+  const cluster = await ScriptedCluster.start(1);
+  const { world } = cluster;
+  const client = cluster.client({ requestTimeoutMs: 30_000 });
+  await world.settle(client.metadata([]));
+  cluster.topics = [topicLedBy("t", Array(20_000).fill(1))];
+  Object.assign(world.net.options, { latencyMs: [100, 100], windowBytes: 64 * 1024 });
+  const ask = async () => {
+    const fromMs = world.nowMs;
+    const response = await world.settle(client.whileReceiving(500, client.metadata(null)));
+    return { topics: response?.topics.length, tookMs: world.nowMs - fromMs };
+  };
+  expect(await ask()).toEqual({ topics: 1, tookMs: expect.toSatisfy((ms) => ms > 1000) });
+  cluster.node(1).pause();
+  expect(await ask()).toEqual({ topics: undefined, tookMs: expect.closeTo(500) });
+});

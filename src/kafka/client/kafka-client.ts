@@ -1,7 +1,7 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
 import type { Host } from "../../host/host.ts";
-import { Backoff, Sleeper } from "../../host/wait.ts";
+import { Backoff, Sleeper, within } from "../../host/wait.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, ignoreOperational, isOperational, OperationalError, toError } from "../../lib/error.ts";
@@ -13,6 +13,7 @@ import { findCoordinator } from "../protocol/messages/find-coordinator.ts";
 import { metadata as metadataApi } from "../protocol/messages/metadata.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { NegotiatedConnection, type VersionedResponse, type VersionBounds } from "./connection/api-negotiation.ts";
+import { TRANSFER_TIMEOUTS_MAX } from "./connection/broker-connection.ts";
 import { isSecurityError, type ClientSecurity } from "./connection/security.ts";
 
 export interface KafkaClientOptions {
@@ -20,7 +21,7 @@ export interface KafkaClientOptions {
   /** Used until brokers are known, and whenever no known broker responds. Must not be empty. */
   readonly bootstrap: readonly Address[];
   readonly clientId: string;
-  /** The timeout for one request, and for establishing a connection. */
+  /** How long a broker may be silent during a request, and the timeout for establishing a connection. */
   readonly requestTimeoutMs: number;
   /** The total time allowed for retries. Defaults to twice `requestTimeoutMs`. */
   readonly retryTimeoutMs?: number | undefined;
@@ -80,6 +81,8 @@ export type CoordinatorKey = string | { readonly transactionalId: string };
 export type ClusterMetadata = Decoded<typeof metadataApi.response>;
 
 const RETRY_MS = 100;
+/** More than a loop of retries receives in a timeout. */
+const TRANSFER_BYTES_MIN = 64 * 1024;
 /** Shorter waits are part of an election or of creating a topic, and are not reported. */
 export const USUAL_WAIT_MS = 2000;
 
@@ -139,6 +142,7 @@ export class KafkaClient {
   readonly #waiting = new Set<(error: Error) => void>();
   #controllerId = -1;
   #lastResponder: Address | undefined;
+  #receivedBytes = 0;
   #hasMetadata = false;
   #closed = false;
 
@@ -282,6 +286,17 @@ export class KafkaClient {
       backoff ??= new Backoff(firstBackoffMs, RETRY_MS);
       await this.pause(backoff.next());
     }
+  }
+
+  /** Like `within` of host/wait.ts, but waits `ms` again, up to a bound, whenever much has arrived in that time. */
+  async whileReceiving<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
+    const done = work.then((result) => ({ result }));
+    for (let round = 0; round < TRANSFER_TIMEOUTS_MAX; round++) {
+      const before = this.#receivedBytes;
+      const outcome = await within(this.host.timers, ms, done);
+      if (outcome !== undefined || this.#receivedBytes - before < TRANSFER_BYTES_MIN) return outcome?.result;
+    }
+    return undefined;
   }
 
   /** A loop that does not use `retry` calls this before each pause. */
@@ -458,6 +473,7 @@ export class KafkaClient {
       connectTimeoutMs: requestTimeoutMs,
       requestTimeoutMs,
       onHandshake: (abort) => (this.#closed ? abort() : (abortHandshake = abort)),
+      onReceived: (bytes) => (this.#receivedBytes += bytes),
     });
     this.#connections.set(name, opening);
     try {

@@ -12,12 +12,15 @@ import type { Api } from "../../protocol/api.ts";
 import { encodeFrame } from "../../protocol/frame.ts";
 import { requestHeader, requestHeaderVersion, responseHeader, responseHeaderVersion } from "../../protocol/header.ts";
 import { metadata } from "../../protocol/messages/metadata.ts";
+import { RequestWriter } from "./request-writer.ts";
 import type { ClientSecurity } from "./security.ts";
 
 /** No broker sends a larger response, so a larger length means that the stream is out of sync. */
 const RESPONSE_BYTES_MAX = 0x7fff_ffff;
 /** The longest delay of a timer. */
 const TIMEOUT_MS_MAX = 0x7fff_ffff;
+/** While its bytes keep moving, a request may take this many times its timeout. */
+export const TRANSFER_TIMEOUTS_MAX = 20;
 /** The rest of a SASL session's lifetime is left for requests on their way. Source: SaslClientAuthenticator.java. */
 const SESSION_SHARE_USED = 0.85;
 
@@ -33,6 +36,8 @@ export interface BrokerConnectionOptions {
   readonly poolResponses?: boolean;
   /** Receives a function that ends the attempt to connect, at each step that waits for the broker. */
   readonly onHandshake?: (abort: () => void) => void;
+  /** Told the size of each chunk that arrives. */
+  readonly onReceived?: (bytes: number) => void;
 }
 
 interface InFlightRequest {
@@ -40,6 +45,7 @@ interface InFlightRequest {
   readonly version: number;
   readonly correlationId: number;
   readonly timeoutMs: number;
+  readonly startedMs: number;
   timer: Timer;
   resolve(response: unknown): void;
   reject(error: Error): void;
@@ -54,20 +60,23 @@ interface HeldRequest {
 /**
  * One connection to one broker. Requests are pipelined, and responses arrive in request order. A timeout or an
  * out-of-order response closes the connection and fails all requests in flight. After a response with a throttle time,
- * nothing is sent for that long (KIP-219), and timeouts count from its end.
+ * nothing is sent for that long (KIP-219), and timeouts count from its end. They also start again whenever bytes arrive,
+ * or the broker reads more of the oldest request, up to TRANSFER_TIMEOUTS_MAX.
  */
 export class BrokerConnection {
   readonly #host: Host;
   readonly #options: BrokerConnectionOptions;
   readonly #connection: Connection;
+  readonly #writer: RequestWriter<InFlightRequest>;
   readonly #decoder: FrameDecoder;
   readonly #inFlight: InFlightRequest[] = [];
   /** Set during a re-authentication. */
   #held: HeldRequest[] | undefined;
   #renewMs = Infinity;
-  /** Set during a throttle time, with the bytes to send after it. */
-  #throttle: { readonly timer: Timer; readonly unsent: Buffer[] } | undefined;
+  /** Set during a throttle time, with the requests to send after it. */
+  #throttle: { readonly timer: Timer; readonly unsent: HeldRequest[] } | undefined;
   #throttledUntilMs = -Infinity;
+  #progressMs = -Infinity;
   #correlationId = 0;
   #failure: Error | undefined;
   #hasReceived = false;
@@ -77,6 +86,7 @@ export class BrokerConnection {
     this.#host = host;
     this.#options = options;
     this.#connection = connection;
+    this.#writer = new RequestWriter(connection, (request) => this.#onSliceSent(request));
     this.#decoder = new FrameDecoder({
       frameBytesMax: RESPONSE_BYTES_MAX,
       ...(options.poolResponses === true && { buffers: host.buffers }),
@@ -121,7 +131,7 @@ export class BrokerConnection {
   }
 
   /**
-   * Rejects if the connection closes or no response arrives within `timeoutMs` (REQUEST_TIMED_OUT). An error code in
+   * Rejects if the connection closes or the broker is silent for `timeoutMs` (REQUEST_TIMED_OUT). An error code in
    * the response does not cause a rejection.
    */
   send<A extends Api>(
@@ -185,34 +195,52 @@ export class BrokerConnection {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     const { correlationId, chunks } = this.#encode(api, version, request);
     return new Promise((resolve, reject) => {
-      const expire = (): void => {
-        const leftMs = Math.floor(this.#throttledUntilMs + timeoutMs - this.#host.clock.monotonicMs());
-        if (leftMs > 0) {
-          waiting.timer = this.#host.timers.after(Math.min(leftMs, TIMEOUT_MS_MAX), expire);
-          return;
-        }
-        // Reset the connection so that a timed-out request, which may be retried, is not delivered late.
-        this.#connection.reset();
-        const Timeout = this.#hasReceived ? OperationalError : NoResponse;
-        this.#end(
-          new Timeout(
-            "REQUEST_TIMED_OUT",
-            `${formatAddress(this.#options)} did not respond to ${api.name} within ${timeoutMs} ms`,
-          ),
-        );
-      };
-      const timer = this.#host.timers.after(timeoutMs, expire);
-      const waiting = { api, version, correlationId, timeoutMs, timer, resolve, reject };
+      const timer = this.#host.timers.after(timeoutMs, () => this.#checkTimeoutSoon(waiting));
+      const startedMs = this.#host.clock.monotonicMs();
+      const waiting = { api, version, correlationId, timeoutMs, startedMs, timer, resolve, reject };
       if (held === undefined) this.#write(chunks, waiting);
       else held.push({ chunks, waiting });
     });
   }
 
+  /** After a stall of this process, the response may be waiting in the socket. */
+  #checkTimeoutSoon(request: InFlightRequest): void {
+    this.#host.timers.soon(() => {
+      const isHeld = this.#held?.some(({ waiting }) => waiting === request) === true;
+      if (isHeld || this.#inFlight.includes(request)) this.#checkTimeout(request);
+    });
+  }
+
+  #checkTimeout(request: InFlightRequest): void {
+    const { api, timeoutMs, startedMs } = request;
+    const fromMs = Math.max(startedMs, this.#throttledUntilMs);
+    const silentAtMs = Math.max(fromMs, this.#progressMs) + timeoutMs;
+    const totalMsMax = TRANSFER_TIMEOUTS_MAX * timeoutMs;
+    const leftMs = Math.floor(Math.min(silentAtMs, fromMs + totalMsMax) - this.#host.clock.monotonicMs());
+    if (leftMs > 0) {
+      request.timer = this.#host.timers.after(Math.min(leftMs, TIMEOUT_MS_MAX), () => this.#checkTimeoutSoon(request));
+      return;
+    }
+    // Reset the connection so that a timed-out request, which may be retried, is not delivered late.
+    this.#connection.reset();
+    const address = formatAddress(this.#options);
+    const message =
+      silentAtMs > fromMs + totalMsMax
+        ? `${api.name} to ${address} was still being transferred after ${totalMsMax} ms; use a faster link or a longer timeout`
+        : `${address} did not respond to ${api.name} within ${timeoutMs} ms`;
+    const Timeout = this.#hasReceived ? OperationalError : NoResponse;
+    this.#end(new Timeout("REQUEST_TIMED_OUT", message));
+  }
+
   #write(chunks: readonly Buffer[], waiting: InFlightRequest | undefined): void {
     if (waiting !== undefined) this.#inFlight.push(waiting);
-    for (const chunk of chunks)
-      if (this.#throttle === undefined) this.#connection.write(chunk);
-      else this.#throttle.unsent.push(chunk);
+    if (this.#throttle === undefined) this.#writer.write(chunks, waiting);
+    else this.#throttle.unsent.push({ chunks, waiting });
+  }
+
+  /** The kernel takes the first slices even from a silent broker, which must not prolong an earlier request. */
+  #onSliceSent(request: InFlightRequest): void {
+    if (request === this.#inFlight[0]) this.#progressMs = this.#host.clock.monotonicMs();
   }
 
   #beginThrottle(ms: number): void {
@@ -223,7 +251,7 @@ export class BrokerConnection {
     const unsent = this.#throttle?.unsent ?? [];
     const timer = this.#host.timers.after(ms, () => {
       this.#throttle = undefined;
-      this.#write(unsent, undefined);
+      for (const { chunks, waiting } of unsent) this.#writer.write(chunks, waiting);
     });
     this.#throttle = { timer, unsent };
   }
@@ -275,6 +303,8 @@ export class BrokerConnection {
       return;
     }
     this.#hasReceived = true;
+    this.#progressMs = this.#host.clock.monotonicMs();
+    this.#options.onReceived?.(chunk.length);
     const readable = this.#decoder.push(chunk, (frame) => this.#onFrame(frame));
     if (!readable)
       this.#end(
