@@ -163,3 +163,21 @@ test.runIf(IS_FULL)(
     expect(brokers.node(2).log.lines().join("\n")).toContain("Controlled shutdown succeeded");
   },
 );
+
+test.each([
+  ["another broker", [2, 1]],
+  ["the controller", [1, 2]],
+] as const)("a controlled shutdown of %s waits behind the controller's earlier work", async (_, [leader, follower]) => {
+  const { brokers, world, stopMs } = await setUp({ settings: ["zookeeper.max.in.flight.requests=1"] });
+  const admin = new ClusterAdmin(brokers.client());
+  await world.settle(admin.createTopic({ name: "led", assignment: [[leader, follower]] }));
+  await brokers.start(3);
+  for (let topic = 0; topic < 2; topic++)
+    await world.settle(admin.createTopic({ name: `other${topic}`, assignment: Array.from({ length: 40 }, () => [3]) }));
+  // The controller reads the state of each partition that has lost its leader.
+  world.net.options.latencyMs = [100, 100];
+  brokers.node(3).kill();
+  await world.run({ forMs: 3000 });
+  expect(await stopMs(leader)).toBeGreaterThan(8000);
+  expect(brokers.node(leader).log.lines().join("\n")).toContain("Controlled shutdown succeeded");
+});

@@ -1,10 +1,15 @@
 import type { Clock } from "../../../host/clock.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import { responseOf, type PeerLink } from "../../client/connection/peer-link.ts";
+import { responseOf, type Link } from "../../client/connection/peer-link.ts";
 import { apiVersions } from "../../protocol/messages/api-versions.ts";
 import type { HealthTiming } from "./timing.ts";
 
 const PING = { clientSoftwareName: "", clientSoftwareVersion: "" };
+
+/** Whether the broker responds. */
+export async function ping(link: Link): Promise<boolean> {
+  return (await responseOf(link.send(apiVersions, 0, PING))) !== undefined;
+}
 
 export interface PingerOptions {
   readonly clock: Clock;
@@ -17,7 +22,7 @@ export type PeerState = "steady" | "unsure" | "silent";
 
 /** Finds out whether another broker responds. */
 export class Pinger {
-  readonly #link: PeerLink;
+  readonly #link: Link;
   readonly #options: PingerOptions;
   /** Since the first unanswered ping, counting only the time in which this process ran. */
   #silentMs: number | undefined;
@@ -27,7 +32,7 @@ export class Pinger {
   #heardAtMs: number;
   #lateAtMs = -Infinity;
 
-  constructor(link: PeerLink, options: PingerOptions) {
+  constructor(link: Link, options: PingerOptions) {
     this.#link = link;
     this.#options = options;
     this.#heardAtMs = options.clock.monotonicMs();
@@ -48,7 +53,7 @@ export class Pinger {
     if (this.#isWaiting) return;
     this.#isWaiting = true;
     this.#options.tasks.run(async () => {
-      if ((await responseOf(this.#link.send(apiVersions, 0, PING))) !== undefined) this.#responded();
+      if (await ping(this.#link)) this.#responded();
       this.#isWaiting = false;
     });
   }

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { never } from "../../../host/sim/life.ts";
 import { World } from "../../../host/sim/world.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { BrokerEndpoint } from "../../client/connection/controller-link.ts";
@@ -6,14 +7,29 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { requestControlledShutdown } from "./controlled-shutdown.ts";
 
 const BACKOFF_MS = 500;
-const TIMEOUT_MS = 1000;
+const TIMEOUT_MS = 30_000;
+const IDLE_MS = 6000;
 
-type Response = { readonly errorCode: number; readonly remaining?: readonly string[] } | "silence" | "no controller";
+type Response =
+  | { readonly errorCode: number; readonly remaining?: readonly string[]; readonly afterMs?: number }
+  | "silence"
+  | "no controller";
+
+interface Surroundings {
+  /** Until when the controller answers pings, and ZooKeeper commits. */
+  readonly pingsUntilMs?: number;
+  readonly commitsUntilMs?: number;
+  /** When the metadata names another controller. */
+  readonly replacedAtMs?: number;
+}
 
 const DONE: Response = { errorCode: ErrorCode.NONE };
 
 /** Runs a controlled shutdown against scripted responses, one per attempt. The last one repeats. */
-async function run(responses: readonly Response[], attempts = 3) {
+async function run(
+  responses: readonly Response[],
+  { pingsUntilMs = Infinity, commitsUntilMs = Infinity, replacedAtMs }: Surroundings = {},
+) {
   const world = new World({ seed: 5, timerLateMsMax: 0, clockDriftPpmMax: 0 });
   const node = world.addNode("one");
   const { host } = node;
@@ -22,6 +38,7 @@ async function run(responses: readonly Response[], attempts = 3) {
   let epoch = 40;
   let open = 0;
   const next = (): Response => responses[Math.min(looked - 1, responses.length - 1)] ?? DONE;
+  const until = <T>(ms: number, value: T): Promise<T> => (world.nowMs <= ms ? Promise.resolve(value) : never());
   const outcome = await world.settle(
     requestControlledShutdown({
       host,
@@ -31,23 +48,23 @@ async function run(responses: readonly Response[], attempts = 3) {
         looked += 1;
         return next() === "no controller" ? undefined : { id: looked, host: "kafka", port: 9092 };
       },
-      open: (endpoint) => {
+      open: (endpoint, timeoutMs) => {
         open += 1;
         return {
           send: (api, version, request) => {
+            if (api.name === "ApiVersions") return until(pingsUntilMs, {} as never);
             requested.push(`${api.name} ${version} to ${endpoint.id}: ${JSON.stringify(request)}`);
             const response = next();
             return new Promise((resolve, reject) => {
               if (response === "silence" || response === "no controller")
-                host.timers.after(TIMEOUT_MS, () => reject(new OperationalError("REQUEST_TIMED_OUT", "no answer")));
-              else
-                resolve({
-                  errorCode: response.errorCode,
-                  remainingPartitions: (response.remaining ?? []).map((topicName) => ({
-                    topicName,
-                    partitionIndex: 0,
-                  })),
-                } as never);
+                host.timers.after(timeoutMs, () => reject(new OperationalError("REQUEST_TIMED_OUT", "no answer")));
+              else {
+                const { errorCode, remaining = [], afterMs } = response;
+                const remainingPartitions = remaining.map((topicName) => ({ topicName, partitionIndex: 0 }));
+                const respond = (): void => resolve({ errorCode, remainingPartitions } as never);
+                if (afterMs === undefined) respond();
+                else host.timers.after(afterMs, respond);
+              }
             });
           },
           close: () => {
@@ -55,11 +72,18 @@ async function run(responses: readonly Response[], attempts = 3) {
           },
         };
       },
-      watchProgress: () => () => undefined,
+      watchMetadata: (updated) => {
+        if (replacedAtMs === undefined || world.nowMs >= replacedAtMs) return () => undefined;
+        const timer = host.timers.after(replacedAtMs - world.nowMs, updated);
+        return () => timer.cancel();
+      },
+      zooKeeperCommits: () => until(commitsUntilMs, true),
       hasLiveFollower: (topic) => topic !== "alone",
-      attempts,
+      attempts: 3,
       backoffMs: BACKOFF_MS,
+      timeoutMs: TIMEOUT_MS,
     }),
+    10 * TIMEOUT_MS,
   );
   expect(open).toBe(0);
   return { outcome, requested, tookMs: world.nowMs, log: node.log.lines().join("\n") };
@@ -102,11 +126,27 @@ test("does not retry if no remaining partition has a live follower", async () =>
   expect((await run([{ errorCode: ErrorCode.NONE, remaining: ["alone", "a"] }, DONE])).outcome).toBe(true);
 });
 
-test("takes no longer than the timeouts and backoffs if no controller responds", async () => {
+test("waits for a controller that is at work, for as long as all attempts may take", async () => {
+  const slow = await run([{ errorCode: ErrorCode.NONE, afterMs: 2 * TIMEOUT_MS }]);
+  expect([slow.outcome, slow.requested.length]).toEqual([true, 1]);
   expect(await run(["silence"])).toMatchObject({ outcome: false, tookMs: 3 * TIMEOUT_MS + 2 * BACKOFF_MS });
+});
+
+test.each(["pingsUntilMs", "commitsUntilMs"])("gives up 6 s after the last sign of work (%s)", async (sign) => {
+  expect(await run(["silence"], { [sign]: 0 })).toMatchObject({ outcome: false, tookMs: IDLE_MS });
+  expect(await run(["silence"], { [sign]: 9000 })).toMatchObject({ outcome: false, tookMs: 9000 + IDLE_MS });
+});
+
+test("does not count an attempt that leaves fewer partitions than the last", async () => {
+  const fewer = [5, 4, 3, 2, 1].map((length) => ({ errorCode: ErrorCode.NONE, remaining: Array(length).fill("a") }));
+  expect(await run([...fewer, DONE])).toMatchObject({ outcome: true, tookMs: 5 * BACKOFF_MS });
+});
+
+test("asks a new controller at once", async () => {
+  expect(await run(["silence", DONE], { replacedAtMs: 2000 })).toMatchObject({ outcome: true, tookMs: 2000 });
+});
+
+test("takes no longer than the backoffs if no controller is known", async () => {
   expect(await run(["no controller"])).toMatchObject({ outcome: false, requested: [], tookMs: 2 * BACKOFF_MS });
-  expect(await run(["silence", "no controller", DONE])).toMatchObject({
-    outcome: true,
-    tookMs: TIMEOUT_MS + 2 * BACKOFF_MS,
-  });
+  expect(await run(["no controller", DONE])).toMatchObject({ outcome: true, tookMs: BACKOFF_MS });
 });

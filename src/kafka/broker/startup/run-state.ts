@@ -1,6 +1,6 @@
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { requestControlledShutdown } from "../lifecycle/controlled-shutdown.ts";
-import { watchHandOver } from "../lifecycle/hand-over-watch.ts";
+import { commitsTransactions } from "../lifecycle/quorum-check.ts";
 import type { StartupContext } from "./context.ts";
 import { findController, openControlLink } from "./links.ts";
 
@@ -40,14 +40,20 @@ export class RunState {
       brokerId,
       brokerEpoch: () => membership.brokerEpoch,
       endpoint: () => findController(context),
-      open: (endpoint) => openControlLink(context, () => endpoint),
-      watchProgress: (progressed) => watchHandOver(context, this.#replicas.partitions, progressed),
+      open: (endpoint, timeoutMs) => openControlLink(context, () => endpoint, { timeoutMs }),
+      watchMetadata: (updated) =>
+        metadata.watch(() => {
+          updated();
+          return false;
+        }),
+      zooKeeperCommits: () => commitsTransactions(host.timers, context.zookeeper),
       hasLiveFollower: (topic, partition) =>
         metadata
           .partition(topic, partition)
           ?.replicas.some((id) => id !== brokerId && metadata.broker(id) !== undefined) ?? true,
       attempts: config.controlledShutdownMaxRetries,
       backoffMs: config.controlledShutdownRetryBackoffMs,
+      timeoutMs: config.controllerSocketTimeoutMs,
     });
   }
 }
