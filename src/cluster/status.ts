@@ -1,5 +1,6 @@
 import type { BackupAges } from "../admin/health/backup-age.ts";
 import { isFull } from "../admin/health/facts.ts";
+import { gapOf, unfinishedOf, type UncheckedPart } from "../admin/health/gaps.ts";
 import { healthLevel, isOffline, isUnderReplicated, partitionsWhere } from "../admin/health/predicates.ts";
 import { BrokerProbes } from "../admin/health/survey-brokers.ts";
 import { notingCertificates } from "../admin/health/survey-security.ts";
@@ -12,6 +13,7 @@ import type { Address } from "../lib/network/address.ts";
 import { memberState, type MemberMode } from "../zookeeper/client/four-letter-word.ts";
 import type { Brokers } from "./readiness.ts";
 import type { AdminAccess } from "./security.ts";
+import { toError } from "../lib/error.ts";
 
 export interface NodeStatus {
   readonly id: number;
@@ -39,6 +41,8 @@ export interface ClusterStatus {
   readonly backup: BackupAges | undefined;
   /** Only if there are any. */
   readonly expiringCertificates: readonly ExpiryNotice[] | undefined;
+  /** Only if something could not be read from a server that responds. */
+  readonly unchecked?: readonly UncheckedPart[] | undefined;
 }
 
 export interface ReachableNode {
@@ -59,14 +63,17 @@ export async function clusterStatus(
 ): Promise<ClusterStatus> {
   const { host, certificates } = notingCertificates(on);
   const probes = new BrokerProbes(host, timeoutMs, security);
-  const [responses, members, cluster] = await Promise.all([
+  const [responses, members, snapshot] = await Promise.all([
     Promise.all(nodes.map(({ kafka }) => probes.ask(kafka))),
     Promise.all(nodes.map(({ zookeeper }) => memberState(host, zookeeper, timeoutMs, zookeeperSecurity))),
     snapshotFrom(host, { bootstrap: nodes.map(({ kafka }) => kafka), security }, timeoutMs),
   ]);
+  const cluster = snapshot instanceof Error ? undefined : snapshot;
+  const view = cluster ?? responses.find(({ metadata }) => metadata !== undefined)?.metadata;
+  if (cluster === undefined && view !== undefined) probes.gaps.push(gapOf({ part: "topics" }, snapshot));
   const asked = nodes.map(async ({ id, kafka }, at): Promise<NodeStatus> => {
     // A node's number need not be its broker.id, which is the user's to edit.
-    const broker = cluster?.brokers.find(({ host: name, port }) => name === kafka.host && port === kafka.port);
+    const broker = view?.brokers.find(({ host: name, port }) => name === kafka.host && port === kafka.port);
     const member = members[at];
     const isUp = broker !== undefined && responses[at]?.error === undefined;
     const fullDirectories = isUp ? await probes.fullDirectories(kafka, broker.nodeId) : [];
@@ -76,14 +83,14 @@ export async function clusterStatus(
       member: member?.kind === "serving" ? member.mode : undefined,
       broker: isUp,
       ...(fullDirectories.length > 0 && { fullDirectories }),
-      controller: broker !== undefined && broker.nodeId === cluster?.controllerId,
+      controller: broker !== undefined && broker.nodeId === view?.controllerId,
       build: member?.kind === "serving" ? member.build : undefined,
     };
   });
   const servingMembers = nodes.filter((_, at) => members[at]?.kind === "serving").map(({ zookeeper }) => zookeeper);
   const [states, znodes] = await Promise.all([
     Promise.all(asked),
-    readZnodes(host, servingMembers, { chroot: "", timeoutMs, security: zookeeperSecurity }),
+    readZnodes(host, servingMembers, { chroot: "", timeoutMs, security: zookeeperSecurity, gaps: probes.gaps }),
   ]);
   const serving = nodes.find((_, at) => states[at]?.broker);
   const level = healthLevel({
@@ -92,19 +99,22 @@ export async function clusterStatus(
     hasController: (cluster?.controllerId ?? -1) >= 0,
     partitions: cluster?.topics.flatMap(({ partitions }) => partitions),
   });
+  const retentionSuspended = serving && (await probes.suspendedTopics(serving.kafka, cluster?.topics ?? []));
+  const unchecked = unfinishedOf(probes.gaps);
   const expiring = expiryNotices(certificates(), "up");
   return {
     healthy: level === "healthy",
     nodes: states,
     underReplicated: cluster && partitionsWhere(cluster.topics, isUnderReplicated),
     offline: cluster && partitionsWhere(cluster.topics, isOffline),
-    retentionSuspended: serving && (await probes.suspendedTopics(serving.kafka, cluster?.topics ?? [])),
+    retentionSuspended,
     backup: znodes?.backup,
     expiringCertificates: expiring.length === 0 ? undefined : expiring,
+    unchecked: unchecked.length === 0 ? undefined : unchecked,
   };
 }
 
-async function snapshotFrom(host: Host, target: Brokers, timeoutMs: number): Promise<ClusterSnapshot | undefined> {
+async function snapshotFrom(host: Host, target: Brokers, timeoutMs: number): Promise<ClusterSnapshot | Error> {
   const client = new KafkaClient({
     host,
     ...target,
@@ -115,8 +125,8 @@ async function snapshotFrom(host: Host, target: Brokers, timeoutMs: number): Pro
   });
   try {
     return await takeSnapshot(client);
-  } catch {
-    return undefined;
+  } catch (error) {
+    return toError(error);
   } finally {
     await client.close();
   }

@@ -344,3 +344,12 @@ test("what a client cannot see is skipped", () => {
   for (const broker of cluster.brokers) broker.settings = {};
   expect(skipped()).toEqual(expect.arrayContaining(["configs", "memory"]));
 });
+
+test("an unreadable directory and a failed systemctl are named", () => {
+  const { facts, member, broker } = healthy();
+  broker.directories[0]!.unreadable = "EACCES";
+  member.units = broker.units = undefined;
+  expect(diagnose({ ...facts, hasSystemctlFailed: true }).flatMap(({ skipped }) => skipped ?? [])).toEqual(
+    expect.arrayContaining(["systemctl failed", expect.stringContaining("cannot be read (EACCES)")]),
+  );
+});

@@ -13,7 +13,7 @@ import { checkSecurity } from "./check-security.ts";
 import { checkSaturation, checkSharedMachines } from "./check-shared-machines.ts";
 import { checkSyncLimit } from "./check-sync-limit.ts";
 import { servicesOf, type Facts } from "./facts.ts";
-import { areConfigsHidden, CONFIGS_HIDDEN, uncheckedParts } from "./unchecked.ts";
+import { areConfigsHidden, checkFinished, CONFIGS_HIDDEN, uncheckedParts } from "./unchecked.ts";
 
 interface Check {
   readonly name: string;
@@ -32,7 +32,13 @@ function needsSettings(facts: Facts): string | undefined {
 }
 
 function needsBroker({ cluster }: Facts): string | undefined {
-  return cluster?.topics === undefined ? "no broker responds" : undefined;
+  const responds = cluster?.topics !== undefined || cluster?.gaps?.some(({ part }) => part === "topics") === true;
+  return responds ? undefined : "no broker responds";
+}
+
+function needsUnits(facts: Facts): string | undefined {
+  if (servicesOf(facts).some(({ units }) => units !== undefined)) return undefined;
+  return needsFiles(facts) ?? (facts.hasSystemctlFailed === true ? "systemctl failed" : "not under systemd");
 }
 
 /** An expired certificate may be the reason that no broker responds. */
@@ -57,14 +63,7 @@ const CHECKS: readonly Check[] = [
   { name: "addresses", title: "Addresses", skip: needsSettings, run: checkAddresses },
   { name: "disks", title: "Data directories", skip: needsSettings, run: checkDisks },
   { name: "limits", title: "Limits", skip: needsFiles, run: checkLimits },
-  {
-    name: "units",
-    title: "systemd units",
-    skip: (facts) =>
-      needsFiles(facts) ??
-      (servicesOf(facts).some(({ units }) => units !== undefined) ? undefined : "not under systemd"),
-    run: checkUnits,
-  },
+  { name: "units", title: "systemd units", skip: needsUnits, run: checkUnits },
   {
     name: "cluster",
     title: "Members, brokers and ports",
@@ -111,8 +110,9 @@ export function diagnose(facts: Facts): CheckResult[] {
   const checks = expectsBackups(facts) ? [...CHECKS, BACKUP_CHECK] : CHECKS;
   const results = checks.map(({ name, title, skip, run }) => {
     const skipped = skip(facts);
+    const found = skipped === undefined ? [...run(facts), ...checkFinished(facts, name)] : [];
     // The nodes of a local cluster share a machine, and so some of their findings.
-    const distinct = new Map((skipped === undefined ? run(facts) : []).map((finding) => [finding.message, finding]));
+    const distinct = new Map(found.map((finding) => [finding.message, finding]));
     const findings = [...distinct.values()].toSorted((a, b) => a.severity.localeCompare(b.severity));
     return { name, title, skipped, findings };
   });

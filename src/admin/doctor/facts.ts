@@ -7,6 +7,8 @@ export interface Facts {
   readonly nodes: readonly NodeFacts[];
   /** Undefined if the files name no address to ask. */
   readonly cluster: ClusterFacts | undefined;
+  /** Whether the units are unknown although systemd runs this machine. */
+  readonly hasSystemctlFailed?: boolean;
 }
 
 export type Role = "member" | "broker";
@@ -79,6 +81,8 @@ export interface DirectoryFacts {
   readonly deniedUser: string | undefined;
   /** The folder with which an unfinished `restore --keep-offsets` keeps the broker from starting. */
   readonly unfinishedRestore?: string | undefined;
+  /** The code of the error that hides its free space, its meta.properties or the records that are set aside. */
+  readonly unreadable?: string | undefined;
   /** In a log directory, the records that wait for an operator. */
   readonly setAside?: readonly { readonly topic: string; readonly partition: number; readonly sizeBytes: number }[];
 }

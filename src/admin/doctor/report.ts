@@ -4,6 +4,7 @@ import type { CheckResult, Finding, Severity } from "../finding.ts";
 import { backupAgeLines } from "../health/backup-age.ts";
 import { buildLines, serviceBuilds } from "../health/builds.ts";
 import { isRunning, isUp } from "../health/facts.ts";
+import { UNFINISHED } from "./unchecked.ts";
 import { counted, lineIf } from "../../lib/text/wording.ts";
 
 const WIDTH = 100;
@@ -47,7 +48,9 @@ export function reportLines(facts: Facts, checks: readonly CheckResult[]): strin
   }
   const count = (severity: Severity): number =>
     checks.flatMap(({ findings }) => findings).filter((finding) => finding.severity === severity).length;
-  const problems = count("problem") === 0 ? "No problems" : counted(count("problem"), "problem");
+  const unfinished = checks.filter(({ findings }) => findings.some(({ code }) => code === UNFINISHED)).length;
+  const none = unfinished === 0 ? "No problems" : `${counted(unfinished, "check")} did not finish`;
+  const problems = count("problem") === 0 ? none : counted(count("problem"), "problem");
   if (lines.at(-1) !== "") lines.push("");
   return [...lines, `${problems}${count("warning") === 0 ? "" : `, ${counted(count("warning"), "warning")}`}.`];
 }

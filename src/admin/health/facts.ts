@@ -6,6 +6,7 @@ import type { HealthReport } from "../../kafka/znodes/health.ts";
 import type { Address } from "../../lib/network/address.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { BackupAges } from "./backup-age.ts";
+import type { SurveyGap } from "./gaps.ts";
 import { healthLevel } from "./predicates.ts";
 import type { Quorum } from "./quorum.ts";
 
@@ -32,9 +33,10 @@ export interface ClusterFacts {
   readonly controllerId: number | undefined;
   /** Only if the brokers run without ZooKeeper. There is no quorum if its leader does not respond. */
   readonly kraft?: { readonly quorum: Quorum | undefined } | undefined;
-  /** Undefined if no broker responds. */
+  /** Undefined if no broker responds, or if they are among the gaps. */
   readonly topics: readonly TopicFacts[] | undefined;
   readonly security?: SecurityFacts | undefined;
+  readonly gaps?: readonly SurveyGap[];
 }
 
 export interface PortFacts {
@@ -149,8 +151,9 @@ export function isFull({ fullDirectories = [] }: Pick<BrokerFacts, "fullDirector
 }
 
 /** Whether any member or broker responds. */
-export function isRunning({ members, topics }: ClusterFacts): boolean {
-  return topics !== undefined || members.some(({ state }) => state.kind === "serving" || state.kind === "waiting");
+export function isRunning({ members, topics, gaps = [] }: ClusterFacts): boolean {
+  const brokerResponds = topics !== undefined || gaps.some(({ part }) => part === "topics");
+  return brokerResponds || members.some(({ state }) => state.kind === "serving" || state.kind === "waiting");
 }
 
 export function isHealthy({ members, bootstrap, brokers, controllerId, topics, kraft }: ClusterFacts): boolean {

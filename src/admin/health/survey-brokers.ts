@@ -1,17 +1,20 @@
 import type { Host } from "../../host/host.ts";
+import { PRESSURE_CONFIG } from "../../host/memory-pressure.ts";
 import { NoResponse } from "../../host/no-response.ts";
-import { ClusterAdmin, type DescribedConfig } from "../../kafka/client/admin/cluster-admin.ts";
-import { KafkaClient, type ClusterMetadata } from "../../kafka/client/kafka-client.ts";
-import { fullDirectoriesOf } from "../../kafka/client/admin/log-dirs.ts";
+import { SATURATION_CONFIG } from "../../host/saturation.ts";
+import { ClusterAdmin, type ConfigResult, type DescribedConfig } from "../../kafka/client/admin/cluster-admin.ts";
+import { brokerError, KafkaClient, type ClusterMetadata } from "../../kafka/client/kafka-client.ts";
+import { readFullDirectories } from "../../kafka/client/admin/log-dirs.ts";
 import { isSecurityError, type ClientSecurity } from "../../kafka/client/connection/security.ts";
+import { LOST_LOGS_CONFIG } from "../../kafka/protocol/extensions.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { describeClientQuotas } from "../../kafka/protocol/messages/describe-client-quotas.ts";
 import { describeQuorum } from "../../kafka/protocol/messages/kraft-admin.ts";
-import { isRetentionSuspended } from "../../marks/suspended-retention.ts";
+import { isRetentionSuspended, SUSPENDABLE_KEYS } from "../../marks/suspended-retention.ts";
 import { formatAddress, sameAddress, type Address } from "../../lib/network/address.ts";
 import { BUILD_CONFIG, validBuild } from "../../lib/build.ts";
-import { errorCode, ignoreOperational } from "../../lib/error.ts";
-import { describeRetention, ownTopicConfigs } from "../retention/topic-configs.ts";
+import { errorCode, ignoreOperational, isOperational } from "../../lib/error.ts";
+import { describeTopicKeys, ownTopicConfigs } from "../retention/topic-configs.ts";
 import { unnamedBuild } from "./builds.ts";
 import {
   REPLICATION_KEYS,
@@ -20,6 +23,7 @@ import {
   type ReplicationSettings,
   type TopicFacts,
 } from "./facts.ts";
+import { gapOf, type GapSubject, type SurveyGap } from "./gaps.ts";
 import { QUORUM_REQUEST, quorumOf } from "./quorum.ts";
 import { takeSnapshot } from "./snapshot.ts";
 import { unservedPartitions } from "./survey-unserved.ts";
@@ -46,6 +50,19 @@ export interface BrokerResponse extends PortFacts {
 /** A broker that lets the timeout pass gets this many times as long, before it is taken to hang. */
 const BUSY_TIMEOUTS = 2;
 
+/** All that a survey reads of a broker's configs. */
+const BROKER_KEYS = [
+  ...REPLICATION_KEYS,
+  "inter.broker.protocol.version",
+  "process.roles",
+  "zookeeper.connect",
+  "zookeeper.ssl.client.enable",
+  BUILD_CONFIG,
+  LOST_LOGS_CONFIG,
+  PRESSURE_CONFIG,
+  SATURATION_CONFIG,
+];
+
 export interface ProbeOptions {
   /** Asks a silent broker once more, to tell a busy one from one that hangs. */
   readonly waitsForBusy?: boolean | undefined;
@@ -54,6 +71,8 @@ export interface ProbeOptions {
 /** Asks particular addresses, each once, where a KafkaClient would ask any broker. Only a bug makes a method reject. */
 export class BrokerProbes {
   readonly security: ClientSecurity | undefined;
+  /** What could not be read so far. */
+  readonly gaps: SurveyGap[] = [];
   readonly #host: Host;
   readonly #timeoutMs: number;
   readonly #waitsForBusy: boolean;
@@ -76,17 +95,13 @@ export class BrokerProbes {
   }
 
   configs(at: Address, id: number): Promise<readonly DescribedConfig[]> {
-    const configs =
-      this.#configs.get(id) ??
-      this.#with(at, (client) =>
-        new ClusterAdmin(client).describeConfigs([{ type: "broker", name: String(id) }], { synonyms: false }),
-      ).then((results) => results?.[0]?.entries ?? []);
+    const configs = this.#configs.get(id) ?? this.#readConfigs(at, id);
     this.#configs.set(id, configs);
     return configs;
   }
 
   async fullDirectories(at: Address, id: number): Promise<string[]> {
-    return (await this.#with(at, (client) => fullDirectoriesOf(client, id))) ?? [];
+    return (await this.#read({ part: "log-dirs", broker: id }, at, (client) => readFullDirectories(client, id))) ?? [];
   }
 
   /** A broker reads quotas from ZooKeeper for each request, which needs the same right as reading its configs. */
@@ -101,19 +116,21 @@ export class BrokerProbes {
     const named = validBuild((await this.configs(at, id)).find(({ name }) => name === BUILD_CONFIG)?.value);
     if (named !== undefined) return named;
     const request = { clientSoftwareName: "odradek", clientSoftwareVersion: "unknown" };
-    return this.#with(at, async (client) =>
+    return this.#read({ part: "build", broker: id }, at, async (client) =>
       unnamedBuild((await client.send(id, apiVersions, () => request)).response.apiKeys),
     );
   }
 
   topics(at: Address, { thorough }: { readonly thorough: boolean }): Promise<TopicFacts[] | undefined> {
-    return this.#with(at, async (client) => {
+    return this.#read({ part: "topics" }, at, async (client) => {
       const { topics } = await takeSnapshot(client);
-      const resources = thorough ? topics.map(({ name }) => ({ type: "topic" as const, name })) : [];
-      const admin = new ClusterAdmin(client);
       // A user who may not describe configs still gets the partitions, with an unknown minimum ISR.
-      const configs = await admin.describeConfigs(resources, { synonyms: false }).catch(ignoreOperational);
-      const unserved = thorough ? await unservedPartitions(client, topics) : undefined;
+      const configs = thorough
+        ? await this.#topicConfigs(client, topics, ["min.insync.replicas", ...SUSPENDABLE_KEYS])
+        : undefined;
+      const unserved = thorough
+        ? await this.#noting({ part: "leaders" }, unservedPartitions(client, topics))
+        : undefined;
       return topics.map(({ name, partitions }, index) => ({
         name,
         minInsyncReplicas: replicationSettings(configs?.[index]?.entries ?? [])["min.insync.replicas"],
@@ -124,16 +141,16 @@ export class BrokerProbes {
     });
   }
 
-  /** The topics whose retention is suspended. Undefined if there are none, or if this user may not see that. */
+  /** The topics whose retention is suspended. Undefined if there are none, or if they could not be read. */
   async suspendedTopics(at: Address, topics: readonly { readonly name: string }[]): Promise<string[] | undefined> {
-    const results = await this.#with(at, (client) => describeRetention(new ClusterAdmin(client), topics));
+    const results = await this.#with(at, (client) => this.#topicConfigs(client, topics, SUSPENDABLE_KEYS));
     const suspended = results?.filter(({ entries }) => isRetentionSuspended(ownTopicConfigs(entries))) ?? [];
     return suspended.length === 0 ? undefined : suspended.map(({ resource }) => resource.name);
   }
 
   /** Only a KRaft broker serves the request. It passes it on to the leading controller, and waits if there is none. */
   kraft(at: Address): Promise<ClusterFacts["kraft"]> {
-    return this.#with(at, async (client) => {
+    return this.#read({ part: "kraft" }, at, async (client) => {
       const { brokers } = await client.metadata([]);
       const { nodeId } = brokers.find((broker) => sameAddress(broker, at)) ?? brokers[0] ?? {};
       if (nodeId === undefined) return undefined;
@@ -148,6 +165,54 @@ export class BrokerProbes {
           (error: unknown) => (errorCode(error) === "ERR_UNSUPPORTED_VERSION" ? undefined : { quorum: undefined }),
         );
     });
+  }
+
+  async #readConfigs(at: Address, id: number): Promise<readonly DescribedConfig[]> {
+    const subject = { part: "broker-configs", broker: id } as const;
+    const results = await this.#read(subject, at, (client) =>
+      new ClusterAdmin(client).describeConfigs([{ type: "broker", name: String(id) }], {
+        synonyms: false,
+        keys: BROKER_KEYS,
+      }),
+    );
+    this.#noteFailure(subject, results);
+    return results?.[0]?.entries ?? [];
+  }
+
+  async #topicConfigs(
+    client: KafkaClient,
+    topics: readonly { readonly name: string }[],
+    keys: readonly string[],
+  ): Promise<ConfigResult[] | undefined> {
+    const subject = { part: "topic-configs" } as const;
+    const results = await this.#noting(subject, describeTopicKeys(new ClusterAdmin(client), topics, keys));
+    this.#noteFailure(subject, results);
+    return results;
+  }
+
+  #noteFailure(subject: GapSubject, results: readonly ConfigResult[] | undefined): void {
+    // A topic may have been deleted meanwhile.
+    const failed = results?.find(
+      ({ code }) => code !== ErrorCode.NONE && code !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    );
+    if (failed === undefined) return;
+    const { type, name } = failed.resource;
+    this.gaps.push(gapOf(subject, brokerError(`DescribeConfigs failed for ${type} ${name}`, failed.code)));
+  }
+
+  /** Like `#with`, but a failure leaves a gap. */
+  #read<T>(subject: GapSubject, at: Address, work: (client: KafkaClient) => Promise<T>): Promise<T | undefined> {
+    return this.#with(at, (client) => this.#noting(subject, work(client)));
+  }
+
+  async #noting<T>(subject: GapSubject, work: Promise<T>): Promise<T | undefined> {
+    try {
+      return await work;
+    } catch (error) {
+      if (!isOperational(error)) throw error;
+      this.gaps.push(gapOf(subject, error));
+      return undefined;
+    }
   }
 
   async #ask(at: Address): Promise<BrokerResponse> {

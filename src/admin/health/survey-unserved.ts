@@ -1,7 +1,6 @@
 import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { partitionOffsets } from "../../kafka/client/partition-offsets.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import { ignoreOperational } from "../../lib/error.ts";
 import type { TopicFacts } from "./facts.ts";
 import { isOffline, isUnderReplicated } from "./predicates.ts";
 
@@ -19,8 +18,8 @@ export async function unservedPartitions(
       .map(({ index }) => ({ topic: name, partition: index, at: "earliest" as const })),
   );
   // Only a leader's own refusal counts here. The survey reports a silent broker separately.
-  const results = await partitionOffsets(client, queries, { retryTimeoutMs: 500 }).catch(ignoreOperational);
+  const results = await partitionOffsets(client, queries, { retryTimeoutMs: 500 });
   const unserved = new Map<string, number[]>(topics.map(({ name }) => [name, []]));
-  for (const { topic, partition, code } of results ?? []) if (REFUSALS.has(code)) unserved.get(topic)?.push(partition);
+  for (const { topic, partition, code } of results) if (REFUSALS.has(code)) unserved.get(topic)?.push(partition);
   return unserved;
 }

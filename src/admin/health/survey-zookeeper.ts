@@ -11,6 +11,7 @@ import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ErrorCode } from "../../zookeeper/client/vocabulary.ts";
 import { backupAges, type BackupAges } from "./backup-age.ts";
 import type { ServerLine } from "./facts.ts";
+import type { SurveyGap } from "./gaps.ts";
 
 export interface Znodes {
   readonly clusterId: string | undefined;
@@ -22,11 +23,25 @@ export interface Znodes {
   readonly servers: readonly ServerLine[];
 }
 
-/** Reads what ZooKeeper knows of the cluster. Resolves with undefined if it can't be read in time. */
+const REFUSALS = new Set<number | undefined>([
+  ErrorCode.noAuth,
+  ErrorCode.authFailed,
+  ErrorCode.sessionClosedRequireSaslAuth,
+]);
+
+interface ZnodeOptions {
+  readonly chroot: string;
+  readonly timeoutMs: number;
+  readonly security: ZooKeeperSecurity | undefined;
+  /** Gets an entry if the read fails. */
+  readonly gaps: SurveyGap[];
+}
+
+/** Reads what ZooKeeper knows of the cluster from members that serve. Undefined if it can't be read in time. */
 export async function readZnodes(
   host: Host,
   members: readonly Address[],
-  { chroot, timeoutMs, security }: { chroot: string; timeoutMs: number; security: ZooKeeperSecurity | undefined },
+  { chroot, timeoutMs, security, gaps }: ZnodeOptions,
 ): Promise<Znodes | undefined> {
   if (members.length === 0) return undefined;
   // The session has no chroot, because the ensemble's configuration is outside it.
@@ -35,7 +50,16 @@ export async function readZnodes(
     sessionTimeoutMs: 2 * timeoutMs,
     security,
   });
-  const limit = host.timers.after(2 * timeoutMs, () => void client.abandon());
+  let isLate = false;
+  const limit = host.timers.after(2 * timeoutMs, () => {
+    isLate = true;
+    void client.abandon();
+  });
+  const failed = (code?: number): undefined => {
+    const isRefused = REFUSALS.has(code);
+    const failure = isRefused ? "ZooKeeper refused access" : "the session was lost";
+    gaps.push({ part: "znodes", isRefused, reason: isLate ? `no response within ${2 * timeoutMs} ms` : failure });
+  };
   const read = async <T>(path: string, decode: (data: Buffer | null) => T): Promise<T | undefined> => {
     const node = await client.getData(path);
     try {
@@ -68,7 +92,7 @@ export async function readZnodes(
   try {
     client.start();
     const listed = await client.getChildren(chroot + paths.brokerIds);
-    if (!listed.ok && listed.code !== ErrorCode.noNode) return undefined;
+    if (!listed.ok && listed.code !== ErrorCode.noNode) return failed(listed.code);
     const ids = listed.ok ? listed.value.children.filter((name) => /^\d+$/.test(name)).map(Number) : [];
     const [clusterId, servers = [], brokers, reports, ofBackup] = await Promise.all([
       read(chroot + paths.clusterId, decodeClusterId),
@@ -77,7 +101,7 @@ export async function readZnodes(
       readReports(ids),
       readBackup(),
     ]);
-    if (client.state !== "connected") return undefined;
+    if (client.state !== "connected") return failed();
     return { clusterId, servers, reports, ...ofBackup, brokers: brokers.filter((broker) => broker !== undefined) };
   } finally {
     limit.cancel();

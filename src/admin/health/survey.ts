@@ -9,7 +9,14 @@ import { formatAddress, isLoopback, sameAddress, type Address } from "../../lib/
 import { OperationalError } from "../../lib/error.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
-import type { BrokerFacts, ClusterFacts, MemberFacts, PortFacts, ServerLine } from "./facts.ts";
+import {
+  isUp,
+  type BrokerFacts,
+  type ClusterFacts,
+  type MemberFacts,
+  type PortFacts,
+  type ServerLine,
+} from "./facts.ts";
 import {
   BrokerProbes,
   probePort,
@@ -36,6 +43,7 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
   const { host, certificates } = notingCertificates(on);
   const security = target.zookeeperSecurity;
   const probes = new BrokerProbes(host, timeoutMs, target.security, options);
+  const { gaps } = probes;
   const states = new Map<string, Promise<MemberFacts["state"]>>();
   const askMembers = (addresses: readonly Address[]): Promise<Omit<MemberFacts, "id">[]> =>
     Promise.all(
@@ -48,7 +56,7 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
   const askZooKeeper = async (connect: ConnectString | undefined): Promise<Znodes | undefined> => {
     const serving = (await askMembers(connect?.servers ?? [])).filter(({ state }) => state.kind === "serving");
     const addresses = serving.map(({ address }) => address);
-    const found = await readZnodes(host, addresses, { chroot: connect?.chroot ?? "", timeoutMs, security });
+    const found = await readZnodes(host, addresses, { chroot: connect?.chroot ?? "", timeoutMs, security, gaps });
     // The last member of a former ensemble still has that ensemble's lines in its snapshot.
     const isStandalone = serving.every(({ state }) => state.kind === "serving" && state.mode === "standalone");
     return found && isStandalone ? { ...found, servers: [] } : found;
@@ -125,6 +133,8 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
       certificates: [...certificates(), ...(target.storedCertificates ?? [])],
       renewer: target.renewer,
     },
+    // A broker that is down is reported as that.
+    gaps: gaps.filter(({ broker }) => broker === undefined || brokers.some((one) => one.id === broker && isUp(one))),
   };
 }
 

@@ -5,11 +5,19 @@ import { pushAll } from "../../lib/collections/lists.ts";
 const TOPICS_PER_REQUEST = 1000;
 
 /** The configs that decide what the topics delete, in the order of `topics`. */
-export async function describeRetention(
+export function describeRetention(
   cluster: ClusterAdmin,
   topics: readonly { readonly name: string }[],
 ): Promise<ConfigResult[]> {
-  const keys = ["cleanup.policy", ...SUSPENDABLE_KEYS];
+  return describeTopicKeys(cluster, topics, ["cleanup.policy", ...SUSPENDABLE_KEYS]);
+}
+
+/** In the order of `topics`. */
+export async function describeTopicKeys(
+  cluster: ClusterAdmin,
+  topics: readonly { readonly name: string }[],
+  keys: readonly string[],
+): Promise<ConfigResult[]> {
   const results: ConfigResult[] = [];
   for (let from = 0; from < topics.length; from += TOPICS_PER_REQUEST) {
     const resources = topics

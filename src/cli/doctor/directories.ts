@@ -3,7 +3,7 @@ import { dirname } from "node:path";
 import type { DirectoryFacts } from "../../admin/doctor/facts.ts";
 import { diskSpace } from "../../host/real/files/disk-space.ts";
 import { RESTORE_DIRECTORY } from "../../kafka/log/files/names.ts";
-import { ignoreOperational } from "../../lib/error.ts";
+import { errorCode, ignoreOperational } from "../../lib/error.ts";
 import { missingMountOf, type Unit } from "./systemd.ts";
 
 const TEMPORARY = /^(\/private)?(\/var)?\/tmp(\/|$)/;
@@ -19,7 +19,11 @@ export async function directoryFacts(key: string, path: string, user: Unit["user
     status = await stat(nearest).catch(ignoreOperational);
   }
   const disk = await statfs(nearest).catch(ignoreOperational);
-  const space = await diskSpace(nearest).catch(ignoreOperational);
+  let unreadable: string | undefined;
+  const space = await diskSpace(nearest).catch((error: unknown) => {
+    unreadable = errorCode(error);
+    return ignoreOperational(error);
+  });
   const isDenied = status !== undefined && status.uid !== user?.uid && (status.mode & WRITABLE_BY_OTHERS) === 0;
   const staging = `${path}/${RESTORE_DIRECTORY}`;
   const isBeingRestored = (await stat(staging).catch(ignoreOperational)) !== undefined;
@@ -33,6 +37,7 @@ export async function directoryFacts(key: string, path: string, user: Unit["user
       space === undefined || status === undefined || space.totalBytes === 0
         ? undefined
         : { device: status.dev, freeBytes: space.usableBytes, totalBytes: space.totalBytes },
+    unreadable,
     missingMount: await missingMountOf(path),
     unfinishedRestore: isBeingRestored ? staging : undefined,
     deniedUser: isDenied ? user?.name : undefined,

@@ -1,5 +1,12 @@
 import { dirname, resolve } from "node:path";
-import type { BrokerSettings, MemberSettings, NodeFacts, Role, ServiceFacts } from "../../admin/doctor/facts.ts";
+import type {
+  BrokerSettings,
+  DirectoryFacts,
+  MemberSettings,
+  NodeFacts,
+  Role,
+  ServiceFacts,
+} from "../../admin/doctor/facts.ts";
 import type { SecurityFacts } from "../../admin/health/facts.ts";
 import { probePort } from "../../admin/health/survey-brokers.ts";
 import type { Host } from "../../host/host.ts";
@@ -7,8 +14,8 @@ import { isWildcardAddress } from "../../host/net.ts";
 import { openFileLimit } from "../../host/real/files/descriptors.ts";
 import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { parseMetaProperties } from "../../kafka/config/meta-properties.ts";
-import { listEntries, needsOperator, type SetAsideEntry } from "../../kafka/log/set-aside/entry.ts";
-import { errorCode, ignoreOperational, OperationalError } from "../../lib/error.ts";
+import { listEntries, needsOperator } from "../../kafka/log/set-aside/entry.ts";
+import { errorCode, ignoreCodes, ignoreOperational, isOperational, OperationalError } from "../../lib/error.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { directoryFacts } from "./directories.ts";
 import { memberClientAddress, ownMemberState } from "../../node/installed/client.ts";
@@ -67,7 +74,7 @@ async function serviceFacts<Config, Settings>(
     directories: await Promise.all(
       directories.map(async ([key, path]) => ({
         ...(await directoryFacts(key, absolute(path), unit?.user)),
-        ...(role === "broker" && { setAside: await setAsideIn(machine.host, absolute(path)) }),
+        ...(role === "broker" && (await contentsOf(machine.host, absolute(path)))),
       })),
     ),
     units,
@@ -75,9 +82,17 @@ async function serviceFacts<Config, Settings>(
   };
 }
 
-/** A directory that this user cannot read shows nothing. */
-async function setAsideIn({ disk }: Host, logDirectory: string): Promise<SetAsideEntry[]> {
-  return ((await listEntries(disk, logDirectory).catch(ignoreOperational)) ?? []).filter(needsOperator);
+async function contentsOf(
+  { disk }: Host,
+  logDirectory: string,
+): Promise<Pick<DirectoryFacts, "setAside" | "unreadable">> {
+  try {
+    await disk.readFile(`${logDirectory}/meta.properties`).catch(ignoreCodes("ENOENT"));
+    return { setAside: (await listEntries(disk, logDirectory)).filter(needsOperator) };
+  } catch (error) {
+    if (!isOperational(error)) throw error;
+    return { setAside: [], unreadable: errorCode(error) };
+  }
 }
 
 function memberDirectories({ dataDir, dataLogDir }: MemberConfig): Directory[] {

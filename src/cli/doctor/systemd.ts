@@ -40,9 +40,13 @@ async function output(command: string, ...args: string[]): Promise<string | unde
   }
 }
 
-/** The units that start a broker or a member; undefined if systemd does not run this machine. */
+export function isUnderSystemd(): boolean {
+  return existsSync("/run/systemd/system");
+}
+
+/** The units that start a broker or a member; undefined if systemd does not run this machine, or systemctl fails. */
 export async function serverUnits(): Promise<Unit[] | undefined> {
-  if (!existsSync("/run/systemd/system")) return undefined;
+  if (!isUnderSystemd()) return undefined;
   // systemd lists only loaded units, and one that is disabled and stopped is not loaded.
   const names = new Set<string>();
   for (const directory of UNIT_DIRECTORIES) {

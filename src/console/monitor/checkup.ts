@@ -56,9 +56,10 @@ export class Checkup {
       waitsForBusy: true,
     });
     const source = cluster.brokers.find(isUp)?.advertised?.address;
-    const topics =
-      source && (await new BrokerProbes(this.#host, TIMEOUT_MS, target.security).topics(source, { thorough: true }));
-    const findings = diagnose({ nodes: [], cluster: { ...cluster, topics: topics ?? cluster.topics } })
+    const probes = new BrokerProbes(this.#host, TIMEOUT_MS, target.security);
+    const topics = source && (await probes.topics(source, { thorough: true }));
+    const gaps = [...(cluster.gaps ?? []), ...probes.gaps];
+    const findings = diagnose({ nodes: [], cluster: { ...cluster, topics: topics ?? cluster.topics, gaps } })
       .flatMap((check) => check.findings)
       .toSorted((a, b) => a.severity.localeCompare(b.severity));
     const result = { atMs: this.#host.clock.wallMs(), findings, members: cluster.members, backup: cluster.backup };

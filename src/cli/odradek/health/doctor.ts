@@ -8,7 +8,7 @@ import type { AdminIo } from "../../connection/admin-session.ts";
 import { nodeFacts } from "../../doctor/node-facts.ts";
 import { loadNode, localNodeFiles, targetOf, type LoadedNode } from "../../../node/installed/files.ts";
 import { reportLines } from "../../../admin/doctor/report.ts";
-import { overridesOf, serverUnits, unitsOf } from "../../doctor/systemd.ts";
+import { isUnderSystemd, overridesOf, serverUnits, unitsOf } from "../../doctor/systemd.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { securedTarget, subjectOf, type Subject, type SubjectOptions } from "../subject.ts";
 
@@ -57,5 +57,5 @@ async function gather(subject: Subject, options: DoctorOptions, io: AdminIo): Pr
     Promise.all(loaded.map((node) => nodeFacts({ host, timeoutMs, units }, node, isLocal))),
     target && survey(target, loaded),
   ]);
-  return { nodes, cluster };
+  return { nodes, cluster, hasSystemctlFailed: !isLocal && units === undefined && isUnderSystemd() };
 }

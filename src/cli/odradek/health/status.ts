@@ -7,6 +7,7 @@ import {
   type BrokerFacts,
   type ClusterFacts,
 } from "../../../admin/health/facts.ts";
+import { unfinishedOf } from "../../../admin/health/gaps.ts";
 import { isOffline, isUnderReplicated, partitionsWhere } from "../../../admin/health/predicates.ts";
 import { BrokerProbes } from "../../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../../admin/health/survey.ts";
@@ -65,6 +66,7 @@ export async function surveyedStatus(
   const serving = cluster.brokers.find(isUp)?.advertised?.address;
   const probes = new BrokerProbes(io.host, options.timeout, target.security);
   const retentionSuspended = serving && (await probes.suspendedTopics(serving, topics ?? []));
+  const gaps = unfinishedOf([...(cluster.gaps ?? []), ...probes.gaps]);
   const members = cluster.members.map(({ id, address, state }) => ({
     id: id ?? null,
     address: formatAddress(address),
@@ -81,6 +83,7 @@ export async function surveyedStatus(
     checked: false,
   }));
   for (const { address, error } of unchecked) io.err(`the member at ${address} was not checked, because ${error}`);
+  for (const { reason } of gaps) io.err(reason);
   const controllers = cluster.kraft?.quorum?.voters.map(({ id, address, isInSync }) => ({
     id,
     address: address === undefined ? null : formatAddress(address),
@@ -119,6 +122,7 @@ export async function surveyedStatus(
         backup: cluster.backup,
         expiringCertificates: expiring.length === 0 ? undefined : expiring,
         causes: causes.length === 0 ? undefined : causes,
+        unchecked: gaps.length === 0 ? undefined : gaps,
         ...more?.json,
       }),
     );
@@ -156,7 +160,11 @@ export async function surveyedStatus(
     ];
     if (rows.length > 0)
       for (const line of fittedTable(["SERVICE", "ID", "ADDRESS", "STATE", "BUILD"], rows)) io.out(line);
-    for (const line of [...causes, ...partitionLines({ underReplicated, offline }), ...(more?.lines ?? [])])
+    for (const line of [
+      ...causes,
+      ...partitionLines({ underReplicated, offline, unchecked: gaps }),
+      ...(more?.lines ?? []),
+    ])
       io.out(line);
     for (const line of backupAgeLines(cluster.backup)) io.out(line);
     for (const line of suspensionReminder(retentionSuspended)) io.out(line);
@@ -201,6 +209,7 @@ async function localStatus(directory: string, options: StatusOptions, io: AdminI
   const told = await clusterStatus(io.host, cluster.nodes, running?.nodes ?? {}, options.timeout, access);
   if (options.json === true) io.out(JSON.stringify({ supervisor: running?.pid ?? null, ...told }));
   else for (const line of lines(told)) io.out(line);
+  for (const { reason } of told.unchecked ?? []) io.err(reason);
   if (running !== undefined && running.pid === undefined)
     io.err(`the cluster's process ids are unknown: ${UNIDENTIFIED_REASON}`);
   return told.healthy ? ExitCode.ok : ExitCode.failed;
@@ -213,6 +222,7 @@ function lines({
   retentionSuspended,
   backup,
   expiringCertificates,
+  unchecked,
 }: ClusterStatus): string[] {
   const rows = nodes.map(({ id, pid, member, broker, controller, build, fullDirectories }) => [
     String(id),
@@ -223,7 +233,7 @@ function lines({
   ]);
   return [
     ...fittedTable(["NODE", "PROCESS", "ZOOKEEPER", "BROKER", "BUILD"], rows),
-    ...partitionLines({ underReplicated, offline }),
+    ...partitionLines({ underReplicated, offline, unchecked }),
     ...backupAgeLines(backup),
     ...suspensionReminder(retentionSuspended),
     ...expiryLines(expiringCertificates),
@@ -234,7 +244,12 @@ function expiryLines(notices: readonly ExpiryNotice[] = []): string[] {
   return notices.flatMap(({ message, fix }) => [message, `  ${fix}`]);
 }
 
-function partitionLines({ underReplicated, offline }: Pick<ClusterStatus, "underReplicated" | "offline">): string[] {
+function partitionLines({
+  underReplicated,
+  offline,
+  unchecked = [],
+}: Pick<ClusterStatus, "underReplicated" | "offline" | "unchecked">): string[] {
+  if (unchecked.some(({ part }) => part === "topics")) return ["partitions: unknown, their list could not be read"];
   return [...partitions("under-replicated", underReplicated), ...partitions("without a leader", offline)];
 }
 

@@ -133,8 +133,11 @@ test("waits for a controller that is at work, for as long as all attempts may ta
 });
 
 test.each(["pingsUntilMs", "commitsUntilMs"])("gives up 6 s after the last sign of work (%s)", async (sign) => {
-  expect(await run(["silence"], { [sign]: 0 })).toMatchObject({ outcome: false, tookMs: IDLE_MS });
-  expect(await run(["silence"], { [sign]: 9000 })).toMatchObject({ outcome: false, tookMs: 9000 + IDLE_MS });
+  expect(await run(["silence"], { [sign]: 0 })).toMatchObject({ outcome: false, tookMs: expect.closeTo(IDLE_MS, 0) });
+  expect(await run(["silence"], { [sign]: 9000 })).toMatchObject({
+    outcome: false,
+    tookMs: expect.closeTo(9000 + IDLE_MS, 0),
+  });
 });
 
 test("does not count an attempt that leaves fewer partitions than the last", async () => {

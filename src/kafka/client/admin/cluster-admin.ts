@@ -263,12 +263,10 @@ export class ClusterAdmin {
             { versions: { first: SOURCES_FROM } },
           ),
         );
+        const results = new Map(response.results.map((one) => [`${one.resourceType} ${one.resourceName}`, one]));
         for (const resource of requested) {
           const result = must(
-            response.results.find(
-              ({ resourceType, resourceName }) =>
-                resourceType === RESOURCE_TYPES[resource.type] && resourceName === resource.name,
-            ),
+            results.get(`${RESOURCE_TYPES[resource.type]} ${resource.name}`),
             `the config of ${resource.type} ${resource.name}`,
           );
           const entries = result.configs.map((entry): DescribedConfig => ({

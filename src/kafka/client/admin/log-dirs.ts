@@ -1,5 +1,5 @@
 import type { Decoded } from "../../../codec/schema.ts";
-import { ignoreOperational } from "../../../lib/error.ts";
+import { ignoreCodes, ignoreOperational } from "../../../lib/error.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { alterReplicaLogDirs } from "../../protocol/messages/alter-replica-log-dirs.ts";
 import { describeLogDirs } from "../../protocol/messages/describe-log-dirs.ts";
@@ -38,9 +38,16 @@ export function isFullDirectory({ usableBytes }: { readonly usableBytes: number 
 
 /** The log directories that take no more records. Empty if the broker does not tell. */
 export async function fullDirectoriesOf(client: KafkaClient, broker: number): Promise<string[]> {
+  return (await readFullDirectories(client, broker).catch(ignoreOperational)) ?? [];
+}
+
+/** Like `fullDirectoriesOf`, but rejects if the request fails. Empty for a broker that does not know its free space. */
+export async function readFullDirectories(client: KafkaClient, broker: number): Promise<string[]> {
   const sent = await client
     .send(broker, describeLogDirs, () => ({ topics: [] }), { versions: { first: 4 } })
-    .catch(ignoreOperational);
+    .catch(ignoreCodes("ERR_UNSUPPORTED_VERSION"));
+  const code = sent?.response.errorCode ?? ErrorCode.NONE;
+  if (code !== ErrorCode.NONE) throw brokerError(`failed to describe the log directories of broker ${broker}`, code);
   return sent?.response.results.filter(isFullDirectory).map(({ logDir }) => logDir) ?? [];
 }
 
