@@ -36,7 +36,7 @@ const INTEGRATION = [
 const WORLD_TESTS = "sim/{nodes,cluster,groups,queues,backups,ensemble}.test.ts";
 const LONG_SCENARIOS = [
   "sim/{operator,recover,moves,registry,address,full-disk,windows,groups,outage,keep-offsets}-scenarios.test.ts",
-  "sim/{admin,consumer-group}-scenarios.test.ts",
+  "sim/{admin,consumer-group,wide}-scenarios.test.ts",
   "sim/{hostile-requests,missing-files-repair,zookeeper-outages,zookeeper-read-only}.test.ts",
 ];
 

@@ -19,6 +19,10 @@ export interface ScenarioOptions {
   readonly members?: number;
   /** Three by default. */
   readonly brokers?: number;
+  /** How many of them run at first, by default all. The script starts the others. */
+  readonly initialBrokers?: number;
+  /** In order of broker id. */
+  readonly racks?: readonly string[];
   /** One to three for each broker. `disk.leaveFree` gives one a capacity of its own. */
   readonly logDirectories?: number;
   /** The broker that starts before the others, and so becomes the controller. */
@@ -39,6 +43,7 @@ export interface ScenarioOptions {
   readonly shipped?: boolean;
   readonly onEvent?: WorldOptions["onEvent"];
   readonly expected?: WorldOptions["expected"];
+  readonly eventsMax?: number;
   readonly seed?: string;
   readonly print?: (line: string) => void;
 }
@@ -83,6 +88,7 @@ export class Scenario {
   private constructor({
     members = 1,
     brokers = 3,
+    racks = [],
     logDirectories = 1,
     keepsFilesOpen = false,
     tailBytesMax,
@@ -94,13 +100,15 @@ export class Scenario {
     shipped = false,
     onEvent,
     expected = () => false,
+    eventsMax = 4_000_000,
     seed = "1",
     print,
   }: ScenarioOptions) {
-    this.world = new World({ seed, onEvent, eventsMax: 4_000_000, ...(print && { print }), expected });
+    this.world = new World({ seed, onEvent, eventsMax, ...(print && { print }), expected });
     this.cluster = new ClusterWorld(this.world, {
       members,
       brokers,
+      racks,
       logDirectories,
       keepsFilesOpen,
       tailBytesMax,
@@ -129,20 +137,23 @@ export class Scenario {
     });
   }
 
-  /** All brokers are serving when `script` starts. Most scripts end with `finish`. */
+  /** The initial brokers are serving when `script` starts. Most scripts end with `finish`. */
   static play(options: ScenarioOptions, script: (scenario: Scenario) => Promise<void>): Promise<void> {
     return withTripwires(async () => {
       const scenario = new Scenario(options);
-      if (options.controller !== undefined) await scenario.#startFirst(options.controller);
+      const { brokerIds } = scenario.cluster;
+      const { controller, initialBrokers = brokerIds.length } = options;
+      for (const id of brokerIds.slice(initialBrokers)) scenario.kill(id);
+      if (controller !== undefined) await scenario.#startFirst(controller, brokerIds.slice(0, initialBrokers));
       await scenario.convergence.until("brokers serve", () =>
-        scenario.convergence.running.length === scenario.cluster.brokers.length ? undefined : "brokers",
+        scenario.convergence.running.length === initialBrokers ? undefined : "brokers",
       );
       await script(scenario);
     });
   }
 
-  async #startFirst(first: number): Promise<void> {
-    const others = this.cluster.brokerIds.filter((id) => id !== first);
+  async #startFirst(first: number, ids: readonly number[]): Promise<void> {
+    const others = ids.filter((id) => id !== first);
     for (const id of others) this.kill(id);
     await this.until("a controller is elected", () => this.logLines("Elected as controller").length > 0);
     for (const id of others) this.start(id);
