@@ -18,6 +18,8 @@ export interface InvariantsOptions {
   readonly keepsCommitted: (topic: string) => boolean;
   /** Whether replicas may lose acknowledged records in a power failure. */
   readonly unsynced?: boolean;
+  /** False turns these checks off. They visit all of a broker's replicas after each of its events. */
+  readonly checksEachEvent?: boolean;
 }
 
 /** What is remembered about a partition across brokers and restarts. */
@@ -91,7 +93,7 @@ export class Invariants {
   constructor(cluster: ClusterWorld, options: InvariantsOptions) {
     this.#cluster = cluster;
     this.#options = options;
-    for (const id of cluster.brokerIds) this.#watch(id);
+    if (options.checksEachEvent !== false) for (const id of cluster.brokerIds) this.#watch(id);
   }
 
   #watch(id: number): void {

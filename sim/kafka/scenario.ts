@@ -44,6 +44,7 @@ export interface ScenarioOptions {
   readonly onEvent?: WorldOptions["onEvent"];
   readonly expected?: WorldOptions["expected"];
   readonly eventsMax?: number;
+  readonly checksEachEvent?: boolean;
   readonly seed?: string;
   readonly print?: (line: string) => void;
 }
@@ -101,6 +102,7 @@ export class Scenario {
     onEvent,
     expected = () => false,
     eventsMax = 4_000_000,
+    checksEachEvent = true,
     seed = "1",
     print,
   }: ScenarioOptions) {
@@ -134,6 +136,7 @@ export class Scenario {
       permanent: (topic) => !recreated.includes(topic),
       keepsCommitted: (topic) => !unclean.includes(topic),
       unsynced,
+      checksEachEvent,
     });
   }
 

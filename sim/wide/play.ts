@@ -23,6 +23,8 @@ const STALL_EVERY_MS = 5000;
 const STALL_MS_MAX = 2500;
 const WRITES_PER_STEP_MIN = 20;
 const STEP_MS_MAX = 120_000;
+/** With 3,000 partitions, the checks after each event would take most of a run's time. */
+const CHECKED_PARTITIONS_MAX = 300;
 
 const rackOf = (id: number): number => (id - 1) % RACKS;
 
@@ -42,6 +44,7 @@ export async function playWide(options: WideOptions): Promise<number> {
       keepsFilesOpen: true,
       settings: ["min.insync.replicas=2"],
       eventsMax: 50_000_000,
+      checksEachEvent: topics.length * options.partitionsPerTopic <= CHECKED_PARTITIONS_MAX,
       topics,
       seed,
     },
