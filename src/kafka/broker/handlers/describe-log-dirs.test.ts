@@ -19,6 +19,8 @@ async function setUp() {
     ],
     logs: [...partitions, stray].map(({ log }) => log),
     futureLogs: [bench.create("t", 0).log],
+    get: (topic: string, index: number) => logs.logs.find((log) => log.name === `${topic}-${index}`),
+    futures: { get: (topic: string, index: number) => logs.futureLogs.find((log) => log.name === `${topic}-${index}`) },
   };
   const replicas = {
     find: (topic: string, index: number) =>

@@ -9,12 +9,13 @@ import { describeLogDirs, type describeLogDirsResponse } from "../../protocol/me
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 
 export interface DescribeLogDirsServices {
-  readonly logs: Pick<LogManager, "directories" | "logs" | "futureLogs">;
+  readonly logs: Pick<LogManager, "directories" | "logs" | "futureLogs" | "get" | "futures">;
   readonly replicas: Pick<ReplicaManager, "find">;
   readonly space: Pick<SpaceProbe, "of">;
 }
 
 type Result = Input<typeof describeLogDirsResponse>["results"][number];
+type Described = Result["topics"][number]["partitions"][number];
 
 const SIZES_FROM = 4;
 
@@ -33,34 +34,38 @@ export function describeLogDirsRoute({ logs, replicas, space }: DescribeLogDirsS
           apiVersion < SIZES_FROM || failure !== undefined ? undefined : space.of(path),
         ),
       );
-      const requested = new Map<string, Set<number>>();
-      await pace.map(topics ?? [], ({ topic, partitions }) => {
-        const indexes = requested.get(topic) ?? new Set();
-        requested.set(topic, indexes);
-        return pace.map(partitions, (partition) => void indexes.add(partition));
-      });
-      const found = await pace.filter(
-        [...describedBy(logs.logs, false), ...describedBy(logs.futureLogs, true)],
-        ({ log }) => topics === null || requested.get(log.topic)?.has(log.partition) === true,
+      const byDirectory = new Map(logs.directories.map(({ path }) => [path, new Map<string, Described[]>()]));
+      const seen = new Set<PartitionLog>();
+      const add = (log: PartitionLog | undefined, isFuture: boolean): void => {
+        if (log === undefined || seen.has(log)) return;
+        seen.add(log);
+        const byTopic = byDirectory.get(log.logDirectory);
+        const partitions = byTopic?.get(log.topic) ?? [];
+        byTopic?.set(log.topic, partitions);
+        partitions.push({
+          partitionIndex: log.partition,
+          partitionSize: log.sizeBytes,
+          offsetLag: lagOf(replicas, log, isFuture),
+          isFutureKey: isFuture,
+        });
+      };
+      if (topics === null) {
+        const [current, futures] = [[...logs.logs], [...logs.futureLogs]];
+        await pace.forEach(current, (log) => add(log, false));
+        await pace.forEach(futures, (log) => add(log, true));
+      }
+      await pace.forEach(topics ?? [], ({ topic, partitions }) =>
+        pace.forEach(partitions, (partition) => {
+          add(logs.get(topic, partition), false);
+          add(logs.futures.get(topic, partition), true);
+        }),
       );
       const results = logs.directories.map(({ path, failure, reserve }, index): Result => {
         if (failure !== undefined) return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: path, topics: [] };
-        const byTopic = new Map<string, Result["topics"][number]["partitions"][number][]>();
-        for (const { log, isFuture } of found) {
-          if (log.logDirectory !== path) continue;
-          const partitions = byTopic.get(log.topic) ?? [];
-          byTopic.set(log.topic, partitions);
-          partitions.push({
-            partitionIndex: log.partition,
-            partitionSize: log.sizeBytes,
-            offsetLag: lagOf(replicas, log, isFuture),
-            isFutureKey: isFuture,
-          });
-        }
         return {
           errorCode: ErrorCode.NONE,
           logDir: path,
-          topics: Array.from(byTopic, ([name, partitions]) => ({ name, partitions })),
+          topics: Array.from(byDirectory.get(path) ?? [], ([name, partitions]) => ({ name, partitions })),
           ...sizes[index],
           ...(reserve.isFull && apiVersion >= SIZES_FROM && { usableBytes: 0 }),
         };
@@ -68,13 +73,6 @@ export function describeLogDirsRoute({ logs, replicas, space }: DescribeLogDirsS
       return { throttleTimeMs: 0, results };
     },
   );
-}
-
-function describedBy(
-  logs: Iterable<PartitionLog>,
-  isFuture: boolean,
-): { readonly log: PartitionLog; readonly isFuture: boolean }[] {
-  return Array.from(logs, (log) => ({ log, isFuture }));
 }
 
 /**

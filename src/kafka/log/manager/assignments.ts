@@ -57,7 +57,7 @@ export class Assignments {
       });
     });
     await log.abandon();
-    return store.forget(log);
+    return (await store.forget([log])).length === 0;
   }
 
   /** Brings back the log of a partition that is assigned to this broker again, if it is the same topic's. */

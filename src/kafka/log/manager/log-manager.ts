@@ -20,6 +20,8 @@ import { LOG_CONCURRENCY, type LogManagerOptions } from "./options.ts";
 
 /** Beyond this many preferred directories, the oldest is forgotten. */
 const PREFERENCES_MAX = 100_000;
+/** What the scheduler counts for deleting a log, which renames a directory. */
+const DELETION_ITEMS = 5;
 
 /** A broker's logs, as its other parts see them: finds, creates, repairs and deletes them. Source: kafka.log.LogManager. */
 export class LogManager {
@@ -113,10 +115,14 @@ export class LogManager {
 
   /** Full directories come last. */
   #fewestFirst(directories: readonly LogDirectory[]): readonly LogDirectory[] {
-    const counts = new Map(directories.map((directory) => [directory, this.#store.logsIn(directory.path).length]));
     return directories.toSorted(
-      (a, b) => Number(a.reserve.isFull) - Number(b.reserve.isFull) || (counts.get(a) ?? 0) - (counts.get(b) ?? 0),
+      (a, b) => Number(a.reserve.isFull) - Number(b.reserve.isFull) || this.countIn(a.path) - this.countIn(b.path),
     );
+  }
+
+  /** The logs in a log directory, including future ones. */
+  countIn(path: string): number {
+    return this.#store.countIn(path);
   }
 
   /** Chooses the directory for a log that is yet to be created. The choice does not survive a restart. */
@@ -133,18 +139,40 @@ export class LogManager {
    * closed, in which case a log may reappear at the next startup.
    */
   async delete(topic: string, partition: number): Promise<boolean> {
-    const name = partitionName(topic, partition);
-    while (this.#store.busy.has(name)) await this.#store.busy.get(name);
-    if (this.#store.state === "closed") return false;
-    const { future, current } = this.#store.take(name);
-    const found = [future, current].filter((log) => log !== undefined);
-    return (await Promise.all(found.map((log) => this.#store.discard(log)))).every(Boolean);
+    return (await this.deleteAll([partitionName(topic, partition)])).size === 0;
+  }
+
+  /**
+   * Like `delete`, for partitions by name, but it rewrites each checkpoint only once. They must not be created again
+   * meanwhile. Resolves with those that failed.
+   */
+  async deleteAll(names: readonly string[]): Promise<Set<string>> {
+    const store = this.#store;
+    const pace = store.context.scheduler.background();
+    const failed = new Set<string>();
+    const retired: PartitionLog[] = [];
+    for (const name of names) {
+      if (pace.spend(DELETION_ITEMS)) await pace.pause();
+      while (store.busy.has(name)) await store.busy.get(name);
+      if (store.state === "closed") break;
+      const { future, current } = store.take(name);
+      for (const log of [future, current].filter((one) => one !== undefined)) {
+        if (!store.retire(log)) failed.add(name);
+        retired.push(log);
+      }
+    }
+    // The directories may be unlocked already. The next start drops the checkpoints' entries.
+    if (store.state === "closed") return new Set(names);
+    for (const { name } of await store.forget(retired)) failed.add(name);
+    return failed;
   }
 
   /** Reloads the config of one topic's logs, or of all logs. */
   reconfigure(topic?: string): void {
-    for (const log of this.#store.all())
-      if (topic === undefined || log.topic === topic) log.config = this.#store.options.configOf(log.topic);
+    const { current, futures, options } = this.#store;
+    for (const logs of [current, futures])
+      for (const log of topic === undefined ? logs.values() : logs.ofTopic(topic))
+        log.config = options.configOf(log.topic);
   }
 
   /** Whether a power cut explains that the partition has no log: it came before the log's first checkpoint. */
@@ -218,7 +246,11 @@ export class LogManager {
   }
 
   async #closeDirectory(directory: LogDirectory): Promise<void> {
-    await forEach(this.#store.logsIn(directory.path), LOG_CONCURRENCY, (log) => this.#store.closeLog(directory, log));
+    const pace = this.#store.context.scheduler.background();
+    await forEach(this.#store.logsIn(directory.path), LOG_CONCURRENCY, async (log) => {
+      await this.#store.closeLog(directory, log);
+      await pace.step();
+    });
     await directory.saveCheckpoints();
     if (directory.failure === undefined) await directory.writeCleanShutdownMarker();
   }

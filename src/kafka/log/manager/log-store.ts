@@ -17,6 +17,7 @@ import { openLog, type OpenLogOptions } from "../recovery/open-log.ts";
 import { SegmentCache } from "../segments/segment-cache.ts";
 import { SetAsideStore } from "../set-aside/set-aside-store.ts";
 import { RecordWork } from "../work/record-work.ts";
+import { LogMap } from "./log-map.ts";
 import { DELAY_MS_MAX, type LogManagerOptions } from "./options.ts";
 
 const UNIQUE_ID_BYTES = 16;
@@ -28,9 +29,9 @@ export class LogStore {
   readonly tasks: TaskGroup;
   readonly directories: readonly LogDirectory[];
   /** By partition name, like the next two. */
-  readonly current = new Map<string, PartitionLog>();
+  readonly current = new LogMap();
   /** Future replicas: copies that will replace a log in another directory. */
-  readonly futures = new Map<string, PartitionLog>();
+  readonly futures = new LogMap();
   /** Repair steps in progress, during which the log is closed, and the last steps of moves. */
   readonly busy = new Map<string, Promise<unknown>>();
   /**
@@ -115,6 +116,10 @@ export class LogStore {
     return [...this.current.values(), ...this.futures.values()].filter((log) => log.logDirectory === path);
   }
 
+  countIn(path: string): number {
+    return this.current.countIn(path) + this.futures.countIn(path);
+  }
+
   directoryOf(log: PartitionLog): LogDirectory | undefined {
     return this.directories.find((one) => one.path === log.logDirectory);
   }
@@ -169,24 +174,30 @@ export class LogStore {
 
   /** Deletes a log that is no longer registered. Resolves with false if the disk failed. */
   async discard(log: PartitionLog): Promise<boolean> {
-    const retired = this.#retire(log);
-    return (await this.forget(log)) && retired;
+    const retired = this.retire(log);
+    return (await this.forget([log])).length === 0 && retired;
   }
 
-  /** Makes it durable that the log's directory is gone, and drops its checkpoints. False if the disk failed. */
-  async forget(log: PartitionLog): Promise<boolean> {
-    const directory = this.directoryOf(log);
-    if (directory === undefined) return true;
-    if (directory.cleanerOffsets.delete(log.name)) directory.cleanerCheckpoint.request();
-    await Promise.all([this.onDisk(directory.path, () => directory.syncEntries()), directory.saveCheckpoints()]);
-    return directory.failure === undefined;
+  /** Makes it durable that the logs' directories are gone, and drops their checkpoints. Returns those whose disk failed. */
+  async forget(logs: readonly PartitionLog[]): Promise<PartitionLog[]> {
+    const directories = new Set(logs.flatMap((log) => this.directoryOf(log) ?? []));
+    await Promise.all(
+      Array.from(directories, (directory) => {
+        for (const log of logs)
+          if (log.logDirectory === directory.path && directory.cleanerOffsets.delete(log.name))
+            directory.cleanerCheckpoint.request();
+        return Promise.all([this.onDisk(directory.path, () => directory.syncEntries()), directory.saveCheckpoints()]);
+      }),
+    );
+    return logs.filter((log) => this.directoryOf(log)?.failure !== undefined);
   }
 
   #uniqueId(): string {
     return this.options.host.random.bytes(UNIQUE_ID_BYTES).toString("hex");
   }
 
-  #retire(log: PartitionLog): boolean {
+  /** The first step of `discard`: renames the directory. False if the disk failed. */
+  retire(log: PartitionLog): boolean {
     const { disk } = this.options.host;
     const target = `${log.logDirectory}/${deletedDirectoryName(log.topic, log.partition, this.#uniqueId())}`;
     const abandoned = log.abandon();
@@ -245,7 +256,7 @@ export class LogStore {
 
   /** Releases all logs and locks without writing. */
   async abandon(): Promise<void> {
-    for (const log of Array.from(this.all())) await log.abandon();
+    await this.context.scheduler.background().forEach(Array.from(this.all()), (log) => log.abandon());
     await this.tasks.settled();
     this.setAside.close();
     for (const condition of this.#directoryFailures) condition.close();
