@@ -2,10 +2,9 @@ import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { decodeConfig, decodeConfigChange, type ConfigEntity, type EntityConfig } from "./config.ts";
 import { paths } from "./paths.ts";
-import { sendAll, expectCode, getData, listChildren, remove, ZkCode, type Step } from "./requests.ts";
-
-/** Older notifications are removed by whichever broker sees them. */
-const expiryMs = 15 * 60_000;
+import { listUnknown, removeExpired, restMsAfter } from "./change-listing.ts";
+import { ZNODES_AT_ONCE } from "./batches.ts";
+import { sendAll, expectCode, getData, ZkCode, type Step } from "./requests.ts";
 
 export interface EntityConfigChange {
   readonly entity: ConfigEntity;
@@ -22,21 +21,36 @@ export interface ConfigChangesRead {
  * Follows /config/changes for one broker. Each `read` returns the changes announced since the previous one, in order,
  * with each entity's current config. The first call returns all existing notifications, because a change may occur
  * between loading the configs at startup and setting the first watch. `read` sets the child watch; call it again when
- * the watch fires and after a new session starts. Source: ZkNodeChangeNotificationListener.scala,
- * DynamicConfigManager.scala.
+ * the watch fires and after a new session starts. Of a long series it returns only the first, and `readMore` the next.
+ * Source: ZkNodeChangeNotificationListener.scala, DynamicConfigManager.scala.
  */
 export class ConfigChangeReader {
   #last = -1;
   /** By name, for the notifications that have been read. Reading them again would slow down a long series of changes. */
   readonly #createdMs = new Map<string, number>();
+  /** The notifications of the last listing that have not been read. */
+  #unread: string[] = [];
+
+  get hasMore(): boolean {
+    return this.#unread.length > 0;
+  }
+
+  /** How long to wait before the next `read`. */
+  get restMs(): number {
+    return restMsAfter(this.#createdMs.size);
+  }
 
   *read(nowMs: number): Step<ConfigChangesRead> {
-    const listed = new Set(yield* listChildren(paths.configChanges, true));
-    for (const name of this.#createdMs.keys()) if (!listed.has(name)) this.#createdMs.delete(name);
-    const names = [...listed].filter((name) => !this.#createdMs.has(name) && /^config_change_\d+$/.test(name));
+    const unknown = yield* listUnknown(paths.configChanges, this.#createdMs);
+    this.#unread = unknown.filter((name) => /^config_change_\d+$/.test(name));
+    return yield* this.readMore(nowMs);
+  }
+
+  *readMore(nowMs: number): Step<ConfigChangesRead> {
+    const names = this.#unread.splice(0, ZNODES_AT_ONCE);
     const reads = names.map((name) => getData(`${paths.configChanges}/${name}`));
     const replies = yield* sendAll(reads);
-    const entities: ConfigEntity[] = [];
+    const entities = new Map<string, ConfigEntity>();
     const errors: Error[] = [];
     for (const [index, reply] of replies.entries()) {
       const request = must(reads[index], "request");
@@ -48,15 +62,14 @@ export class ConfigChangeReader {
       if (sequence <= this.#last) continue;
       this.#last = sequence;
       try {
-        entities.push(decodeConfigChange(path, reply.data));
+        const entity = decodeConfigChange(path, reply.data);
+        entities.set(`${entity.type}/${entity.name}`, entity);
       } catch (error) {
         errors.push(toError(error));
       }
     }
-    const changes = yield* readConfigs(entities, errors);
-    const expired = [...this.#createdMs].filter(([, createdMs]) => nowMs - createdMs > expiryMs);
-    yield* sendAll(expired.map(([name]) => remove(`${paths.configChanges}/${name}`)));
-    return { changes, errors };
+    if (!this.hasMore) yield* removeExpired(paths.configChanges, this.#createdMs, nowMs);
+    return { changes: yield* readConfigs([...entities.values()], errors), errors };
   }
 }
 

@@ -3,7 +3,7 @@ import { alterBrokerConfigs, alterGroupConfigs, alterTopicConfigs } from "../../
 import { eachItem, route, type Route } from "../../network/request.ts";
 import { alterConfigs, type alterConfigsResponse } from "../../protocol/messages/alter-configs.ts";
 import type { ConfigAdmin, ConfigRules } from "../settings/config-admin.ts";
-import { configAction } from "./config-resources.ts";
+import { alterEach, configAction } from "./config-resources.ts";
 
 type Result = Input<typeof alterConfigsResponse>["responses"][number];
 
@@ -31,7 +31,7 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
         const outcome = await admin.change({ resourceType, resourceName }, rules, validateOnly);
         return { ...outcome, resourceType, resourceName };
       };
-      return { throttleTimeMs: 0, responses: await pace.map(resources, alter, 1) };
+      return { throttleTimeMs: 0, responses: await alterEach(resources, pace, alter) };
     },
   );
 }

@@ -1,3 +1,4 @@
+import { WAITING_ITEMS_MAX, type Pace } from "../../../host/scheduler/pace.ts";
 import { onCluster, onGroup, onTopic, type Action } from "../../network/authorizer.ts";
 import { missingFeatureMessage } from "../../network/missing-features.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -13,6 +14,19 @@ export interface ResourceName {
 export interface ResourceProblem {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string | null;
+}
+
+/** Answers each resource of a request that alters configs. Only distinct topics are changed at the same time. */
+export async function alterEach<T extends ResourceName, R>(
+  resources: readonly T[],
+  pace: Pace,
+  alter: (resource: T) => Promise<R>,
+): Promise<R[]> {
+  const topics = new Set<string>();
+  await pace.forEach(resources, ({ resourceType, resourceName }) => {
+    if (resourceType === ResourceType.topic) topics.add(resourceName);
+  });
+  return pace.map(resources, alter, topics.size === resources.length ? WAITING_ITEMS_MAX : 1);
 }
 
 export function badResource(errorMessage: string): ResourceProblem {

@@ -9,7 +9,7 @@ import {
 } from "../../protocol/messages/incremental-alter-configs.ts";
 import type { ConfigAdmin, ConfigRules } from "../settings/config-admin.ts";
 import { changeLoggers } from "../settings/loggers.ts";
-import { configAction, notThisBroker, ResourceType, type ResourceProblem } from "./config-resources.ts";
+import { alterEach, configAction, notThisBroker, ResourceType, type ResourceProblem } from "./config-resources.ts";
 
 type Requested = Decoded<typeof incrementalAlterConfigsRequest>["resources"][number];
 type Result = Input<typeof incrementalAlterConfigsResponse>["responses"][number];
@@ -38,7 +38,7 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin, log: Logger): R
             : await change(admin, resource, validateOnly);
         return { ...outcome, resourceType, resourceName };
       };
-      return { throttleTimeMs: 0, responses: await context.pace.map(resources, alter, 1) };
+      return { throttleTimeMs: 0, responses: await alterEach(resources, context.pace, alter) };
     },
   );
 }

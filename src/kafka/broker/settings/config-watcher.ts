@@ -1,9 +1,10 @@
 import type { Timer } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
+import { Sleeper } from "../../../host/wait.ts";
 import { isOperational, toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import { ConfigChangeReader } from "../../znodes/config-changes.ts";
+import { ConfigChangeReader, type ConfigChangesRead } from "../../znodes/config-changes.ts";
 import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
 import { paths } from "../../znodes/paths.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -30,6 +31,7 @@ export interface ConfigWatcherOptions {
 export class ConfigWatcher {
   readonly #options: ConfigWatcherOptions;
   readonly #reader = new ConfigChangeReader();
+  readonly #sleeper: Sleeper;
   #unlisten: (() => void) | undefined;
   #retry: Timer | undefined;
   #busy = false;
@@ -38,6 +40,7 @@ export class ConfigWatcher {
 
   constructor(options: ConfigWatcherOptions) {
     this.#options = options;
+    this.#sleeper = new Sleeper(options.host.timers);
   }
 
   /** All configs must have been loaded within the last few minutes, while notifications are still kept. */
@@ -56,6 +59,7 @@ export class ConfigWatcher {
     this.#closed = true;
     this.#unlisten?.();
     this.#retry?.cancel();
+    this.#sleeper.close();
   }
 
   #scheduleRead(what: "changes" | "everything"): void {
@@ -71,6 +75,7 @@ export class ConfigWatcher {
         const wanted = this.#wanted;
         this.#wanted = "nothing";
         await this.#read(wanted);
+        if (this.#reader.restMs > 0) await this.#sleeper.sleep(this.#reader.restMs);
       }
     } finally {
       this.#busy = false;
@@ -80,10 +85,14 @@ export class ConfigWatcher {
   async #read(wanted: "changes" | "everything"): Promise<void> {
     const { host, log, zookeeper } = this.#options;
     try {
-      const { changes, errors } = await zookeeper.run(this.#reader.read(host.clock.wallMs()));
-      for (const error of errors) log.error("Failed to read a config change notification", { error });
+      const apply = ({ changes, errors }: ConfigChangesRead): void => {
+        for (const error of errors) log.error("Failed to read a config change notification", { error });
+        if (wanted === "changes") for (const { entity, config } of changes) this.#options.onChange(entity, config);
+      };
+      apply(await zookeeper.run(this.#reader.read(host.clock.wallMs())));
+      while (this.#reader.hasMore && !this.#closed)
+        apply(await zookeeper.run(this.#reader.readMore(host.clock.wallMs())));
       if (wanted === "everything") await this.#options.reload();
-      else for (const { entity, config } of changes) this.#options.onChange(entity, config);
     } catch (thrown) {
       if (!isOperational(thrown)) throw thrown;
       if (this.#closed) return;

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
@@ -28,8 +29,10 @@ export function settingChanges(options: SettingChangesOptions): Pick<ConfigWatch
   const { settings, topicConfigs, entities, logs, zookeeper } = options;
   const afterBrokers = (before: BrokerConfig): void => {
     const { config } = settings;
-    topicConfigs.refresh();
-    logs.reconfigure();
+    if (!isDeepStrictEqual(config.topicDefaults, before.topicDefaults)) {
+      topicConfigs.refresh();
+      logs.reconfigure();
+    }
     if (config.uncleanLeaderElectionEnable && !before.uncleanLeaderElectionEnable) options.uncleanElection(undefined);
     if (config.producerIdExpirationMs < before.producerIdExpirationMs) options.expireProducers();
     if (config.transactionalIdExpirationMs < before.transactionalIdExpirationMs) options.expireTransactionalIds();
@@ -53,6 +56,7 @@ export function settingChanges(options: SettingChangesOptions): Pick<ConfigWatch
       const before = settings.config;
       await settings.load(zookeeper);
       await topicConfigs.loadAll(zookeeper);
+      logs.reconfigure();
       afterBrokers(before);
       for (const configs of entities) await configs.load(zookeeper);
     },

@@ -1,10 +1,12 @@
 import type { Logger } from "../../../host/log.ts";
 import { errorCode, toError } from "../../../lib/error.ts";
+import { batchesOf } from "../../../lib/collections/lists.ts";
 import { recordVersion } from "../../config/api-version.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { withOverrides, type TopicConfig } from "../../config/topic-config.ts";
 import { decodeConfig, type EntityConfig } from "../../znodes/config.ts";
 import { paths } from "../../znodes/paths.ts";
+import { ZNODES_AT_ONCE } from "../../znodes/batches.ts";
 import { sendAfterSync, expectCode, getData, listChildren, ZkCode, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
@@ -35,12 +37,16 @@ export class TopicConfigs {
     );
   }
 
-  /** Loads or reloads the configs of these topics in one batch. */
+  /** Loads or reloads the configs of these topics. */
   load(zookeeper: ZooKeeperSession, topics: readonly string[]): Promise<void> {
     return zookeeper.run(this.#read(topics));
   }
 
   *#read(topics: readonly string[]): Step<void> {
+    for (const batch of batchesOf(topics, ZNODES_AT_ONCE)) yield* this.#readBatch(batch);
+  }
+
+  *#readBatch(topics: readonly string[]): Step<void> {
     const requests = topics.map((topic) => getData(paths.config("topics", topic)));
     for (const [index, reply] of (yield* sendAfterSync(requests)).entries()) {
       const [topic, request] = [topics[index], requests[index]];
@@ -63,6 +69,7 @@ export class TopicConfigs {
 
   /** Replaces the topic's overrides. */
   set(topic: string, overrides: EntityConfig): void {
+    if (overrides.size === 0) return this.forget(topic);
     const { config, ignored } = withOverrides(
       this.#config.topicDefaults(),
       overrides,
