@@ -1,4 +1,5 @@
 import { must } from "../../lib/assert.ts";
+import { batchesOf, pushAll } from "../../lib/collections/lists.ts";
 import { errorCode, ignoreOperational, OperationalError, toError } from "../../lib/error.ts";
 import {
   aclOf,
@@ -27,6 +28,7 @@ import {
 } from "./acl.ts";
 import { checkPath } from "./names.ts";
 import { createWithParents } from "./operations.ts";
+import { ZNODES_AT_ONCE } from "./batches.ts";
 import {
   create,
   exists,
@@ -40,6 +42,7 @@ import {
   unexpected,
   ZkCode,
   type Step,
+  type ZkReply,
   type ZkRequest,
 } from "./requests.ts";
 
@@ -50,8 +53,6 @@ const NAME_LENGTH_MAX = 4096;
 const ZNODE_BYTES_MAX = 1_000_000;
 /** An attempt fails only because another writer's has succeeded. */
 const ATTEMPTS_MAX = 1000;
-
-const PATTERNS_AT_ONCE = 500;
 
 const KINDS = namesOf(PATTERN_TYPE_CODES).flatMap((patternType) =>
   namesOf(RESOURCE_TYPE_CODES).map((resourceType) => ({ resourceType, patternType })),
@@ -107,8 +108,7 @@ function areSame(a: readonly AclEntry[], b: readonly AclEntry[]): boolean {
 }
 
 function* visitAcls(patterns: readonly AclPattern[], visit: (stored: StoredAcls) => void): Step<void> {
-  for (let at = 0; at < patterns.length; at += PATTERNS_AT_ONCE)
-    for (const stored of yield* readBatch(patterns.slice(at, at + PATTERNS_AT_ONCE))) visit(stored);
+  for (const batch of batchesOf(patterns, ZNODES_AT_ONCE)) for (const stored of yield* readBatch(batch)) visit(stored);
 }
 
 function* readBatch(patterns: readonly AclPattern[]): Step<StoredAcls[]> {
@@ -158,13 +158,17 @@ export function* addAcls(acls: readonly Acl[]): Step<(Error | undefined)[]> {
  * caller knows of: a listing misses those with a slash in their name, which Apache Kafka stores as nested znodes.
  */
 export function* removeAcls(filters: readonly AclFilter[], alsoIn: readonly AclPattern[] = []): Step<DeletedAcls[]> {
-  const known = new Map([...(yield* listAclPatterns()), ...alsoIn].map((pattern) => [patternKey(pattern), pattern]));
+  const candidates = filters.every(namesResource)
+    ? filters.flatMap(patternsNamedBy)
+    : [...(yield* listAclPatterns()), ...alsoIn];
+  const known = new Map(candidates.map((pattern) => [patternKey(pattern), pattern]));
   const patterns = [...known.values()].filter((pattern) => filters.some((filter) => matchesPattern(filter, pattern)));
   // Kept across attempts: a write whose reply was lost is sent again and fails, and the next attempt finds nothing.
   const matched = new Map<string, { readonly acl: Acl; readonly by: number }>();
   const failures = yield* changeAcls(patterns, ({ pattern, entries }) => {
+    const covers = filters.map((filter) => matchesPattern(filter, pattern));
     const kept = entries.filter((entry) => {
-      const by = filters.findIndex((filter) => matchesPattern(filter, pattern) && matchesEntry(filter, entry));
+      const by = filters.findIndex((filter, index) => covers[index] === true && matchesEntry(filter, entry));
       if (by >= 0) matched.set(entryKey(entry) + patternKey(pattern), { acl: aclOf(pattern, entry), by });
       return by < 0;
     });
@@ -177,6 +181,26 @@ export function* removeAcls(filters: readonly AclFilter[], alsoIn: readonly AclP
       if (matchesPattern(filter, must(known.get(key), "pattern"))) must(results[index], "result").error ??= error;
   }
   return results;
+}
+
+/** Whether the filter's patterns follow from its name, so that it costs the same however many others there are. */
+export function namesResource({ name, patternType }: AclFilter): boolean {
+  return name !== undefined && patternType !== "Match" && name.length <= NAME_LENGTH_MAX && !name.includes("/");
+}
+
+/** Without repeats, and without the other fields of an ACL. */
+export function distinctPatterns(patterns: readonly AclPattern[]): AclPattern[] {
+  const byKey = new Map(patterns.map((pattern) => [patternKey(pattern), pattern]));
+  return Array.from(byKey.values(), ({ resourceType, name, patternType }) => ({ resourceType, name, patternType }));
+}
+
+/** The patterns that a filter can match, if it `namesResource`. */
+export function patternsNamedBy(filter: AclFilter): AclPattern[] {
+  const { name = "" } = filter;
+  if (name === "") return [];
+  return KINDS.map((kind) => ({ ...kind, name })).filter(
+    (pattern) => matchesPattern(filter, pattern) && isValidPath(aclPath(pattern)),
+  );
 }
 
 function problemOf(acl: Acl): string | undefined {
@@ -217,7 +241,9 @@ function* changeAcls(
       if (request instanceof Error) failures.set(patternKey(stored.pattern), request);
       else if (request !== undefined) writes.push({ pattern: stored.pattern, request });
     });
-    const replies = yield* sendAll(writes.map(({ request }) => request));
+    const replies: ZkReply[] = [];
+    for (const batch of batchesOf(writes, ZNODES_AT_ONCE))
+      pushAll(replies, yield* sendAll(batch.map(({ request }) => request)));
     if (replies.some(({ code }) => code === ZkCode.NO_NODE)) yield* createAclPaths();
     pending = writes.flatMap(({ pattern, request }, index) => {
       const reply = must(replies[index], "reply");

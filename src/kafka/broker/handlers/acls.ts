@@ -9,15 +9,16 @@ import { deleteAcls } from "../../protocol/messages/delete-acls.ts";
 import { describeAcls } from "../../protocol/messages/describe-acls.ts";
 import type { PatternAcls } from "../../security/acl/acl-index.ts";
 import type { AclStore } from "../../security/acl/acl-store.ts";
+import { namesResource } from "../../znodes/acl-operations.ts";
 
 interface Outcome {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string | null;
 }
 
-const CREATIONS_AT_ONCE = 250;
-/** Each filter is compared with every ACL. */
-const FILTERS_AT_ONCE = 25;
+const ACLS_AT_ONCE = 250;
+/** A filter that names no resource is compared with every ACL. */
+const WIDE_FILTERS_AT_ONCE = 25;
 
 const DISABLED: Outcome = {
   errorCode: ErrorCode.SECURITY_DISABLED,
@@ -51,7 +52,7 @@ export function aclRoutes(store?: AclStore): Route[] {
       async ({ creations }, context) => {
         const { pace } = context;
         if (store === undefined) return { throttleTimeMs: 0, results: await pace.map(creations, () => DISABLED) };
-        const results = await pace.inBatches(creations, CREATIONS_AT_ONCE, async (batch) => {
+        const results = await pace.inBatches(creations, ACLS_AT_ONCE, async (batch) => {
           const acls = batch.map((one) => parsed(aclFromFields, { ...one, patternType: one.resourcePatternType }));
           return (await forValid(acls, (valid) => store.add(valid, context))).map(outcomeOf);
         });
@@ -64,11 +65,10 @@ export function aclRoutes(store?: AclStore): Route[] {
       async ({ filters }, { pace }) => {
         if (store === undefined)
           return { throttleTimeMs: 0, filterResults: filters.map(() => ({ ...DISABLED, matchingAcls: [] })) };
-        const removed = await pace.inBatches(filters, FILTERS_AT_ONCE, (batch) =>
-          forValid(
-            batch.map((filter) => parsed(filterFromFields, filter)),
-            (valid) => store.remove(valid),
-          ),
+        const all = await pace.map(filters, (filter) => parsed(filterFromFields, filter));
+        const areNarrow = all.every((filter) => filter instanceof Error || namesResource(filter));
+        const removed = await pace.inBatches(all, areNarrow ? ACLS_AT_ONCE : WIDE_FILTERS_AT_ONCE, (batch) =>
+          forValid(batch, (valid) => store.remove(valid)),
         );
         const filterResults = await pace.map(removed, async (result) => {
           const { deleted, error } = result instanceof Error ? { deleted: [], error: result } : result;

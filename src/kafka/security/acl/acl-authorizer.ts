@@ -23,6 +23,7 @@ export interface AclAuthorizerOptions {
 /** Clients choose the names, so the cache is limited in both. When it is full, it is emptied. */
 const CACHED_DECISIONS_MAX = 100_000;
 const CACHED_NAME_LENGTH_MAX = 255;
+const CACHED_REQUESTERS_MAX = 4096;
 
 /** One requester's decisions, by resource type and name. */
 type Decisions = Record<Resource["type"], Map<string, Operations>> & { anyTopic: Operations | undefined };
@@ -36,6 +37,8 @@ export class AclAuthorizer implements Authorizer {
   /** By principal and host. A connection keeps its principal object, so a hit builds no key. */
   #decisions = new WeakMap<Principal, Map<string, Decisions>>();
   #decisionCount = 0;
+  /** By host and principal's name, so that connections share it: this decision visits every pattern. */
+  readonly #anyTopic = new Map<string, Operations>();
   #version = 0;
 
   constructor(options: AclAuthorizerOptions) {
@@ -74,6 +77,7 @@ export class AclAuthorizer implements Authorizer {
       this.#index.set(pattern, error === undefined ? entries : "unreadable");
     if (!isComplete && stored.length === 0) return;
     this.#version++;
+    this.#anyTopic.clear();
     this.#forgetDecisions();
   }
 
@@ -92,9 +96,7 @@ export class AclAuthorizer implements Authorizer {
   #allowed(requester: Requester, resource: Resource): Operations {
     const decisions = this.#decisionsOf(requester);
     if (resource === ANY_TOPIC) {
-      decisions.anyTopic ??= this.#index
-        .samples(principalText(requester.principal), "Topic")
-        .reduce((all, name) => all | this.#decide(requester, { type: "Topic", name }), 0);
+      decisions.anyTopic ??= this.#decideAnyTopic(requester);
       return decisions.anyTopic;
     }
     const byName = decisions[resource.type];
@@ -103,6 +105,19 @@ export class AclAuthorizer implements Authorizer {
     const allowed = this.#decide(requester, resource);
     if (resource.name.length <= CACHED_NAME_LENGTH_MAX) byName.set(resource.name, allowed);
     if (++this.#decisionCount >= CACHED_DECISIONS_MAX) this.#forgetDecisions();
+    return allowed;
+  }
+
+  #decideAnyTopic(requester: Requester): Operations {
+    const principal = principalText(requester.principal);
+    const key = `${requester.clientHost} ${principal}`;
+    const known = this.#anyTopic.get(key);
+    if (known !== undefined) return known;
+    const allowed = this.#index
+      .samples(principal, "Topic")
+      .reduce((all, name) => all | this.#decide(requester, { type: "Topic", name }), 0);
+    if (this.#anyTopic.size >= CACHED_REQUESTERS_MAX) this.#anyTopic.clear();
+    if (principal.length <= CACHED_NAME_LENGTH_MAX) this.#anyTopic.set(key, allowed);
     return allowed;
   }
 

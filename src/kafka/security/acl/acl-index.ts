@@ -4,8 +4,10 @@ import {
   ANY_PRINCIPAL,
   matchesEntry,
   matchesPattern,
+  namesOf,
   OPERATION_CODES,
   patternKey,
+  RESOURCE_TYPE_CODES,
   WILDCARD,
   type Acl,
   type AclEntry,
@@ -35,7 +37,7 @@ const IMPLIED: Readonly<Partial<Record<AclOperation, Operation>>> = {
 };
 
 /** Estimates of the memory, without the names. */
-const PATTERN_BYTES = 260;
+const PATTERN_BYTES = 268;
 const ENTRY_BYTES = 64;
 /** So few entries are searched one by one, which saves the memory of an index. */
 const FEW_ENTRIES = 32;
@@ -48,6 +50,8 @@ export interface PatternAcls {
 /** It has no entries if they could not be read. Since they may deny, it then denies everything. */
 interface Indexed extends PatternAcls {
   readonly byPrincipal: ReadonlyMap<string, AclEntry | readonly AclEntry[]> | undefined;
+  /** Patterns are listed in the order in which they were added. */
+  readonly rank: number;
 }
 
 /** All ACLs, arranged so that a decision does not depend on their number. Source: AclAuthorizer.authorizeAction. */
@@ -57,6 +61,7 @@ export class AclIndex {
   readonly #prefixLengths = new Map<number, number>();
 
   #bytes = 0;
+  #nextRank = 0;
 
   get bytes(): number {
     return this.#bytes;
@@ -69,10 +74,11 @@ export class AclIndex {
   set(pattern: AclPattern, entries: readonly AclEntry[] | "unreadable"): void {
     const key = patternKey(pattern);
     const before = this.#patterns.size;
+    const rank = this.#patterns.get(key)?.rank ?? this.#nextRank++;
     this.#bytes -= bytesOf(this.#patterns.get(key));
-    if (entries === "unreadable") this.#patterns.set(key, { pattern, entries: [], byPrincipal: undefined });
+    if (entries === "unreadable") this.#patterns.set(key, { pattern, entries: [], byPrincipal: undefined, rank });
     else if (entries.length === 0) this.#patterns.delete(key);
-    else this.#patterns.set(key, { pattern, entries, byPrincipal: indexByPrincipal(entries) });
+    else this.#patterns.set(key, { pattern, entries, byPrincipal: indexByPrincipal(entries), rank });
     this.#bytes += bytesOf(this.#patterns.get(key));
     if (pattern.patternType !== "Prefixed") return;
     const { length } = pattern.name;
@@ -95,7 +101,7 @@ export class AclIndex {
   /** The matching ACLs of each pattern that has some, as they were at the first step. */
   *find(filter: AclFilter): Steps<PatternAcls[]> {
     const found: PatternAcls[] = [];
-    for (const indexed of Array.from(this.#patterns.values())) {
+    for (const indexed of this.#candidatesFor(filter)) {
       const { pattern } = indexed;
       const entries = matchesPattern(filter, pattern) ? indexed.entries : [];
       const matching = entries.filter((entry) => matchesEntry(filter, entry));
@@ -104,6 +110,12 @@ export class AclIndex {
       yield 1 + entries.length;
     }
     return found;
+  }
+
+  #candidatesFor({ name }: AclFilter): Indexed[] {
+    if (name === undefined) return Array.from(this.#patterns.values());
+    const applying = new Set(namesOf(RESOURCE_TYPE_CODES).flatMap((type) => this.#applyingTo(type, name)));
+    return [...applying].toSorted((a, b) => a.rank - b.rank);
   }
 
   /** What the principal may do to the resource from the host. Undefined if no ACL of anyone applies to the resource. */

@@ -9,7 +9,15 @@ import type { Steps } from "../../../lib/async/steps.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { Acl, AclFilter, AclPattern } from "../../protocol/acls.ts";
 import { AclChangeReader, type AclsRead } from "../../znodes/acl-changes.ts";
-import { addAcls, removeAcls, type DeletedAcls } from "../../znodes/acl-operations.ts";
+import {
+  addAcls,
+  distinctPatterns,
+  namesResource,
+  patternsNamedBy,
+  readAcls,
+  removeAcls,
+  type DeletedAcls,
+} from "../../znodes/acl-operations.ts";
 import { ACL_CHANGE_ROOTS } from "../../znodes/acl.ts";
 import type { Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -38,6 +46,8 @@ export class AclStore {
   readonly #outdated: Condition;
   #unlisten: (() => void) | undefined;
   #retry: Timer | undefined;
+  #rest: Timer | undefined;
+  #restsUntilMs = 0;
   /** Reads run one at a time, so that an older state never replaces a newer one. */
   #lastRead: Promise<unknown> = Promise.resolve();
   /** A read that has not begun, and so will see every change made until now. */
@@ -56,7 +66,9 @@ export class AclStore {
     const roots = Object.values(ACL_CHANGE_ROOTS);
     this.#unlisten = this.#options.zookeeper.listen({
       watch: ({ kind, path }) => {
-        if (roots.includes(path)) this.#follow(kind !== "childrenChanged");
+        if (!roots.includes(path)) return;
+        if (kind === "childrenChanged") this.#followAfterRest();
+        else this.#follow(true);
       },
       sessionExpired: () => undefined,
       sessionStarted: () => this.#follow(true),
@@ -68,6 +80,7 @@ export class AclStore {
     this.#closed = true;
     this.#unlisten?.();
     this.#retry?.cancel();
+    this.#rest?.cancel();
     this.#outdated.close();
   }
 
@@ -80,22 +93,45 @@ export class AclStore {
     const isNew = (acl: Acl): boolean => !this.#options.authorizer.has(acl);
     const added = acls.filter(isNew);
     const [first] = added;
-    if (first === undefined) return this.#change(addAcls(acls));
+    if (first === undefined) return this.#add(acls);
     const entry = { key: JSON.stringify(first), bytes: aclBytes(added), exists: () => !isNew(first) };
-    if (this.#limit.admits(client, "new", entry)) return this.#change(addAcls(acls));
+    if (this.#limit.admits(client, "new", entry)) return this.#add(acls);
     const refusal = new OperationalError("POLICY_VIOLATION", this.#limit.refusal);
     return acls.map((acl) => (isNew(acl) ? refusal : undefined));
   }
 
-  remove(filters: readonly AclFilter[]): Promise<DeletedAcls[]> {
-    return this.#change(removeAcls(filters, this.#nestedPatterns()));
+  async #add(acls: readonly Acl[]): Promise<(Error | undefined)[]> {
+    const errors = await this.#write(addAcls(acls));
+    await this.#enforce(acls.filter((_, index) => errors[index] === undefined));
+    return errors;
   }
 
-  /** Resolves when the change is in force on this broker. */
-  async #change<T>(step: Step<T>): Promise<T> {
-    const result = await this.#options.zookeeper.run(step, { unlessStalled: true });
-    await this.#refresh();
-    return result;
+  async remove(filters: readonly AclFilter[]): Promise<DeletedAcls[]> {
+    const areNarrow = filters.every(namesResource);
+    const deleted = await this.#write(removeAcls(filters, areNarrow ? [] : this.#nestedPatterns()));
+    await (areNarrow ? this.#enforce(filters.flatMap(patternsNamedBy)) : this.#refresh());
+    return deleted;
+  }
+
+  #write<T>(step: Step<T>): Promise<T> {
+    return this.#options.zookeeper.run(step, { unlessStalled: true });
+  }
+
+  /** Puts a change to these patterns in force on this broker. It lists the notifications only while they are few. */
+  #enforce(changed: readonly AclPattern[]): Promise<void> {
+    if (this.#reader.restMs === 0) return this.#refresh();
+    return this.#afterLastRead(async () => {
+      const stored = await this.#options.zookeeper.run(readAcls(distinctPatterns(changed)));
+      this.#options.authorizer.update({ isComplete: false, stored });
+    });
+  }
+
+  #followAfterRest(): void {
+    const { clock, timers } = this.#options.host;
+    const restMs = this.#restsUntilMs - clock.monotonicMs();
+    this.#rest?.cancel();
+    if (restMs > 0) this.#rest = timers.after(restMs, () => this.#follow(false));
+    else this.#follow(false);
   }
 
   #follow(needsAll: boolean): void {
@@ -116,12 +152,14 @@ export class AclStore {
   }
 
   #refresh(): Promise<void> {
-    if (this.#nextRead === undefined) {
-      this.#nextRead = this.#lastRead.then(() => this.#read());
-      // Its callers handle the failure.
-      this.#lastRead = this.#nextRead.catch(() => (this.#needsAll = true));
-    }
-    return this.#nextRead;
+    return (this.#nextRead ??= this.#afterLastRead(() => this.#read()));
+  }
+
+  #afterLastRead(read: () => Promise<void>): Promise<void> {
+    const result = this.#lastRead.then(read);
+    // The callers handle the failure.
+    this.#lastRead = result.catch(() => (this.#needsAll = true));
+    return result;
   }
 
   async #read(): Promise<void> {
@@ -130,6 +168,7 @@ export class AclStore {
     this.#nextRead = undefined;
     this.#needsAll = false;
     const nowMs = host.clock.monotonicMs();
+    this.#restsUntilMs = nowMs + this.#reader.restMs;
     const changed = needsAll ? undefined : await zookeeper.run(this.#reader.readChanged(nowMs));
     this.#apply(changed ?? (await zookeeper.run(this.#reader.readAll(nowMs, this.#nestedPatterns()))));
   }
