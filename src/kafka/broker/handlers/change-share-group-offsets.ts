@@ -56,7 +56,7 @@ function alterRoute({ groups, metadata, topicIds, support }: Services): Route {
       const problem = await support.problem(true);
       if (problem !== undefined)
         return { errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage: problem, responses: [] };
-      await topicIds.prefetch(metadata.topics);
+      await topicIds.prefetchAll(metadata);
       const valid: StartOffset[] = [];
       const responses = await pace.map(topics, async ({ topicName, partitions }) => {
         const isAllowed = permits(context, alterShareGroupOffsets, onTopic("Read", topicName));

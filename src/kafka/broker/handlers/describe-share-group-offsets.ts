@@ -45,7 +45,7 @@ export function describeShareGroupOffsetsRoute(services: Services): Route {
   });
   return route(describeShareGroupOffsets, requires, async (request, context) => {
     // The lookup also reveals the states that belong to an earlier topic of the same name.
-    await topicIds.prefetch(metadata.topics);
+    await topicIds.prefetchAll(metadata);
     return { groups: await context.pace.map(request.groups, (wanted) => describeGroup(wanted, context), 1) };
   });
 

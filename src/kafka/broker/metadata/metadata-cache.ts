@@ -30,6 +30,9 @@ export interface LeaderNews {
   readonly zkVersion?: number;
 }
 
+/** Gets the topics that an update from the controller has created or changed. Returns true to end the watch. */
+type Watcher = (updatedTopics: readonly string[]) => boolean;
+
 /** The leader id that marks a partition as being deleted. Source: LeaderAndIsr.LeaderDuringDelete. */
 const LEADER_DURING_DELETE = -2;
 
@@ -42,7 +45,7 @@ export class MetadataCache {
   readonly #topics = new Map<string, Map<number, PartitionMetadata>>();
   #controllerId: number | undefined;
   #controllerEpoch = 0;
-  readonly #waiters = new Set<() => boolean>();
+  readonly #waiters = new Set<Watcher>();
   #version = 0;
   #partitionTotal = 0;
   readonly #replicaCounts = new Map<number, number>();
@@ -129,7 +132,7 @@ export class MetadataCache {
         });
       }
     }
-    this.#notify();
+    this.#notify(request.topicStates.map(({ topicName }) => topicName).filter((topic) => this.hasTopic(topic)));
     return deleted;
   }
 
@@ -150,15 +153,15 @@ export class MetadataCache {
         zkVersion,
       });
     }
-    this.#notify();
+    this.#notify([]);
   }
 
-  #notify(): void {
-    for (const waiter of Array.from(this.#waiters)) if (waiter()) this.#waiters.delete(waiter);
+  #notify(updatedTopics: readonly string[]): void {
+    for (const waiter of Array.from(this.#waiters)) if (waiter(updatedTopics)) this.#waiters.delete(waiter);
   }
 
   /** Calls `done` after each update until it returns true. Returns a function that cancels the watch. */
-  watch(done: () => boolean): () => void {
+  watch(done: Watcher): () => void {
     this.#waiters.add(done);
     return () => void this.#waiters.delete(done);
   }

@@ -113,3 +113,24 @@ test("forgetAll drops cached ids and lookups in flight", async () => {
   expect(second).not.toBe(first);
   expect(ids.nameOf(second ?? "")).toBeUndefined();
 });
+
+test("an update looks up only its own topics, unless an earlier lookup has found nothing", async () => {
+  const { ids, make } = setUp();
+  let walks = 0;
+  const metadata = {
+    get topics() {
+      walks++;
+      return ["early", "late"];
+    },
+  };
+  make("early");
+  await ids.prefetchAll(metadata, ["early"]);
+  expect([walks, ids.cachedIdOf("late")]).toEqual([1, undefined]);
+  make("late");
+  await ids.prefetchAll(metadata, []);
+  expect(ids.cachedIdOf("late")).toBeDefined();
+  make("new");
+  await ids.prefetchAll(metadata, ["new"]);
+  expect(ids.cachedIdOf("new")).toBeDefined();
+  expect(walks).toBe(2);
+});

@@ -1,12 +1,18 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
+import { forEach } from "../../../lib/async/for-each.ts";
 import type { TopicIdentity } from "../../log/files/topic-identity.ts";
 import { creationOf } from "../../znodes/operations.ts";
 import { decodeTopic } from "../../znodes/topic.ts";
 import { topicId } from "../../znodes/topic-id.ts";
 import { paths } from "../../znodes/paths.ts";
+import { ZNODES_AT_ONCE } from "../../znodes/batches.ts";
 import { exists, sendAfterSync, sendOne, getData, ZkCode } from "../../znodes/requests.ts";
 import { isOutage, type RunOptions, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+
+interface TopicNames {
+  readonly topics: readonly string[];
+}
 
 interface FoundTopic {
   readonly id: string;
@@ -26,6 +32,8 @@ export class TopicIds {
   readonly #lookups = new Map<string, Promise<FoundTopic | undefined>>();
   #synced: Promise<string | undefined> | undefined;
   #version = 0;
+  /** Whether a topic of the metadata may have neither a cached id nor a lookup in flight. */
+  #hasGaps = true;
 
   constructor(zookeeper: ZooKeeperSession, clusterId: string) {
     this.#zookeeper = zookeeper;
@@ -55,6 +63,7 @@ export class TopicIds {
       // A topic that was deleted during the lookup may have been recreated with another id.
       if (this.#lookups.get(topic) !== lookup) return;
       this.#lookups.delete(topic);
+      this.#hasGaps ||= found === undefined;
       if (found === undefined) return;
       this.#ids.set(topic, found);
       this.#names.set(found.id, topic);
@@ -67,6 +76,20 @@ export class TopicIds {
   async prefetch(topics: readonly string[]): Promise<void> {
     const lookups = topics.filter((topic) => !this.#ids.has(topic)).map((topic) => this.idOf(topic));
     for (const one of await Promise.allSettled(lookups)) if (one.status === "rejected") ignoreOperational(one.reason);
+  }
+
+  /**
+   * Like `prefetch`, for all topics of the metadata. Each update of the metadata must call it with its topics, because
+   * the others are visited only if an id may be missing.
+   */
+  async prefetchAll(metadata: TopicNames, updatedTopics?: readonly string[]): Promise<void> {
+    await this.prefetch(this.#takeGaps(metadata) ?? updatedTopics ?? [...this.#lookups.keys()]);
+  }
+
+  #takeGaps(metadata: TopicNames): readonly string[] | undefined {
+    if (!this.#hasGaps) return undefined;
+    this.#hasGaps = false;
+    return metadata.topics;
   }
 
   /** Undefined until `idOf` has found it. */
@@ -85,12 +108,10 @@ export class TopicIds {
   }
 
   /** Looks up ids so that `nameOf` knows each requested id that belongs to a topic in the metadata. */
-  async learn(
-    requested: readonly { readonly topicId: string }[],
-    metadata: { readonly topics: readonly string[] },
-  ): Promise<void> {
+  async learn(requested: readonly { readonly topicId: string }[], metadata: TopicNames): Promise<void> {
     if (requested.every(({ topicId: id }) => id === ZERO_UUID || this.#names.has(id))) return;
-    await Promise.all(metadata.topics.filter((topic) => !this.#ids.has(topic)).map((topic) => this.idOf(topic)));
+    const topics = this.#takeGaps(metadata) ?? [...this.#lookups.keys()];
+    await Promise.all(topics.filter((topic) => !this.#ids.has(topic)).map((topic) => this.idOf(topic)));
   }
 
   async #lookUp(topic: string, cluster?: string, options?: RunOptions): Promise<FoundTopic | undefined> {
@@ -116,16 +137,17 @@ export class TopicIds {
   async verify(): Promise<void> {
     const cached = [...this.#ids];
     await this.#zookeeper.run(sendOne({ op: "sync", path: "/" }));
-    await Promise.all(
-      cached.map(async ([topic, { id }]) => {
-        if ((await this.#lookUp(topic))?.id !== id) this.forget(topic);
-      }),
-    );
+    await forEach(cached, ZNODES_AT_ONCE, async ([topic, { id }]) => {
+      if ((await this.#lookUp(topic))?.id === id) return;
+      this.forget(topic);
+      this.#hasGaps = true;
+    });
   }
 
   /** For when topics may have been deleted and recreated without this broker being notified. */
   forgetAll(): void {
     this.#version++;
+    this.#hasGaps = true;
     this.#lookups.clear();
     this.#ids.clear();
     this.#names.clear();

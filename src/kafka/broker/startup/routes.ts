@@ -103,8 +103,8 @@ export interface Routes {
 /** Creates a route for every API that the broker serves. */
 export async function createRoutes(context: StartupContext, services: RouteServices): Promise<Routes> {
   const { host, zookeeper, zookeeperTasks: tasks, metadata, topicIds } = context;
-  metadata.watch(() => {
-    tasks.run(() => topicIds.prefetch(metadata.topics));
+  metadata.watch((updatedTopics) => {
+    tasks.run(() => topicIds.prefetchAll(metadata, updatedTopics));
     return false;
   });
   const missedDeletions = new MissedTopicDeletions({
@@ -199,7 +199,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
     random: host.random,
     timers: host.timers,
     traffic: replicas.traffic,
-    localPartitions: () => replicas.partitions.length,
+    localPartitions: () => replicas.size,
     limit,
   });
   const fetchMemory = new FetchMemory(scaledTo(host.memory, RESPONSE_BYTES_MAX));

@@ -14,7 +14,7 @@ export function shareEnvironment(context: StartupContext): ShareEnvironment {
   let isLookingUp = false;
   const lookUpIds = async (): Promise<void> => {
     isLookingUp = true;
-    await topicIds.prefetch(metadata.topics);
+    await topicIds.prefetchAll(metadata);
     isLookingUp = false;
   };
   return {
