@@ -5,6 +5,7 @@ import type { Group } from "../coordinators/group/group.ts";
 import type { SharePosition } from "../coordinators/group/share/types.ts";
 import { isRestoreGroup } from "../../marks/marks.ts";
 import type { ShareTotals } from "../protocol/share-state.ts";
+import { largest } from "./compact-metrics.ts";
 import { partitionKey } from "./leader-queries.ts";
 import type { PartitionMetadata } from "./metadata/metadata-cache.ts";
 import type { PartitionEnds } from "./partition-ends.ts";
@@ -17,10 +18,14 @@ export interface GroupLagSources extends BacklogSources {
   readonly ends: Pick<PartitionEnds, "find">;
   /** odradek.metrics.group.offsets.max */
   readonly offsetsMax: number;
+  /** odradek.metrics.compact */
+  readonly isCompact: boolean;
 }
 
 /** The id is repeated in every series of its group, and clients choose it. */
 const GROUP_ID_CHARS_MAX = 512;
+/** A compact scrape keeps every series about a greater lag. No alert rule looks at a smaller one. */
+const NOTABLE_LAG = 100;
 
 interface Commit {
   readonly partition: PartitionMetadata;
@@ -34,6 +39,11 @@ interface GroupCommits {
   readonly label: string;
   readonly members: number;
   readonly commits: readonly Commit[];
+}
+
+interface GroupCommit {
+  readonly group: GroupCommits;
+  readonly commit: Commit;
 }
 
 interface Report {
@@ -59,49 +69,67 @@ export function groupLagFamilies(sources: GroupLagSources): Family[] {
     const [ends, backlogs] = await Promise.all([sources.ends.find(partitions), findBacklogs(sources, positions)]);
     report = { groups, omitted, ends, backlogs };
   };
-  const gauge = (
-    name: string,
-    help: string,
-    samples: (group: GroupCommits, report: Report) => Iterable<Sample>,
-  ): Family =>
-    family("gauge", `kafka_consumergroup_${name}`, help, function* () {
-      const current = report;
-      for (const group of current.groups) yield* samples(group, current);
-    });
+  const { isCompact } = sources;
+  const kept = <T>(items: readonly T[], valueOf: (item: T) => number, isNotable: (item: T) => boolean): Iterable<T> =>
+    isCompact ? new Set([...items.filter(isNotable), ...largest(items, valueOf)]) : items;
+  const lags = (commit: Commit, current: Report): boolean => (lagOf(commit, current) ?? 0) > NOTABLE_LAG;
+  const totals = (name: keyof ShareTotals): Iterable<Sample> => shareTotals(report, name, isCompact ? 1 : 0);
+  const gauge = (name: string, help: string, samples: (report: Report) => Iterable<Sample>): Family =>
+    family("gauge", `kafka_consumergroup_${name}`, help, () => samples(report));
   return [
     {
       ...gauge(
         "lag",
         "High watermark minus the group's committed offset; for a share group, its unfinished records",
-        partitionLags,
+        function* (current) {
+          for (const { group, commit } of commitsIn(current)) {
+            const lag = lagOf(commit, current);
+            if (lag !== undefined && (!isCompact || lag > NOTABLE_LAG)) yield [commitLabels(group.label, commit), lag];
+          }
+        },
       ),
       prepare: () => (preparing ??= refresh().finally(() => (preparing = undefined))),
     },
-    gauge("lag_sum", "The group's lag on all partitions of a topic; absent if one of them is unknown", topicLags),
-    gauge(
-      "current_offset",
-      "The group's committed offset, or a share group's start offset",
-      ({ label, commits }, current) =>
-        commits.map((commit) => [commitLabels(label, commit), offsetOf(commit, current)]),
+    gauge("lag_sum", "The group's lag on all partitions of a topic; absent if one of them is unknown", (current) =>
+      kept(
+        current.groups.flatMap((group) => [...topicLags(group, current)]),
+        ([, lag]) => lag,
+        ([, lag]) => lag > NOTABLE_LAG,
+      ),
     ),
-    gauge("members", "Members of the group", ({ label, members }) => [[label, members]]),
+    gauge("current_offset", "The group's committed offset, or a share group's start offset", function* (current) {
+      const listed = kept(
+        commitsIn(current),
+        ({ commit }) => offsetOf(commit, current),
+        ({ commit }) => lags(commit, current),
+      );
+      for (const { group, commit } of listed) yield [commitLabels(group.label, commit), offsetOf(commit, current)];
+    }),
+    gauge("members", "Members of the group", (current) => {
+      const listed = kept(
+        current.groups,
+        ({ members }) => members,
+        ({ commits }) => commits.some((commit) => lags(commit, current)),
+      );
+      return Array.from(listed, ({ label, members }) => [label, members]);
+    }),
     family(
       "counter",
       "odradek_share_group_redeliveries_total",
       "Deliveries to a share group other than a record's first, since its offset was last reset",
-      () => shareTotals(report, "redeliveries"),
+      () => totals("redeliveries"),
     ),
     family(
       "counter",
       "odradek_share_group_dropped_total",
       "Records that a share group has rejected or delivered too often, since its offset was last reset",
-      () => shareTotals(report, "dropped"),
+      () => totals("dropped"),
     ),
     family(
       "counter",
       "odradek_share_group_dead_letters_total",
       "The dropped records of a share group that were written to its dead-letter topic",
-      () => shareTotals(report, "deadLetters"),
+      () => totals("deadLetters"),
     ),
     single(
       "gauge",
@@ -161,10 +189,11 @@ function shareCommitsOf({ metadata, sharePositions }: GroupLagSources, groupId: 
   });
 }
 
-function* shareTotals({ groups }: Report, name: keyof ShareTotals): Iterable<Sample> {
+function* shareTotals({ groups }: Report, name: keyof ShareTotals, least: number): Iterable<Sample> {
   for (const { label, commits } of groups)
     for (const commit of commits)
-      if (commit.share !== undefined) yield [commitLabels(label, commit), commit.share[name]];
+      if (commit.share !== undefined && commit.share[name] >= least)
+        yield [commitLabels(label, commit), commit.share[name]];
 }
 
 function offsetOf({ offset, share }: Commit, { backlogs }: Report): number {
@@ -181,11 +210,8 @@ function commitLabels(group: string, { partition: { topic, partition } }: Commit
   return `${group},${labels({ partition, topic })}`;
 }
 
-function* partitionLags({ label, commits }: GroupCommits, report: Report): Iterable<Sample> {
-  for (const commit of commits) {
-    const lag = lagOf(commit, report);
-    if (lag !== undefined) yield [commitLabels(label, commit), lag];
-  }
+function commitsIn({ groups }: Report): GroupCommit[] {
+  return groups.flatMap((group) => group.commits.map((commit) => ({ group, commit })));
 }
 
 function* topicLags({ label, commits }: GroupCommits, report: Report): Iterable<Sample> {

@@ -15,6 +15,7 @@ import type { InSyncMin } from "../replication/produce.ts";
 import type { TopicTraffic } from "../replication/traffic.ts";
 import { brokersWithFaults } from "../znodes/demotion-policy.ts";
 import { isBeingReassigned } from "../znodes/topic.ts";
+import { largest } from "./compact-metrics.ts";
 
 /** The components that a broker's metrics are read from. */
 export interface BrokerSources {
@@ -32,6 +33,8 @@ export interface BrokerSources {
   readonly connections: () => Iterable<readonly [listener: string, count: number]>;
   /** KafkaServer's BrokerState: 3 running, 6 in controlled shutdown, 7 shutting down. */
   readonly state: () => number;
+  /** odradek.metrics.compact */
+  readonly isCompact: boolean;
 }
 
 /** The percentiles of Kafka's histograms, as the exporter's rules write them. */
@@ -102,11 +105,15 @@ export function brokerFamilies(sources: BrokerSources): readonly Family[] {
 }
 
 /** Each family has the total over all topics, without a label, and then one sample per topic. */
-function topicFamilies({ replicas: { traffic } }: BrokerSources): Family[] {
+function topicFamilies({ replicas: { traffic }, isCompact }: BrokerSources): Family[] {
+  const topicsFor = (field: keyof TopicTraffic): Iterable<readonly [string, TopicTraffic]> => {
+    if (!isCompact) return traffic.topics;
+    return field === "messagesIn" ? largest(traffic.topics, ([, counted]) => counted.messagesIn) : [];
+  };
   const perTopic = TOPIC_COUNTERS.map(([name, field, help]) =>
     family("counter", `kafka_server_brokertopicmetrics_${name}_total`, help, function* () {
       yield ["", traffic.all[field]];
-      for (const [topic, counted] of traffic.topics) yield [labels({ topic }), counted[field]];
+      for (const [topic, counted] of topicsFor(field)) yield [labels({ topic }), counted[field]];
     }),
   );
   return [
@@ -211,12 +218,20 @@ function isUnderReplicated(partition: Partition): boolean {
   return partition.isLeader && partition.inSyncCount < partition.replicationFactor;
 }
 
-function partitionFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
+function partitionFamilies({ replicas, inSyncMin, isCompact }: BrokerSources): Family[] {
+  const samplesOf = function* (
+    partitions: readonly Partition[],
+    read: (partition: Partition) => number,
+  ): Generator<Sample> {
+    for (const partition of partitions)
+      yield [labels({ partition: partition.partition, topic: partition.topic }), read(partition)];
+  };
   const perPartition = (name: string, help: string, read: (partition: Partition) => number): Family =>
-    family("gauge", name, help, function* (): Generator<Sample> {
-      for (const partition of replicas.partitions)
-        yield [labels({ partition: String(partition.partition), topic: partition.topic }), read(partition)];
-    });
+    family("gauge", name, help, () => samplesOf(isCompact ? [] : replicas.partitions, read));
+  const ranked = (name: string, help: string, read: (partition: Partition) => number): Family =>
+    family("gauge", name, help, () =>
+      samplesOf(isCompact ? largest(replicas.partitions, read) : replicas.partitions, read),
+    );
   return [
     perPartition(
       "kafka_cluster_partition_replicascount",
@@ -228,12 +243,12 @@ function partitionFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
       "In-sync replicas of the partition; 0 unless this broker leads it",
       ({ inSyncCount }) => inSyncCount,
     ),
-    perPartition(
+    ranked(
       "kafka_cluster_partition_underreplicated",
       "1 if this broker leads the partition and a replica is out of sync",
       (partition) => Number(isUnderReplicated(partition)),
     ),
-    perPartition(
+    ranked(
       "kafka_cluster_partition_underminisr",
       "1 if this broker leads the partition and its ISR is smaller than min.insync.replicas",
       (partition) => Number(partition.isLeader && partition.inSyncCount < inSyncMin(partition)),
@@ -248,7 +263,7 @@ function partitionFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
       "High watermark minus last stable offset",
       ({ log }) => log.highWatermark - log.lastStableOffset,
     ),
-    perPartition("kafka_log_log_size", "Bytes of a partition's segments", ({ log }) => log.sizeBytes),
+    ranked("kafka_log_log_size", "Bytes of a partition's segments", ({ log }) => log.sizeBytes),
     perPartition("kafka_log_log_numlogsegments", "Segments of a partition", ({ log }) => log.segments.length),
     perPartition("kafka_log_log_logstartoffset", "Log start offset of a partition", ({ log }) => log.startOffset),
     perPartition("kafka_log_log_logendoffset", "Log end offset of a partition", ({ log }) => log.endOffset),

@@ -54,6 +54,7 @@ interface Derived {
   /** Where /metrics and /ready are served; undefined if disabled. */
   readonly metricsAddress: { readonly host: string | undefined; readonly port: number } | undefined;
   readonly metricsGroupOffsetsMax: number;
+  readonly metricsCompact: boolean;
   readonly fastFailoverEnable: boolean;
   readonly oneReplicaPerRack: boolean;
   readonly offsetsTopicPreferredReplicas: number;
@@ -175,6 +176,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
       own.values.odradekMetricsPort === undefined
         ? undefined
         : { host: own.values.odradekMetricsHost, port: own.values.odradekMetricsPort },
+    metricsCompact: own.values.odradekMetricsCompact,
     metricsGroupOffsetsMax: own.values.odradekMetricsGroupOffsetsMax,
     offsetsTopicPreferredReplicas: own.values.odradekOffsetsTopicPreferredReplicas,
     transactionStateLogPreferredReplicas: own.values.odradekTransactionStateLogPreferredReplicas,

@@ -15,6 +15,7 @@ export function createGroupLag(
     metadata,
     ends: partitionEnds,
     outlines: logOutlines,
+    isCompact: config.metricsCompact,
     offsetsMax: config.metricsGroupOffsetsMax,
   });
 }

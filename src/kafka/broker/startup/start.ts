@@ -162,7 +162,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   ballast.onFull = (path) => logs.directories.find((one) => one.path === path)?.reserve.exhausted();
   ballast.start(
     (path) => logs.directories.some((one) => one.path === path && one.failure === undefined),
-    (path) => [...logs.logs].filter(({ logDirectory }) => logDirectory === path).length,
+    (path) => logs.countIn(path),
   );
   shutdown.add(() => ballast.close());
   const generations = await Generations.open({ ...context, logs });
@@ -272,6 +272,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     groups,
     connections: () => listeners.bound.map(({ endpoint, server }) => [endpoint.listenerName, server.connectionCount]),
     state: () => state.code,
+    isCompact: context.config.metricsCompact,
   }).concat(
     replication.families,
     quotas.families,

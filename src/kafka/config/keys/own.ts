@@ -21,6 +21,9 @@ export const ownKeys = {
   "odradek.metrics.host": string(null, {
     doc: "Host name or address to bind odradek.metrics.port to; all interfaces if unset",
   }),
+  "odradek.metrics.compact": boolean(false, {
+    doc: "Whether /metrics has only those series of single topics, partitions and groups that the alerts and the dashboard need",
+  }),
   "odradek.metrics.group.offsets.max": int(10_000, {
     min: 0,
     doc: "Most committed offsets (one per group and partition) whose lag this broker's /metrics reports; 0 reports none",
