@@ -1,6 +1,7 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer, Timers } from "../../host/clock.ts";
 import type { Logger } from "../../host/log.ts";
+import { nextTurn } from "../../host/wait.ts";
 import type { TaskGroup } from "../../lib/async/task-group.ts";
 import { partitionName } from "../log/files/names.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
@@ -14,6 +15,7 @@ type TopicData = Input<typeof alterIsrRequest>["topics"][number];
 /** Batches proposals into one request, and limits the retry rate when the controller rejects them. */
 const LINGER_MS = 50;
 const VERSION = 0;
+const RESULTS_PER_TURN = 1000;
 
 export interface IsrUpdatesOptions {
   readonly timers: Timers;
@@ -89,8 +91,8 @@ export class IsrUpdates implements IsrPort {
         { brokerId, brokerEpoch, topics: topicsOf(items) },
         isNotController,
       );
+      await this.#onResponse(items, response);
       this.#sending = false;
-      this.#onResponse(items, response);
     } catch (error) {
       this.#sending = false;
       if (!this.#closed) throw error;
@@ -98,14 +100,15 @@ export class IsrUpdates implements IsrPort {
     this.#sendSoon();
   }
 
-  #onResponse(items: readonly PendingIsr[], response: Response): void {
-    const { log } = this.#options;
+  async #onResponse(items: readonly PendingIsr[], response: Response): Promise<void> {
+    const { log, timers } = this.#options;
     if (response.errorCode !== ErrorCode.NONE) {
       log.warn("Retrying ISR change", { partitions: items.length, error: errorName(response.errorCode) });
       return;
     }
     const results = resultsOf(response);
-    for (const { subject, proposal } of items) {
+    for (const [index, { subject, proposal }] of items.entries()) {
+      if (index > 0 && index % RESULTS_PER_TURN === 0) await nextTurn(timers);
       if (this.#pending.get(subject) !== proposal) continue;
       const result = results.get(partitionName(subject.topic, subject.partition));
       if (result === undefined) {

@@ -3,9 +3,11 @@ import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import { nextTurn } from "../../host/wait.ts";
+import { must } from "../../lib/assert.ts";
 import { errorCode, isOperational, settled, toError } from "../../lib/error.ts";
 import { forEach } from "../../lib/async/for-each.ts";
 import { TaskGroup } from "../../lib/async/task-group.ts";
+import { batchesOf } from "../../lib/collections/lists.ts";
 import type { LogManager } from "../log/manager/log-manager.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { partitionName } from "../log/files/names.ts";
@@ -48,7 +50,7 @@ export interface ReplicaManagerOptions {
   readonly brokerId: number;
   readonly logs: Pick<
     LogManager,
-    "get" | "getOrCreate" | "delete" | "isCompacted" | "mayBeUnflushed" | "repair" | "assignments"
+    "get" | "getOrCreate" | "delete" | "deleteAll" | "isCompacted" | "mayBeUnflushed" | "repair" | "assignments"
   >;
   /** replica.lag.time.max.ms */
   readonly lagMsMax: number;
@@ -167,6 +169,11 @@ export class ReplicaManager {
     return [...this.#partitions.values()].filter((partition) => partition !== "offline");
   }
 
+  /** The number of replicas, including those on failed disks. */
+  get size(): number {
+    return this.#partitions.size;
+  }
+
   /** The number of partitions on failed disks. */
   get offlineCount(): number {
     let count = 0;
@@ -185,7 +192,11 @@ export class ReplicaManager {
   start(): void {
     const { host, lagMsMax } = this.#options;
     this.#shrinkTimer = host.timers.after(lagMsMax / 2, () => {
-      for (const partition of this.#partitions.values()) if (partition !== "offline") partition.maybeShrink();
+      this.#tasks.run(() =>
+        host.scheduler.background().forEach(this.#partitions.values(), (partition) => {
+          if (partition !== "offline") partition.maybeShrink();
+        }),
+      );
       this.start();
     });
   }
@@ -276,12 +287,22 @@ export class ReplicaManager {
 
   async #changeRoles(changing: readonly Item<Leadership>[]): Promise<void> {
     const { followers, host } = this.#options;
-    await followers.unfollow(changing.map((item) => item.name));
+    await this.#unfollow(changing);
     for (let at = 0; at < changing.length; at += ROLES_PER_TURN) {
       if (at > 0) await nextTurn(host.timers);
       this.#becomeAll(changing.slice(at, at + ROLES_PER_TURN));
     }
     followers.closeIdle();
+  }
+
+  async #unfollow(items: readonly Item<unknown>[]): Promise<void> {
+    const { followers, host } = this.#options;
+    const stopping: Promise<void>[] = [];
+    for (const batch of batchesOf(items, ROLES_PER_TURN)) {
+      if (stopping.length > 0) await nextTurn(host.timers);
+      stopping.push(followers.unfollow(batch.map((item) => item.name)));
+    }
+    await Promise.all(stopping);
   }
 
   /** Gives each assigned partition its own topic's log. `wasAway`: the broker has registered since the last request. */
@@ -293,13 +314,18 @@ export class ReplicaManager {
     if (unchecked.length === 0) return;
     // These reject if ZooKeeper is unavailable. That is not a disk failure, and the controller retries.
     const identities = await this.#options.identitiesOf(topicsOf(unchecked));
-    await forEach(unchecked, LOGS_AT_ONCE, (item) => this.#matchLog(item, identities.get(item.topic)));
+    const pace = this.#options.host.scheduler.background();
+    await forEach(unchecked, LOGS_AT_ONCE, async (item) => {
+      await this.#matchLog(item, identities.get(item.topic));
+      await pace.step();
+    });
     const missing = unchecked.filter((item) => !this.#partitions.has(item.name));
     if (missing.length === 0) return;
     await this.#options.beforeCreate(topicsOf(missing));
     await forEach(missing, LOGS_AT_ONCE, async ({ topic, state }) => {
       if (!state.isNew && !this.#isClosed)
         await this.#options.logs.assignments.restore(topic, state.partitionIndex, identities.get(topic));
+      await pace.step();
     });
     const vanished = new Set(missing.filter((item) => this.#hasVanished(item)));
     const replicated = [...vanished].filter(({ state }) => state.replicas.length > 1);
@@ -474,21 +500,25 @@ export class ReplicaManager {
         if (state.deletePartition && this.#refused.delete(name)) this.#partitions.delete(name);
       for (const item of items) item.error = this.#mayStop(item);
       const { followers, logs } = this.#options;
-      await followers.unfollow(items.filter((item) => item.error === ErrorCode.NONE).map((item) => item.name));
+      await this.#unfollow(items.filter((item) => item.error === ErrorCode.NONE));
       const recreated = await this.#ofOtherTopics(items.filter((item) => item.state.deletePartition));
       const deleted = new Map<string, Item<StopState>>();
-      for (const item of items) if (item.error === ErrorCode.NONE && this.#stop(item)) deleted.set(item.name, item);
-      await forEach([...deleted.values()], LOGS_AT_ONCE, async (item) => {
-        const { name, topic, state } = item;
-        if (
-          await (recreated.has(name)
-            ? logs.assignments.setAside(name, "recreated")
-            : logs.delete(topic, state.partitionIndex))
-        )
-          return;
-        item.error = ErrorCode.KAFKA_STORAGE_ERROR;
-        this.#partitions.set(item.name, "offline");
+      await this.#options.host.scheduler.background().forEach(items, (item) => {
+        if (item.error === ErrorCode.NONE && this.#stop(item)) deleted.set(item.name, item);
       });
+      const names = [...deleted.keys()];
+      const failed = await logs.deleteAll(names.filter((name) => !recreated.has(name)));
+      await forEach(
+        names.filter((name) => recreated.has(name)),
+        LOGS_AT_ONCE,
+        async (name) => {
+          if (!(await logs.assignments.setAside(name, "recreated"))) failed.add(name);
+        },
+      );
+      for (const name of failed) {
+        must(deleted.get(name), "a deleted partition").error = ErrorCode.KAFKA_STORAGE_ERROR;
+        this.#partitions.set(name, "offline");
+      }
       followers.closeIdle();
       return items.map(({ topic, state, error }) => ({
         topicName: topic,

@@ -1,14 +1,17 @@
 import type { Family } from "../../../lib/metrics.ts";
 import { TaskGroup } from "../../../lib/async/task-group.ts";
+import { batchesOf } from "../../../lib/collections/lists.ts";
 import { BrokerConnection } from "../../client/connection/broker-connection.ts";
 import { ControllerLink } from "../../client/connection/controller-link.ts";
 import { PeerLink } from "../../client/connection/peer-link.ts";
 import { RACK_AWARE_SELECTOR } from "../../config/keys/log.ts";
+import type { TopicIdentity } from "../../log/files/topic-identity.ts";
 import { IsrUpdates } from "../../replication/isr-updates.ts";
 import { LogMoves } from "../../replication/log-moves.ts";
 import type { Partition } from "../../replication/partition.ts";
 import { ReplicaFetchers } from "../../replication/replica-fetchers.ts";
 import { ReplicaManager } from "../../replication/replica-manager.ts";
+import { ZNODES_AT_ONCE } from "../../znodes/batches.ts";
 import { readTopicIdentities } from "../../znodes/operations.ts";
 import { LeaderWatch } from "../health/leader-watch.ts";
 import { healthTiming } from "../health/timing.ts";
@@ -94,7 +97,13 @@ export function createReplication(
       await Promise.all([topicConfigs.load(zookeeper, created), topicIds.prefetch(created)]);
     },
     topicIdOf: (topic) => topicIds.cachedIdOf(topic),
-    identitiesOf: (topics) => zookeeper.run(readTopicIdentities(topics)),
+    identitiesOf: async (topics) => {
+      const identities = new Map<string, TopicIdentity>();
+      for (const batch of batchesOf(topics, ZNODES_AT_ONCE))
+        for (const [topic, identity] of await zookeeper.run(readTopicIdentities(batch)))
+          identities.set(topic, identity);
+      return identities;
+    },
     onRole: (topic, partition, leaderEpoch) => listeners.get(topic)?.(partition, leaderEpoch),
   });
   storage.onPartitionsOffline((partitions) => replicas.onDirectoryFailed(partitions));
