@@ -279,6 +279,23 @@ describe("creating and deleting logs", () => {
     expect([...(await machine.open()).logs].map((log) => log.endOffset)).toEqual([10, 10]);
   });
 
+  test("deleting many logs pauses, writes each checkpoint once, and reports those on a failed disk", async () => {
+    const machine = new Machine();
+    const manager = await machine.open({ directories: ["/d", "/e"] });
+    const logs: PartitionLog[] = [];
+    for (let index = 0; index < 300; index++) logs.push(await machine.create(manager, "t", index));
+    let checkpoints = 0;
+    machine.node.disk.inject = ({ operation, path }) => {
+      if (operation === "rename" && path.startsWith("/d/replication-offset-checkpoint")) checkpoints++;
+      return path.startsWith("/e/") ? "EIO" : undefined;
+    };
+    const deletion = manager.deleteAll(logs.map(({ name }) => name));
+    expect(manager.countIn("/d")).toBeGreaterThan(0);
+    const failed = await machine.settle(deletion);
+    expect(failed).toEqual(new Set(logs.filter((log) => log.logDirectory === "/e").map(({ name }) => name)));
+    expect([failed.size, manager.countIn("/d"), checkpoints]).toEqual([150, 0, 1]);
+  });
+
   test("a recreated log does not inherit the start offset of one whose deletion a kill interrupted", async () => {
     const machine = new Machine();
     const before = await machine.open();

@@ -149,13 +149,15 @@ export class LogManager {
   async deleteAll(names: readonly string[]): Promise<Set<string>> {
     const store = this.#store;
     const pace = store.context.scheduler.background();
-    const failed = new Set<string>();
+    // A log that is not found below has gone offline with its directory.
+    const failed = new Set(names.filter((name) => store.current.has(name)));
     const retired: PartitionLog[] = [];
     for (const name of names) {
       if (pace.spend(DELETION_ITEMS)) await pace.pause();
       while (store.busy.has(name)) await store.busy.get(name);
       if (store.state === "closed") break;
       const { future, current } = store.take(name);
+      if (current !== undefined) failed.delete(name);
       for (const log of [future, current].filter((one) => one !== undefined)) {
         if (!store.retire(log)) failed.add(name);
         retired.push(log);
