@@ -1,4 +1,5 @@
 import type { Clock, Timers } from "../../host/clock.ts";
+import { SLICE_ITEMS, type Pace } from "../../host/scheduler/pace.ts";
 import { partitionName } from "../log/files/names.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
@@ -65,11 +66,37 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
   }
 
   /**
-   * Records the follower's position before the first await, and not again after a wait: it dates from when the follower
-   * sent the request. Returns undefined if the session was closed meanwhile.
+   * Records the follower's position at once, and not again after a wait: it dates from when the follower sent the request.
+   * Only thousands of ISR changes interrupt that. Returns undefined if the session was closed meanwhile.
    */
-  fetch(options: FetchOptions): Promise<EntryResult<Entry>[] | undefined> {
-    this.#acknowledge();
+  fetch(options: FetchOptions, pace?: Pace): Promise<EntryResult<Entry>[] | undefined> {
+    // A copy: an acknowledgement may mark entries of this session dirty, and the next fetch handles those.
+    const entries = super.inReadOrder();
+    const arrivedMs = this.#options.clock.monotonicMs();
+    if (pace !== undefined && entries.length > SLICE_ITEMS) return this.#fetchMany(entries, arrivedMs, options, pace);
+    for (const entry of entries) this.#acknowledge(entry);
+    return this.#respond(arrivedMs, options);
+  }
+
+  async #fetchMany(
+    entries: readonly Entry[],
+    arrivedMs: number,
+    options: FetchOptions,
+    pace: Pace,
+  ): Promise<EntryResult<Entry>[] | undefined> {
+    // Otherwise the follower of a new session would seem silent during the pauses.
+    if (this.#clock.ms === Number.NEGATIVE_INFINITY) this.#clock.ms = arrivedMs;
+    for (const entry of entries) {
+      const wasChanging = isChangingIsr(entry);
+      this.#acknowledge(entry);
+      if (!wasChanging && isChangingIsr(entry) && pace.spend(1)) await pace.pause();
+      if (this.isClosed) return undefined;
+    }
+    return this.#respond(arrivedMs, options);
+  }
+
+  #respond(arrivedMs: number, options: FetchOptions): Promise<EntryResult<Entry>[] | undefined> {
+    this.#clock.ms = arrivedMs;
     return this.#pauseMs >= 1 ? this.#readAfterPause(options) : this.readOrWait(options);
   }
 
@@ -83,27 +110,23 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
     return this.readOrWait({ ...options, maxWaitMs: Math.max(0, options.maxWaitMs - pausedMs) });
   }
 
-  /** Reports the follower's fetch offset to each dirty partition for which the request is valid. */
-  #acknowledge(): void {
+  /** Reports the follower's fetch offset to the partition, if the request is valid for it. */
+  #acknowledge(entry: Entry): void {
     const { replicaId } = this.follower;
     const clock = this.#clock;
-    // Iterate over a copy: an acknowledgement may mark entries of this session dirty, and the next fetch handles those.
-    for (const entry of super.inReadOrder()) {
-      const { requested } = entry;
-      if (typeof entry.found === "number" || !entry.found.isRunning)
-        this.attach(entry, this.#options.find(requested.topic, requested.partition));
-      const { found } = entry;
-      if (typeof found === "number") continue;
-      entry.isAcknowledged = canServe(found, requested);
-      if (entry.isAcknowledged)
-        entry.isNonReplica = !found.fetchedBy(replicaId, {
-          fetchOffset: requested.fetchOffset,
-          logStartOffset: requested.logStartOffset,
-          clock,
-        });
-      else found.fetchEnded(replicaId, clock);
-    }
-    clock.ms = this.#options.clock.monotonicMs();
+    const { requested } = entry;
+    if (typeof entry.found === "number" || !entry.found.isRunning)
+      this.attach(entry, this.#options.find(requested.topic, requested.partition));
+    const { found } = entry;
+    if (typeof found === "number") return;
+    entry.isAcknowledged = canServe(found, requested);
+    if (entry.isAcknowledged)
+      entry.isNonReplica = !found.fetchedBy(replicaId, {
+        fetchOffset: requested.fetchOffset,
+        logStartOffset: requested.logStartOffset,
+        clock,
+      });
+    else found.fetchEnded(replicaId, clock);
   }
 
   /**
@@ -257,4 +280,8 @@ function canServe(partition: Partition, requested: FollowerPartition): boolean {
   )
     return false;
   return fetchOffset >= partition.log.startOffset && fetchOffset <= partition.log.endOffset;
+}
+
+function isChangingIsr({ found }: Entry): boolean {
+  return typeof found !== "number" && found.isChangingIsr;
 }

@@ -1,4 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
+import { SLICE_ITEMS } from "../../host/scheduler/pace.ts";
 import { offsetsIn, testBatch } from "../log/testing.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { UNREAD_CHANGES_MAX } from "./fetch-session.ts";
@@ -799,4 +800,20 @@ test("a follower that catches up finishes the nearest partition first", async ()
   for (const fetchOffset of [0, 1, 2, 3])
     served.push(Object.keys(await session.fetch({ "t-2": { fetchOffset } })).join());
   expect(served).toEqual(["t-2", "t-2", "t-2", "t-1"]);
+});
+
+test("a fetch that expands thousands of ISRs pauses between them, and one that changes none does not", async () => {
+  const bench = new Bench();
+  const count = SLICE_ITEMS + 10;
+  const all: Record<string, FetchParams> = {};
+  for (let index = 0; index < count; index++) all[bench.led({}, "t", index).log.name] = {};
+  const pace = bench.node.host.scheduler.background();
+  const joining = bench.start(all, { pace });
+  expect(bench.proposed.size).toBeLessThan(count);
+  expect((await bench.settle(joining)).partitions).toHaveLength(count);
+  expect(bench.proposed.size).toBe(count);
+
+  const spend = vi.spyOn(pace, "spend");
+  await bench.settle(bench.start(all, { pace }));
+  expect(spend).not.toHaveBeenCalled();
 });

@@ -1,3 +1,4 @@
+import type { Pace } from "../../host/scheduler/pace.ts";
 import { partitionName } from "../log/files/names.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
@@ -17,6 +18,7 @@ export interface FollowerFetch {
   readonly maxWaitMs: number;
   readonly partitions: readonly FollowerPartition[];
   readonly forgotten: readonly TopicPartition[];
+  readonly pace?: Pace;
 }
 
 export interface FollowerFetched {
@@ -74,17 +76,13 @@ export class FollowerSessions {
       this.#drop(session);
       return { errorCode: ErrorCode.NONE, sessionId: NO_SESSION, partitions: [] };
     }
-    const { minBytes, maxBytes, maxWaitMs } = request;
+    const { minBytes, maxBytes, maxWaitMs, pace } = request;
     try {
       // No await before this point: an acknowledgement must not wait for disk I/O.
-      const results = await session.fetch({
-        bound: "end",
-        leaderOnly: true,
-        minBytes,
-        maxBytes,
-        maxWaitMs,
-        firstBatch: "whole once",
-      });
+      const results = await session.fetch(
+        { bound: "end", leaderOnly: true, minBytes, maxBytes, maxWaitMs, firstBatch: "whole once" },
+        pace,
+      );
       if (results === undefined)
         return { errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH, sessionId: session.id, partitions: [] };
       session.responded(results, maxBytes);

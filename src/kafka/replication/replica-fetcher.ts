@@ -3,11 +3,12 @@ import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import { scaledTo } from "../../host/memory.ts";
-import { Sleeper } from "../../host/wait.ts";
+import { nextTurn, Sleeper } from "../../host/wait.ts";
 import { AssertionFailure, assertNever } from "../../lib/assert.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { Slots } from "../../lib/async/slots.ts";
 import { TaskGroup } from "../../lib/async/task-group.ts";
+import { batchesOf } from "../../lib/collections/lists.ts";
 import type { Link, PeerLink } from "../client/connection/peer-link.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
@@ -37,6 +38,9 @@ const UNREACHABLE_GRACE_MS = 1000;
 const REMOVALS_AT_ONCE = { min: 32, max: 256 } as const;
 /** A partition whose removal has ended joins the next fetch, so the current one must not wait for long. */
 const FETCH_WAIT_MS_DURING_REMOVALS = 50;
+const APPENDS_PER_TURN = 2000;
+
+type FetchedData = ReturnType<FetcherCore["fetched"]>;
 
 export interface ReplicaFetcherOptions {
   readonly host: Host;
@@ -208,13 +212,12 @@ export class ReplicaFetcher {
   // ---- local work
 
   /** Waits only for the truncations that remove no record, which is most of them. */
-  #truncateAll(truncations: readonly Truncation[]): Promise<unknown> {
-    const immediate: Promise<void>[] = [];
-    for (const truncation of truncations) {
-      if (truncation.offset >= truncation.endOffset) immediate.push(this.#truncate(truncation));
-      else this.#removeLater(truncation.followed, () => this.#truncate(truncation));
-    }
-    return Promise.all(immediate);
+  async #truncateAll(truncations: readonly Truncation[]): Promise<void> {
+    await this.#options.host.scheduler.background().map(truncations, (truncation) => {
+      if (!this.#core.isCurrent(truncation.followed)) return undefined;
+      if (truncation.offset >= truncation.endOffset) return this.#truncate(truncation);
+      return this.#removeLater(truncation.followed, () => this.#truncate(truncation));
+    });
   }
 
   #removeLater(followed: Followed, remove: () => Promise<void>): void {
@@ -248,20 +251,35 @@ export class ReplicaFetcher {
   }
 
   /**
-   * Starts all appends synchronously, and returns a promise if some are not written yet. The logs retain any buffers
-   * they still need, so the response buffer is then released.
+   * Starts the appends synchronously, unless they are very many, and returns a promise if some are not written yet. The
+   * logs retain any buffers they still need, so the response buffer is then released.
    */
   #append(response: Decoded<typeof fetch.response>): Promise<void> | void {
+    const fetched = this.#core.fetched(response, this.#nowMs());
+    const unwritten = fetched.length > APPENDS_PER_TURN ? [this.#appendInTurns(fetched)] : this.#startAppends(fetched);
+    if (unwritten.length > 0) return Promise.all(unwritten).then(() => this.#release(response));
+    return this.#release(response);
+  }
+
+  async #appendInTurns(fetched: FetchedData): Promise<void> {
+    const unwritten: Promise<unknown>[] = [];
+    for (const batch of batchesOf(fetched, APPENDS_PER_TURN)) {
+      if (unwritten.length > 0) await nextTurn(this.#options.host.timers);
+      unwritten.push(Promise.all(this.#startAppends(batch)));
+    }
+    await Promise.all(unwritten);
+  }
+
+  #startAppends(fetched: FetchedData): Promise<void>[] {
     const unwritten: Promise<void>[] = [];
     const nowMs = this.#nowMs();
-    for (const { followed, data } of this.#core.fetched(response, nowMs)) {
+    for (const { followed, data } of fetched) {
       // An earlier append may have failed and taken a whole log directory offline.
       if (!this.#core.isCurrent(followed)) continue;
       const work = this.#appendOne(followed, this.#core.admit(followed, data, nowMs));
       if (work !== undefined) unwritten.push(this.#work(followed, () => work));
     }
-    if (unwritten.length > 0) return Promise.all(unwritten).then(() => this.#release(response));
-    return this.#release(response);
+    return unwritten;
   }
 
   #release(response: Decoded<typeof fetch.response>): void {

@@ -189,6 +189,7 @@ async function fetchAsReplica(
     maxWaitMs: unknown.length > 0 ? 0 : request.maxWaitMs,
     partitions: requested,
     forgotten: forgottenOf(request),
+    pace: context.pace,
   });
   const results: PartitionResult[] = [];
   for (const { topic, partition, fetched } of partitions) {
