@@ -61,11 +61,17 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
     },
   });
   const directIsr = new DirectIsrWriter({ ...shared, replicas, inSyncMin, updates: replication.isr });
+  let isClosed = false;
+  let isEvicting = false;
   const evict = (): void => {
-    const { faults, controller } = membership;
-    if (!hasFaults(faults)) return;
-    for (const partition of replicas.partitions) partition.dropLostFollowers();
-    if (mustBypassController(faults, brokerId, controller?.controllerId ?? -1)) directIsr.writePending();
+    if (!hasFaults(membership.faults) || isEvicting) return;
+    isEvicting = true;
+    zookeeperTasks.run(async () => {
+      await host.scheduler.background().forEach(replicas.partitions, (partition) => partition.dropLostFollowers());
+      isEvicting = false;
+      const { faults, controller } = membership;
+      if (!isClosed && mustBypassController(faults, brokerId, controller?.controllerId ?? -1)) directIsr.writePending();
+    });
   };
   const health = new HealthWatch({
     ...shared,
@@ -92,7 +98,6 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
     zookeeperTasks.run(() => zookeeper.run(removeRegistration(brokerId, zookeeper.sessionId)).catch(failures.report));
   };
   let tickedMs = host.clock.monotonicMs();
-  let isClosed = false;
   const tick = (): void => {
     const nowMs = host.clock.monotonicMs();
     // A stall of this process says nothing about its peers or its disk.
