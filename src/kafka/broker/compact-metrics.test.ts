@@ -12,7 +12,7 @@ import { COMPACT_SERIES_MAX, largest } from "./compact-metrics.ts";
 
 type Scrape = Map<string, ExposedFamily>;
 
-/** Only partition 0 of "t" has a lag that an alert looks at, and a dropped job. The topic "idle" has no records. */
+/** Each group lags by more than 100 on one of the two partitions of "t". The topic "idle" has no records. */
 async function scrapeWith(isCompact: boolean, idlePartitions: number): Promise<Scrape> {
   const cluster = await SimulatedBrokers.start(1, [`odradek.metrics.compact=${isCompact}`]);
   const { world } = cluster;
@@ -61,7 +61,7 @@ test("a compact scrape has the series that the alert rules read, except those fa
     'kafka_consumergroup_lag{consumergroup="q",partition="0",topic="t"}',
     'odradek_share_group_dropped_total{consumergroup="q",partition="1",topic="t"}',
   ]);
-  expect(valuesOf(compact, "kafka_consumergroup_lag")).toEqual([101]);
+  expect(valuesOf(compact, "kafka_consumergroup_lag")).toEqual([101, 102]);
   expect(shippedRules().find(({ alert }) => alert === "OdradekGroupStalled")?.expr).toContain("} > 100\n");
 });
 

@@ -813,7 +813,8 @@ test("a fetch that expands thousands of ISRs pauses between them, and one that c
   expect((await bench.settle(joining)).partitions).toHaveLength(count);
   expect(bench.proposed.size).toBe(count);
 
+  for (const partition of bench.partitions.values()) bench.commit(partition);
   const spend = vi.spyOn(pace, "spend");
   await bench.settle(bench.start(all, { pace }));
-  expect(spend).not.toHaveBeenCalled();
+  expect(spend.mock.calls.length).toBe(0);
 });
