@@ -36,7 +36,7 @@ import type { AbortedTxn } from "./indexes/txn-index.ts";
 import type { WriteDone } from "./append/write-queue.ts";
 import type { RecordWork } from "./work/record-work.ts";
 import { LogState } from "./log-state.ts";
-import { abandon, close } from "./operations/close.ts";
+import { abandon, close, retire } from "./operations/close.ts";
 import { deleteOldSegments, pruneSnapshots } from "./operations/delete-old.ts";
 import { skipTo, takeOver } from "./operations/move.ts";
 import { rebuildIndexes, type IndexRebuild } from "./operations/rebuild-indexes.ts";
@@ -610,6 +610,11 @@ export class PartitionLog {
   /** Flushes, trims and closes all files, so that the next startup needs no recovery. */
   close(): Promise<void> {
     return close(this.#state);
+  }
+
+  /** Takes the log out of service. `abandon` must follow. */
+  retire(): void {
+    retire(this.#state);
   }
 
   /** Closes the log without writing, because it is being deleted or its disk failed. Later errors are not reported. */

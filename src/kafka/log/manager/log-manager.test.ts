@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { shortOrFull } from "../../../../test/support/harness/iterations.ts";
 import type { Host } from "../../../host/host.ts";
 import { World } from "../../../host/sim/world.ts";
@@ -511,6 +511,28 @@ describe("a log directory failure", () => {
     machine.node.disk.inject = (call) => (call.operation === "write" ? "EIO" : undefined);
     append(log, 1);
     expect(machine.world.failures.map((failure) => errorCode(failure.reason))).toEqual(["ERR_NO_LOG_DIRECTORY"]);
+  });
+
+  test("takes all its logs out of service at once, and closes their files in slices", async () => {
+    const machine = new Machine();
+    const manager = await machine.open({ directories: ["/d", "/e"] });
+    const logs = await machine.settle(
+      Promise.all(
+        Array.from({ length: 600 }, (_, index) => {
+          manager.prefer(`t-${index}`, "/d");
+          return manager.getOrCreate("t", index);
+        }),
+      ),
+    );
+    const abandons = logs.map((log) => vi.spyOn(log, "abandon"));
+    machine.node.disk.inject = ({ operation }) => (operation === "rename" ? "EIO" : undefined);
+    const deletion = manager.delete("t", 0);
+    expect(logs.filter(({ isOpen }) => isOpen)).toEqual([]);
+    await machine.world.run({ until: () => abandons[1].mock.calls.length > 0, withinMs: 1000 });
+    expect(abandons[599].mock.calls.length).toBe(0);
+    expect(await machine.settle(deletion)).toBe(false);
+    await machine.run(1000);
+    expect(machine.node.resources.files.filter((path) => path.startsWith("/d/"))).toEqual([]);
   });
 
   test("during a deletion is reported, because the log may reappear at the next startup", async () => {

@@ -151,7 +151,7 @@ export class LogManager {
     const pace = store.context.scheduler.background();
     // A log that is not found below has gone offline with its directory.
     const failed = new Set(names.filter((name) => store.current.has(name)));
-    const retired: PartitionLog[] = [];
+    const deleted: PartitionLog[] = [];
     for (const name of names) {
       if (pace.spend(DELETION_ITEMS)) await pace.pause();
       while (store.busy.has(name)) await store.busy.get(name);
@@ -159,13 +159,13 @@ export class LogManager {
       const { future, current } = store.take(name);
       if (current !== undefined) failed.delete(name);
       for (const log of [future, current].filter((one) => one !== undefined)) {
-        if (!store.retire(log)) failed.add(name);
-        retired.push(log);
+        if (!store.markDeleted(log)) failed.add(name);
+        deleted.push(log);
       }
     }
     // The directories may be unlocked already. The next start drops the checkpoints' entries.
     if (store.state === "closed") return new Set(names);
-    for (const { name } of await store.forget(retired)) failed.add(name);
+    for (const { name } of await store.forget(deleted)) failed.add(name);
     return failed;
   }
 

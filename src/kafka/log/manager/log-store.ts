@@ -174,8 +174,8 @@ export class LogStore {
 
   /** Deletes a log that is no longer registered. Resolves with false if the disk failed. */
   async discard(log: PartitionLog): Promise<boolean> {
-    const retired = this.retire(log);
-    return (await this.forget([log])).length === 0 && retired;
+    const isMarked = this.markDeleted(log);
+    return (await this.forget([log])).length === 0 && isMarked;
   }
 
   /** Makes it durable that the logs' directories are gone, and drops their checkpoints. Returns those whose disk failed. */
@@ -197,7 +197,7 @@ export class LogStore {
   }
 
   /** The first step of `discard`: renames the directory. False if the disk failed. */
-  retire(log: PartitionLog): boolean {
+  markDeleted(log: PartitionLog): boolean {
     const { disk } = this.options.host;
     const target = `${log.logDirectory}/${deletedDirectoryName(log.topic, log.partition, this.#uniqueId())}`;
     const abandoned = log.abandon();
@@ -315,10 +315,8 @@ export class LogStore {
     const offline = gone.filter((log) => this.current.get(log.name) === log).map((log) => log.name);
     for (const logs of [this.current, this.futures])
       for (const log of gone) if (logs.get(log.name) === log) logs.delete(log.name);
-    for (const log of gone) {
-      const abandoned = log.abandon();
-      this.tasks.run(() => abandoned);
-    }
+    for (const log of gone) log.retire();
+    this.tasks.run(async () => void (await this.context.scheduler.background().map(gone, (log) => log.abandon())));
     this.tasks.run(() => directory.unlock());
     if (this.state !== "open") return;
     this.options.onDirectoryFailed(path, error, offline);

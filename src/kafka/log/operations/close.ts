@@ -24,8 +24,12 @@ export async function close(log: LogState): Promise<void> {
   });
 }
 
-export async function abandon(log: LogState): Promise<void> {
+export function retire(log: LogState): void {
   if (log.access.isOpen) log.access.state = "retired";
+}
+
+export async function abandon(log: LogState): Promise<void> {
+  retire(log);
   log.appender.hurryEpochs();
   while (log.access.busy !== undefined) await log.access.busy;
   await log.appender.queue.settled();
