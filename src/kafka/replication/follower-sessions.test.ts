@@ -808,13 +808,15 @@ test("a fetch that expands thousands of ISRs pauses between them, and one that c
   const all: Record<string, FetchParams> = {};
   for (let index = 0; index < count; index++) all[bench.led({}, "t", index).log.name] = {};
   const pace = bench.node.host.scheduler.background();
-  const joining = bench.start(all, { pace });
+  const fetch = bench.sessions.fetch.bind(bench.sessions);
+  bench.sessions.fetch = (request) => fetch(request, pace);
+  const joining = bench.start(all);
   expect(bench.proposed.size).toBeLessThan(count);
   expect((await bench.settle(joining)).partitions).toHaveLength(count);
   expect(bench.proposed.size).toBe(count);
 
   for (const partition of bench.partitions.values()) bench.commit(partition);
   const spend = vi.spyOn(pace, "spend");
-  await bench.settle(bench.start(all, { pace }));
+  await bench.settle(bench.start(all));
   expect(spend.mock.calls.length).toBe(0);
 });

@@ -18,7 +18,6 @@ export interface FollowerFetch {
   readonly maxWaitMs: number;
   readonly partitions: readonly FollowerPartition[];
   readonly forgotten: readonly TopicPartition[];
-  readonly pace?: Pace;
 }
 
 export interface FollowerFetched {
@@ -66,7 +65,7 @@ export class FollowerSessions {
    * Responds immediately if there is enough data, an error or a divergence; otherwise within `maxWaitMs`. A full
    * response (session epoch 0 or -1) contains every requested partition, an incremental one only those with changes.
    */
-  async fetch(request: FollowerFetch): Promise<FollowerFetched> {
+  async fetch(request: FollowerFetch, pace?: Pace): Promise<FollowerFetched> {
     const isFull = isFullFetch(request.sessionEpoch);
     const session = isFull ? this.#create(request) : this.#resume(request);
     if (typeof session === "number") return { errorCode: session, sessionId: NO_SESSION, partitions: [] };
@@ -76,7 +75,7 @@ export class FollowerSessions {
       this.#drop(session);
       return { errorCode: ErrorCode.NONE, sessionId: NO_SESSION, partitions: [] };
     }
-    const { minBytes, maxBytes, maxWaitMs, pace } = request;
+    const { minBytes, maxBytes, maxWaitMs } = request;
     try {
       // No await before this point: an acknowledgement must not wait for disk I/O.
       const results = await session.fetch(

@@ -179,18 +179,20 @@ async function fetchAsReplica(
   if (requested.length > SLICE_ITEMS)
     ({ requested, unknown } = await withoutUnknown(replicas, requested, context.pace));
   if (unknown.length > 0 && isIncremental(request, context.apiVersion)) return SESSION_NOT_FOUND;
-  const { errorCode, sessionId, partitions } = await replicas.sessions.fetch({
-    replicaId: replicaIdOf(request),
-    clientId: context.clientId ?? "",
-    sessionId: context.apiVersion < SESSIONS_FROM ? NO_SESSION : request.sessionId,
-    sessionEpoch: context.apiVersion < SESSIONS_FROM || unknown.length > 0 ? FINAL_EPOCH : request.sessionEpoch,
-    minBytes: request.minBytes,
-    maxBytes: Math.min(request.maxBytes, fetchBytesMax),
-    maxWaitMs: unknown.length > 0 ? 0 : request.maxWaitMs,
-    partitions: requested,
-    forgotten: forgottenOf(request),
-    pace: context.pace,
-  });
+  const { errorCode, sessionId, partitions } = await replicas.sessions.fetch(
+    {
+      replicaId: replicaIdOf(request),
+      clientId: context.clientId ?? "",
+      sessionId: context.apiVersion < SESSIONS_FROM ? NO_SESSION : request.sessionId,
+      sessionEpoch: context.apiVersion < SESSIONS_FROM || unknown.length > 0 ? FINAL_EPOCH : request.sessionEpoch,
+      minBytes: request.minBytes,
+      maxBytes: Math.min(request.maxBytes, fetchBytesMax),
+      maxWaitMs: unknown.length > 0 ? 0 : request.maxWaitMs,
+      partitions: requested,
+      forgotten: forgottenOf(request),
+    },
+    context.pace,
+  );
   const results: PartitionResult[] = [];
   for (const { topic, partition, fetched } of partitions) {
     replicas.traffic.replicationBytesOut += fetched.bytes;
