@@ -166,7 +166,9 @@ export class ReplicaManager {
   }
 
   get partitions(): readonly Partition[] {
-    return [...this.#partitions.values()].filter((partition) => partition !== "offline");
+    const online: Partition[] = [];
+    for (const partition of this.#partitions.values()) if (partition !== "offline") online.push(partition);
+    return online;
   }
 
   /** The number of replicas, including those on failed disks. */
