@@ -88,7 +88,9 @@ const pathOperations: Omit<Disk, "open" | "openSync"> = {
   needsSync,
   statSync(path) {
     try {
-      return statOf(fs.statSync(path));
+      // An exception costs more than the call.
+      const stats = fs.statSync(path, { throwIfNoEntry: false });
+      return stats && statOf(stats);
     } catch (error) {
       if (isMissing(error)) return undefined;
       throw error;

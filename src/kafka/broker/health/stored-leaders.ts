@@ -69,7 +69,8 @@ export class StoredLeaders {
   async #readSome(): Promise<void> {
     const { zookeeper, metadata } = this.#options;
     const { topicsVersion } = metadata;
-    const batch = [...this.#unread].slice(0, READS_AT_ONCE);
+    const batch: string[] = [];
+    for (const path of this.#unread) if (batch.push(path) === READS_AT_ONCE) break;
     for (const path of batch) this.#unread.delete(path);
     const replies = await zookeeper.run(sendAfterSync(batch.map((path) => getData(path, true))));
     // A name may now be another topic's. The next refresh reads everything again.
