@@ -9,6 +9,7 @@ import { paths } from "../znodes/paths.ts";
 import { sendOne, create, setData, unexpected, ZkCode, type Step, type ZkRequest } from "../znodes/requests.ts";
 import { assign, encodeTopic, type TopicZnode } from "../znodes/topic.ts";
 import { placeReplicas, type Candidate, type RackRule } from "./assignment.ts";
+import { TopicNames, type ExistingTopics } from "./topic-names.ts";
 
 export type CreatableTopic = Decoded<typeof createTopicsRequest>["topics"][number];
 
@@ -16,7 +17,7 @@ export interface TopicRules extends RackRule {
   /** Live brokers, by ascending id. */
   readonly brokers: readonly Candidate[];
   /** All topics in the cluster, including those being deleted. */
-  readonly topics: Iterable<string>;
+  readonly topics: ExistingTopics;
   /** num.partitions and default.replication.factor, for a -1 in the request. */
   readonly numPartitions: number;
   readonly replicationFactor: number;
@@ -68,18 +69,14 @@ export function* planTopicsInSteps(
   rules: TopicRules,
   isRepeated: (topic: CreatableTopic) => boolean,
 ): Steps<TopicPlan[]> {
-  const topics = new TopicNames();
-  for (const name of rules.topics) {
-    topics.add(name);
-    yield 0.5;
-  }
+  const topics = new TopicNames(rules.topics);
   const plans: TopicPlan[] = [];
   const budget = { partitions: NEW_PARTITIONS_MAX };
   for (const topic of requested) {
     const before = budget.partitions;
     const plan = isRepeated(topic)
       ? reject(topic, ErrorCode.INVALID_REQUEST, "the request names the topic more than once")
-      : planTopic(topic, topics, rules, budget);
+      : yield* planTopic(topic, topics, rules, budget);
     // Topics in one request must not collide with each other either, unless they are only validated.
     if (plan.kind === "create" && !rules.validateOnly) topics.add(topic.name);
     plans.push(plan);
@@ -119,12 +116,12 @@ export function topicNameProblem(name: string): string | undefined {
     : "a topic's name may hold ASCII letters, digits, '.', '_' and '-' only";
 }
 
-function planTopic(
+function* planTopic(
   topic: CreatableTopic,
   topics: TopicNames,
   rules: TopicRules,
   budget: { partitions: number },
-): TopicPlan {
+): Steps<TopicPlan> {
   if (!rules.mayCreate(topic.name))
     return reject(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED, "not authorized to create the topic");
   if (topics.has(topic.name)) return reject(topic, ErrorCode.TOPIC_ALREADY_EXISTS, `topic ${topic.name} exists`);
@@ -157,7 +154,7 @@ function planTopic(
   }
   const nameProblem = topicNameProblem(topic.name);
   if (nameProblem !== undefined) return reject(topic, ErrorCode.INVALID_TOPIC_EXCEPTION, nameProblem);
-  const colliding = topics.colliding(topic.name);
+  const colliding = yield* topics.colliding(topic.name);
   if (colliding.length > 0)
     return reject(
       topic,
@@ -198,30 +195,6 @@ export const placementErrors = {
   replication: ErrorCode.INVALID_REPLICATION_FACTOR,
   racks: ErrorCode.UNKNOWN_SERVER_ERROR,
 } as const;
-
-class TopicNames {
-  /** Keyed by the name as used in metrics, where '.' becomes '_'. */
-  readonly #byFlatName = new Map<string, Set<string>>();
-
-  add(name: string): void {
-    const flat = flatName(name);
-    const alike = this.#byFlatName.get(flat);
-    if (alike === undefined) this.#byFlatName.set(flat, new Set([name]));
-    else alike.add(name);
-  }
-
-  has(name: string): boolean {
-    return this.#byFlatName.get(flatName(name))?.has(name) === true;
-  }
-
-  colliding(name: string): string[] {
-    return [...(this.#byFlatName.get(flatName(name)) ?? [])];
-  }
-}
-
-function flatName(name: string): string {
-  return name.replaceAll(".", "_");
-}
 
 /** The brokers need not be alive. */
 function assignmentProblem(assigned: ReadonlyMap<number, readonly number[]>): string | undefined {

@@ -33,7 +33,7 @@ async function setUp({ isController = true } = {}) {
     metadata,
     numPartitions: 1,
     replicationFactor: 1,
-    controllerTopics: () => [],
+    controllerTopics: () => undefined,
     whenPropagated: () => Promise.resolve(),
   });
   const served = await Served.start(

@@ -8,7 +8,7 @@ import { createPartitions, type createPartitionsResponse } from "../../protocol/
 import type { TopicAdmin } from "../topics/topic-admin.ts";
 
 export interface CreatePartitionsServices {
-  readonly topics: Pick<TopicAdmin, "addPartitions" | "whenCreated">;
+  readonly topics: Pick<TopicAdmin, "addPartitions" | "whenLed" | "whenPropagated">;
   /** The topics being deleted, or undefined if this broker is not the controller. */
   deleting(): ReadonlySet<string> | undefined;
 }
@@ -61,9 +61,11 @@ export function createPartitionsRoute(services: CreatePartitionsServices): Route
       const results = await pace.map(await pace.map(topics, grow, WAITING_ITEMS_MAX), async (grown) => {
         if ("errorCode" in grown) return grown;
         const done =
-          validateOnly || (timeoutMs > 0 && (await services.topics.whenCreated(grown.name, grown.count, timeoutMs)));
+          validateOnly || (timeoutMs > 0 && (await services.topics.whenLed(grown.name, grown.count, timeoutMs)));
         return resultOf(grown.name, done ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT);
       });
+      const hasGrown = !validateOnly && results.some(({ errorCode }) => errorCode === ErrorCode.NONE);
+      if (hasGrown) await services.topics.whenPropagated(timeoutMs);
       return { throttleTimeMs: 0, results };
     },
   );

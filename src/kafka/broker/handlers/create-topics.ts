@@ -52,16 +52,20 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
       repeated,
     });
 
-    const describe = async (outcome: TopicOutcome): Promise<Result> => {
+    const waits = !request.validateOnly && request.timeoutMs > 0;
+    const led = await pace.map(outcomes, (outcome) => {
+      if (!waits || outcome.kind === "failed") return false;
+      pace.spend(outcome.plan.replicas.length);
+      return services.topics.whenLed(outcome.plan.name, outcome.plan.replicas.length, request.timeoutMs);
+    });
+    if (led.includes(true)) await services.topics.whenPropagated(request.timeoutMs);
+
+    const describe = async (outcome: TopicOutcome, index: number): Promise<Result> => {
       if (outcome.kind === "failed")
         return { name: outcome.name, errorCode: outcome.errorCode, errorMessage: outcome.message, configs: null };
       const { plan } = outcome;
       pace.spend(DESCRIBED_TOPIC_ITEMS);
-      const timedOut =
-        !request.validateOnly &&
-        (request.timeoutMs <= 0 ||
-          !(await services.topics.whenCreated(plan.name, plan.replicas.length, request.timeoutMs)));
-      if (timedOut)
+      if (!request.validateOnly && led[index] !== true)
         return { name: plan.name, errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: null, configs: null };
       const id =
         context.apiVersion >= TOPIC_IDS_FROM && !request.validateOnly

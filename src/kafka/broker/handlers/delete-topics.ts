@@ -48,7 +48,7 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
       if (!permits(context, deleteTopics, onTopic("Delete", topic)))
         return { name: topic, topicId, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED };
       if (!services.metadata.hasTopic(topic)) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-      if (context.meter?.admitMutations(services.metadata.partitions(topic).length) === false)
+      if (context.meter?.admitMutations(services.metadata.partitionCount(topic)) === false)
         return failed(ErrorCode.THROTTLING_QUOTA_EXCEEDED);
       context.pace.spend(DELETION_ITEMS);
       const id =
@@ -59,7 +59,10 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
     };
 
     if (rejection === undefined) await services.topicIds.learn(requested, services.metadata);
-    return { responses: await context.pace.map(requested, one) };
+    const responses = await context.pace.map(requested, one);
+    const hasDeleted = responses.some(({ errorCode }) => errorCode === ErrorCode.NONE);
+    if (hasDeleted) await services.topics.whenPropagated(request.timeoutMs);
+    return { responses };
   });
 }
 

@@ -14,7 +14,7 @@ export function createTopicAdmin(
     numPartitions: config.numPartitions,
     replicationFactor: config.defaultReplicationFactor,
     onePerRack: config.oneReplicaPerRack,
-    controllerTopics: () => membership.controller?.topics ?? [],
+    controllerTopics: () => membership.controller?.context.topics,
     explainDeletion: (topic) => membership.controller?.explainDeletion(topic),
     whenDeleted: (topic, msMax) => membership.controller?.whenDeleted(topic, msMax),
     whenPropagated: async (msMax) => membership.controller?.whenPropagated(msMax),

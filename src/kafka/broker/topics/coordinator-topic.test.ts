@@ -42,7 +42,7 @@ async function setUp(
     metadata,
     numPartitions: 1,
     replicationFactor: 1,
-    controllerTopics: () => [],
+    controllerTopics: () => undefined,
     whenPropagated: () => Promise.resolve(),
   });
   const sizes = {

@@ -46,7 +46,7 @@ function setUp(racks: readonly (string | null)[]) {
     metadata,
     numPartitions: 16,
     replicationFactor: 2,
-    controllerTopics: () => [],
+    controllerTopics: () => undefined,
     whenPropagated: () => Promise.resolve(),
   });
   return { admin, written };
@@ -91,7 +91,7 @@ test("a creation waits for the other brokers' metadata, for half a second at mos
       metadata,
       numPartitions: 1,
       replicationFactor: 1,
-      controllerTopics: () => [],
+      controllerTopics: () => undefined,
       whenPropagated,
     });
     world.after(100, () => updateCache(metadata, [{ id: 1 }], { t: [1] }));

@@ -19,6 +19,7 @@ import {
   type TopicPlan,
   type TopicRules,
 } from "../../controller/create-topics.ts";
+import type { ExistingTopics } from "../../controller/topic-names.ts";
 import type { RequestMeter } from "../../network/request-meter.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { queueTopicDeletion } from "../../znodes/operations.ts";
@@ -40,7 +41,7 @@ export interface TopicAdminOptions extends RackRule {
   /** default.replication.factor */
   readonly replicationFactor: number;
   /** The topics that the controller knows, including those being deleted. Empty on other brokers. */
-  controllerTopics(): Iterable<string>;
+  controllerTopics(): ReadonlyMap<string, unknown> | undefined;
   /** On the controller, what the deletion of a topic is waiting for, if it is being deleted. */
   explainDeletion?(topic: string): string | undefined;
   /** On the controller, waits for a deletion that has begun; see Controller.whenDeleted. */
@@ -124,15 +125,24 @@ export class TopicAdmin {
       .toSorted((a, b) => a.id - b.id);
   }
 
+  #existingTopics(): ExistingTopics {
+    const { metadata } = this.#options;
+    const known = this.#options.controllerTopics();
+    return {
+      has: (name) => metadata.hasTopic(name) || known?.has(name) === true,
+      [Symbol.iterator]: () => [...metadata.topics, ...(known?.keys() ?? [])].values(),
+    };
+  }
+
   async #create(
     requested: readonly CreatableTopic[],
     options: WriteOptions & { readonly brokers: readonly Candidate[] },
   ): Promise<TopicOutcome[]> {
-    const { host, metadata, numPartitions, replicationFactor, onePerRack } = this.#options;
+    const { host, numPartitions, replicationFactor, onePerRack } = this.#options;
     const { pace = new Pace(), repeated } = options;
     const rules: TopicRules = {
       brokers: options.brokers,
-      topics: [...metadata.topics, ...this.#options.controllerTopics()],
+      topics: this.#existingTopics(),
       numPartitions,
       replicationFactor,
       onePerRack,
@@ -197,33 +207,42 @@ export class TopicAdmin {
     return this.#options.zookeeper.run(queueTopicDeletion(name));
   }
 
-  /**
-   * Resolves with true once this broker's metadata has `count` partitions of the topic, each with a leader, and with
-   * false after `timeoutMs`. On the controller it also waits for the other responsive brokers, so that a client finds
-   * the topic on whichever broker it asks next. Apache Kafka does not guarantee that.
-   */
+  /** `whenLed` and then `whenPropagated`, for one topic. */
   async whenCreated(name: string, count: number, timeoutMs: number): Promise<boolean> {
-    const { metadata } = this.#options;
-    const created = await this.#within(timeoutMs, () => {
-      const partitions = metadata.partitions(name);
-      return partitions.length >= count && partitions.every((partition) => partition.leader >= 0);
-    });
-    if (created) await this.#options.whenPropagated(Math.min(timeoutMs, PROPAGATION_WAIT_MS_MAX));
+    const created = await this.whenLed(name, count, timeoutMs);
+    if (created) await this.whenPropagated(timeoutMs);
     return created;
   }
 
   /**
-   * Resolves with true once the topic can be created again through any responsive broker, and with false after
-   * `timeoutMs`. It does not wait for a broker that is down. Apache Kafka waits only for its own metadata.
+   * Resolves with true once this broker's metadata has `count` partitions of the topic, each with a leader, and with
+   * false after `timeoutMs`.
+   */
+  whenLed(name: string, count: number, timeoutMs: number): Promise<boolean> {
+    const { metadata } = this.#options;
+    return this.#within(
+      timeoutMs,
+      () => metadata.partitionCount(name) >= count && metadata.partitions(name).every(({ leader }) => leader >= 0),
+    );
+  }
+
+  /**
+   * Resolves with true once the topic can be created again, and with false after `timeoutMs`. It does not wait for a
+   * broker that is down. Apache Kafka waits only for its own metadata.
    */
   async whenDeleted(name: string, timeoutMs: number): Promise<boolean> {
     const { host, metadata } = this.#options;
     const deadlineMs = host.clock.monotonicMs() + timeoutMs;
-    const leftMs = (): number => Math.max(0, deadlineMs - host.clock.monotonicMs());
     if (!(await this.#within(timeoutMs, () => !metadata.hasTopic(name)))) return false;
-    if ((await this.#options.whenDeleted?.(name, leftMs())) === false) return false;
-    await this.#options.whenPropagated(Math.min(leftMs(), PROPAGATION_WAIT_MS_MAX));
-    return true;
+    return (await this.#options.whenDeleted?.(name, Math.max(0, deadlineMs - host.clock.monotonicMs()))) !== false;
+  }
+
+  /**
+   * On the controller, waits until the other responsive brokers know of the changes so far, so that a client finds them on
+   * whichever broker it asks next. Apache Kafka does not guarantee that. One call serves all topics of a request.
+   */
+  whenPropagated(timeoutMs: number): Promise<void> {
+    return this.#options.whenPropagated(Math.min(timeoutMs, PROPAGATION_WAIT_MS_MAX));
   }
 
   #within(timeoutMs: number, done: () => boolean): Promise<boolean> {
