@@ -744,8 +744,9 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a reassignment ends before all new replicas are in sync",
     file: REASSIGNMENT,
-    find: "if (isReady(context, partition)) ready.set(partition, assign(targetReplicas(partition.assignment)));",
-    replace: "ready.set(partition, assign(partition.leadership?.isr ?? []));",
+    find: "if (ready.size === 0) return;",
+    replace:
+      "for (const each of context.reassigning) ready.set(each, assign(each.leadership?.isr ?? [])); if (ready.size === 0) return;",
     by: { file: "reassignment-scenarios", title: "a partition moves only when" },
   },
   {

@@ -48,13 +48,14 @@ export function* onAlterIsr(state: ControllerState, event: ControllerEvent & { k
       if (typeof validated === "object" && "partition" in validated) writes.set(partition, validated);
       else outcomes.set(partition, validated);
     }
+    yield* state.slices.spend(topic.partitions.length);
   }
   yield* write(state, [...writes.values()], outcomes);
   batch.addUpdateMetadata(context.brokers.keys(), [...outcomes.keys()]);
-  batch.send();
+  yield* batch.send();
   answer(
     ErrorCode.NONE,
-    request.topics.map(({ name, partitions }) => ({
+    yield* state.slices.map(request.topics, ({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex }) =>
         partitionResponse(partitionIndex, outcomeOf(context.partition(name, partitionIndex), outcomes)),
@@ -88,7 +89,7 @@ function* write(
 ): Step<void> {
   const { written, failed, retry } = yield* writePartitionStates(state, writes);
   for (const { partition, leadership } of written) {
-    partition.leadership = leadership;
+    state.context.setLeadership(partition, leadership);
     outcomes.set(partition, leadership);
   }
   if (written.length > 0)
@@ -117,7 +118,7 @@ function* write(
         version: wanted.get(partition)?.zkVersion,
         current: found.zkVersion,
       });
-    if (found.controllerEpoch <= state.context.epoch) partition.leadership = found;
+    if (found.controllerEpoch <= state.context.epoch) state.context.setLeadership(partition, found);
   }
 }
 

@@ -54,7 +54,7 @@ export function* onBrokerModification(state: ControllerState, brokerId: number):
   if (registration === undefined || (sameEndpoints(registration, known) && sameFeatures(registration, known))) return;
   context.brokers.set(brokerId, { ...registration, epoch: known.epoch });
   batch.addUpdateMetadata(context.brokers.keys(), []);
-  batch.send();
+  yield* batch.send();
 }
 
 /** Reads and watches the registered brokers, in ascending id order. Omits those that lack a finalized feature. */
@@ -95,7 +95,7 @@ export function* takeReplicasOffline(state: ControllerState, replicas: readonly 
   yield* failReplicaDeletion(state, replicas);
   if (leaderless.length > 0) return;
   batch.addUpdateMetadata(context.brokers.keys(), []);
-  batch.send();
+  yield* batch.send();
 }
 
 /**
@@ -114,9 +114,9 @@ export function* onLeaderAndIsrResponse(
   }
   const failed: Replica[] = [];
   const repaired: Replica[] = [];
-  for (const { topicName, partitionIndex, errorCode } of response.partitionErrors) {
+  yield* state.slices.forEach(response.partitionErrors, ({ topicName, partitionIndex, errorCode }) => {
     const partition = state.context.partition(topicName, partitionIndex);
-    if (partition === undefined) continue;
+    if (partition === undefined) return;
     // A broker checks its storage first, so a stale epoch also shows that the replica is usable.
     if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.STALE_CONTROLLER_EPOCH) {
       if (partition.offlineDirs.delete(broker) && !state.context.deletionQueued.has(topicName))
@@ -126,7 +126,7 @@ export function* onLeaderAndIsrResponse(
       // For a topic that is being deleted, the StopReplica response decides.
       if (!state.context.deletionQueued.has(topicName)) failed.push({ partition, broker });
     }
-  }
+  });
   if (failed.length > 0) yield* takeReplicasOffline(state, failed);
   if (repaired.length === 0) return;
   yield* changeReplicaStates(state, repaired, "online");
@@ -148,14 +148,14 @@ function* startBrokers(state: ControllerState, started: readonly LiveBroker[]): 
   }
   forgetOfflineDirs(state, ids);
   batch.addUpdateMetadata(others, []);
-  batch.send();
+  yield* batch.send();
   batch.addUpdateMetadata(
     ids,
     context.partitionsWhere(
       (partition) => partition.leadership !== undefined && !context.deletionQueued.has(partition.topic),
     ),
   );
-  batch.send();
+  yield* batch.send();
   yield* bringReplicasOnline(state, ids);
   yield* bringPartitionsOnline(state);
   yield* retryDeletions(state, new Set(context.replicasOn(ids).map(({ partition }) => partition.topic)));
@@ -173,7 +173,7 @@ function* failBrokers(state: ControllerState, failed: readonly number[]): Step<v
 }
 
 function forgetOfflineDirs(state: ControllerState, brokers: ReadonlySet<number>): void {
-  for (const partition of state.context.partitions())
+  for (const partition of state.context.partitionsWhere(({ offlineDirs }) => offlineDirs.size > 0))
     for (const broker of brokers) partition.offlineDirs.delete(broker);
 }
 

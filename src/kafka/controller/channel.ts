@@ -3,6 +3,7 @@ import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import { Sleeper } from "../../host/wait.ts";
 import { assertNever } from "../../lib/assert.ts";
+import { sumOf } from "../../lib/collections/lists.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { leaderAndIsr } from "../protocol/messages/leader-and-isr.ts";
 import { stopReplica } from "../protocol/messages/stop-replica.ts";
@@ -10,6 +11,7 @@ import { updateMetadata } from "../protocol/messages/update-metadata.ts";
 import { Backlog } from "./backlog.ts";
 import type { ControlExchange, ControlRequest } from "./effects.ts";
 import type { BrokerLink } from "./ports.ts";
+import { SLICE_ITEMS } from "./slices.ts";
 
 const retryMs = 100;
 /** A broker that is shutting down closes its port shortly before it leaves the cluster. */
@@ -27,6 +29,8 @@ export interface BrokerChannelOptions {
   readonly link: BrokerLink;
   /** A live view of the cluster's topics, including those being deleted. */
   readonly topics: ReadonlyMap<string, unknown>;
+  /** Resolves when a large request may be encoded. The channels of all brokers may have one at the same time. */
+  readonly whenTurnIsFree?: () => Promise<void>;
   onResponse(exchange: ControlExchange): void;
 }
 
@@ -88,6 +92,8 @@ export class BrokerChannel {
     for (let first = this.#queue[0]; first !== undefined && !this.#closed; first = this.#queue[0]) {
       const { api } = first.request;
       try {
+        if (partitionCount(first.request) > SLICE_ITEMS) await this.#options.whenTurnIsFree?.();
+        if (this.#closed) break;
         const exchange = await exchangeOver(this.#options.link, first.request);
         if (this.#closed) break;
         this.#complete(first);
@@ -128,6 +134,11 @@ export class BrokerChannel {
     for (const request of requests)
       this.#queue.push({ request, completes: request === requests.at(-1) ? this.#pushed : completes });
   }
+}
+
+function partitionCount({ body }: ControlRequest): number {
+  const topics: readonly { readonly partitionStates: readonly unknown[] }[] = body.topicStates;
+  return sumOf(topics, ({ partitionStates }) => partitionStates.length);
 }
 
 async function exchangeOver(link: BrokerLink, request: ControlRequest): Promise<ControlExchange> {

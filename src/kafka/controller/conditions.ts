@@ -1,3 +1,4 @@
+import type { Timer } from "../../host/clock.ts";
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { targetReplicas } from "../znodes/topic.ts";
@@ -7,14 +8,25 @@ import { nameOf, type ControllerContext, type ControllerPartition } from "./cont
 const LEADERLESS_GRACE_MS = 2000;
 /** A broker that restarts is back within this time. */
 const REASSIGNMENT_GRACE_MS = 10_000;
+/** While more partitions and topics than this wait, the reports are updated at intervals instead of after each event. */
+const LONG_UPDATE_ITEMS = 200;
+const LONG_UPDATE_INTERVAL_MS = 1000;
 
 /** Reports what the controller cannot resolve by itself. */
 export class ControllerConditions {
   readonly #leaderless: Condition;
   readonly #deletions: Condition;
   readonly #reassignments: Condition;
+  readonly #timers: Host["timers"];
+  readonly #onDue: () => void;
+  /** Runs after a long update. Further long updates are skipped until it ends. */
+  #rest: Timer | undefined;
+  #hasSkipped = false;
 
-  constructor(host: Pick<Host, "clock" | "timers" | "log">) {
+  /** `onDue` asks for a call of `update`, in place of one that was skipped. */
+  constructor(host: Pick<Host, "clock" | "timers" | "log">, onDue: () => void) {
+    this.#timers = host.timers;
+    this.#onDue = onDue;
     this.#leaderless = new Condition(host, host.log, { graceMs: LEADERLESS_GRACE_MS, level: "error" });
     this.#deletions = new Condition(host, host.log, { lasting: true });
     this.#reassignments = new Condition(host, host.log, { graceMs: REASSIGNMENT_GRACE_MS, lasting: true });
@@ -28,21 +40,30 @@ export class ControllerConditions {
       this.#reassignments.end("Waiting reassignments are left to the next controller");
       return;
     }
+    const isLong =
+      context.leaderless.size + context.reassigning.size + context.deletionIneligible.size > LONG_UPDATE_ITEMS;
+    this.#hasSkipped = isLong && this.#rest !== undefined;
+    if (this.#hasSkipped) return;
+    if (isLong) this.#rest = this.#timers.after(LONG_UPDATE_INTERVAL_MS, () => this.#endRest());
     this.#updateLeaderless(context);
     this.#updateDeletions(context);
     this.#updateReassignments(context);
   }
 
+  #endRest(): void {
+    this.#rest = undefined;
+    if (this.#hasSkipped) this.#onDue();
+  }
+
   close(): void {
+    this.#rest?.cancel();
     this.#leaderless.close();
     this.#deletions.close();
     this.#reassignments.close();
   }
 
   #updateLeaderless(context: ControllerContext): void {
-    const partitions = context.partitionsWhere(
-      ({ state, topic }) => (state === "offline" || state === "new") && !context.deletionQueued.has(topic),
-    );
+    const partitions = context.awaitingLeader();
     if (partitions.length === 0) return this.#leaderless.end("All partitions have a leader again");
     const absent = absentReplicas(context, partitions, (each) => each.leadership?.isr ?? each.assignment.replicas);
     this.#leaderless.holds(

@@ -1,6 +1,6 @@
 import type { BrokerRegistration, VersionRange } from "../znodes/broker.ts";
 import { NO_FAULTS, type Faults } from "../znodes/demotion-policy.ts";
-import { isBeingReassigned, type LeaderAndIsr, type ReplicaAssignment } from "../znodes/topic.ts";
+import { isBeingReassigned, targetReplicas, type LeaderAndIsr, type ReplicaAssignment } from "../znodes/topic.ts";
 
 /** Source of the states and their transitions: PartitionStateMachine.scala, ReplicaStateMachine.scala. */
 export type PartitionState = "nonExistent" | "new" | "online" | "offline";
@@ -18,18 +18,21 @@ export interface LiveBroker extends BrokerRegistration {
   readonly epoch: number;
 }
 
+/** Changed through the context, which keeps its indexes in step. */
 export interface ControllerPartition {
   readonly topic: string;
   readonly index: number;
-  assignment: ReplicaAssignment;
+  readonly assignment: ReplicaAssignment;
   /** Undefined before the first leader. */
-  leadership: LeaderAndIsr | undefined;
-  state: PartitionState;
+  readonly leadership: LeaderAndIsr | undefined;
+  readonly state: PartitionState;
   /** By broker; none means nonExistent. */
   readonly replicaStates: Map<number, ReplicaState>;
   /** Brokers that reported their replica's log directory as failed. */
   readonly offlineDirs: Set<number>;
 }
+
+type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
 export interface Replica {
   readonly partition: ControllerPartition;
@@ -54,6 +57,10 @@ export class ControllerContext {
   readonly topics = new Map<string, Map<number, ControllerPartition>>();
   /** The partitions whose assignment is adding or removing replicas. */
   readonly reassigning = new Set<ControllerPartition>();
+  /** Those of `reassigning` whose target replicas are all in sync. */
+  readonly caughtUp = new Set<ControllerPartition>();
+  /** The partitions that are new or offline. */
+  readonly leaderless = new Set<ControllerPartition>();
   readonly deletionQueued = new Set<string>();
   readonly deletionStarted = new Set<string>();
   readonly deletionIneligible = new Set<string>();
@@ -70,6 +77,8 @@ export class ControllerContext {
     this.shuttingDown.clear();
     this.topics.clear();
     this.reassigning.clear();
+    this.caughtUp.clear();
+    this.leaderless.clear();
     this.deletionQueued.clear();
     this.deletionStarted.clear();
     this.deletionIneligible.clear();
@@ -111,7 +120,9 @@ export class ControllerContext {
 
   partitionsWhere(test: (partition: ControllerPartition) => boolean): ControllerPartition[] {
     const found: ControllerPartition[] = [];
-    for (const partition of this.partitions()) if (test(partition)) found.push(partition);
+    for (const topic of this.topics.values()) {
+      for (const partition of topic.values()) if (test(partition)) found.push(partition);
+    }
     return found;
   }
 
@@ -132,14 +143,33 @@ export class ControllerContext {
     return partition;
   }
 
-  setAssignment(partition: ControllerPartition, assignment: ReplicaAssignment): void {
+  setAssignment(partition: Writable<ControllerPartition>, assignment: ReplicaAssignment): void {
     partition.assignment = assignment;
-    if (isBeingReassigned(assignment)) this.reassigning.add(partition);
-    else this.reassigning.delete(partition);
+    setMembership(this.reassigning, partition, isBeingReassigned(assignment));
+    setMembership(this.caughtUp, partition, hasCaughtUp(partition));
+  }
+
+  setLeadership(partition: Writable<ControllerPartition>, leadership: LeaderAndIsr | undefined): void {
+    partition.leadership = leadership;
+    setMembership(this.caughtUp, partition, hasCaughtUp(partition));
+  }
+
+  setState(partition: Writable<ControllerPartition>, state: PartitionState): void {
+    partition.state = state;
+    setMembership(this.leaderless, partition, state === "new" || state === "offline");
+  }
+
+  /** The partitions that are new or offline, except those of topics that are being deleted. */
+  awaitingLeader(): ControllerPartition[] {
+    return [...this.leaderless].filter(({ topic }) => !this.deletionQueued.has(topic));
   }
 
   removeTopic(topic: string): void {
-    for (const partition of this.partitionsOf(topic)) this.reassigning.delete(partition);
+    for (const partition of this.partitionsOf(topic)) {
+      this.reassigning.delete(partition);
+      this.caughtUp.delete(partition);
+      this.leaderless.delete(partition);
+    }
     this.topics.delete(topic);
     this.deletionQueued.delete(topic);
     this.deletionStarted.delete(topic);
@@ -147,8 +177,22 @@ export class ControllerContext {
   }
 }
 
+function setMembership<T>(set: Set<T>, item: T, isMember: boolean): void {
+  if (isMember) set.add(item);
+  else set.delete(item);
+}
+
+function hasCaughtUp({ assignment, leadership }: ControllerPartition): boolean {
+  if (leadership === undefined || !isBeingReassigned(assignment)) return false;
+  return targetReplicas(assignment).every((broker) => leadership.isr.includes(broker));
+}
+
 export function replicasOfPartitions(partitions: readonly ControllerPartition[]): Replica[] {
-  return partitions.flatMap((partition) => partition.assignment.replicas.map((broker) => ({ partition, broker })));
+  const replicas: Replica[] = [];
+  for (const partition of partitions) {
+    for (const broker of partition.assignment.replicas) replicas.push({ partition, broker });
+  }
+  return replicas;
 }
 
 export function replicaState(replica: Replica): ReplicaState {

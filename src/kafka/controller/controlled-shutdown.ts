@@ -42,8 +42,8 @@ export function* onControlledShutdown(
   const isLed = ({ leadership }: ControllerPartition): boolean => leadership?.leader === brokerId;
   const [led, followed] = [replicated.filter(isLed), replicated.filter((partition) => !isLed(partition))];
   yield* changePartitionStates(state, led, "online", "controlledShutdown");
-  for (const partition of followed) batch.addStopReplica(brokerId, partition, false);
-  batch.send();
+  yield* state.slices.forEach(followed, (partition) => batch.addStopReplica(brokerId, partition, false));
+  yield* batch.send();
   yield* changeReplicaStates(
     state,
     followed.map((partition) => ({ partition, broker: brokerId })),

@@ -197,7 +197,8 @@ describe("the controller's driver", () => {
     const stage = await new Stage().elected();
     stage.createTopic("orders", [1]);
     await stage.world.run({ forMs: 200 });
-    expect(stage.controller).toMatchObject({ active: true, controllerId: 1, epoch: 1, topics: new Set(["orders"]) });
+    expect(stage.controller).toMatchObject({ active: true, controllerId: 1, epoch: 1 });
+    expect([...stage.controller.context.topics.keys()]).toEqual(["orders"]);
     expect(stage.links[0]?.calls.map(({ api, version }) => `${api} ${version}`)).toEqual([
       "UpdateMetadata 6",
       "LeaderAndIsr 4",

@@ -30,7 +30,8 @@ import type { BrokerLinks, ZooKeeperPort } from "./ports.ts";
 import { ControllerState, SessionLostError, type ControllerConfig } from "./state.ts";
 import { eventOfWatch } from "./watches.ts";
 
-const LONG_STEP_MS = 10;
+/** After this much work, others get a turn at the next pause. Shorter slices would slow a busy broker's failover. */
+const SLICE_MS = 30;
 
 export interface ControllerOptions {
   readonly host: Pick<Host, "clock" | "timers" | "log" | "fail">;
@@ -64,6 +65,10 @@ export class Controller {
   #lastTicket = 0;
   #queue: ControllerEvent[] = [];
   #busy = false;
+  /** When the controller last began to use the thread. */
+  #sliceStartMs = 0;
+  /** Resolves in the turn of the last large request that waits to be encoded. */
+  #lastEncoding: Promise<void> = Promise.resolve();
   /** Incremented when a session ends. An event that started in an earlier session is aborted. */
   #session = 0;
   #abortRequest: (() => void) | undefined;
@@ -73,7 +78,9 @@ export class Controller {
     this.#options = options;
     this.#state = new ControllerState(options.config, options.zookeeper.sessionId);
     this.#tasks = new TaskGroup((error) => options.host.fail(error));
-    this.#conditions = new ControllerConditions(options.host);
+    this.#conditions = new ControllerConditions(options.host, () => {
+      if (!this.#busy) this.#updateConditions();
+    });
   }
 
   /** This broker is the controller. */
@@ -94,11 +101,6 @@ export class Controller {
   /** For reading only. Empty if this broker is not the controller. */
   get context(): ControllerContext {
     return this.#state.context;
-  }
-
-  /** All known topics, including those being deleted. Empty if this broker is not the controller. */
-  get topics(): ReadonlySet<string> {
-    return new Set(this.#state.context.topics.keys());
   }
 
   /** Topics that are being deleted; undefined if this broker is not the controller. */
@@ -270,16 +272,19 @@ export class Controller {
   }
 
   async #drain(): Promise<void> {
+    const { clock } = this.#options.host;
+    this.#sliceStartMs = clock.monotonicMs();
     try {
       for (let event = this.#queue.shift(); event !== undefined; event = this.#queue.shift()) {
         try {
-          await this.#run(handleEvent(this.#state, event, this.#options.host.clock.wallMs()));
+          await this.#run(handleEvent(this.#state, event, clock.wallMs()));
         } finally {
           this.#reject(event);
         }
         for (const check of this.#deletionWaits) check();
+        if (this.#queue.length > 0 && this.#isSliceOver()) await this.#pause();
       }
-      this.#conditions.update(this.#state.active ? this.#state.context : undefined);
+      this.#updateConditions();
     } finally {
       // The queue is non-empty only if the core threw.
       this.#dropQueue();
@@ -287,17 +292,32 @@ export class Controller {
     }
   }
 
-  async #run(step: Step<void>): Promise<void> {
+  #updateConditions(): void {
+    this.#conditions.update(this.#state.active ? this.#state.context : undefined);
+  }
+
+  #isSliceOver(): boolean {
+    return this.#options.host.clock.monotonicMs() - this.#sliceStartMs > SLICE_MS;
+  }
+
+  async #pause(): Promise<void> {
     const { clock, timers } = this.#options.host;
+    await nextTurn(timers);
+    this.#sliceStartMs = clock.monotonicMs();
+  }
+
+  async #run(step: Step<void>): Promise<void> {
     const session = this.#session;
-    let sinceMs = clock.monotonicMs();
     let result = step.next();
     this.#applyEffects();
     while (result.done !== true) {
-      // Encoding the requests of a long step is slow too, so other work runs in between.
-      if (clock.monotonicMs() - sinceMs > LONG_STEP_MS) await nextTurn(timers);
-      const replies = session === this.#session ? await this.#request(result.value) : new SessionLostError();
-      sinceMs = clock.monotonicMs();
+      // Also before requests, because encoding many of them is slow too.
+      if (this.#isSliceOver()) await this.#pause();
+      let replies: readonly ZkReply[] | SessionLostError = [];
+      if (session === this.#session && result.value.length > 0) {
+        replies = await this.#request(result.value);
+        this.#sliceStartMs = this.#options.host.clock.monotonicMs();
+      }
       if (replies instanceof SessionLostError) result = step.throw(replies);
       else result = session === this.#session ? step.next(replies) : step.throw(new SessionLostError());
       this.#applyEffects();
@@ -331,7 +351,12 @@ export class Controller {
             log,
             link: links.open(effect.broker, () => this.#state.context.brokers.get(brokerId)),
             topics: this.#state.context.topics,
-            onResponse: (exchange) => this.enqueue({ kind: "response", brokerId, exchange }),
+            whenTurnIsFree: () => (this.#lastEncoding = this.#lastEncoding.then(() => nextTurn(host.timers))),
+            onResponse: (exchange) => {
+              // Every broker confirms every change of the metadata, which tells the core nothing.
+              if (exchange.api !== "updateMetadata" || exchange.response.errorCode !== ErrorCode.NONE)
+                this.enqueue({ kind: "response", brokerId, exchange });
+            },
           }),
         );
         return;

@@ -34,6 +34,7 @@ import { onPartitionChange, onTopicChange } from "./topics.ts";
  * resigns and the next one (possibly this broker) reloads its state. `nowMs` is wall-clock time.
  */
 export function* handleEvent(state: ControllerState, event: ControllerEvent, nowMs: number): Step<void> {
+  state.slices.reset();
   try {
     yield* dispatch(state, event, nowMs);
     yield* handOverFromDemoted(state);

@@ -31,14 +31,14 @@ export function* failOver(state: ControllerState): Step<void> {
   yield* recognizeRestarts(state, restarted);
   // Brokers need the list of live brokers before they can act on LeaderAndIsr.
   batch.addUpdateMetadata(context.brokers.keys(), []);
-  batch.send();
+  yield* batch.send();
   const offline = yield* startReplicaStates(state);
   yield* startPartitionStates(state);
   // Shrink the ISRs last, as on a broker failure. Apache's controller does it first, which delays leader elections.
   yield* takeOfflineAtFailover(state, offline);
   yield* resumeReassignments(state);
   yield* onReassignmentZnode(state);
-  yield* resumeDeletions(state);
+  yield* resumeDeletions(state, context.deletionQueued);
   yield* onPreferredElection(state);
   if (config.autoLeaderRebalanceEnable)
     effects.push({ kind: "startTimer", delayMs: firstRebalanceMs, event: { kind: "rebalance" } });
@@ -84,15 +84,15 @@ function* loadContext(state: ControllerState): Step<Restarts> {
   }
   const late = new Set([...context.brokers.keys()].filter((id) => !atFirst.has(id)));
   const read = new Map<ControllerPartition, StateWithZxid>();
-  for (const [index, stored] of states.entries()) {
+  yield* state.slices.forEach(states, (stored, index) => {
     const partition = must(partitions[index], "partition");
     if (stored instanceof Error)
       state.log("error", "Failed to read partition state", { partition: nameOf(partition), error: stored });
     else if (stored !== undefined) {
-      partition.leadership = stored.leadership;
+      context.setLeadership(partition, stored.leadership);
       if (afterRestarts(context, partition, stored, config.brokerId, { late, handled }) !== undefined)
         read.set(partition, stored);
     }
-  }
+  });
   return { read, late, handled };
 }

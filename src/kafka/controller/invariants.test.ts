@@ -267,6 +267,8 @@ function checkLeaders(cluster: ClusterModel): void {
 function checkTopics(cluster: ClusterModel, unclean: boolean): void {
   const { context } = cluster.controller.state;
   const deleting = new Set(cluster.zk.children(paths.deleteTopics));
+  const leaderless = context.partitionsWhere(({ state }) => state === "new" || state === "offline");
+  expect(context.leaderless).toEqual(new Set(leaderless));
   expect([...context.topics.keys()].toSorted()).toEqual(cluster.zk.children("/brokers/topics").toSorted());
   for (const name of cluster.zk.children("/brokers/topics")) {
     if (deleting.has(name)) continue;

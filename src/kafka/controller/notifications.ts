@@ -28,11 +28,11 @@ export function* onIsrChange(state: ControllerState): Step<void> {
     const partition = must(changed[index], "partition");
     if (stored instanceof Error)
       state.log("error", "Failed to read changed ISR", { partition: nameOf(partition), error: stored });
-    else if (stored !== undefined) partition.leadership = stored;
+    else if (stored !== undefined) context.setLeadership(partition, stored);
   }
   if (changed.length > 0) {
     batch.addUpdateMetadata(context.brokers.keys(), changed);
-    batch.send();
+    yield* batch.send();
   }
   yield* fencedRemove(state, znodes.paths);
 }

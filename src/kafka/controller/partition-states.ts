@@ -1,13 +1,15 @@
 import { assert, must } from "../../lib/assert.ts";
+import { grouped } from "../../lib/collections/lists.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import { decodeConfig } from "../znodes/config.ts";
 import { paths } from "../znodes/paths.ts";
-import { sendAll, create, expectCode, getData, unexpected, ZkCode, type Step } from "../znodes/requests.ts";
+import { create, expectCode, getData, unexpected, ZkCode, type Step, type ZkRequest } from "../znodes/requests.ts";
 import { encodePartitionState, type LeaderAndIsr } from "../znodes/topic.ts";
 import { nameOf, type ControllerPartition, type PartitionState } from "./context.ts";
 import { elections, type ElectionStrategy } from "./leader-election.ts";
+import { sendEach } from "./slices.ts";
 import type { ControllerState } from "./state.ts";
-import { fencedWrites, readPartitionStates, writePartitionStates, type StateWrite } from "./zookeeper.ts";
+import { fencedGroupedWrites, readPartitionStates, writePartitionStates, type StateWrite } from "./zookeeper.ts";
 
 /** The valid previous states of each state. Source: PartitionStateMachine.scala. */
 const previousStates: Readonly<Record<PartitionState, readonly PartitionState[]>> = {
@@ -57,48 +59,45 @@ export function* changePartitionStates(
       strategy,
       failures,
     );
-    for (const partition of valid) {
-      if (failures.has(partition)) continue;
+    yield* state.slices.forEach(valid, (partition) => {
+      if (failures.has(partition)) return;
       state.log("info", "Partition is online", {
         partition: nameOf(partition),
         from: partition.state,
         ...partition.leadership,
       });
-      partition.state = "online";
-    }
+      state.context.setState(partition, "online");
+    });
   } else {
-    for (const partition of valid) partition.state = target;
+    for (const partition of valid) state.context.setState(partition, target);
   }
-  for (const [partition, error] of failures)
+  yield* state.slices.forEach(failures, ([partition, error]) =>
     state.log(error instanceof NoEligibleLeader ? "debug" : "error", "Failed to change partition state", {
       partition: nameOf(partition),
       state: partition.state,
       target,
       error,
-    });
-  state.batch.send();
+    }),
+  );
+  yield* state.batch.send();
   return failures;
 }
 
 /** Elects leaders for all new and offline partitions, except those of topics that are being deleted. */
 export function* bringPartitionsOnline(state: ControllerState, topic?: string): Step<void> {
   const { context } = state;
-  const leaderless = context.partitionsWhere(
-    (partition) =>
-      (partition.state === "offline" || partition.state === "new") &&
-      (topic === undefined || partition.topic === topic) &&
-      !context.deletionQueued.has(partition.topic),
-  );
+  const leaderless = context.awaitingLeader().filter((partition) => topic === undefined || partition.topic === topic);
   yield* changePartitionStates(state, leaderless, "online");
 }
 
 /** At failover, derives each partition's state from its leader, then elects leaders where needed. */
 export function* startPartitionStates(state: ControllerState): Step<void> {
-  for (const partition of state.context.partitions()) {
+  const { context } = state;
+  yield* state.slices.forEach(context.partitions(), (partition) => {
     const { leadership } = partition;
-    partition.state =
-      leadership === undefined ? "new" : state.context.isOnline(partition, leadership.leader) ? "online" : "offline";
-  }
+    if (leadership === undefined) context.setState(partition, "new");
+    else context.setState(partition, context.isOnline(partition, leadership.leader) ? "online" : "offline");
+  });
   yield* bringPartitionsOnline(state);
 }
 
@@ -110,7 +109,7 @@ function* initialize(
 ): Step<void> {
   const { context } = state;
   const initial: StateWrite[] = [];
-  for (const partition of partitions) {
+  yield* state.slices.forEach(partitions, (partition) => {
     const online = partition.assignment.replicas.filter((replica) => context.isOnline(partition, replica));
     const [leader] = online;
     const leaderEpoch = state.config.firstLeaderEpoch?.(partition.topic) ?? 0;
@@ -124,23 +123,26 @@ function* initialize(
         partition,
         leadership: { leader, leaderEpoch, isr: online, zkVersion: 0, controllerEpoch: context.epoch },
       });
-  }
-  const topics = new Set(initial.map(({ partition }) => partition.topic));
+  });
+  // The creation of a parent that exists would fail its whole transaction.
+  const topics = [...new Set(initial.map(({ partition }) => partition.topic))].filter(
+    (topic) => context.partition(topic, 0)?.leadership === undefined,
+  );
   const parents = [
-    ...[...topics].map((topic) => create(paths.partitions(topic), null)),
+    ...topics.map((topic) => create(paths.partitions(topic), null)),
     ...initial.map(({ partition }) => create(paths.partition(partition.topic, partition.index), null)),
   ];
-  const states = initial.map(({ partition, leadership }) =>
+  const states = yield* state.slices.map(initial, ({ partition, leadership }) =>
     create(paths.partitionState(partition.topic, partition.index), encodePartitionState(leadership)),
   );
-  const replies = yield* fencedWrites(state, [...parents, ...states]);
+  const replies = yield* fencedGroupedWrites(state, [...parents, ...states]);
   const lost: StateWrite[] = [];
-  for (const [index, write] of initial.entries()) {
+  yield* state.slices.forEach(initial, (write, index) => {
     const reply = must(replies[parents.length + index], "reply");
     if (reply.code === ZkCode.OK) begin(state, write.partition, write.leadership);
     else if (reply.code === ZkCode.NODE_EXISTS) lost.push(write);
     else failures.set(write.partition, unexpected(must(states[index], "request"), reply));
-  }
+  });
   yield* adopt(state, lost, failures);
 }
 
@@ -173,7 +175,7 @@ function* adopt(
 }
 
 function begin(state: ControllerState, partition: ControllerPartition, leadership: LeaderAndIsr): void {
-  partition.leadership = leadership;
+  state.context.setLeadership(partition, leadership);
   state.batch.addLeaderAndIsr(leadership.isr, partition, true);
 }
 
@@ -190,8 +192,8 @@ function* elect(
     const unclean = strategy === "offline" ? yield* readUncleanAllowed(state, current, failures) : new Set<string>();
     const writes: StateWrite[] = [];
     const recipients = new Map<ControllerPartition, readonly number[]>();
-    for (const [partition, leadership] of current) {
-      if (failures.has(partition)) continue;
+    yield* state.slices.forEach(current, ([partition, leadership]) => {
+      if (failures.has(partition)) return;
       const outcome = elections[strategy](context, partition, leadership, unclean.has(partition.topic));
       if (outcome.leadership === undefined) {
         failures.set(
@@ -201,16 +203,16 @@ function* elect(
               `ISR ${leadership.isr.join(", ")}`,
           ),
         );
-        continue;
+        return;
       }
       writes.push({ partition, leadership: outcome.leadership });
       recipients.set(partition, outcome.recipients);
-    }
+    });
     const { written, failed, retry } = yield* writePartitionStates(state, writes);
-    for (const { partition, leadership } of written) {
-      partition.leadership = leadership;
+    yield* state.slices.forEach(written, ({ partition, leadership }) => {
+      context.setLeadership(partition, leadership);
       state.batch.addLeaderAndIsr(recipients.get(partition) ?? [], partition, false);
-    }
+    });
     for (const { partition, error } of failed) failures.set(partition, error);
     remaining = retry;
   }
@@ -254,22 +256,21 @@ function* readUncleanAllowed(
   failures: Map<ControllerPartition, Error>,
 ): Step<Set<string>> {
   const { context, config } = state;
-  const withoutIsr = [...current].flatMap(([partition, { isr }]) =>
-    isr.some((replica) => context.isOnline(partition, replica)) ? [] : [partition],
-  );
-  const topics = [...new Set(withoutIsr.map((partition) => partition.topic))];
-  const reads = topics.map((topic) => getData(paths.config("topics", topic)));
+  const withoutIsr: ControllerPartition[] = [];
+  for (const [partition, { isr }] of current)
+    if (!isr.some((replica) => context.isOnline(partition, replica))) withoutIsr.push(partition);
+  const byTopic = grouped(withoutIsr, ({ topic }) => topic);
   const allowed = new Set<string>();
-  for (const [index, reply] of (yield* sendAll(reads)).entries()) {
-    const topic = must(topics[index], "topic");
+  const read = (topic: string): ZkRequest => getData(paths.config("topics", topic));
+  yield* sendEach([...byTopic.keys()], read, (topic, reply, request) => {
     try {
-      expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE);
+      expectCode(request, reply, ZkCode.NO_NODE);
       const own = decodeConfig(paths.config("topics", topic), reply.data).get("unclean.leader.election.enable");
       if (own === undefined ? config.uncleanLeaderElectionEnable : own.trim().toLowerCase() === "true")
         allowed.add(topic);
     } catch (error) {
-      for (const partition of withoutIsr) if (partition.topic === topic) failures.set(partition, toError(error));
+      for (const partition of byTopic.get(topic) ?? []) failures.set(partition, toError(error));
     }
-  }
+  });
   return allowed;
 }

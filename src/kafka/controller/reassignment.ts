@@ -37,10 +37,11 @@ export function* reassign(
   const dropping = [...wanted].filter(([{ assignment }, { replicas }]) => !includesAll(replicas, assignment.replicas));
   const refused = yield* startEpochs(state, new Map(dropping), includesAny);
   const accepted = new Map([...wanted].filter(([partition]) => !refused.has(partition)));
-  for (const [partition, assignment] of accepted)
-    state.log("info", "Reassigning partition", { partition: nameOf(partition), ...assignment });
+  yield* state.slices.forEach(accepted, ([partition, assignment]) =>
+    state.log("info", "Reassigning partition", { partition: nameOf(partition), ...assignment }),
+  );
   yield* changeAssignments(state, accepted);
-  state.batch.send();
+  yield* state.batch.send();
   const partitions = [...accepted.keys()];
   yield* announce(state, partitions);
   // A partition whose first replicas were never online may now have one that is.
@@ -66,17 +67,17 @@ export function* resumeReassignments(state: ControllerState): Step<void> {
 export function* completeReassignments(state: ControllerState): Step<void> {
   const { context, batch } = state;
   const ready = new Map<ControllerPartition, ReplicaAssignment>();
-  for (const partition of context.reassigning) {
-    if (isReady(context, partition)) ready.set(partition, assign(targetReplicas(partition.assignment)));
+  for (const partition of context.caughtUp) {
+    if (hasOnlineTarget(context, partition)) ready.set(partition, assign(targetReplicas(partition.assignment)));
   }
   if (ready.size === 0) return;
   for (const partition of (yield* startEpochs(state, ready, includesAll)).keys()) ready.delete(partition);
   yield* changeAssignments(state, ready);
-  for (const [partition, { replicas }] of ready) {
+  yield* state.slices.forEach(ready, ([partition, { replicas }]) => {
     batch.addLeaderAndIsr(replicas, partition, false);
     state.log("info", "Completed partition reassignment", { partition: nameOf(partition), replicas });
-  }
-  batch.send();
+  });
+  yield* batch.send();
   if (ready.size > 0) state.effects.push({ kind: "enqueue", event: { kind: "reassignmentZnode" } });
 }
 
@@ -98,29 +99,26 @@ export function isNewReplica({ assignment, leadership }: ControllerPartition, br
   return assignment.adding.includes(broker) && leadership?.isr.includes(broker) !== true;
 }
 
-function isReady(context: ControllerContext, partition: ControllerPartition): boolean {
-  const target = targetReplicas(partition.assignment);
-  return (
-    includesAll(partition.leadership?.isr ?? [], target) && target.some((broker) => context.isOnline(partition, broker))
-  );
+function hasOnlineTarget(context: ControllerContext, partition: ControllerPartition): boolean {
+  return targetReplicas(partition.assignment).some((broker) => context.isOnline(partition, broker));
 }
 
 /** Sends the current assignments to their replicas in a new leader epoch; brokers ignore them in the same one. */
 function* announce(state: ControllerState, partitions: readonly ControllerPartition[]): Step<void> {
   yield* startEpochs(state, new Map(partitions.map((each) => [each, each.assignment])), includesAny);
-  for (const partition of partitions) {
-    if (partition.leadership === undefined) continue;
+  yield* state.slices.forEach(partitions, (partition) => {
+    if (partition.leadership === undefined) return;
     for (const broker of partition.assignment.replicas)
       state.batch.addLeaderAndIsr([broker], partition, isNewReplica(partition, broker));
-  }
-  state.batch.send();
+  });
+  yield* state.batch.send();
 }
 
 /** Writes the assignments, and adds the deletion of the replicas that they drop to the request batch. */
 function* changeAssignments(state: ControllerState, assignments: Assignments): Step<void> {
   const { context, batch } = state;
   yield* writeAssignments(state, assignments);
-  for (const [partition, assignment] of assignments) {
+  yield* state.slices.forEach(assignments, ([partition, assignment]) => {
     for (const broker of partition.assignment.replicas) {
       if (assignment.replicas.includes(broker)) continue;
       batch.addStopReplica(broker, partition, true);
@@ -132,7 +130,7 @@ function* changeAssignments(state: ControllerState, assignments: Assignments): S
         partition.replicaStates.set(broker, context.isLive(broker) ? "online" : "offline");
     }
     context.setAssignment(partition, assignment);
-  }
+  });
 }
 
 /**
@@ -149,9 +147,9 @@ function* startEpochs(
   for (let remaining: readonly ControllerPartition[] = [...assignments.keys()]; remaining.length > 0;) {
     const stored = yield* readPartitionStates(remaining);
     const writes: StateWrite[] = [];
-    for (const [index, partition] of remaining.entries()) {
+    yield* state.slices.forEach(remaining, (partition, index) => {
       const found = stored[index];
-      if (found === undefined) continue;
+      if (found === undefined) return;
       if (found instanceof Error) obstacles.set(partition, found);
       else if (found.controllerEpoch > context.epoch) obstacles.set(partition, writtenByNewer(state, found));
       else {
@@ -160,11 +158,11 @@ function* startEpochs(
         if (leadership === undefined) obstacles.set(partition, "noInSyncReplica");
         else writes.push({ partition, leadership });
       }
-    }
+    });
     const { written, failed, retry } = yield* writePartitionStates(state, writes);
     for (const { partition, leadership } of written) {
-      partition.leadership = leadership;
-      if (context.isOnline(partition, leadership.leader)) partition.state = "online";
+      context.setLeadership(partition, leadership);
+      if (context.isOnline(partition, leadership.leader)) context.setState(partition, "online");
     }
     for (const { partition, error } of failed) obstacles.set(partition, error);
     remaining = retry;

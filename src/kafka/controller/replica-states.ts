@@ -1,5 +1,6 @@
 import { OperationalError } from "../../lib/error.ts";
-import { assert } from "../../lib/assert.ts";
+import { assert, must } from "../../lib/assert.ts";
+import { grouped } from "../../lib/collections/lists.ts";
 import type { Step } from "../znodes/requests.ts";
 import type { LeaderAndIsr } from "../znodes/topic.ts";
 import {
@@ -39,7 +40,7 @@ export function* changeReplicaStates(
   if (replicas.length === 0) return;
   assert(state.batch.empty, "the request batch holds unsent requests from an earlier step");
   const valid: Replica[] = [];
-  for (const replica of replicas) {
+  yield* state.slices.forEach(replicas, (replica) => {
     if (previousStates[target].includes(replicaState(replica))) valid.push(replica);
     else
       logFailure(
@@ -48,10 +49,10 @@ export function* changeReplicaStates(
         target,
         new Error(`invalid replica state transition from ${replicaState(replica)} to ${target}`),
       );
-  }
+  });
   if (target === "offline") yield* takeOffline(state, valid, (isr) => isr.length === 1);
-  else for (const replica of valid) move(state, replica, target);
-  state.batch.send();
+  else yield* state.slices.forEach(valid, (replica) => move(state, replica, target));
+  yield* state.batch.send();
 }
 
 /** Sends these brokers the state of their replicas, except those that they have been told to delete. */
@@ -66,13 +67,13 @@ export function* bringReplicasOnline(state: ControllerState, brokers: ReadonlySe
 export function* startReplicaStates(state: ControllerState): Step<Replica[]> {
   const online: Replica[] = [];
   const offline: Replica[] = [];
-  for (const partition of state.context.partitions()) {
+  yield* state.slices.forEach(state.context.partitions(), (partition) => {
     for (const broker of partition.assignment.replicas) {
       const isOnline = state.context.isOnline(partition, broker);
       partition.replicaStates.set(broker, isOnline ? "online" : "deletionIneligible");
       (isOnline ? online : offline).push({ partition, broker });
     }
-  }
+  });
   yield* changeReplicaStates(state, online, "online");
   return offline;
 }
@@ -84,7 +85,7 @@ export function* startReplicaStates(state: ControllerState): Step<Replica[]> {
 export function* takeOfflineAtFailover(state: ControllerState, offline: readonly Replica[]): Step<void> {
   if (offline.length === 0) return;
   yield* takeOffline(state, offline, (isr) => isr.length === 1 || !isr.some((id) => state.context.brokers.has(id)));
-  state.batch.send();
+  yield* state.batch.send();
 }
 
 function move(state: ControllerState, replica: Replica, target: Exclude<ReplicaState, "offline">): void {
@@ -113,7 +114,11 @@ function move(state: ControllerState, replica: Replica, target: Exclude<ReplicaS
     case "nonExistent": {
       const { replicas, adding, removing } = partition.assignment;
       const others = (ids: readonly number[]): number[] => ids.filter((id) => id !== broker);
-      partition.assignment = { replicas: others(replicas), adding: others(adding), removing: others(removing) };
+      state.context.setAssignment(partition, {
+        replicas: others(replicas),
+        adding: others(adding),
+        removing: others(removing),
+      });
       partition.replicaStates.delete(broker);
       return;
     }
@@ -126,73 +131,69 @@ function move(state: ControllerState, replica: Replica, target: Exclude<ReplicaS
 
 /** Stops the replicas, removes them from the ISR and notifies the other replicas. */
 function* takeOffline(state: ControllerState, replicas: readonly Replica[], keepsIsr: KeepsIsr): Step<void> {
-  const { context, batch } = state;
-  for (const broker of new Set(replicas.map((replica) => replica.broker))) {
-    const partitions = replicas.flatMap((replica) => (replica.broker === broker ? [replica.partition] : []));
-    for (const partition of partitions) batch.addStopReplica(broker, partition, false);
-    for (const partition of yield* removeFromIsr(
-      state,
-      broker,
-      partitions.filter(({ leadership }) => leadership !== undefined),
-      keepsIsr,
-    )) {
-      if (!context.deletionQueued.has(partition.topic)) {
-        batch.addLeaderAndIsr(
-          partition.assignment.replicas.filter((replica) => replica !== broker),
-          partition,
-          false,
-        );
-      }
-      partition.replicaStates.set(broker, "offline");
-    }
-    for (const partition of partitions) {
-      if (partition.leadership !== undefined) continue;
-      batch.addUpdateMetadata(context.brokers.keys(), [partition]);
-      partition.replicaStates.set(broker, "offline");
-    }
+  const { context, batch, slices } = state;
+  const leaving = new Map<ControllerPartition, number[]>();
+  // Broker by broker, so that the same one stays in every ISR that would become empty.
+  const byBroker = grouped(replicas, ({ broker }) => String(broker));
+  for (const ofBroker of byBroker.values()) {
+    yield* slices.forEach(ofBroker, ({ partition, broker }) => {
+      if (context.brokers.has(broker)) batch.addStopReplica(broker, partition, false);
+      if (partition.leadership === undefined) {
+        batch.addMetadataForAll(partition);
+        partition.replicaStates.set(broker, "offline");
+      } else leaving.set(partition, [...(leaving.get(partition) ?? []), broker]);
+    });
   }
+  yield* slices.forEach(yield* removeFromIsrs(state, leaving, keepsIsr), (partition) => {
+    for (const broker of must(leaving.get(partition), "leaving replicas")) {
+      partition.replicaStates.set(broker, "offline");
+      if (context.deletionQueued.has(partition.topic)) continue;
+      const others = partition.assignment.replicas.filter((replica) => replica !== broker);
+      batch.addLeaderAndIsr(others, partition, false);
+    }
+  });
 }
 
 /**
- * Removes the broker from the ISRs, unless `keepsIsr` holds for them. A partition that it led is left without a
- * leader. Returns the partitions that were handled successfully, with their state as stored in ZooKeeper.
+ * Removes the brokers from each ISR in one write, unless `keepsIsr` holds for it. A partition that one of them led is left
+ * without a leader. Returns the partitions that were handled successfully, with their state as stored in ZooKeeper.
  */
-function* removeFromIsr(
+function* removeFromIsrs(
   state: ControllerState,
-  broker: number,
-  partitions: readonly ControllerPartition[],
+  leaving: ReadonlyMap<ControllerPartition, readonly number[]>,
   keepsIsr: KeepsIsr,
 ): Step<ControllerPartition[]> {
+  const { context, slices } = state;
   const removed: ControllerPartition[] = [];
-  for (let remaining = partitions; remaining.length > 0;) {
+  const fail = (partition: ControllerPartition, error: Error): void => {
+    for (const broker of leaving.get(partition) ?? []) logFailure(state, { partition, broker }, "offline", error);
+  };
+  for (let remaining: readonly ControllerPartition[] = [...leaving.keys()]; remaining.length > 0;) {
     const stored = yield* readPartitionStates(remaining);
     const writes: StateWrite[] = [];
-    for (const [index, partition] of remaining.entries()) {
+    yield* slices.forEach(remaining, (partition, index) => {
       const found = stored[index];
       if (found === undefined) {
-        if (!state.context.deletionQueued.has(partition.topic))
-          logFailure(
-            state,
-            { partition, broker },
-            "offline",
-            new OperationalError("ERR_PARTITION_STATE", "the partition has no state in ZooKeeper"),
-          );
-      } else if (found instanceof Error) logFailure(state, { partition, broker }, "offline", found);
-      else if (found.controllerEpoch > state.context.epoch)
-        logFailure(state, { partition, broker }, "offline", writtenByNewer(state, found));
-      else if (found.isr.includes(broker))
-        writes.push({ partition, leadership: without(found, broker, keepsIsr(found.isr)) });
-      else {
-        partition.leadership = { ...found, controllerEpoch: state.context.epoch };
-        removed.push(partition);
+        if (!context.deletionQueued.has(partition.topic))
+          fail(partition, new OperationalError("ERR_PARTITION_STATE", "the partition has no state in ZooKeeper"));
+        return;
       }
-    }
+      if (found instanceof Error) return fail(partition, found);
+      if (found.controllerEpoch > context.epoch) return fail(partition, writtenByNewer(state, found));
+      let leadership = found;
+      for (const broker of must(leaving.get(partition), "leaving replicas"))
+        if (leadership.isr.includes(broker)) leadership = without(leadership, broker, keepsIsr(leadership.isr));
+      if (leadership === found) {
+        context.setLeadership(partition, { ...found, controllerEpoch: context.epoch });
+        removed.push(partition);
+      } else writes.push({ partition, leadership });
+    });
     const { written, failed, retry } = yield* writePartitionStates(state, writes);
     for (const { partition, leadership } of written) {
-      partition.leadership = leadership;
+      context.setLeadership(partition, leadership);
       removed.push(partition);
     }
-    for (const { partition, error } of failed) logFailure(state, { partition, broker }, "offline", error);
+    for (const { partition, error } of failed) fail(partition, error);
     remaining = retry;
   }
   return removed;

@@ -4,6 +4,7 @@ import { ControllerContext, type ControllerPartition } from "./context.ts";
 import type { ControllerEffect } from "./effects.ts";
 import { RequestBatch } from "./request-batch.ts";
 import { rebalanceCandidates } from "./preferred-election.ts";
+import { Slices } from "./slices.ts";
 import { registrationOf } from "./testing/cluster-model.ts";
 
 function given(...brokers: number[]): {
@@ -17,11 +18,11 @@ function given(...brokers: number[]): {
   for (const id of brokers) context.brokers.set(id, { ...registrationOf(id, "r"), epoch: 10 * id });
   const effects: ControllerEffect[] = [];
   const partition = context.addPartition("orders", 0, { replicas: [1, 2, 3], adding: [3], removing: [1] });
-  partition.leadership = { leader: 1, leaderEpoch: 5, isr: [1, 2], zkVersion: 6, controllerEpoch: 2 };
+  context.setLeadership(partition, { leader: 1, leaderEpoch: 5, isr: [1, 2], zkVersion: 6, controllerEpoch: 2 });
   return {
     context,
     effects,
-    batch: new RequestBatch({ brokerId: 1, interBrokerListener: "PLAINTEXT" }, context, effects),
+    batch: new RequestBatch({ brokerId: 1, interBrokerListener: "PLAINTEXT" }, context, effects, new Slices()),
     partition,
   };
 }
@@ -32,15 +33,15 @@ describe("a batch of requests", () => {
     batch.addStopReplica(2, partition, false);
     batch.addStopReplica(3, partition, false);
     batch.addLeaderAndIsr([1, 3, -1], partition, false);
-    batch.send();
+    expect([...batch.send()]).toEqual([]);
     expect(
       effects.map((effect) =>
         effect.kind === "send" ? [effect.request.api, effect.brokerId, effect.request.body.brokerEpoch] : [],
       ),
     ).toEqual([
       ["leaderAndIsr", 1, 10],
-      ["updateMetadata", 1, 10],
       ["updateMetadata", 2, 20],
+      ["updateMetadata", 1, 10],
       ["stopReplica", 2, 20],
     ]);
     expect(effects[0]).toMatchObject({
@@ -68,7 +69,7 @@ describe("a batch of requests", () => {
     batch.addLeaderAndIsr([1, 2], partition, false);
     batch.addStopReplica(2, partition, true);
     batch.addStopReplica(2, partition, false);
-    batch.send();
+    expect([...batch.send()]).toEqual([]);
     const flags = effects.flatMap((effect) => {
       if (effect.kind !== "send" || effect.request.api === "updateMetadata") return [];
       return effect.request.api === "leaderAndIsr"
@@ -84,7 +85,7 @@ describe("a batch of requests", () => {
     const deleted = context.addPartition("deleted", 0, assign([1]));
     context.deletionQueued.add("deleted");
     for (const one of [partition, fresh, deleted]) batch.addStopReplica(1, one, false);
-    batch.send();
+    expect([...batch.send()]).toEqual([]);
     expect(effects[0]).toMatchObject({
       request: { body: { topicStates: [5, -1, -2].map((leaderEpoch) => ({ partitionStates: [{ leaderEpoch }] })) } },
     });
@@ -97,13 +98,13 @@ describe("the partitions to rebalance", () => {
     for (const id of [1, 2, 3]) made.brokers.set(id, { ...registrationOf(id), epoch: id });
     for (let index = 0; index < 10; index++) {
       const partition = made.addPartition("orders", index, assign([1, 2]));
-      partition.leadership = {
+      made.setLeadership(partition, {
         leader: index < 2 ? 2 : 1,
         leaderEpoch: 0,
         isr: index === 1 ? [2] : [2, 1],
         zkVersion: 0,
         controllerEpoch: 1,
-      };
+      });
     }
     return made;
   };

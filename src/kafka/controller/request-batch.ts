@@ -5,8 +5,10 @@ import type { stopReplicaRequest } from "../protocol/messages/stop-replica.ts";
 import type { updateMetadataRequest } from "../protocol/messages/update-metadata.ts";
 import type { BrokerId } from "../protocol/ids.ts";
 import { securityProtocols } from "../znodes/broker.ts";
+import type { Step } from "../znodes/requests.ts";
 import { noLeader, type ControllerContext, type ControllerPartition } from "./context.ts";
 import type { ControllerEffect } from "./effects.ts";
+import type { Slices } from "./slices.ts";
 
 export type LeaderAndIsrPartition = Input<typeof leaderAndIsrRequest>["topicStates"][number]["partitionStates"][number];
 export type MetadataPartition = Input<typeof updateMetadataRequest>["topicStates"][number]["partitionStates"][number];
@@ -25,9 +27,11 @@ export class RequestBatch {
   readonly #config: { readonly brokerId: number; readonly interBrokerListener: string };
   readonly #context: ControllerContext;
   readonly #effects: ControllerEffect[];
+  readonly #slices: Slices;
   /** By broker and partition: whether the replica is new. */
   readonly #leaderAndIsr = new Map<number, Map<ControllerPartition, boolean>>();
   readonly #metadataBrokers = new Set<number>();
+  #informsAllBrokers = false;
   readonly #metadata = new Set<ControllerPartition>();
   readonly #stopReplica = new Map<number, Map<ControllerPartition, StopPartition>>();
 
@@ -35,10 +39,12 @@ export class RequestBatch {
     config: { readonly brokerId: number; readonly interBrokerListener: string },
     context: ControllerContext,
     effects: ControllerEffect[],
+    slices: Slices,
   ) {
     this.#config = config;
     this.#context = context;
     this.#effects = effects;
+    this.#slices = slices;
   }
 
   get empty(): boolean {
@@ -52,7 +58,14 @@ export class RequestBatch {
       const partitions = entryOf(this.#leaderAndIsr, broker);
       partitions.set(partition, isNew || partitions.get(partition) === true);
     }
-    this.addUpdateMetadata(this.#context.brokers.keys(), [partition]);
+    this.addMetadataForAll(partition);
+  }
+
+  /** Adds a partition to UpdateMetadata for all live brokers. */
+  addMetadataForAll(partition: ControllerPartition): void {
+    if (!this.#informsAllBrokers) this.addUpdateMetadata(this.#context.brokers.keys(), []);
+    this.#informsAllBrokers = true;
+    this.#metadata.add(partition);
   }
 
   /** With no partitions, sends only the list of live brokers. Partitions that never had a leader are omitted. */
@@ -76,20 +89,25 @@ export class RequestBatch {
   clear(): void {
     this.#leaderAndIsr.clear();
     this.#metadataBrokers.clear();
+    this.#informsAllBrokers = false;
     this.#metadata.clear();
     this.#stopReplica.clear();
   }
 
   /** Skips brokers that are no longer live. */
-  send(): void {
+  *send(): Step<void> {
     const { brokers } = this.#context;
-    this.#sendLeaderAndIsr();
+    yield* this.#sendLeaderAndIsr();
     const liveBrokers = this.#liveBrokers();
-    const metadata = byTopic(this.#metadata, (partition) => this.#metadataOf(partition));
-    for (const broker of this.#metadataBrokers) {
+    const metadata = yield* this.#byTopic(this.#metadata, (partition) => this.#metadataOf(partition));
+    // The controller's own broker comes last: once it has the metadata, the others' requests are at least queued.
+    const isOwn = (broker: number): number => Number(broker === this.#config.brokerId);
+    for (const broker of [...this.#metadataBrokers].toSorted((a, b) => isOwn(a) - isOwn(b))) {
       if (!brokers.has(broker)) continue;
       const body = { ...this.#header(broker), ungroupedPartitionStates: [], topicStates: metadata, liveBrokers };
       this.#effects.push({ kind: "send", brokerId: broker, request: { api: "updateMetadata", body } });
+      // The driver may merge each broker's copy into a backlog.
+      yield* this.#slices.spend(this.#metadata.size);
     }
     for (const [broker, states] of this.#stopReplica) {
       if (!brokers.has(broker)) continue;
@@ -98,14 +116,14 @@ export class RequestBatch {
         deletePartitions: false,
         ungroupedPartitions: [],
         topics: [],
-        topicStates: byTopic(states.keys(), (partition) => states.get(partition)),
+        topicStates: yield* this.#byTopic(states.keys(), (partition) => states.get(partition)),
       };
       this.#effects.push({ kind: "send", brokerId: broker, request: { api: "stopReplica", body } });
     }
     this.clear();
   }
 
-  #sendLeaderAndIsr(): void {
+  *#sendLeaderAndIsr(): Step<void> {
     const { brokers } = this.#context;
     // A partition's state is the same for all its replicas except for `isNew`, so build each variant once.
     const old = new Map<ControllerPartition, LeaderAndIsrPartition>();
@@ -113,11 +131,11 @@ export class RequestBatch {
     for (const [broker, partitions] of this.#leaderAndIsr) {
       if (!brokers.has(broker)) continue;
       const leaders = new Set<number>();
-      const topicStates = byTopic(partitions.keys(), (partition) => {
+      const topicStates = yield* this.#byTopic(partitions.keys(), (partition) => {
         const isNew = partitions.get(partition) === true;
         const states = isNew ? fresh : old;
-        const state = states.get(partition) ?? leaderAndIsrOf(partition, isNew);
-        states.set(partition, state);
+        let state = states.get(partition);
+        if (state === undefined) states.set(partition, (state = leaderAndIsrOf(partition, isNew)));
         leaders.add(state.leader);
         return state;
       });
@@ -130,6 +148,21 @@ export class RequestBatch {
       const body = { ...this.#header(broker), ungroupedPartitionStates: [], topicStates, liveLeaders };
       this.#effects.push({ kind: "send", brokerId: broker, request: { api: "leaderAndIsr", body } });
     }
+  }
+
+  *#byTopic<V>(
+    partitions: Iterable<ControllerPartition>,
+    stateOf: (partition: ControllerPartition) => V | undefined,
+  ): Step<{ topicName: string; partitionStates: V[] }[]> {
+    const topics = new Map<string, { topicName: string; partitionStates: V[] }>();
+    yield* this.#slices.forEach(partitions, (partition) => {
+      const state = stateOf(partition);
+      if (state === undefined) return;
+      const topic = topics.get(partition.topic);
+      if (topic === undefined) topics.set(partition.topic, { topicName: partition.topic, partitionStates: [state] });
+      else topic.partitionStates.push(state);
+    });
+    return [...topics.values()];
   }
 
   #metadataOf(partition: ControllerPartition): MetadataPartition | undefined {
@@ -175,8 +208,8 @@ function ids(numbers: readonly number[]): readonly BrokerId[] {
 }
 
 function entryOf<V>(map: Map<number, Map<ControllerPartition, V>>, broker: number): Map<ControllerPartition, V> {
-  const entry = map.get(broker) ?? new Map<ControllerPartition, V>();
-  map.set(broker, entry);
+  let entry = map.get(broker);
+  if (entry === undefined) map.set(broker, (entry = new Map<ControllerPartition, V>()));
   return entry;
 }
 
@@ -194,19 +227,4 @@ function leaderAndIsrOf(partition: ControllerPartition, isNew: boolean): LeaderA
     removingReplicas: ids(partition.assignment.removing),
     isNew,
   };
-}
-
-function byTopic<V>(
-  partitions: Iterable<ControllerPartition>,
-  stateOf: (partition: ControllerPartition) => V | undefined,
-): { topicName: string; partitionStates: V[] }[] {
-  const topics = new Map<string, { topicName: string; partitionStates: V[] }>();
-  for (const partition of partitions) {
-    const state = stateOf(partition);
-    if (state === undefined) continue;
-    const topic = topics.get(partition.topic) ?? { topicName: partition.topic, partitionStates: [] };
-    topics.set(partition.topic, topic);
-    topic.partitionStates.push(state);
-  }
-  return [...topics.values()];
 }

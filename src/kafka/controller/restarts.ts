@@ -111,27 +111,27 @@ function* startNewEpochs(state: ControllerState, restarts: Restarts): Step<void>
   let stored: (StateWithZxid | Error | undefined)[] = remaining.map((partition) => read.get(partition));
   while (remaining.length > 0) {
     const writes: StateWrite[] = [];
-    for (const [index, partition] of remaining.entries()) {
+    yield* state.slices.forEach(remaining, (partition, index) => {
       const found = stored[index];
-      if (found === undefined) continue;
+      if (found === undefined) return;
       if (found instanceof Error) failPartition(state, partition, found);
       else if (found.leadership.controllerEpoch > context.epoch)
         failPartition(state, partition, writtenByNewer(state, found.leadership));
       else {
         const leadership = afterRestarts(context, partition, found, state.config.brokerId, restarts);
-        if (leadership === undefined) partition.leadership = found.leadership;
+        if (leadership === undefined) context.setLeadership(partition, found.leadership);
         else writes.push({ partition, leadership });
       }
-    }
+    });
     const { written, failed, retry } = yield* writePartitionStates(state, writes);
-    for (const { partition, leadership } of written) {
+    yield* state.slices.forEach(written, ({ partition, leadership }) => {
       state.log("info", "Started a new leader epoch after an undetected replica restart", {
         partition: nameOf(partition),
         from: must(partition.leadership, "leadership"),
         to: leadership,
       });
-      partition.leadership = leadership;
-    }
+      context.setLeadership(partition, leadership);
+    });
     for (const { partition, error } of failed) failPartition(state, partition, error);
     remaining = [...retry];
     stored = yield* readStatesWithZxid(remaining);
@@ -140,7 +140,7 @@ function* startNewEpochs(state: ControllerState, restarts: Restarts): Step<void>
 
 /** Clears the leadership, so that no broker is told to lead the partition. */
 function failPartition(state: ControllerState, partition: ControllerPartition, error: Error): void {
-  partition.leadership = undefined;
+  state.context.setLeadership(partition, undefined);
   state.log("error", "Failed to replace a restarted partition leader", {
     partition: nameOf(partition),
     error,

@@ -4,6 +4,7 @@ import type { BrokerRegistration } from "../znodes/broker.ts";
 import { ControllerContext } from "./context.ts";
 import type { ControllerEffect } from "./effects.ts";
 import { RequestBatch } from "./request-batch.ts";
+import { Slices } from "./slices.ts";
 
 /** Read on every use, so that dynamic config changes take effect. */
 export interface ControllerConfig {
@@ -52,6 +53,7 @@ export class ControllerState {
   /** Reused: the driver applies the effects and clears the array. */
   readonly effects: ControllerEffect[] = [];
   readonly batch: RequestBatch;
+  readonly slices = new Slices();
   /** This broker is the controller, in this session. */
   active = false;
   /** The controller's broker id as last read; -1 if there is none. */
@@ -69,7 +71,7 @@ export class ControllerState {
     this.config = config;
     this.sessionId = sessionId;
     this.sessions = [sessionId];
-    this.batch = new RequestBatch(config, this.context, this.effects);
+    this.batch = new RequestBatch(config, this.context, this.effects, this.slices);
   }
 
   log(level: "debug" | "info" | "warn" | "error", message: string, fields: LogFields = {}): void {

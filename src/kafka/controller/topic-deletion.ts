@@ -2,12 +2,19 @@ import { pushAll } from "../../lib/collections/lists.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { paths } from "../znodes/paths.ts";
 import { listChildren, type Step } from "../znodes/requests.ts";
-import { replicaState, type Replica, type ReplicaState } from "./context.ts";
+import {
+  replicasOfPartitions,
+  replicaState,
+  type ControllerPartition,
+  type Replica,
+  type ReplicaState,
+} from "./context.ts";
 import type { ControlExchange } from "./effects.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import { abandonReassignments } from "./reassignment.ts";
 import { changeReplicaStates } from "./replica-states.ts";
 import { duringDelete } from "./request-batch.ts";
+import { slicesOf } from "./slices.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedRemove, fencedRemoveTrees } from "./zookeeper.ts";
 
@@ -17,6 +24,9 @@ import { fencedRemove, fencedRemoveTrees } from "./zookeeper.ts";
  * it stays queued, hidden from clients, until a broker starts.
  * Source: TopicDeletionManager.scala.
  */
+
+/** How many topics have their znodes listed and removed together. */
+const REMOVED_TOPICS_MAX = 250;
 
 /** Handles a child change of /admin/delete_topics. */
 export function* onTopicDeletion(state: ControllerState): Step<void> {
@@ -28,7 +38,10 @@ export function* onTopicDeletion(state: ControllerState): Step<void> {
   if (!config.deleteTopicEnable || known.length === 0) return;
   for (const topic of known) context.deletionQueued.add(topic);
   yield* abandonReassignments(state);
-  yield* resumeDeletions(state);
+  yield* resumeDeletions(
+    state,
+    known.filter((topic) => !context.deletionIneligible.has(topic)),
+  );
 }
 
 /** Runs at failover, after the context is loaded and before any request is sent to a broker. */
@@ -66,7 +79,7 @@ export function* retryDeletions(state: ControllerState, topics: ReadonlySet<stri
   const queued = [...topics].filter((topic) => state.context.deletionQueued.has(topic));
   if (queued.length === 0) return;
   for (const topic of queued) state.context.deletionIneligible.delete(topic);
-  yield* resumeDeletions(state);
+  yield* resumeDeletions(state, queued);
 }
 
 /** Marks those replicas whose topic is queued for deletion, and their topics, as ineligible. */
@@ -80,7 +93,7 @@ export function* failReplicaDeletion(state: ControllerState, replicas: readonly 
   );
   const topics = new Set(failed.map(({ partition }) => partition.topic));
   for (const topic of topics) state.context.deletionIneligible.add(topic);
-  yield* resumeDeletions(state);
+  yield* resumeDeletions(state, topics);
 }
 
 /** Records the StopReplica results of the replicas that the broker was asked to delete. */
@@ -91,9 +104,10 @@ export function* onStopReplicaResponse(
 ): Step<void> {
   const { context } = state;
   const { body, response } = exchange;
-  const errors = new Map(
-    response.partitionErrors.map((error) => [`${error.topicName}-${error.partitionIndex}`, error.errorCode]),
-  );
+  const errors = new Map<ControllerPartition | undefined, number>();
+  yield* state.slices.forEach(response.partitionErrors, ({ topicName, partitionIndex, errorCode }) => {
+    errors.set(context.partition(topicName, partitionIndex), errorCode);
+  });
   const failed: Replica[] = [];
   const deleted: Replica[] = [];
   for (const { topicName, partitionStates } of body.topicStates) {
@@ -102,26 +116,27 @@ export function* onStopReplicaResponse(
       const partition = context.partition(topicName, partitionIndex);
       // A request with a leader epoch deleted a replica that was moved away before the topic's deletion began.
       if (!deletePartition || leaderEpoch !== duringDelete || partition === undefined) continue;
-      const ok =
-        response.errorCode === ErrorCode.NONE && errors.get(`${topicName}-${partitionIndex}`) === ErrorCode.NONE;
+      const ok = response.errorCode === ErrorCode.NONE && errors.get(partition) === ErrorCode.NONE;
       (ok ? deleted : failed).push({ partition, broker });
     }
+    yield* state.slices.spend(partitionStates.length);
   }
   if (failed.length > 0) yield* failReplicaDeletion(state, failed);
   if (deleted.length > 0) {
     yield* changeReplicaStates(state, deleted, "deletionSuccessful");
-    yield* resumeDeletions(state);
+    yield* resumeDeletions(state, new Set(deleted.map(({ partition }) => partition.topic)));
   }
 }
 
-/** Advances the deletion of each queued topic as far as possible. */
-export function* resumeDeletions(state: ControllerState): Step<void> {
+/** Advances the deletion of these queued topics as far as possible. */
+export function* resumeDeletions(state: ControllerState, topics: Iterable<string>): Step<void> {
   const { context } = state;
   const done: string[] = [];
   const retry: Replica[] = [];
   const eligible: string[] = [];
-  for (const topic of context.deletionQueued) {
+  for (const topic of topics) {
     const replicas = context.replicasOf(topic);
+    yield* state.slices.spend(replicas.length);
     if (replicas.every((replica) => isIn(replica, "deletionSuccessful"))) {
       done.push(topic);
       continue;
@@ -133,7 +148,7 @@ export function* resumeDeletions(state: ControllerState): Step<void> {
     );
     if (!context.deletionIneligible.has(topic)) eligible.push(topic);
   }
-  yield* complete(state, done);
+  for (const some of slicesOf(done, REMOVED_TOPICS_MAX)) yield* complete(state, some);
   yield* changeReplicaStates(state, retry, "offline");
   if (eligible.length > 0) yield* begin(state, eligible);
 }
@@ -145,10 +160,10 @@ function* complete(state: ControllerState, topics: readonly string[]): Step<void
     topics.flatMap((topic) => context.replicasOf(topic)),
     "nonExistent",
   );
-  // Remove each topic's three znodes consecutively: its name can be reused as soon as the first is gone.
+  // Remove each topic's three znodes together: its name can be reused as soon as the first is gone.
   yield* fencedRemoveTrees(
     state,
-    topics.flatMap((topic) => [paths.topic(topic), paths.config("topics", topic), paths.deleteTopic(topic)]),
+    topics.map((topic) => [paths.topic(topic), paths.config("topics", topic), paths.deleteTopic(topic)]),
   );
   for (const topic of topics) {
     context.removeTopic(topic);
@@ -164,20 +179,18 @@ function* begin(state: ControllerState, topics: readonly string[]): Step<void> {
   yield* changePartitionStates(state, partitions, "offline");
   yield* changePartitionStates(state, partitions, "nonExistent");
   for (const topic of unseen) context.deletionStarted.add(topic);
-  batch.addUpdateMetadata(
-    context.brokers.keys(),
-    topics.flatMap((topic) => context.partitionsOf(topic)),
-  );
-  batch.send();
+  const all = topics.flatMap((topic) => context.partitionsOf(topic));
+  batch.addUpdateMetadata(context.brokers.keys(), all);
+  yield* batch.send();
   const dead: Replica[] = [];
   const alive: Replica[] = [];
-  for (const replica of topics.flatMap((topic) => context.replicasOf(topic))) {
+  yield* state.slices.forEach(replicasOfPartitions(all), (replica) => {
     // A replica that has reported a storage error may only be damaged, and then it can be deleted.
     if (!context.isLive(replica.broker)) {
       dead.push(replica);
       context.deletionIneligible.add(replica.partition.topic);
     } else if (!isIn(replica, "deletionSuccessful")) alive.push(replica);
-  }
+  });
   yield* changeReplicaStates(
     state,
     dead.filter((replica) => isIn(replica, "offline")),

@@ -1,12 +1,23 @@
 import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { paths } from "../znodes/paths.ts";
-import { sendAll, expectCode, getData, listChildren, setData, ZkCode, type Step } from "../znodes/requests.ts";
+import {
+  expectCode,
+  getChildren,
+  getData,
+  listChildren,
+  sendOne,
+  setData,
+  ZkCode,
+  type Step,
+  type ZkRequest,
+} from "../znodes/requests.ts";
 import { decodeTopic, encodeTopic, type TopicZnode } from "../znodes/topic.ts";
 import { nameOf, replicasOfPartitions, type ControllerPartition } from "./context.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import { changeReplicaStates } from "./replica-states.ts";
 import { warnOfSingleReplicas } from "./single-replicas.ts";
+import { sendEach } from "./slices.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedWrites } from "./zookeeper.ts";
 
@@ -18,10 +29,14 @@ import { fencedWrites } from "./zookeeper.ts";
 /** Handles a child change of /brokers/topics. */
 export function* onTopicChange(state: ControllerState): Step<void> {
   const { context } = state;
-  const names = yield* listChildren(paths.topics, true);
-  const fresh = names.filter((topic) => !context.topics.has(topic));
-  const existing = new Set(names);
-  for (const topic of context.topics.keys()) if (!existing.has(topic)) context.removeTopic(topic);
+  // ZooKeeper lists all names after each change, so each of them gets only one lookup.
+  const list = getChildren(paths.topics, true);
+  const names = expectCode(list, yield* sendOne(list), ZkCode.NO_NODE).children;
+  const fresh = names.filter((topic) => !context.topics.has(topic)).toSorted();
+  if (names.length - fresh.length < context.topics.size) {
+    const existing = new Set(names);
+    for (const topic of context.topics.keys()) if (!existing.has(topic)) context.removeTopic(topic);
+  }
   yield* createPartitions(state, yield* loadTopics(state, fresh));
 }
 
@@ -47,16 +62,20 @@ export function* loadTopics(state: ControllerState, topics: readonly string[]): 
   for (const [topic, znode] of yield* readTopics(state, topics)) {
     context.topics.set(topic, new Map());
     for (const [index, assignment] of znode.partitions) partitions.push(context.addPartition(topic, index, assignment));
+    yield* state.slices.spend(1 + znode.partitions.size);
   }
   return partitions;
 }
 
 function* readTopics(state: ControllerState, topics: readonly string[]): Step<Map<string, TopicZnode>> {
-  const reads = topics.map((topic) => getData(paths.topic(topic), true));
+  const read = (topic: string): ZkRequest => getData(paths.topic(topic), true);
+  const found = yield* sendEach(topics, read, (topic, reply, request) => ({
+    topic,
+    reply: expectCode(request, reply, ZkCode.NO_NODE),
+  }));
   const znodes = new Map<string, TopicZnode>();
-  for (const [index, reply] of (yield* sendAll(reads)).entries()) {
-    const topic = must(topics[index], "topic");
-    if (expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE).code === ZkCode.NO_NODE) continue;
+  for (const { topic, reply } of found) {
+    if (reply.code === ZkCode.NO_NODE) continue;
     try {
       znodes.set(topic, decodeTopic(topic, reply.data));
     } catch (thrown) {
@@ -66,6 +85,7 @@ function* readTopics(state: ControllerState, topics: readonly string[]): Step<Ma
       });
       znodes.set(topic, { partitions: new Map(), rest: {} });
     }
+    yield* state.slices.spend(1 + (znodes.get(topic)?.partitions.size ?? 0));
   }
   return znodes;
 }

@@ -1,4 +1,5 @@
 import { must } from "../../lib/assert.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
 import { toError } from "../../lib/error.ts";
 import { paths } from "../znodes/paths.ts";
 import {
@@ -24,6 +25,7 @@ import {
   type ReplicaAssignment,
 } from "../znodes/topic.ts";
 import type { ControllerPartition } from "./context.ts";
+import { sendEach, slicesOf } from "./slices.ts";
 import { ControllerMovedError, type ControllerState } from "./state.ts";
 
 /** With the longest topic names, such a multi takes about 40 KB of the 1 MB that ZooKeeper allows by default. */
@@ -51,53 +53,67 @@ function* fencedMultis(state: ControllerState, groups: readonly (readonly ZkWrit
 
 /** Sends the writes in order, each in a fenced multi of its own. Returns their replies. */
 export function* fencedWrites(state: ControllerState, writes: readonly ZkWrite[]): Step<ZkReply[]> {
-  return (yield* fencedMultis(
-    state,
-    writes.map((write) => [write]),
-  )).flat();
+  const replies: ZkReply[] = [];
+  for (const slice of slicesOf(writes)) pushAll(replies, (yield* fencedMultis(state, [...slicesOf(slice, 1)])).flat());
+  return replies;
 }
 
-/**
- * Like `fencedWrites`, for writes whose order does not matter: many share a transaction. One failed write fails its
- * whole multi, whose writes are then sent again one by one.
- */
-function* fencedGroupedWrites(state: ControllerState, writes: readonly ZkWrite[]): Step<ZkReply[]> {
-  const groups: ZkWrite[][] = [];
-  for (let at = 0; at < writes.length; at += GROUP_WRITES_MAX) groups.push(writes.slice(at, at + GROUP_WRITES_MAX));
+/** Sends each group as one transaction. One failed write fails its whole group, whose writes are then sent again one by one. */
+function* fencedGroups(state: ControllerState, groups: readonly (readonly ZkWrite[])[]): Step<ZkReply[]> {
   const replies = yield* fencedMultis(state, groups);
   const failed = replies.map((group) => group.length > 1 && group.some(({ code }) => code !== ZkCode.OK));
   const repeated = yield* fencedWrites(state, groups.filter((_, index) => failed[index]).flat());
   return replies.flatMap((group, index) => (failed[index] ? repeated.splice(0, group.length) : group));
 }
 
+/**
+ * Like `fencedWrites`, but many writes share a transaction. A write may take effect before an earlier one, unless it
+ * cannot succeed without it, like the creation of a child.
+ */
+export function* fencedGroupedWrites(state: ControllerState, writes: readonly ZkWrite[]): Step<ZkReply[]> {
+  const replies: ZkReply[] = [];
+  for (const slice of slicesOf(writes))
+    pushAll(replies, yield* fencedGroups(state, [...slicesOf(slice, GROUP_WRITES_MAX)]));
+  return replies;
+}
+
 /** Removes znodes that may be gone already. */
 export function* fencedRemove(state: ControllerState, znodes: readonly string[]): Step<void> {
   const removals = znodes.map((path) => remove(path));
-  const replies = yield* fencedWrites(state, removals);
+  const replies = yield* fencedGroupedWrites(state, removals);
   for (const [index, reply] of replies.entries()) expectCode(must(removals[index], "removal"), reply, ZkCode.NO_NODE);
 }
 
-/** Removes these znodes recursively, in order. Retries if a child is created concurrently. */
-export function* fencedRemoveTrees(state: ControllerState, roots: readonly string[]): Step<void> {
+/** Removes znodes recursively. The roots of each group go in order, and together. Retries if a child is created concurrently. */
+export function* fencedRemoveTrees(state: ControllerState, groups: readonly (readonly string[])[]): Step<void> {
   for (;;) {
-    const found: string[] = [];
-    for (let level = roots.toReversed(); level.length > 0;) {
-      const lists = level.map((path) => getChildren(path));
-      const next: string[] = [];
-      for (const [index, reply] of (yield* sendAll(lists)).entries()) {
-        const path = must(level[index], "path");
-        if (expectCode(must(lists[index], "request"), reply, ZkCode.NO_NODE).code === ZkCode.NO_NODE) continue;
-        found.push(path);
-        for (const child of reply.children) next.push(`${path}/${child}`);
-      }
-      level = next;
-    }
-    const removals = found.toReversed().map((path) => remove(path));
-    const replies = yield* fencedWrites(state, removals);
-    for (const [index, reply] of replies.entries())
-      expectCode(must(removals[index], "removal"), reply, ZkCode.NO_NODE, ZkCode.NOT_EMPTY);
+    const [roots = [], ...levels] = yield* listLevels(groups.flat());
+    const found = new Set(roots);
+    const below = levels.toReversed().flatMap((level) => level.map((path) => remove(path)));
+    const top = groups
+      .map((group) => group.filter((path) => found.has(path)).map((path) => remove(path)))
+      .filter((group) => group.length > 0);
+    const replies = [...(yield* fencedGroupedWrites(state, below)), ...(yield* fencedGroups(state, top))];
+    for (const [index, removal] of [...below, ...top.flat()].entries())
+      expectCode(removal, must(replies[index], "reply"), ZkCode.NO_NODE, ZkCode.NOT_EMPTY);
     if (!replies.some((reply) => reply.code === ZkCode.NOT_EMPTY)) return;
   }
+}
+
+/** The znodes that exist at and below `roots`, by depth. */
+function* listLevels(roots: readonly string[]): Step<string[][]> {
+  const levels: string[][] = [];
+  for (let level = roots; level.length > 0;) {
+    const found: string[] = [];
+    const next: string[] = [];
+    yield* sendEach(level, getChildren, (path, reply, request) => {
+      if (expectCode(request, reply, ZkCode.NO_NODE).code === ZkCode.OK) found.push(path);
+      for (const child of reply.children) next.push(`${path}/${child}`);
+    });
+    levels.push(found);
+    level = next;
+  }
+  return levels;
 }
 
 /** Changes these partitions in their topics' znodes, and keeps the rest, such as partitions that were just added. */
@@ -109,10 +125,9 @@ export function* writeAssignments(
   for (const [{ topic, index }, assignment] of assignments)
     changes.set(topic, (changes.get(topic) ?? new Map<number, ReplicaAssignment>()).set(index, assignment));
   for (let remaining = [...changes]; remaining.length > 0;) {
-    const reads = remaining.map(([topic]) => getData(paths.topic(topic)));
-    const found = yield* sendAll(reads);
-    const writes = remaining.map(([topic, changed], index) => {
-      const { data, stat } = expectCode(must(reads[index], "request"), must(found[index], "reply"));
+    const read = ([topic]: (typeof remaining)[number]): ZkRequest => getData(paths.topic(topic));
+    const writes = yield* sendEach(remaining, read, ([topic, changed], reply, request) => {
+      const { data, stat } = expectCode(request, reply);
       const { partitions, rest } = decodeTopic(topic, data);
       const written = encodeTopic({ partitions: new Map([...partitions, ...changed]), rest });
       return setData(paths.topic(topic), written, must(stat, "stat of a topic").version);
@@ -143,22 +158,13 @@ export interface StateWithZxid {
 export function* readStatesWithZxid(
   partitions: readonly ControllerPartition[],
 ): Step<(StateWithZxid | Error | undefined)[]> {
-  const reads = partitions.map((partition) => getData(paths.partitionState(partition.topic, partition.index)));
-  const replies = yield* sendAll(reads);
-  return replies.map((reply, index) => {
-    const request = must(reads[index], "request");
-    const partition = must(partitions[index], "partition");
+  const pathOf = ({ topic, index }: ControllerPartition): string => paths.partitionState(topic, index);
+  const read = (partition: ControllerPartition): ZkRequest => getData(pathOf(partition));
+  return yield* sendEach(partitions, read, (partition, reply, request) => {
     if (reply.code === ZkCode.NO_NODE) return undefined;
     try {
       const stat = must(expectCode(request, reply).stat, "stat of a partition's state");
-      return {
-        leadership: decodePartitionState(
-          paths.partitionState(partition.topic, partition.index),
-          reply.data,
-          stat.version,
-        ),
-        mzxid: stat.mzxid,
-      };
+      return { leadership: decodePartitionState(pathOf(partition), reply.data, stat.version), mzxid: stat.mzxid };
     } catch (error) {
       return toError(error);
     }
@@ -181,7 +187,7 @@ export interface StateWrites {
 
 /** Writes each state if its znode version is unchanged, stamping it with this controller's epoch. */
 export function* writePartitionStates(state: ControllerState, writes: readonly StateWrite[]): Step<StateWrites> {
-  const requests = writes.map(({ partition, leadership }) =>
+  const requests = yield* state.slices.map(writes, ({ partition, leadership }) =>
     setData(
       paths.partitionState(partition.topic, partition.index),
       encodePartitionState({ ...leadership, controllerEpoch: state.context.epoch }),
@@ -192,7 +198,7 @@ export function* writePartitionStates(state: ControllerState, writes: readonly S
   const failed: { partition: ControllerPartition; error: Error }[] = [];
   const retry: ControllerPartition[] = [];
   const replies = yield* fencedGroupedWrites(state, requests);
-  for (const [index, reply] of replies.entries()) {
+  yield* state.slices.forEach(replies, (reply, index) => {
     const { partition, leadership } = must(writes[index], "write");
     if (reply.code === ZkCode.OK) {
       const { version } = must(reply.stat, "stat of a partition's state");
@@ -202,6 +208,6 @@ export function* writePartitionStates(state: ControllerState, writes: readonly S
       });
     } else if (reply.code === ZkCode.BAD_VERSION) retry.push(partition);
     else failed.push({ partition, error: unexpected(must(requests[index], "request"), reply) });
-  }
+  });
   return { written, failed, retry };
 }

@@ -11,14 +11,15 @@ interface Znode {
   owner: bigint;
   /** The number of children created so far, which is the next sequence number. */
   made: number;
+  readonly children: Set<string>;
 }
 
 const nothing: ZkReply = { code: ZkCode.OK, data: null, stat: undefined, children: [], path: "", results: [] };
 
 /** An in-memory ZooKeeper that supports the broker's requests, enough to run the controller's steps in tests. */
 export class ZooKeeperModel {
-  #znodes = new Map<string, Znode>([
-    ["", { data: null, czxid: 0, mzxid: 0, ctime: 0, version: 0, owner: 0n, made: 0 }],
+  readonly #znodes = new Map<string, Znode>([
+    ["", { data: null, czxid: 0, mzxid: 0, ctime: 0, version: 0, owner: 0n, made: 0, children: new Set() }],
   ]);
   /** The stale snapshot that reads see while lagging. */
   #earlier: ReadonlyMap<string, Znode> | undefined;
@@ -92,10 +93,7 @@ export class ZooKeeperModel {
   }
 
   children(path: string, znodes: ReadonlyMap<string, Znode> = this.#znodes): string[] {
-    const prefix = `${path}/`;
-    return [...znodes.keys()]
-      .filter((key) => key.startsWith(prefix) && !key.slice(prefix.length).includes("/"))
-      .map((key) => key.slice(prefix.length));
+    return [...(znodes.get(path)?.children ?? [])];
   }
 
   #read(request: ZkRequest & { op: "getData" | "exists" | "getChildren" }, session: ModelSession | undefined): ZkReply {
@@ -111,17 +109,20 @@ export class ZooKeeperModel {
 
   /** Applies the operations atomically, under one zxid. */
   #commit(ops: readonly (ZkWrite | ZkCheck)[], owner: bigint): ZkReply {
-    const before = copyOf(this.#znodes);
+    const undos: (() => void)[] = [];
     const events: WatchEvent[] = [];
     const results: ZkReply[] = [];
     this.#zxid++;
     for (const op of ops) {
+      const found = this.#znodes.get(op.path);
+      const before = found && { ...found };
       const reply = this.#write(op, owner, events);
       if (reply.code === ZkCode.OK) {
+        undos.push(op.op === "create" ? () => this.#put(reply.path, undefined) : () => this.#put(op.path, before));
         results.push(reply);
         continue;
       }
-      this.#znodes = before;
+      for (const undo of undos.toReversed()) undo();
       const done = results.map(() => nothing);
       const undone = ops.slice(results.length + 1).map(() => ({ ...nothing, code: ZkCode.RUNTIME_INCONSISTENCY }));
       return { ...nothing, code: reply.code, results: [...done, reply, ...undone] };
@@ -131,6 +132,19 @@ export class ZooKeeperModel {
         this.onWrite(op.path, op.data, this.#znodes.get(op.path)?.czxid ?? 0);
     for (const event of events) for (const session of this.#sessions.values()) session.fire(event);
     return { ...nothing, results };
+  }
+
+  /** Stores or removes a znode. */
+  #put(path: string, znode: Znode | undefined): void {
+    const siblings = this.#znodes.get(parentOf(path))?.children;
+    const name = path.slice(path.lastIndexOf("/") + 1);
+    if (znode === undefined) {
+      this.#znodes.delete(path);
+      siblings?.delete(name);
+    } else {
+      this.#znodes.set(path, znode);
+      siblings?.add(name);
+    }
   }
 
   #write(op: ZkWrite | ZkCheck, owner: bigint, events: WatchEvent[]): ZkReply {
@@ -148,8 +162,8 @@ export class ZooKeeperModel {
         events.push({ kind: "dataChanged", path: op.path });
         return { ...nothing, stat: statOf(znode) };
       case "delete":
-        if (this.children(op.path).length > 0) return { ...nothing, code: ZkCode.NOT_EMPTY };
-        this.#znodes.delete(op.path);
+        if (znode.children.size > 0) return { ...nothing, code: ZkCode.NOT_EMPTY };
+        this.#put(op.path, undefined);
         events.push({ kind: "deleted", path: op.path }, { kind: "childrenChanged", path: parentOf(op.path) });
         return nothing;
       default:
@@ -163,7 +177,7 @@ export class ZooKeeperModel {
     const path = op.mode === "persistentSequential" ? `${op.path}${String(parent.made).padStart(10, "0")}` : op.path;
     if (this.#znodes.has(path)) return { ...nothing, code: ZkCode.NODE_EXISTS };
     parent.made++;
-    this.#znodes.set(path, {
+    this.#put(path, {
       data: op.data,
       czxid: this.#zxid,
       mzxid: this.#zxid,
@@ -171,6 +185,7 @@ export class ZooKeeperModel {
       version: 0,
       owner: op.mode === "ephemeral" ? owner : 0n,
       made: 0,
+      children: new Set(),
     });
     events.push({ kind: "created", path }, { kind: "childrenChanged", path: parentOf(path) });
     return { ...nothing, path };
@@ -214,7 +229,7 @@ function statOf(znode: Znode): ZkReply["stat"] {
 }
 
 function copyOf(znodes: ReadonlyMap<string, Znode>): Map<string, Znode> {
-  return new Map(Array.from(znodes, ([path, znode]) => [path, { ...znode }]));
+  return new Map(Array.from(znodes, ([path, znode]) => [path, { ...znode, children: new Set(znode.children) }]));
 }
 
 function parentOf(path: string): string {
