@@ -11,7 +11,6 @@ import { updateMetadata } from "../protocol/messages/update-metadata.ts";
 import { Backlog } from "./backlog.ts";
 import type { ControlExchange, ControlRequest } from "./effects.ts";
 import type { BrokerLink } from "./ports.ts";
-import { SLICE_ITEMS } from "./slices.ts";
 
 const retryMs = 100;
 /** A broker that is shutting down closes its port shortly before it leaves the cluster. */
@@ -22,6 +21,8 @@ const versions = { leaderAndIsr: 4, updateMetadata: 6, stopReplica: 3 } as const
 
 /** The most requests that are queued as they are. Later ones go into a Backlog. */
 export const QUEUED_REQUESTS_MAX = 16;
+
+const SMALL_REQUEST_PARTITIONS_MAX = 1000;
 
 export interface BrokerChannelOptions {
   readonly host: Pick<Host, "clock" | "timers">;
@@ -92,7 +93,7 @@ export class BrokerChannel {
     for (let first = this.#queue[0]; first !== undefined && !this.#closed; first = this.#queue[0]) {
       const { api } = first.request;
       try {
-        if (partitionCount(first.request) > SLICE_ITEMS) await this.#options.whenTurnIsFree?.();
+        if (partitionCount(first.request) > SMALL_REQUEST_PARTITIONS_MAX) await this.#options.whenTurnIsFree?.();
         if (this.#closed) break;
         const exchange = await exchangeOver(this.#options.link, first.request);
         if (this.#closed) break;

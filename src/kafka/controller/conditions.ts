@@ -8,8 +8,8 @@ import { nameOf, type ControllerContext, type ControllerPartition } from "./cont
 const LEADERLESS_GRACE_MS = 2000;
 /** A broker that restarts is back within this time. */
 const REASSIGNMENT_GRACE_MS = 10_000;
-/** While more partitions and topics than this wait, the reports are updated at intervals instead of after each event. */
-const LONG_UPDATE_ITEMS = 200;
+/** While more partitions than this wait, the reports are updated at intervals instead of after each event. */
+const WAITING_PARTITIONS_MAX = 200;
 const LONG_UPDATE_INTERVAL_MS = 1000;
 
 /** Reports what the controller cannot resolve by itself. */
@@ -40,8 +40,7 @@ export class ControllerConditions {
       this.#reassignments.end("Waiting reassignments are left to the next controller");
       return;
     }
-    const isLong =
-      context.leaderless.size + context.reassigning.size + context.deletionIneligible.size > LONG_UPDATE_ITEMS;
+    const isLong = hasManyWaiting(context);
     this.#hasSkipped = isLong && this.#rest !== undefined;
     if (this.#hasSkipped) return;
     if (isLong) this.#rest = this.#timers.after(LONG_UPDATE_INTERVAL_MS, () => this.#endRest());
@@ -106,6 +105,15 @@ export class ControllerConditions {
       reason,
     );
   }
+}
+
+function hasManyWaiting({ leaderless, reassigning, deletionIneligible, topics }: ControllerContext): boolean {
+  let count = leaderless.size + reassigning.size;
+  for (const topic of deletionIneligible) {
+    if (count > WAITING_PARTITIONS_MAX) break;
+    count += topics.get(topic)?.size ?? 0;
+  }
+  return count > WAITING_PARTITIONS_MAX;
 }
 
 /** A reassignment needs its target replicas, and a leader for them to copy from. */

@@ -34,7 +34,7 @@ export function* onAlterReassignments(
   { requested, ticket }: ControllerEvent & { kind: "alterReassignments" },
 ): Step<void> {
   const { context } = state;
-  const plans = requested.map((one) => plan(context, one, (broker) => context.isLive(broker)));
+  const plans = yield* state.slices.map(requested, (one) => plan(context, one, (broker) => context.isLive(broker)));
   const overridden = new Set(requested.filter((_, index) => !isRefusal(must(plans[index], "plan"))).map(keyOf));
   yield* removeEntries(state, (entry) => overridden.has(keyOf(entry)));
   const refusals = yield* carryOut(state, plans);
@@ -63,7 +63,7 @@ export function* onReassignmentZnode(state: ControllerState): Step<void> {
   const entries = [...new Map(listed.map((entry) => [keyOf(entry), entry])).values()];
   const refusals = yield* carryOut(
     state,
-    entries.map((entry) => plan(context, entry, () => true)),
+    yield* state.slices.map(entries, (entry) => plan(context, entry, () => true)),
   );
   const ended = new Set<string>();
   for (const [index, entry] of entries.entries()) {
@@ -127,13 +127,13 @@ function* carryOut(
   plans: readonly (Change | ControllerRefusal)[],
 ): Step<(ControllerRefusal | undefined)[]> {
   const wanted = new Map<ControllerPartition, ReplicaAssignment>();
-  for (const planned of plans) {
-    if (isRefusal(planned)) continue;
+  yield* state.slices.forEach(plans, (planned) => {
+    if (isRefusal(planned)) return;
     const { partition, assignment } = planned;
     if (targetReplicas(assignment).join() !== targetReplicas(partition.assignment).join())
       wanted.set(partition, assignment);
-  }
-  const oversized = oversizedTopics(state.context, wanted);
+  });
+  const oversized = yield* oversizedTopics(state, wanted);
   const obstacles = yield* reassign(state, new Map([...wanted].filter(([{ topic }]) => !oversized.has(topic))));
   return plans.map((planned) => {
     if (isRefusal(planned)) return planned;
@@ -146,19 +146,19 @@ function* carryOut(
 }
 
 /** ZooKeeper closes the connection on a request that is too large, so such a write would be retried forever. */
-function oversizedTopics(
-  context: ControllerContext,
+function* oversizedTopics(
+  { context, slices }: ControllerState,
   wanted: ReadonlyMap<ControllerPartition, ReplicaAssignment>,
-): Set<string> {
-  const topics = new Set([...wanted.keys()].map(({ topic }) => topic));
-  return new Set(
-    [...topics].filter((topic) => {
-      const partitions = new Map(
-        context.partitionsOf(topic).map((each) => [each.index, wanted.get(each) ?? each.assignment]),
-      );
-      return encodeTopic({ partitions, rest: {} }).length > topicBytesMax;
-    }),
-  );
+): Step<Set<string>> {
+  const oversized = new Set<string>();
+  for (const topic of new Set([...wanted.keys()].map((partition) => partition.topic))) {
+    const partitions = new Map(
+      context.partitionsOf(topic).map((each) => [each.index, wanted.get(each) ?? each.assignment]),
+    );
+    if (encodeTopic({ partitions, rest: {} }).length > topicBytesMax) oversized.add(topic);
+    yield* slices.spend(partitions.size);
+  }
+  return oversized;
 }
 
 function explain({ leadership }: ControllerPartition, obstacle: Obstacle): ControllerRefusal {

@@ -6,8 +6,10 @@ import { sendAll, type Step, type ZkReply, type ZkRequest } from "../znodes/requ
  * requests lets the driver serve clients. No other event runs meanwhile, so it is as safe as a wait for ZooKeeper.
  */
 
-/** The partitions, replicas or znodes of one slice. */
-export const SLICE_ITEMS = 2000;
+/** The partitions or replicas between two pauses. The driver goes on at once while it has time left. */
+const SLICE_ITEMS = 250;
+/** The most reads or writes that wait for ZooKeeper at a time. */
+const ZNODES_AT_ONCE = 2000;
 
 /** Counts the items that an event has handled since its last pause. An event that fits one slice never pauses. */
 export class Slices {
@@ -39,7 +41,7 @@ export class Slices {
   }
 }
 
-export function* slicesOf<T>(items: readonly T[], size = SLICE_ITEMS): Generator<T[], void> {
+export function* slicesOf<T>(items: readonly T[], size = ZNODES_AT_ONCE): Generator<T[], void> {
   for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
 }
 

@@ -5,6 +5,7 @@ import { listChildren, type Step } from "../znodes/requests.ts";
 import {
   replicasOfPartitions,
   replicaState,
+  type ControllerContext,
   type ControllerPartition,
   type Replica,
   type ReplicaState,
@@ -135,13 +136,14 @@ export function* resumeDeletions(state: ControllerState, topics: Iterable<string
   const retry: Replica[] = [];
   const eligible: string[] = [];
   for (const topic of topics) {
+    yield* state.slices.spend(1);
+    if (awaitsResponse(context, topic)) continue;
     const replicas = context.replicasOf(topic);
     yield* state.slices.spend(replicas.length);
     if (replicas.every((replica) => isIn(replica, "deletionSuccessful"))) {
       done.push(topic);
       continue;
     }
-    if (replicas.some((replica) => isIn(replica, "deletionStarted"))) continue;
     pushAll(
       retry,
       replicas.filter((replica) => isIn(replica, "deletionIneligible")),
@@ -151,6 +153,14 @@ export function* resumeDeletions(state: ControllerState, topics: Iterable<string
   for (const some of slicesOf(done, REMOVED_TOPICS_MAX)) yield* complete(state, some);
   yield* changeReplicaStates(state, retry, "offline");
   if (eligible.length > 0) yield* begin(state, eligible);
+}
+
+/** Whether a broker has yet to say that it has deleted a replica of the topic. */
+function awaitsResponse(context: ControllerContext, topic: string): boolean {
+  for (const [, { replicaStates }] of context.topics.get(topic) ?? []) {
+    for (const [, state] of replicaStates) if (state === "deletionStarted") return true;
+  }
+  return false;
 }
 
 function* complete(state: ControllerState, topics: readonly string[]): Step<void> {
