@@ -447,8 +447,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "the controller overlooks partitions that were added",
     file: "kafka/controller/topics.ts",
-    find: "if (added.length === 0)",
-    replace: "if (true)",
+    find: "if (added.length === 0 ||",
+    replace: "if (true ||",
     by: "nodes",
   },
   // Groups

@@ -159,9 +159,10 @@ export class ControllerContext {
     setMembership(this.leaderless, partition, state === "new" || state === "offline");
   }
 
-  /** The partitions that are new or offline, except those of topics that are being deleted. */
-  awaitingLeader(): ControllerPartition[] {
-    return [...this.leaderless].filter(({ topic }) => !this.deletionQueued.has(topic));
+  /** The new and offline partitions of one topic or of all, except those of topics that are being deleted. */
+  awaitingLeader(topic?: string): ControllerPartition[] {
+    const partitions = topic === undefined ? [...this.leaderless] : this.partitionsOf(topic);
+    return partitions.filter((each) => this.leaderless.has(each) && !this.deletionQueued.has(each.topic));
   }
 
   removeTopic(topic: string): void {

@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import type { Host } from "../../host/host.ts";
 import { World } from "../../host/sim/world.ts";
 import { assert, must } from "../../lib/assert.ts";
@@ -205,6 +205,44 @@ describe("the controller's driver", () => {
       "UpdateMetadata 6",
     ]);
     await stage.world.settle(stage.controller.close());
+  });
+
+  describe("in a long event", () => {
+    /** Begins a topic's creation, with a clock that makes every slice seem long. */
+    async function creating() {
+      const stage = await new Stage({ sliceItems: 1 }).elected();
+      const { host, controller, world } = stage;
+      let nowMs = host.clock.monotonicMs();
+      vi.spyOn(host.clock, "monotonicMs").mockImplementation(() => (nowMs += 100));
+      stage.createTopic("orders", [1], [1], [1]);
+      const online = () => controller.context.partitionsWhere(({ state }) => state === "online").length;
+      const whenHalfDone = (task: () => void): void => {
+        if (online() === 0) host.timers.soon(() => whenHalfDone(task));
+        else if (online() < 3) task();
+      };
+      return { stage, world, controller, online, whenHalfDone };
+    }
+
+    test("lets other work run, but no other event", async () => {
+      const { world, controller, online, whenHalfDone } = await creating();
+      let onlineAtAnswer = 0;
+      whenHalfDone(() => void controller.listReassignments().then(() => (onlineAtAnswer = online())));
+      await world.run({ forMs: 200 });
+      expect(onlineAtAnswer).toBe(3);
+      await world.settle(controller.close());
+    });
+
+    test("stops at the next pause when its session ends", async () => {
+      const { stage, world, controller, whenHalfDone } = await creating();
+      whenHalfDone(() => stage.port.expire());
+      await world.run({ forMs: 200 });
+      expect(controller.active).toBe(false);
+      expect(stage.links[0]?.calls.map(({ api }) => api)).toEqual(["UpdateMetadata"]);
+      stage.port.startSession();
+      await world.run({ forMs: 200 });
+      expect(stage.links[1]?.calls.map(({ api }) => api)).toContain("LeaderAndIsr");
+      await world.settle(controller.close());
+    });
   });
 
   test("retries a request every 100 ms until the broker responds", async () => {

@@ -28,7 +28,7 @@ import type {
 } from "./effects.ts";
 import type { BrokerLinks, ZooKeeperPort } from "./ports.ts";
 import { ControllerState, SessionLostError, type ControllerConfig } from "./state.ts";
-import { eventOfWatch } from "./watches.ts";
+import { eventOfWatch, takeEvent } from "./watches.ts";
 
 /** After this much work, others get a turn at the next pause. Shorter slices would slow a busy broker's failover. */
 const SLICE_MS = 30;
@@ -275,7 +275,7 @@ export class Controller {
     const { clock } = this.#options.host;
     this.#sliceStartMs = clock.monotonicMs();
     try {
-      for (let event = this.#queue.shift(); event !== undefined; event = this.#queue.shift()) {
+      for (let event = takeEvent(this.#queue); event !== undefined; event = takeEvent(this.#queue)) {
         try {
           await this.#run(handleEvent(this.#state, event, clock.wallMs()));
         } finally {

@@ -98,7 +98,7 @@ function* dispatchActive(state: ControllerState, event: ActiveEvent): Step<void>
     case "topicChange":
       return yield* onTopicChange(state);
     case "partitionChange":
-      return yield* onPartitionChange(state, event.topic);
+      return yield* onPartitionChange(state, event.topics);
     case "topicDeletion":
       return yield* onTopicDeletion(state);
     case "isrChange":

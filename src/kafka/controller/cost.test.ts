@@ -56,7 +56,10 @@ class CountedCluster extends ClusterModel {
   addReplica(partitions: readonly { topic: string; partition: number }[]) {
     const { context } = this.controller.state;
     this.reassign(
-      partitions.map((at) => ({ ...at, replicas: [...context.partition(at.topic, at.partition).assignment.replicas, 1] })),
+      partitions.map((at) => ({
+        ...at,
+        replicas: [...context.partition(at.topic, at.partition).assignment.replicas, 1],
+      })),
     );
   }
 
@@ -121,7 +124,12 @@ test.each<[string, Action, Action, number]>([
   ["alter an ISR while all other partitions move", (c) => c.addReplica(c.all), shrinkOne, 0],
   ["start a move", nothing, (c) => c.addReplica([ONE]), 0],
   ["complete a move", (c) => c.addReplica([...c.all, ONE]), (c) => c.propose(2, "one", 0, [2, 3, 4, 1]), 0],
-  ["elect a leader", (c) => c.reassign([{ ...ONE, replicas: [3, 2, 4] }]), (c) => c.electLeaders([ONE], "preferred"), 0],
+  [
+    "elect a leader",
+    (c) => c.reassign([{ ...ONE, replicas: [3, 2, 4] }]),
+    (c) => c.electLeaders([ONE], "preferred"),
+    0,
+  ],
 ])("%s: the rest of the cluster adds no work", async (_, prepare, action, perTopic) => {
   const workAt = async (size: Size) => {
     const cluster = new CountedCluster(size);
@@ -152,6 +160,13 @@ test.each(["t.1", "t_1", "new.topic_v1"])("a request to create %s does not visit
     return counter.work;
   };
   expect(await workAt(1000)).toBe(await workAt(100));
+});
+
+test("topics that grow together share their transactions", async () => {
+  const cluster = new CountedCluster(SMALL);
+  const growAll = () => range(SMALL.topics).map((topic) => cluster.growTopic(`t.${topic}`, [2, 3, 4]));
+  expect((await cluster.costOf(growAll)).transactions).toBe(1);
+  for (const topic of range(SMALL.topics)) expect(cluster.partitionState(`t.${topic}`, 1)?.leader).toBe(2);
 });
 
 /** In this order, on one cluster. */

@@ -82,7 +82,7 @@ export type ControllerEvent =
   | { readonly kind: "brokerChange" }
   | { readonly kind: "brokerModification"; readonly brokerId: number }
   | { readonly kind: "topicChange" }
-  | { readonly kind: "partitionChange"; readonly topic: string }
+  | { readonly kind: "partitionChange"; readonly topics: readonly string[] }
   | { readonly kind: "topicDeletion" }
   | { readonly kind: "isrChange" }
   | { readonly kind: "logDirEvent" }

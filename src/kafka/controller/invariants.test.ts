@@ -59,8 +59,9 @@ test("leaders, ISRs and brokers' metadata agree after random broker and topic ch
       fc.array(operation, { minLength: 5, maxLength: 40, size: "max" }),
       fc.integer({ min: 0, max: 0xffff_ffff }),
       fc.boolean(),
-      (operations, seed, unclean) => {
-        const cluster = new ClusterModel({ uncleanLeaderElectionEnable: unclean });
+      fc.constantFrom(undefined, 1, 3),
+      (operations, seed, unclean, sliceItems) => {
+        const cluster = new ClusterModel({ uncleanLeaderElectionEnable: unclean, sliceItems });
         const prng = new Prng(seed);
         watchEpochs(cluster);
         watchAnswers(cluster);

@@ -85,9 +85,7 @@ export function* changePartitionStates(
 
 /** Elects leaders for all new and offline partitions, except those of topics that are being deleted. */
 export function* bringPartitionsOnline(state: ControllerState, topic?: string): Step<void> {
-  const { context } = state;
-  const leaderless = context.awaitingLeader().filter((partition) => topic === undefined || partition.topic === topic);
-  yield* changePartitionStates(state, leaderless, "online");
+  yield* changePartitionStates(state, state.context.awaitingLeader(topic), "online");
 }
 
 /** At failover, derives each partition's state from its leader, then elects leaders where needed. */

@@ -474,7 +474,7 @@ function roundTripsToDelete(count: number): number {
   const topics = Array.from({ length: count }, (_, index) => `topic-${index}`);
   for (const topic of topics) cluster.createTopic(topic, [1, 2]);
   cluster.settle();
-  const replies = vi.spyOn(cluster, "replies");
+  const request = vi.spyOn(cluster.controller.session, "request");
   for (const topic of topics) cluster.deleteTopic(topic);
   cluster.settle();
   expect([cluster.zk.children(paths.topics), cluster.zk.children(paths.deleteTopics), errors(cluster)]).toEqual([
@@ -482,7 +482,7 @@ function roundTripsToDelete(count: number): number {
     [],
     [],
   ]);
-  return replies.mock.calls.length;
+  return request.mock.calls.filter(([batch]) => batch.length > 0).length;
 }
 
 test("topics that are deleted together share their round trips to ZooKeeper", () => {

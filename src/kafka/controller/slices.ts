@@ -1,4 +1,5 @@
 import { must } from "../../lib/assert.ts";
+import { batchesOf } from "../../lib/collections/lists.ts";
 import { sendAll, type Step, type ZkReply, type ZkRequest } from "../znodes/requests.ts";
 
 /**
@@ -8,15 +9,21 @@ import { sendAll, type Step, type ZkReply, type ZkRequest } from "../znodes/requ
 
 /** The partitions or replicas between two pauses. The driver goes on at once while it has time left. */
 const SLICE_ITEMS = 250;
-/** The most reads or writes that wait for ZooKeeper at a time. */
-const ZNODES_AT_ONCE = 2000;
+/** The most reads or writes that wait for ZooKeeper at a time. Fewer would add round trips to every failover. */
+export const PIPELINED_ZNODES_MAX = 2000;
 
 /** Counts the items that an event has handled since its last pause. An event that fits one slice never pauses. */
 export class Slices {
-  #left = SLICE_ITEMS;
+  readonly #itemsEach: number;
+  #left: number;
+
+  constructor(itemsEach = SLICE_ITEMS) {
+    this.#itemsEach = itemsEach;
+    this.#left = itemsEach;
+  }
 
   reset(): void {
-    this.#left = SLICE_ITEMS;
+    this.#left = this.#itemsEach;
   }
 
   /** Counts work, and pauses if the slice is used up. */
@@ -41,10 +48,6 @@ export class Slices {
   }
 }
 
-export function* slicesOf<T>(items: readonly T[], size = ZNODES_AT_ONCE): Generator<T[], void> {
-  for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
-}
-
 /** Sends one request for each item, a slice at a time. The broker's other requests to ZooKeeper can pass in between. */
 export function* sendEach<T, R>(
   items: readonly T[],
@@ -52,7 +55,7 @@ export function* sendEach<T, R>(
   resultOf: (item: T, reply: ZkReply, request: ZkRequest) => R,
 ): Step<R[]> {
   const results: R[] = [];
-  for (const slice of slicesOf(items)) {
+  for (const slice of batchesOf(items, PIPELINED_ZNODES_MAX)) {
     const requests = slice.map((item) => requestOf(item));
     const replies = yield* sendAll(requests);
     for (const [index, item] of slice.entries())

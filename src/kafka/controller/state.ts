@@ -23,6 +23,8 @@ export interface ControllerConfig {
   readonly leaderImbalanceCheckIntervalMs: number;
   /** The leader epoch of a topic's new partitions. It is 0, except in the test kit. */
   readonly firstLeaderEpoch?: ((topic: string) => number) | undefined;
+  /** Tests set this, so that even a small event pauses. */
+  readonly sliceItems?: number | undefined;
   /** What this broker registers in a new session. */
   readonly registration: BrokerRegistration;
 }
@@ -53,7 +55,7 @@ export class ControllerState {
   /** Reused: the driver applies the effects and clears the array. */
   readonly effects: ControllerEffect[] = [];
   readonly batch: RequestBatch;
-  readonly slices = new Slices();
+  readonly slices: Slices;
   /** This broker is the controller, in this session. */
   active = false;
   /** The controller's broker id as last read; -1 if there is none. */
@@ -71,6 +73,7 @@ export class ControllerState {
     this.config = config;
     this.sessionId = sessionId;
     this.sessions = [sessionId];
+    this.slices = new Slices(config.sliceItems);
     this.batch = new RequestBatch(config, this.context, this.effects, this.slices);
   }
 

@@ -1,4 +1,4 @@
-import { pushAll } from "../../lib/collections/lists.ts";
+import { batchesOf, pushAll } from "../../lib/collections/lists.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { paths } from "../znodes/paths.ts";
 import { listChildren, type Step } from "../znodes/requests.ts";
@@ -15,7 +15,6 @@ import { changePartitionStates } from "./partition-states.ts";
 import { abandonReassignments } from "./reassignment.ts";
 import { changeReplicaStates } from "./replica-states.ts";
 import { duringDelete } from "./request-batch.ts";
-import { slicesOf } from "./slices.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedRemove, fencedRemoveTrees } from "./zookeeper.ts";
 
@@ -150,7 +149,7 @@ export function* resumeDeletions(state: ControllerState, topics: Iterable<string
     );
     if (!context.deletionIneligible.has(topic)) eligible.push(topic);
   }
-  for (const some of slicesOf(done, REMOVED_TOPICS_MAX)) yield* complete(state, some);
+  for (const some of batchesOf(done, REMOVED_TOPICS_MAX)) yield* complete(state, some);
   yield* changeReplicaStates(state, retry, "offline");
   if (eligible.length > 0) yield* begin(state, eligible);
 }

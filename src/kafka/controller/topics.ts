@@ -40,19 +40,18 @@ export function* onTopicChange(state: ControllerState): Step<void> {
   yield* createPartitions(state, yield* loadTopics(state, fresh));
 }
 
-/** Handles a data change of /brokers/topics/T: creates the added partitions, unless the topic is being deleted. */
-export function* onPartitionChange(state: ControllerState, topic: string): Step<void> {
+/** Handles data changes of /brokers/topics/T: creates the added partitions, unless the topic is being deleted. */
+export function* onPartitionChange(state: ControllerState, topics: readonly string[]): Step<void> {
   const { context } = state;
-  const znode = (yield* readTopics(state, [topic])).get(topic);
-  if (znode === undefined || !context.topics.has(topic)) return;
-  const added = [...znode.partitions].filter(([index]) => context.partition(topic, index) === undefined);
-  if (added.length === 0) return;
-  if (context.deletionQueued.has(topic)) yield* restorePartitions(state, topic, znode);
-  else
-    yield* createPartitions(
-      state,
-      added.map(([index, assignment]) => context.addPartition(topic, index, assignment)),
-    );
+  const created: ControllerPartition[] = [];
+  for (const [topic, znode] of yield* readTopics(state, topics)) {
+    yield* state.slices.spend(znode.partitions.size);
+    const added = [...znode.partitions].filter(([index]) => context.partition(topic, index) === undefined);
+    if (added.length === 0 || !context.topics.has(topic)) continue;
+    if (context.deletionQueued.has(topic)) yield* restorePartitions(state, topic, znode);
+    else for (const [index, assignment] of added) created.push(context.addPartition(topic, index, assignment));
+  }
+  yield* createPartitions(state, created);
 }
 
 /** Loads topics into the context and watches them. A topic whose znode cannot be decoded gets no partitions. */

@@ -20,5 +20,19 @@ export function eventOfWatch({ kind, path }: WatchEvent): ControllerEvent | unde
   const brokerId = brokerOfPath(path);
   if (brokerId !== undefined) return { kind: "brokerModification", brokerId };
   const topic = topicOfPath(path);
-  return topic === undefined ? undefined : { kind: "partitionChange", topic };
+  return topic === undefined ? undefined : { kind: "partitionChange", topics: [topic] };
+}
+
+/**
+ * Takes the next event from the queue. Changes to topics that follow each other become one event: handled singly, thousands
+ * of them would each wait for ZooKeeper, and hold up a broker's failure behind them.
+ */
+export function takeEvent(queue: ControllerEvent[]): ControllerEvent | undefined {
+  const topics = new Set<string>();
+  let count = 0;
+  for (let event = queue[0]; event?.kind === "partitionChange"; event = queue[++count])
+    for (const topic of event.topics) topics.add(topic);
+  if (count === 0) return queue.shift();
+  queue.splice(0, count);
+  return { kind: "partitionChange", topics: [...topics] };
 }

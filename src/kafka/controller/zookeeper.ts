@@ -1,5 +1,5 @@
 import { must } from "../../lib/assert.ts";
-import { pushAll } from "../../lib/collections/lists.ts";
+import { batchesOf, pushAll } from "../../lib/collections/lists.ts";
 import { toError } from "../../lib/error.ts";
 import { paths } from "../znodes/paths.ts";
 import {
@@ -25,7 +25,7 @@ import {
   type ReplicaAssignment,
 } from "../znodes/topic.ts";
 import type { ControllerPartition } from "./context.ts";
-import { sendEach, slicesOf } from "./slices.ts";
+import { PIPELINED_ZNODES_MAX, sendEach } from "./slices.ts";
 import { ControllerMovedError, type ControllerState } from "./state.ts";
 
 /** With the longest topic names, such a multi takes about 40 KB of the 1 MB that ZooKeeper allows by default. */
@@ -54,7 +54,8 @@ function* fencedMultis(state: ControllerState, groups: readonly (readonly ZkWrit
 /** Sends the writes in order, each in a fenced multi of its own. Returns their replies. */
 export function* fencedWrites(state: ControllerState, writes: readonly ZkWrite[]): Step<ZkReply[]> {
   const replies: ZkReply[] = [];
-  for (const slice of slicesOf(writes)) pushAll(replies, (yield* fencedMultis(state, [...slicesOf(slice, 1)])).flat());
+  for (const slice of batchesOf(writes, PIPELINED_ZNODES_MAX))
+    pushAll(replies, (yield* fencedMultis(state, [...batchesOf(slice, 1)])).flat());
   return replies;
 }
 
@@ -72,8 +73,8 @@ function* fencedGroups(state: ControllerState, groups: readonly (readonly ZkWrit
  */
 export function* fencedGroupedWrites(state: ControllerState, writes: readonly ZkWrite[]): Step<ZkReply[]> {
   const replies: ZkReply[] = [];
-  for (const slice of slicesOf(writes))
-    pushAll(replies, yield* fencedGroups(state, [...slicesOf(slice, GROUP_WRITES_MAX)]));
+  for (const slice of batchesOf(writes, PIPELINED_ZNODES_MAX))
+    pushAll(replies, yield* fencedGroups(state, [...batchesOf(slice, GROUP_WRITES_MAX)]));
   return replies;
 }
 

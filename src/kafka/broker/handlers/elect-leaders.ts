@@ -26,7 +26,7 @@ interface PartitionResult extends TopicPartition {
 
 /** Source: clients/…/common/ElectionType.java. */
 const STRATEGIES = ["preferred", "unclean"] as const;
-/** The controller handles one batch without a pause. */
+/** The controller's other events, such as a broker's failure, wait for one batch at most. */
 const ELECTIONS_AT_ONCE = 5000;
 
 /**

@@ -7,7 +7,7 @@ import { alterPartitionReassignments } from "../../protocol/messages/alter-parti
 import { listPartitionReassignments } from "../../protocol/messages/list-partition-reassignments.ts";
 import { byTopicInSteps } from "../by-topic.ts";
 
-/** The controller handles one batch without a pause. */
+/** The controller's other events, such as a broker's failure, wait for one batch at most. */
 const REASSIGNMENTS_AT_ONCE = 5000;
 
 const ACCEPTED = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null };

@@ -40,7 +40,7 @@ export interface TopicAdminOptions extends RackRule {
   readonly numPartitions: number;
   /** default.replication.factor */
   readonly replicationFactor: number;
-  /** The topics that the controller knows, including those being deleted. Empty on other brokers. */
+  /** The topics that the controller knows, including those being deleted. Empty or undefined on other brokers. */
   controllerTopics(): ReadonlyMap<string, unknown> | undefined;
   /** On the controller, what the deletion of a topic is waiting for, if it is being deleted. */
   explainDeletion?(topic: string): string | undefined;

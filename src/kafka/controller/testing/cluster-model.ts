@@ -30,7 +30,7 @@ import type {
   RequestedReassignment,
 } from "../effects.ts";
 import { SessionLostError, ControllerState, type ControllerConfig } from "../state.ts";
-import { eventOfWatch } from "../watches.ts";
+import { eventOfWatch, takeEvent } from "../watches.ts";
 import { ZooKeeperModel, type ModelSession } from "./zookeeper-model.ts";
 
 interface Channel {
@@ -268,7 +268,7 @@ export class ClusterModel {
   /** One batch of requests to ZooKeeper, or the next event. */
   advance(broker: ModelBroker): void {
     if (broker.step === undefined) {
-      broker.event = must(broker.events.shift(), "event");
+      broker.event = must(takeEvent(broker.events), "event");
       broker.step = handleEvent(broker.state, broker.event, this.zk.nowMs);
       this.#resume(broker, broker.step.next());
       return;
