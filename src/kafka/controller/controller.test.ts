@@ -245,6 +245,20 @@ describe("the controller's driver", () => {
     });
   });
 
+  test("reports many partitions without a leader at intervals, and misses no change", async () => {
+    const stage = await new Stage({ autoLeaderRebalanceEnable: false }).elected();
+    const passes = vi.spyOn(stage.controller.context, "awaitingLeader");
+    stage.createTopic("many", ...Array.from({ length: 300 }, () => [7]));
+    for (let events = 0; events < 10; events++) {
+      await stage.world.run({ forMs: 50 });
+      void stage.controller.listReassignments();
+    }
+    stage.createTopic("last", [7]);
+    await stage.world.run({ forMs: 5000 });
+    expect(passes.mock.results.map(({ value }) => value.length)).toEqual([300, 301]);
+    await stage.world.settle(stage.controller.close());
+  });
+
   test("retries a request every 100 ms until the broker responds", async () => {
     const stage = await new Stage().elected();
     const link = must(stage.links[0], "link");

@@ -1,3 +1,4 @@
+import type { Step } from "../znodes/requests.ts";
 import type { ControllerPartition } from "./context.ts";
 import type { ControllerState } from "./state.ts";
 
@@ -7,12 +8,12 @@ const FACTOR_KEYS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Warns of new partitions that have one replica although the cluster has brokers for more. */
-export function warnOfSingleReplicas(state: ControllerState, partitions: readonly ControllerPartition[]): void {
+export function* warnOfSingleReplicas(state: ControllerState, partitions: readonly ControllerPartition[]): Step<void> {
   const brokers = state.context.brokers.size;
   if (brokers < 2) return;
   const factor = Math.min(3, brokers);
   const single = partitions.filter(({ assignment }) => assignment.replicas.length === 1);
-  for (const topic of new Set(single.map((partition) => partition.topic))) {
+  yield* state.slices.forEach(new Set(single.map((partition) => partition.topic)), (topic) => {
     const key = FACTOR_KEYS.get(topic);
     state.log("warn", "Topic has only one replica: it is unavailable while a broker is down, and lost with its disk", {
       topic,
@@ -22,5 +23,5 @@ export function warnOfSingleReplicas(state: ControllerState, partitions: readonl
           ? `Run odradek topics alter ${topic} --replication-factor ${factor}, and set default.replication.factor=${factor} on every broker`
           : `Run odradek topics alter ${topic} --replication-factor ${factor}, and set ${key}=${factor} on every broker`,
     });
-  }
+  });
 }

@@ -93,7 +93,7 @@ function* readTopics(state: ControllerState, topics: readonly string[]): Step<Ma
 function* createPartitions(state: ControllerState, partitions: readonly ControllerPartition[]): Step<void> {
   if (partitions.length === 0) return;
   state.log("info", "Creating partitions", { partitions: partitions.map(nameOf) });
-  warnOfSingleReplicas(state, partitions);
+  yield* warnOfSingleReplicas(state, partitions);
   yield* changePartitionStates(state, partitions, "new");
   yield* changeReplicaStates(state, replicasOfPartitions(partitions), "new");
   yield* changePartitionStates(state, partitions, "online");
