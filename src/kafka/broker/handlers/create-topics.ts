@@ -16,6 +16,7 @@ export interface CreateTopicsServices {
 }
 
 type Result = Input<typeof createTopicsResponse>["topics"][number];
+type Configs = ReturnType<typeof describeTopic>;
 
 const CONFIGS_FROM = 5;
 const TOPIC_IDS_FROM = 7;
@@ -60,6 +61,7 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
     });
     if (led.includes(true)) await services.topics.whenPropagated(request.timeoutMs);
 
+    const configsOf = configDescriber(services);
     const describe = async (outcome: TopicOutcome, index: number): Promise<Result> => {
       if (outcome.kind === "failed")
         return { name: outcome.name, errorCode: outcome.errorCode, errorMessage: outcome.message, configs: null };
@@ -83,19 +85,25 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
         ...created,
         numPartitions: plan.replicas.length,
         replicationFactor: replicationFactorOf(plan),
-        configs:
-          context.apiVersion < CONFIGS_FROM
-            ? []
-            : describeTopic(services.settings.layers, services.settings.config.topicDefaults, plan.config, {
-                keys: null,
-                synonyms: false,
-                documentation: false,
-              }),
+        configs: context.apiVersion < CONFIGS_FROM ? [] : configsOf(plan.config),
       };
     };
 
     return { topics: await pace.map(outcomes, describe) };
   });
+}
+
+/** The topics of one request mostly have the same config, and describing it costs as much as creating a topic. */
+function configDescriber({ settings }: CreateTopicsServices): (config: ReadonlyMap<string, string>) => Configs {
+  const described = new Map<string, Configs>();
+  const options = { keys: null, synonyms: false, documentation: false };
+  return (config) => {
+    const key = JSON.stringify([...config]);
+    const configs =
+      described.get(key) ?? describeTopic(settings.layers, settings.config.topicDefaults, config, options);
+    described.set(key, configs);
+    return configs;
+  };
 }
 
 /** Create on the cluster allows creating any topic. */
