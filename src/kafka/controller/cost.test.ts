@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { counting } from "../../../test/support/requests/work-counter.ts";
 import { World } from "../../host/sim/world.ts";
+import { withoutState } from "../znodes/operations.ts";
 import { paths } from "../znodes/paths.ts";
 import { remove } from "../znodes/requests.ts";
 import { ControllerConditions } from "./conditions.ts";
@@ -167,6 +168,16 @@ test("topics that grow together share their transactions", async () => {
   const growAll = () => range(SMALL.topics).map((topic) => cluster.growTopic(`t.${topic}`, [2, 3, 4]));
   expect((await cluster.costOf(growAll)).transactions).toBe(1);
   for (const topic of range(SMALL.topics)) expect(cluster.partitionState(`t.${topic}`, 1)?.leader).toBe(2);
+});
+
+test("a broker's check of all partitions after a failover reads them in batches", () => {
+  const cluster = new CountedCluster(SMALL);
+  const missing = range(3000).map((partition) => ({ topic: "gone", partition }));
+  const step = withoutState([...missing, ONE]);
+  let result = step.next();
+  for (; result.done !== true; result = step.next(result.value.map((request) => cluster.zk.apply(request))))
+    expect(result.value.length).toBeLessThan(missing.length / 2);
+  expect(result.value).toEqual(missing);
 });
 
 /** In this order, on one cluster. */

@@ -1,4 +1,5 @@
 import { must } from "../../lib/assert.ts";
+import { batchesOf, pushAll } from "../../lib/collections/lists.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import { parseLong } from "../../lib/text/long-text.ts";
@@ -258,11 +259,21 @@ export function* anyTopicInMetadata(topics: readonly string[]): Step<boolean> {
   return false;
 }
 
+const READS_AT_ONCE = 1000;
+
+/** Like `sendAfterSync`, for reads that may concern every partition. One sync is enough: a session never goes back in time. */
+function* readInBatches(reads: readonly ZkRequest[]): Step<ZkReply[]> {
+  const replies: ZkReply[] = [];
+  for (const batch of batchesOf(reads, READS_AT_ONCE))
+    pushAll(replies, yield* replies.length === 0 ? sendAfterSync(batch) : sendAll(batch));
+  return replies;
+}
+
 /** Returns the partitions that have no state znode: they are deleted, or have never had a leader. */
 export function* withoutState<P extends { readonly topic: string; readonly partition: number }>(
   partitions: readonly P[],
 ): Step<P[]> {
-  const replies = yield* sendAfterSync(
+  const replies = yield* readInBatches(
     partitions.map(({ topic, partition }) => exists(paths.partitionState(topic, partition))),
   );
   return partitions.filter((_, index) => replies[index]?.code === ZkCode.NO_NODE);
@@ -272,7 +283,7 @@ export function* withoutState<P extends { readonly topic: string; readonly parti
 export function* readAssignments(topics: readonly string[]): Step<Map<string, TopicZnode["partitions"]>> {
   const reads = topics.map((topic) => getData(paths.topic(topic)));
   const assignments = new Map<string, TopicZnode["partitions"]>();
-  for (const [index, reply] of (yield* sendAfterSync(reads)).entries()) {
+  for (const [index, reply] of (yield* readInBatches(reads)).entries()) {
     const topic = must(topics[index], "topic");
     if (expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE).code === ZkCode.OK)
       assignments.set(topic, decodeTopic(topic, reply.data).partitions);
@@ -290,7 +301,7 @@ export function* readTopicIdentities(
   topics: readonly string[],
 ): Step<Map<string, { readonly cluster: string; readonly topic: string }>> {
   const reads = [paths.clusterId, ...topics.map((topic) => paths.topic(topic))].map((path) => exists(path));
-  const [cluster, ...created] = (yield* sendAfterSync(reads)).map((reply, index) => {
+  const [cluster, ...created] = (yield* readInBatches(reads)).map((reply, index) => {
     const { code, stat } = expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE);
     return code === ZkCode.OK && stat !== undefined ? creationOf(stat) : undefined;
   });
