@@ -3,6 +3,7 @@ import { batchesOf, pushAll } from "../../lib/collections/lists.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import { parseLong } from "../../lib/text/long-text.ts";
+import { ZNODES_AT_ONCE } from "./batches.ts";
 import { brokerIdInUse, encodeBrokerRegistration, type BrokerRegistration } from "./broker.ts";
 import {
   decodeClusterId,
@@ -259,12 +260,10 @@ export function* anyTopicInMetadata(topics: readonly string[]): Step<boolean> {
   return false;
 }
 
-const READS_AT_ONCE = 1000;
-
 /** Like `sendAfterSync`, for reads that may concern every partition. One sync is enough: a session never goes back in time. */
 function* readInBatches(reads: readonly ZkRequest[]): Step<ZkReply[]> {
   const replies: ZkReply[] = [];
-  for (const batch of batchesOf(reads, READS_AT_ONCE))
+  for (const batch of batchesOf(reads, ZNODES_AT_ONCE))
     pushAll(replies, yield* replies.length === 0 ? sendAfterSync(batch) : sendAll(batch));
   return replies;
 }
