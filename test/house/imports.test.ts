@@ -287,6 +287,7 @@ const BENCH = [
   "bench/",
   "test/support/",
   "src/index.ts",
+  "src/admin/acls.ts",
   "src/kafka/client/",
   "src/kafka/protocol/",
   "src/kafka/records/build.ts",
