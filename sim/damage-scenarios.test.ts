@@ -334,11 +334,14 @@ test("a kill while a roll waits for the old segment's write leaves no gap", asyn
         .replica(1, "t")
         .log.segments.slice(0, -1)
         .some(({ writtenBytes, sizeBytes }) => writtenBytes < sizeBytes);
+    const { disk } = s.cluster.node(1);
+    disk.hang({ of: ["write"], blocks: false });
     const clients = Array.from({ length: 8 }, () => s.newClient());
     const writes = clients.map((client, index) => s.writing(1, "t", [`${index}`.repeat(100_000)], { client }));
     await s.world.run({ until: isRolling, withinMs: 1000 });
     expect(isRolling()).toBe(true);
     s.kill(1);
+    disk.thaw();
     await s.world.settle(Promise.all(writes));
     await s.world.settle(Promise.all(clients.map((client) => client.close())));
     s.start(1);
