@@ -119,6 +119,11 @@ export function parseSegmentFile(name: string): SegmentFile | undefined {
   return { offset, kind: match[2] as SegmentFileKind, stage: (match[3] as SegmentStage | undefined) ?? "live" };
 }
 
+/** What a crash leaves of an index that was being replaced. */
+export function isUnfinishedIndex(name: string): boolean {
+  return /^\d+\.(?:time|txn)?index\.tmp$/.test(name);
+}
+
 export const LEADER_EPOCH_FILE = "leader-epoch-checkpoint";
 /** Kafka 2.8 and later keep the topic's id in it. */
 export const TOPIC_ID_FILE = "partition.metadata";

@@ -339,3 +339,11 @@ test("active indexes are written in whole pages, so that the kernel need not rea
   expect(fixture.content(`${FIRST}.timeindex`)).toHaveLength(12 * 3999);
   for (const offset of [0, 682, 1366, 3998]) await expectFound(fixture, offset);
 });
+
+test("loading removes the indexes that a crash has left half written", async () => {
+  const fixture = await filled(3);
+  for (const kind of ["index", "timeindex", "txnindex"]) fixture.write(`${FIRST}.${kind}.tmp`, Buffer.alloc(5));
+  await restart(fixture, false);
+  expect([...fixture.files().keys()].filter((name) => name.endsWith(".tmp"))).toEqual([]);
+  await expectFound(fixture, 4);
+});

@@ -3,7 +3,7 @@ import { assert } from "../../../lib/assert.ts";
 import { closeAll } from "../../../lib/async/close-all.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { formatLeaderEpochs, readLeaderEpochs } from "../files/checkpoint.ts";
-import { LEADER_EPOCH_FILE, type SegmentFile } from "../files/names.ts";
+import { isUnfinishedIndex, LEADER_EPOCH_FILE, type SegmentFile } from "../files/names.ts";
 import { SideFiles } from "../files/side-files.ts";
 import type { LogContext } from "../log-context.ts";
 import { PartitionLog } from "../log.ts";
@@ -38,6 +38,7 @@ export async function openLog(context: LogContext, options: OpenLogOptions): Pro
   const { disk } = context;
   const directory = { path: `${options.logDirectory}/${options.name}` };
   const entries = disk.readDirectorySync(directory.path);
+  for (const { name } of entries) if (isUnfinishedIndex(name)) await disk.remove(`${directory.path}/${name}`);
   const files = await completeInterrupted(context, directory.path, segmentFilesIn(entries));
   const sideFiles = await SideFiles.load(disk, directory, entries);
   for (const file of sideFiles.unreadable)
