@@ -1,4 +1,3 @@
-import type { Timer } from "./clock.ts";
 import type { Host } from "./host.ts";
 
 /** An operation is slow if it outlasts a whole round: this long, and then the event loop's next look at its input. */
@@ -37,8 +36,8 @@ export class DiskLane {
   #bytes = 0;
   #round = 0;
   #lastStartRound = 0;
-  /** Undefined unless a running operation may still turn out to be quick. */
-  #roundTimer: Timer | undefined;
+  /** Rounds go on while a running operation may still turn out to be quick. */
+  #isInRound = false;
   #idleSinceMs = 0;
   #slowAtMs = -Infinity;
   #loop: { readonly atMs: number; readonly ranMs: number; readonly isBusy: boolean };
@@ -74,15 +73,14 @@ export class DiskLane {
   /** The clock alone would count a long turn of the event loop against the disk. */
   #beginRound(): void {
     const { timers } = this.#host;
-    const timer = timers.after(ROUND_MS, () =>
+    this.#isInRound = true;
+    timers.after(ROUND_MS, () =>
       timers.soon(() => {
-        if (this.#roundTimer !== timer) return;
         this.#round++;
-        if (this.#isSlow(this.#lastStartRound)) this.#roundTimer = undefined;
-        else this.#beginRound();
+        this.#isInRound = false;
+        if (this.#count > 0 && !this.#isSlow(this.#lastStartRound)) this.#beginRound();
       }),
     );
-    this.#roundTimer = timer;
   }
 
   /** The waiters whose turn it is. Empty only if nothing waits. */
@@ -105,7 +103,7 @@ export class DiskLane {
     this.#count++;
     this.#bytes += bytes;
     this.#lastStartRound = this.#round;
-    if (this.#roundTimer === undefined) this.#beginRound();
+    if (!this.#isInRound) this.#beginRound();
   }
 
   #adapt(wasSlow: boolean): void {
@@ -136,9 +134,6 @@ export class DiskLane {
       this.#enter(next.bytes);
       next.start();
     }
-    if (this.#count > 0) return;
-    this.#roundTimer?.cancel();
-    this.#roundTimer = undefined;
-    this.#idleSinceMs = this.#host.clock.monotonicMs();
+    if (this.#count === 0) this.#idleSinceMs = this.#host.clock.monotonicMs();
   }
 }
