@@ -345,6 +345,7 @@ test("a column keeps its width when its widest row scrolls out of view", async (
   const longKey = page.getByText(records[0].key);
   const widths = () => page.getByRole("columnheader").evaluateAll((all) => all.map((one) => one.clientWidth));
   await longKey.waitFor();
+  await page.evaluate(async () => void (await document.fonts.ready));
   const atTop = await widths();
   await page.getByRole("table").evaluate((table) => (table.scrollTop = 1000));
   await longKey.waitFor({ state: "detached" });

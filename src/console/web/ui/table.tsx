@@ -97,7 +97,11 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
   }, [atEnd, rows.length]);
   const sizer = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
-    if (scroller.current !== null && sizer.current !== null) rememberWidths(scroller.current, sizer.current);
+    const remember = (): void => {
+      if (scroller.current !== null && sizer.current !== null) rememberWidths(scroller.current, sizer.current);
+    };
+    remember();
+    if (document.fonts.status === "loading") void document.fonts.ready.then(remember);
   }, [items[0]?.index, items.length, rows]);
   if (rows.length === 0) return props.empty ?? <Empty title={t.nothing} />;
 
