@@ -55,19 +55,28 @@ export class DiskLane {
     return this.#count > 0 && this.#host.clock.monotonicMs() - this.#slowAtMs < IDLE_MS;
   }
 
-  async run<T>(bytes: number, operation: () => Promise<T>): Promise<T> {
+  /** `operation` must not throw, but may reject. */
+  run<T>(bytes: number, operation: () => Promise<T>): Promise<T> {
     const wasIdle = this.#count === 0 && this.#host.clock.monotonicMs() - this.#idleSinceMs >= IDLE_MS;
     if (wasIdle) this.#width = Math.min(this.#width, this.#firstWidth);
-    if (this.#waiting.length === 0 && this.#hasRoom(bytes)) this.#enter(bytes);
-    else
-      await new Promise<void>((start) => (bytes <= SMALL.bytesMax ? this.#small : this.#large).push({ bytes, start }));
+    if (this.#waiting.length === 0 && this.#hasRoom(bytes)) {
+      this.#enter(bytes);
+      return this.#runEntered(bytes, operation);
+    }
+    const waiters = bytes <= SMALL.bytesMax ? this.#small : this.#large;
+    return new Promise<void>((start) => waiters.push({ bytes, start })).then(() => this.#runEntered(bytes, operation));
+  }
+
+  /** Every fetch from a file comes here, so the result passes through no further promise. */
+  #runEntered<T>(bytes: number, operation: () => Promise<T>): Promise<T> {
     const firstRound = this.#round;
-    try {
-      return await operation();
-    } finally {
+    const end = (): void => {
       this.#adapt(this.#isSlow(firstRound));
       this.#leave(bytes);
-    }
+    };
+    const result = operation();
+    result.then(end, end);
+    return result;
   }
 
   /** The clock alone would count a long turn of the event loop against the disk. */

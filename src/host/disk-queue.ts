@@ -125,7 +125,7 @@ class QueuedFile implements File {
   }
 
   withDescriptor<T>(task: (fd: number) => Promise<T>): Promise<T | undefined> {
-    return this.#lanes.oldReads.run(SEND_BYTES, async () => this.#file.withDescriptor?.(task));
+    return this.#lanes.oldReads.run(SEND_BYTES, () => this.#file.withDescriptor?.(task) ?? Promise.resolve(undefined));
   }
 
   write(chunks: readonly Buffer[], position: number): Promise<void> {

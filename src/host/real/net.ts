@@ -16,7 +16,7 @@ import {
 import { connectToAny } from "./sockets/connect.ts";
 import { ConnectionLimit } from "./files/descriptors.ts";
 import { SendFile } from "./sockets/send-file.ts";
-import { coalesce, writeDirectly, type PendingWrite } from "./sockets/socket-writes.ts";
+import { coalesce, descriptorOf, writeDirectly, type PendingWrite } from "./sockets/socket-writes.ts";
 import { decryptInto } from "./tls/tls-read.ts";
 import { writeLargeBuffersAlone } from "./tls/tls-write.ts";
 
@@ -198,6 +198,7 @@ export class SocketConnection implements Connection {
   readonly #shared: Shared;
   readonly #onClosed: (() => void) | undefined;
   #socket: Socket;
+  readonly #fd: number;
   /** Set after a TLS handshake, or the wait for one: the TCP socket, which `#socket` may be layered on. */
   #transport: Socket | undefined;
   /** Writes queued in the current event-loop turn. */
@@ -216,6 +217,7 @@ export class SocketConnection implements Connection {
     this.localHost = plainAddress(socket.localAddress ?? "");
     this.localPort = socket.localPort ?? 0;
     this.#socket = socket;
+    this.#fd = descriptorOf(socket);
     this.#shared = shared;
     this.#onClosed = onClosed;
     shared.limit.opened();
@@ -232,7 +234,7 @@ export class SocketConnection implements Connection {
 
   get fileSender(): FileSender | undefined {
     if (this.#transport !== undefined) return undefined;
-    return (this.#fileSender ??= this.#shared.sendFile.senderFor(() => (this.#ending ? undefined : this.#socket)));
+    return (this.#fileSender ??= this.#shared.sendFile.senderFor(() => (this.#ending || this.closed ? -1 : this.#fd)));
   }
 
   /** For the TLS handshake, before `start`. */
@@ -342,7 +344,7 @@ export class SocketConnection implements Connection {
     const socket = this.#socket;
     if (socket.destroyed) return;
     const all = coalesce(writes);
-    const rest = this.#transport === undefined ? writeDirectly(socket, all) : all;
+    const rest = this.#transport === undefined ? writeDirectly(socket, this.#fd, all) : all;
     if (rest.length === 0) return this.#drained();
     // Send all writes of this turn in one writev.
     socket.cork();

@@ -1,5 +1,6 @@
 import type { ReceivedRequest } from "../../host/request-reader.ts";
 import { assert, must } from "../../lib/assert.ts";
+import { Queue } from "../../lib/collections/queue.ts";
 import type { RequestQueueLimit } from "./request-queue-limit.ts";
 
 /** The most requests of one connection that wait to begin, and the most that are in flight. */
@@ -93,15 +94,14 @@ export class AdmissionCore<Response> {
   #peer: Peer = "connected";
   #isSocketClosed = false;
   #throttledUntilMs: number | undefined;
-  /** Oldest first, and empty while `ending`. */
-  readonly #queued: Slot<Response>[] = [];
+  /** Empty while `ending`. */
+  readonly #queued = new Queue<Slot<Response>>();
   /** The one request that is `decoding` or `authorizing`. */
   #preparing: Slot<Response> | undefined;
-  /** Oldest first. */
-  readonly #inFlight: Slot<Response>[] = [];
+  readonly #inFlight = new Queue<Slot<Response>>();
   /** The size of the requests that are `authorizing` or `handling`. */
   #handledBytes = 0;
-  readonly #released: ReceivedRequest[] = [];
+  readonly #released = new Queue<ReceivedRequest>();
 
   constructor(queueLimit: RequestQueueLimit) {
     this.#queueLimit = queueLimit;
@@ -109,7 +109,7 @@ export class AdmissionCore<Response> {
 
   /** The oldest request that has not begun. */
   get next(): Slot<Response> | undefined {
-    return this.#queued[0];
+    return this.#queued.first;
   }
 
   get isEnding(): boolean {
@@ -121,33 +121,33 @@ export class AdmissionCore<Response> {
   }
 
   get mustEndSocket(): boolean {
-    if (this.isEnding && this.#inFlight.length === 0) return true;
+    if (this.isEnding && this.#inFlight.size === 0) return true;
     // A client that has ended its side may still read. Other requests than Produce could keep the socket for minutes.
-    return this.#peer !== "connected" && (this.#inFlight[0] ?? this.#preparing ?? this.next)?.isPipelined !== true;
+    return this.#peer !== "connected" && (this.#inFlight.first ?? this.#preparing ?? this.next)?.isPipelined !== true;
   }
 
   /** Whether every request that has been read has reached its handler. */
   get hasDispatchedAll(): boolean {
-    return this.#queued.length === 0 && this.#preparing === undefined;
+    return this.#queued.size === 0 && this.#preparing === undefined;
   }
 
   /** Whether the socket is closed, and no request is left to handle. */
   get isDone(): boolean {
     if (!this.isClosed) return false;
-    return this.isEnding || (this.hasDispatchedAll && this.#inFlight.length === 0);
+    return this.isEnding || (this.hasDispatchedAll && this.#inFlight.size === 0);
   }
 
   /** Whether another request may be taken from the input. */
   mayRead(conditions: Conditions): boolean {
     // Until the first authentication has succeeded, the limit of the next frame is not known.
-    if (conditions.isLoggingIn) return this.#queued.length === 0 && !conditions.isLoginBusy;
-    if (this.#queued.length === 0) return true;
-    return this.#queued.length < REQUESTS_MAX && !this.#queueLimit.isReached && this.#throttledUntilMs === undefined;
+    if (conditions.isLoggingIn) return this.#queued.size === 0 && !conditions.isLoginBusy;
+    if (this.#queued.size === 0) return true;
+    return this.#queued.size < REQUESTS_MAX && !this.#queueLimit.isReached && this.#throttledUntilMs === undefined;
   }
 
   /** A request gets memory from the shared budget only when it could begin, because others may need that memory. */
   waitToReserve(isPipelined: boolean, conditions: Conditions): Wait | undefined {
-    return this.#queued.length > 0 ? "earlierRequest" : this.#waitOf(isPipelined, conditions);
+    return this.#queued.size > 0 ? "earlierRequest" : this.#waitOf(isPipelined, conditions);
   }
 
   /** Undefined if `next` may begin. One that has memory from the budget has done its waiting. */
@@ -161,7 +161,7 @@ export class AdmissionCore<Response> {
     if (conditions.unsentBytes > UNSENT_BYTES_MAX) return "drain";
     if (this.#throttledUntilMs !== undefined) return "throttle";
     if (this.#preparing !== undefined) return "earlierRequest";
-    const oldest = this.#inFlight[0];
+    const oldest = this.#inFlight.first;
     if (oldest === undefined) {
       if (conditions.isLoginBusy) return "login";
     } else {
@@ -173,8 +173,8 @@ export class AdmissionCore<Response> {
   }
 
   #isPipelineFull(): boolean {
-    const count = this.#inFlight.length;
-    for (const { retryWindow } of this.#inFlight) if (count >= retryWindow) return true;
+    const count = this.#inFlight.size;
+    if (this.#inFlight.some(({ retryWindow }) => count >= retryWindow)) return true;
     return count >= REQUESTS_MAX || this.#handledBytes >= HANDLED_BYTES_MAX;
   }
 
@@ -257,8 +257,8 @@ export class AdmissionCore<Response> {
   /** Drops the requests that are not in flight. Those that are still get their responses. */
   end(): void {
     this.#phase = "ending";
-    this.#queueLimit.queued -= this.#queued.length;
-    for (const slot of this.#queued.splice(0)) {
+    this.#queueLimit.queued -= this.#queued.size;
+    for (let slot = this.#queued.shift(); slot !== undefined; slot = this.#queued.shift()) {
       move(slot, "queued", "dismissed");
       this.#release(slot);
     }
@@ -267,17 +267,17 @@ export class AdmissionCore<Response> {
   /** Like `end`, but no further response is sent. Handlers that run keep their memory until they have finished. */
   abort(): void {
     this.end();
-    this.#inFlight.length = 0;
+    this.#inFlight.clear();
   }
 
   /** The next response to send, if it is ready. */
   takeResponse(): Response | undefined {
-    return this.#inFlight[0]?.stage === "answered" ? this.#inFlight.shift()?.response : undefined;
+    return this.#inFlight.first?.stage === "answered" ? this.#inFlight.shift()?.response : undefined;
   }
 
   /** A request whose memory no longer counts. Each is returned exactly once. */
   takeReleased(): ReceivedRequest | undefined {
-    return this.#released.pop();
+    return this.#released.shift();
   }
 
   #release(slot: Slot<Response>): void {

@@ -1,9 +1,7 @@
-import type { Socket } from "node:net";
 import { toError } from "../../../lib/error.ts";
 import { Slots } from "../../../lib/async/slots.ts";
 import type { FileSender } from "../../file-range.ts";
 import type { Logger } from "../../log.ts";
-import { descriptorOf } from "./socket-writes.ts";
 import { hasSystemCalls, loadSystemCalls, type SystemCalls } from "../system-calls.ts";
 
 /** Less is cheaper to read and write, in one system call with the rest of its response. */
@@ -24,12 +22,12 @@ export class SendFile {
     if (!hasSystemCalls) this.#calls = "unavailable";
   }
 
-  /** `socketOf` returns a plaintext socket, or undefined if nothing may be sent any more. */
-  senderFor(socketOf: () => Socket | undefined): FileSender {
+  /** `socketOf` returns the descriptor of a plaintext socket, or -1 if nothing may be sent any more. */
+  senderFor(socketOf: () => number): FileSender {
     return {
       accepts: (bytes) => bytes >= RANGE_BYTES_MIN && this.#load() !== undefined,
       sendPrefix: (bytes) => {
-        const fd = descriptorOf(socketOf());
+        const fd = socketOf();
         return fd < 0 ? 0 : Math.max(0, this.#load()?.sendMore(fd, bytes) ?? 0);
       },
       send: (file, position, length) =>
@@ -39,11 +37,10 @@ export class SendFile {
     };
   }
 
-  async #send(socket: Socket | undefined, file: number, position: number, length: number): Promise<number> {
+  async #send(socket: number, file: number, position: number, length: number): Promise<number> {
     const calls = this.#load();
-    const fd = descriptorOf(socket);
     // The socket may be closed before a thread runs the call, and its number given to another connection or file.
-    const own = fd < 0 ? -1 : (calls?.duplicate(fd) ?? -1);
+    const own = socket < 0 ? -1 : (calls?.duplicate(socket) ?? -1);
     if (calls === undefined || own < 0) return 0;
     try {
       return Math.max(0, await calls.sendfile(own, file, position, length));

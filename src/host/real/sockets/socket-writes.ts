@@ -41,18 +41,20 @@ export function coalesce(writes: readonly PendingWrite[]): readonly PendingWrite
   return merged;
 }
 
-/** The descriptor of a TCP socket. -1 if it is closed, or if the system has none for it. */
-export function descriptorOf(socket: Socket | undefined): number {
-  return (socket as { _handle?: { fd?: number } | null } | undefined)?._handle?.fd ?? -1;
+/**
+ * The descriptor of a TCP socket, or -1 if the system has none for it. It is valid until the socket is destroyed, and
+ * costs a call into Node.
+ */
+export function descriptorOf(socket: Socket): number {
+  return (socket as { _handle?: { fd?: number } | null })._handle?.fd ?? -1;
 }
 
 /**
  * Passes to the kernel what it takes at once, and returns the rest. That is usually nothing, which saves the objects and
  * ticks of a write through Node's stream. Only for a socket without TLS.
  */
-export function writeDirectly(socket: Socket, writes: readonly PendingWrite[]): readonly PendingWrite[] {
-  const fd = socket.writableLength === 0 && !socket.writableEnded ? descriptorOf(socket) : -1;
-  if (fd < 0) return writes;
+export function writeDirectly(socket: Socket, fd: number, writes: readonly PendingWrite[]): readonly PendingWrite[] {
+  if (fd < 0 || socket.writableLength > 0 || socket.writableEnded) return writes;
   let written: number;
   try {
     written =

@@ -1,11 +1,21 @@
 /** Estimated cost of a buffer's objects and its key. */
 const OWN_WEIGHT_BYTES = 256;
+/** More blocks than the index of the largest segment has. */
+const BLOCKS_PER_OWNER = 2 ** 21;
 
-/** An LRU cache of the index blocks of all logs. A block never changes, so those of a deleted file just age out. */
+interface Cached {
+  readonly bytes: Buffer;
+  wasUsed: boolean;
+}
+
+/**
+ * Caches the index blocks of all logs. The oldest is evicted, but gets a second chance if it has been used. A block never
+ * changes, so those of a deleted file just age out.
+ */
 export class BlockCache {
   readonly #bytesMax: number;
-  /** Least recently used first. */
-  readonly #blocks = new Map<string, Buffer>();
+  /** Oldest first. */
+  readonly #blocks = new Map<number, Cached>();
   #bytes = 0;
   #owners = 0;
 
@@ -23,23 +33,25 @@ export class BlockCache {
   }
 
   get(owner: number, block: number): Buffer | undefined {
-    const key = `${owner}:${block}`;
-    const bytes = this.#blocks.get(key);
-    if (bytes === undefined) return undefined;
-    this.#blocks.delete(key);
-    this.#blocks.set(key, bytes);
-    return bytes;
+    const cached = this.#blocks.get(keyOf(owner, block));
+    if (cached !== undefined) cached.wasUsed = true;
+    return cached?.bytes;
   }
 
   add(owner: number, block: number, bytes: Buffer): void {
-    const key = `${owner}:${block}`;
+    const key = keyOf(owner, block);
     if (this.#blocks.has(key)) return;
-    this.#blocks.set(key, bytes);
+    this.#blocks.set(key, { bytes, wasUsed: false });
     this.#bytes += bytes.length + OWN_WEIGHT_BYTES;
-    for (const [oldest, { length }] of this.#blocks) {
+    for (const [oldest, cached] of this.#blocks) {
       if (this.#bytes <= this.#bytesMax) return;
       this.#blocks.delete(oldest);
-      this.#bytes -= length + OWN_WEIGHT_BYTES;
+      if (cached.wasUsed) this.#blocks.set(oldest, { bytes: cached.bytes, wasUsed: false });
+      else this.#bytes -= cached.bytes.length + OWN_WEIGHT_BYTES;
     }
   }
+}
+
+function keyOf(owner: number, block: number): number {
+  return owner * BLOCKS_PER_OWNER + block;
 }

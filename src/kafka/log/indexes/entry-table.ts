@@ -150,8 +150,9 @@ export class EntryTable<Entry> {
 
   /** Like `search`, but returns undefined if the answer needs the file. */
   searchTail(holds: (entry: Entry) => boolean): Prefix<Entry> | undefined {
-    const found = this.#searchIn(this.tail, this.#tailStart, this.count - this.#tailStart, holds);
-    return found.last !== undefined || this.#tailStart === 0 ? found : undefined;
+    if (this.#tailStart > 0 && (this.count === this.#tailStart || !holds(this.entry(this.#tailStart))))
+      return undefined;
+    return this.#searchIn(this.tail, this.#tailStart, this.count - this.#tailStart, holds);
   }
 
   /** Finds the leading entries that satisfy `holds`. Once false, it must stay false. */
@@ -164,11 +165,14 @@ export class EntryTable<Entry> {
       const block = (low + high) >>> 1;
       const bytes = this.#cached(block) ?? (await this.#read(block));
       if (owner !== this.#owner) return this.search(holds);
-      if (holds(this.#format.decode(bytes, 0))) {
-        found = this.#searchIn(bytes, block * this.#blockSlots, this.#blockSlots, holds);
-        low = block + 1;
-        if (found.count < low * this.#blockSlots) break;
-      } else high = block;
+      if (!holds(this.#format.decode(bytes, 0))) {
+        high = block;
+        continue;
+      }
+      const last = this.#format.decode(bytes, this.#blockBytes - this.#entryBytes);
+      if (!holds(last)) return this.#searchIn(bytes, block * this.#blockSlots, this.#blockSlots, holds);
+      low = block + 1;
+      found = { count: low * this.#blockSlots, last };
     }
     return found;
   }

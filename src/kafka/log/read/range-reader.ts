@@ -52,7 +52,9 @@ export class RangeReader {
     const bytesMax = Math.min(limits.maxBytes, segment.writtenBytes - start);
     if (this.#access.exclusive !== undefined || bytesMax <= 0 || !isSendable(bytesMax)) return undefined;
     const truncations = this.#truncations;
-    const end = await segment.useFile((file) => this.#endOf(segment, file, start, limits));
+    const end =
+      this.#endOfSegment(segment, start, limits) ??
+      (await segment.use((file) => this.#indexedEnd(segment, file, start, limits)));
     const isCurrent = (): boolean => truncations === this.#truncations && !segment.verified.isRevoked;
     if (end === undefined || !isCurrent() || segment.stage === "deleted" || !isSendable(end.position - start))
       return undefined;
@@ -72,13 +74,17 @@ export class RangeReader {
     return this.#uses === 0 ? undefined : new Promise((resolve) => (this.#whenUnused = resolve));
   }
 
-  async #endOf(segment: Segment, file: File, start: number, limits: ReadLimits): Promise<Boundary | undefined> {
+  /** Undefined unless the rest of the segment fits the limits. */
+  #endOfSegment(segment: Segment, start: number, limits: ReadLimits): Boundary | undefined {
     const { writtenBytes, sizeBytes } = segment;
     const endOffset = this.#log.segments.after(segment)?.baseOffset ?? this.#log.endOffset();
-    if (writtenBytes === sizeBytes && sizeBytes - start <= limits.maxBytes && endOffset <= limits.maxOffset)
-      return { position: sizeBytes, offset: endOffset };
-    const positionMax = Math.min(start + limits.maxBytes, writtenBytes - BATCH_HEADER_BYTES);
-    const entry = await segment.use(() => segment.offsetIndex.lastEntryWithin(limits.maxOffset, positionMax));
+    const fits = writtenBytes === sizeBytes && sizeBytes - start <= limits.maxBytes && endOffset <= limits.maxOffset;
+    return fits ? { position: sizeBytes, offset: endOffset } : undefined;
+  }
+
+  async #indexedEnd(segment: Segment, file: File, start: number, limits: ReadLimits): Promise<Boundary | undefined> {
+    const positionMax = Math.min(start + limits.maxBytes, segment.writtenBytes - BATCH_HEADER_BYTES);
+    const entry = await segment.offsetIndex.lastEntryWithin(limits.maxOffset, positionMax);
     if (entry === undefined || entry.position <= start) return undefined;
     if (entry.batchBase !== undefined) return { position: entry.position, offset: entry.batchBase };
     // No checksum covers the index file, so the batch that an entry from it points to must agree.
