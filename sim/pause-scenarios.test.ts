@@ -118,3 +118,17 @@ test("no acks=1 record is lost when the woken broker gets its partition back", (
     expect((await s.finish()).get("t-0")).toEqual(expect.arrayContaining(acknowledged));
   });
 });
+
+test("a broker that is cut off just after the automatic rebalance still takes acks=1 records for its other partitions", () => {
+  const settings = ["auto.leader.rebalance.enable=true", "leader.imbalance.check.interval.seconds=5"];
+  return Scenario.play({ shipped: true, controller: 3, settings, topics: ["t"] }, async (s) => {
+    await s.topic("t");
+    await s.topic("other", { assignments: [[2, 3, 1]] });
+    await writeDuringPause(s, 10_000);
+    await s.until("broker 1 leads again", () => s.leader("t") === 1, 20_000);
+    s.cutOff(2);
+    const { code, seconds } = await timed(s, s.writing(2, "other", ["a"], ACKS_1));
+    expect(code).toBe(NONE);
+    expect(seconds).toBeLessThanOrEqual(2);
+  });
+});

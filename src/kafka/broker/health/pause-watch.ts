@@ -41,8 +41,8 @@ export class PauseWatch implements LeadershipDoubt {
   #pauseMsMin = Infinity;
   #doubt: Doubt | undefined;
   #doubtsBegun = 0;
-  /** During a doubt, the broker epoch at the last pause. Roles for that registration may have waited in a socket. */
-  #pausedEpoch = -Infinity;
+  /** During a doubt, the broker epoch at the last pause, if any. Roles for that registration may have waited in a socket. */
+  #pausedEpoch: number | undefined;
 
   constructor(options: PauseWatchOptions) {
     this.#options = options;
@@ -59,7 +59,7 @@ export class PauseWatch implements LeadershipDoubt {
   /** The number of doubts that are older than the controller's decision. */
   stamp(): number {
     this.#noticePause();
-    const mayBeStale = this.#options.membership.brokerEpoch <= this.#pausedEpoch;
+    const mayBeStale = this.#options.membership.brokerEpoch <= (this.#pausedEpoch ?? -Infinity);
     return mayBeStale ? 0 : this.#doubtsBegun;
   }
 
@@ -85,11 +85,12 @@ export class PauseWatch implements LeadershipDoubt {
     const doubt = this.#doubt;
     if (doubt === undefined) return;
     const lastedMs = this.#ran.monotonicMs - doubt.sinceMs;
-    if (lastedMs >= DOUBT_MS_MAX) this.#endDoubt();
-    else if (lastedMs >= CHECK_AFTER_MS && !doubt.hasAskedZooKeeper) {
-      doubt.hasAskedZooKeeper = true;
-      tasks.run(() => this.#checkRegistration(doubt));
-    }
+    if (lastedMs >= DOUBT_MS_MAX) return this.#endDoubt();
+    if (lastedMs < CHECK_AFTER_MS || doubt.hasAskedZooKeeper) return;
+    // A probe announces an election, but casts no doubt on the registration.
+    if (this.#pausedEpoch === undefined) return this.#endDoubt();
+    doubt.hasAskedZooKeeper = true;
+    tasks.run(() => this.#checkRegistration(doubt));
   }
 
   /** A doubt stays, so the writes that wait fail when their partitions stop. */
@@ -134,7 +135,7 @@ export class PauseWatch implements LeadershipDoubt {
 
   #endDoubt(): void {
     this.#doubt = undefined;
-    this.#pausedEpoch = -Infinity;
+    this.#pausedEpoch = undefined;
     for (const callback of this.#waiters) callback();
     this.#waiters.clear();
   }
