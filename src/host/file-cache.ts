@@ -115,7 +115,7 @@ class Descriptors {
     return 2 * this.#count >= this.#max;
   }
 
-  /** Starts asynchronous operations strictly in call order, a bounded number at a time. */
+  /** Starts asynchronous operations strictly in call order, a bounded number at a time. Each is an async function. */
   schedule<T>(operation: () => Promise<T>): Promise<T> {
     if (this.#freeSlots === 0)
       return new Promise((resolve) => this.#waiting.push(() => resolve(this.#runInSlot(operation))));
@@ -123,15 +123,17 @@ class Descriptors {
     return this.#runInSlot(operation);
   }
 
-  async #runInSlot<T>(operation: () => Promise<T>): Promise<T> {
-    try {
-      return await operation();
-    } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#freeSlots++;
-      else next();
-    }
+  #runInSlot<T>(operation: () => Promise<T>): Promise<T> {
+    const result = operation();
+    result.then(this.#leaveSlot, this.#leaveSlot);
+    return result;
   }
+
+  readonly #leaveSlot = (): void => {
+    const next = this.#waiting.shift();
+    if (next === undefined) this.#freeSlots++;
+    else next();
+  };
 
   /** Schedules an operation that opens and closes a descriptor of its own. */
   borrow<T>(operation: () => Promise<T>): Promise<T> {
@@ -317,7 +319,7 @@ class CachedFile implements File {
   }
 
   withDescriptor<T>(task: (fd: number) => Promise<T>): Promise<T | undefined> {
-    return this.#schedule(async (file) => file.withDescriptor?.(task));
+    return this.#schedule((file) => file.withDescriptor?.(task) ?? Promise.resolve(undefined));
   }
 
   write(chunks: readonly Buffer[], position: number): Promise<void> {
