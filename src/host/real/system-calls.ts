@@ -26,12 +26,13 @@ export interface SystemCalls {
 /** `enter` is called at the start of each callback. Throws ERR_NATIVE_MODULE. */
 export function loadSystemCalls(enter: () => void): SystemCalls {
   const libc = koffi().load(null);
-  const fcntl = libc.func("int fcntl(int fd, int command, ...)");
+  // Koffi prepares a variadic call anew each time. Linux on x64 and arm64 passes a fixed integer in the same way.
+  const fcntl = libc.func("int fcntl(int fd, int command, int lowest)");
   const sendfile = libc.func("long sendfile(int to, int from, int64_t *position, size_t count)");
   const send = libc.func("long send(int socket, const void *bytes, size_t count, int flags)");
   const close = libc.func("int close(int fd)");
   return {
-    duplicate: (fd) => Number(fcntl(fd, F_DUPFD_CLOEXEC, "int", 0)),
+    duplicate: (fd) => Number(fcntl(fd, F_DUPFD_CLOEXEC, 0)),
     sendMore: (socket, bytes) => Number(send(socket, bytes, bytes.length, MSG_MORE | MSG_DONTWAIT | MSG_NOSIGNAL)),
     sendfile: (socket, file, position, length) =>
       new Promise((resolve) => {
