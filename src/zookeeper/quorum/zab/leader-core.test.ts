@@ -411,6 +411,24 @@ describe("a leader's broadcast", () => {
     expect(scene.step({ kind: "streamed", learner: 3 })).toEqual([]);
   });
 
+  test.each([
+    { readsForMs: 5000, resignsAtMs: 6000 },
+    { readsForMs: Infinity, resignsAtMs: 20_000 },
+  ])(
+    "a new leader waits for the follower that is reading its history, up to a limit: %o",
+    ({ readsForMs, resignsAtMs }) => {
+      const scene = new Scene();
+      scene.step({ kind: "start" });
+      scene.introduce(2);
+      scene.step({ kind: "acceptedEpochPersisted" });
+      scene.ackEpoch(2);
+      scene.step({ kind: "currentEpochPersisted" });
+      while (scene.now < 30_000 && !scene.pass(100).some(({ kind }) => kind === "stepDown"))
+        if (scene.now <= readsForMs) scene.step({ kind: "streamed", learner: 2 });
+      expect(scene.now).toBe(resignsAtMs);
+    },
+  );
+
   test("a lagging follower that makes progress stays connected, and sync time does not count as lag", () => {
     const scene = new Scene().establish();
     scene.propose(1);

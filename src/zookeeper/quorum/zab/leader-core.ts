@@ -14,6 +14,8 @@ export type LearnerId = number;
 const PING_MS_MAX = 250;
 /** A follower that has missed this many pings is not reporting its sessions. */
 const MISSED_PINGS_MAX = 4;
+/** How many times initLimit a new leader waits for a quorum while a follower keeps reading its history. */
+const SYNC_INIT_LIMITS_MAX = 20;
 
 export interface LeaderOptions {
   readonly id: number;
@@ -153,6 +155,7 @@ export class LeaderCore {
   #effects: LeaderEffect[] = [];
   #phase: Phase = "epoch";
   #phaseDeadline = 0;
+  #syncDeadlineMax = 0;
   #epoch = 0;
   #epochIsFixed = false;
   #epochIsAccepted = false;
@@ -265,7 +268,7 @@ export class LeaderCore {
         return;
       case "streamed": {
         const learner = this.#learners.get(input.learner);
-        if (learner !== undefined) this.#resetDeadline(learner, now);
+        if (learner !== undefined) this.#streamed(learner, now);
         return;
       }
       case "acceptedEpochPersisted":
@@ -365,6 +368,13 @@ export class LeaderCore {
     learner.deadline = now + (learner.stage === "following" && this.#phase === "serving" ? this.#syncMs : this.#initMs);
   }
 
+  /** The quorum may need this follower, so its transfer also keeps a leader that is not established from resigning. */
+  #streamed(learner: Learner, now: number): void {
+    this.#resetDeadline(learner, now);
+    if (this.#phase === "sync" && this.#voterOf(learner) !== undefined)
+      this.#phaseDeadline = Math.min(now + this.#initMs, this.#syncDeadlineMax);
+  }
+
   #received(learner: Learner, packet: LearnerPacket, now: number): void {
     learner.heardAt = now;
     this.#resetDeadline(learner, now);
@@ -433,6 +443,7 @@ export class LeaderCore {
     if (this.#epochIsFixed || !this.#electorate.isCurrentQuorum(this.#connectingFollowers)) return;
     this.#epochIsFixed = true;
     this.#phaseDeadline = now + this.#initMs;
+    this.#syncDeadlineMax = now + SYNC_INIT_LIMITS_MAX * this.#initMs;
     this.#effects.push({ kind: "persistAcceptedEpoch", epoch: this.#epoch });
   }
 
