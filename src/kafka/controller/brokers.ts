@@ -146,6 +146,7 @@ function* startBrokers(state: ControllerState, started: readonly LiveBroker[]): 
     context.brokers.set(broker.id, broker);
     effects.push({ kind: "connect", broker });
   }
+  context.checkedFaults = undefined;
   forgetOfflineDirs(state, ids);
   batch.addUpdateMetadata(others, []);
   yield* batch.send();

@@ -61,12 +61,16 @@ export class ControllerContext {
   readonly caughtUp = new Set<ControllerPartition>();
   /** The partitions that are new or offline. */
   readonly leaderless = new Set<ControllerPartition>();
+  /** The partitions whose assignment, leadership or state has changed since `takeChanged`. */
+  #changed = new Set<ControllerPartition>();
   readonly deletionQueued = new Set<string>();
   readonly deletionStarted = new Set<string>();
   readonly deletionIneligible = new Set<string>();
   finalizedFeatures: ReadonlyMap<string, VersionRange> = new Map();
   /** Every broker tracks these, so `reset` keeps them. */
   faults: Faults = NO_FAULTS;
+  /** The faults against which all partitions were last checked, with the present brokers. */
+  checkedFaults: Faults | undefined;
   /** The brokers that have been demoted at any time since this broker last checked the balance of leaders. */
   latelyDemoted = new Set<number>();
 
@@ -79,6 +83,8 @@ export class ControllerContext {
     this.reassigning.clear();
     this.caughtUp.clear();
     this.leaderless.clear();
+    this.#changed.clear();
+    this.checkedFaults = undefined;
     this.deletionQueued.clear();
     this.deletionStarted.clear();
     this.deletionIneligible.clear();
@@ -145,18 +151,27 @@ export class ControllerContext {
 
   setAssignment(partition: Writable<ControllerPartition>, assignment: ReplicaAssignment): void {
     partition.assignment = assignment;
+    this.#changed.add(partition);
     setMembership(this.reassigning, partition, isBeingReassigned(assignment));
     setMembership(this.caughtUp, partition, hasCaughtUp(partition));
   }
 
   setLeadership(partition: Writable<ControllerPartition>, leadership: LeaderAndIsr | undefined): void {
     partition.leadership = leadership;
+    this.#changed.add(partition);
     setMembership(this.caughtUp, partition, hasCaughtUp(partition));
   }
 
   setState(partition: Writable<ControllerPartition>, state: PartitionState): void {
     partition.state = state;
+    this.#changed.add(partition);
     setMembership(this.leaderless, partition, state === "new" || state === "offline");
+  }
+
+  takeChanged(): ReadonlySet<ControllerPartition> {
+    const changed = this.#changed;
+    this.#changed = new Set();
+    return changed;
   }
 
   /** The new and offline partitions of one topic or of all, except those of topics that are being deleted. */
@@ -170,6 +185,7 @@ export class ControllerContext {
       this.reassigning.delete(partition);
       this.caughtUp.delete(partition);
       this.leaderless.delete(partition);
+      this.#changed.delete(partition);
     }
     this.topics.delete(topic);
     this.deletionQueued.delete(topic);

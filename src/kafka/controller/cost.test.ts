@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { counting } from "../../../test/support/requests/work-counter.ts";
 import { World } from "../../host/sim/world.ts";
+import { NO_FAULTS } from "../znodes/demotion-policy.ts";
 import { withoutState } from "../znodes/operations.ts";
 import { paths } from "../znodes/paths.ts";
 import { remove } from "../znodes/requests.ts";
@@ -112,6 +113,11 @@ const inOrder =
 const shrinkOne: Action = (cluster) => cluster.propose(2, "one", 0, [2, 3]);
 const loseBroker: Action = (cluster) => cluster.stop(4);
 
+const demoteBroker: Action = (cluster) => {
+  cluster.controller.state.context.faults = { ...NO_FAULTS, demoted: [4] };
+  cluster.createTopic("after-demotion", [2, 3]);
+};
+
 const SMALL: Size = { topics: 25, partitions: 1, brokers: 3 };
 
 /** The last column is the work allowed for each further topic: ZooKeeper lists all names after a change to one. */
@@ -121,6 +127,7 @@ test.each<[string, Action, Action, number]>([
   ["delete a topic", nothing, (c) => c.deleteTopic("one"), 2],
   ["delete a topic while all others wait", inOrder(loseBroker, (c) => c.deleteAll()), (c) => c.deleteTopic("one"), 9],
   ["alter an ISR", nothing, shrinkOne, 0],
+  ["alter an ISR while a broker is demoted", demoteBroker, shrinkOne, 0],
   ["hear of an ISR", nothing, (c) => c.expandIsr("one", 0, [2, 3]), 0],
   ["alter an ISR while all other partitions move", (c) => c.addReplica(c.all), shrinkOne, 0],
   ["start a move", nothing, (c) => c.addReplica([ONE]), 0],
