@@ -2,10 +2,10 @@
 
 /** Tests that repeat a run for every seed, disk operation or bit, or are otherwise too slow for `npm test`. */
 const EXHAUSTIVE_IN_GATE = [
-  "src/backup/{faults,metadata,prune/{proof,prune,snapshots},remote/remote}.test.ts",
+  "src/backup/{faults,metadata,prune/{proof,prune},remote/remote}.test.ts",
   "src/kafka/share/share-window.test.ts",
-  "src/cli/{odradek/{maintenance/rebalance-faults,health/verify},deploy/move-replicas,records/share-consume}.test.ts",
-  "src/deploy/{plan/member-change,engine/full-stop}.test.ts",
+  "src/cli/{odradek/health/verify,deploy/move-replicas}.test.ts",
+  "src/deploy/plan/member-change.test.ts",
   "src/host/sim/power-loss.test.ts",
   "src/kafka/broker/{fuzz,outage,repair-{faults,cost}}.test.ts",
   "src/kafka/log/{cleaner/{cleaner,cleaner.property,crash},recovery/{corruption,recovery},manager/log-manager}.test.ts",
@@ -16,28 +16,29 @@ const EXHAUSTIVE_IN_GATE = [
 /** Slow tests of limits, of reports, of rare procedures and of combinations of options. */
 const EXHAUSTIVE_IN_RELEASE = [
   "src/admin/{rebalance/plan,doctor/check-memory,health/{hung-servers,agreement}}.test.ts",
-  "src/backup/{limits,age-report}.test.ts",
-  "src/cli/odradek/{failures,waits,maintenance/rebalance}.test.ts",
-  "src/cli/{kafka/perf-tests,records/selection}.test.ts",
+  "src/backup/{limits,age-report,prune/snapshots}.test.ts",
+  "src/cli/odradek/{failures,waits,maintenance/{rebalance,rebalance-faults}}.test.ts",
+  "src/cli/{kafka/perf-tests,records/{selection,share-consume}}.test.ts",
   "src/console/monitor/monitor.test.ts",
   "src/restore/{repeat,advice}.test.ts",
-  "src/deploy/{security/stages,kraft/kraft}.test.ts",
+  "src/deploy/{security/stages,kraft/kraft,engine/full-stop}.test.ts",
   "src/kafka/broker/{request-bounds,producer-memory,coordinator-memory,state-growth,state-limits,limits}.test.ts",
+  "src/kafka/broker/{many-topics,share-fetch/share-memory}.test.ts",
   "src/schemas/{readable,worker,protobuf/indexes}.test.ts",
   "src/zookeeper/server/{request-bounds,state-growth}.test.ts",
 ];
 const EXHAUSTIVE = [...EXHAUSTIVE_IN_GATE, ...EXHAUSTIVE_IN_RELEASE];
-/** Most of their tests start a simulated cluster. */
+/** Most of their tests start a broker or a cluster. */
 const INTEGRATION = [
-  "src/{backup,restore,recover,deploy,cli/odradek}/**/*.test.ts",
-  "src/kafka/broker/{*,share-fetch/*}.test.ts",
+  "src/{admin,backup,cli,cluster,console,deploy,node,recover,registry,restore}/**/*.test.ts",
+  "src/kafka/{broker,log/recovery}/**/*.test.ts",
 ];
 /** Each runs the first seeds of a world. */
 const WORLD_TESTS = "sim/{nodes,cluster,groups,queues,backups,ensemble}.test.ts";
 const LONG_SCENARIOS = [
   "sim/{operator,recover,moves,registry,address,full-disk,windows,groups,outage,keep-offsets}-scenarios.test.ts",
-  "sim/{admin,consumer-group,wide}-scenarios.test.ts",
-  "sim/{hostile-requests,missing-files-repair,zookeeper-outages,zookeeper-read-only}.test.ts",
+  "sim/{admin,consumer-group,share-group,wide}-scenarios.test.ts",
+  "sim/{hostile-requests,large-topics,missing-files-repair,zookeeper-outages,zookeeper-read-only}.test.ts",
 ];
 
 /** kcat, Apache's servers and the Java client, which Maven fetches and a JDK runs from source. */
@@ -88,14 +89,13 @@ export const LONGEST_IN_RELEASE = [
 export const SUITES = [
   {
     name: "unit",
-    about: "cores and handlers on the simulated host, house rules, and recorded bytes",
+    about: "cores and their drivers on the simulated host, house rules, and recorded bytes",
     files: ["{src,bench,test/house,test/golden}/**/*.test.ts"],
     except: [...INTEGRATION, ...EXHAUSTIVE],
     // They use this machine or replace modules.
     isolated: [
-      "src/{host/{real,tls},cluster}/**/*.test.ts",
+      "src/host/{real,tls}/**/*.test.ts",
       "{src/host/sim/{world,determinism},bench/{processes,profile}}.test.ts",
-      "src/cli/{deploy/sudo-password,io/output,server/process}.test.ts",
       "src/kafka/{log/real-disk,log/work/record-work,network/{server,last-requests}}.test.ts",
     ],
     vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%" },
@@ -109,10 +109,13 @@ export const SUITES = [
   },
   {
     name: "integration",
-    about: "whole brokers, commands, backups and deploy on the simulated host",
+    about: "whole brokers, commands, backups and deploy, mostly on the simulated host",
     files: INTEGRATION,
     except: EXHAUSTIVE,
-    isolated: ["src/cli/odradek/{servers/init,subject}.test.ts"],
+    isolated: [
+      "src/cluster/**/*.test.ts",
+      "src/cli/{deploy/sudo-password,io/output,server/process,odradek/{servers/init,subject}}.test.ts",
+    ],
     vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%" },
   },
   {
