@@ -55,11 +55,12 @@ async function check(fixture, from) {
 
 test.each(POLICIES)("a kill at any moment of queued rolls leaves a prefix of a %s log", async (policy) => {
   const lengths = new Set();
-  for (let events = 0; !lengths.has(7); events++) {
+  for (let events = 0, isWritten = false; !isWritten; events++) {
     const fixture = new LogFixture({ segmentBytes: 250_000, cleanupPolicy: [policy] });
     for (let count = 0; count < 7; count++) fixture.append({ bytes: 100_000 });
     let left = events;
     await fixture.world.run({ until: () => fixture.written.length === 7 || left-- === 0, withinMs: 1000 });
+    isWritten = fixture.written.length === 7;
     fixture.node.kill();
     fixture.node.start();
     expect(await reopen(fixture, { clean: false, recoveryPoint: 0 })).toBeUndefined();
@@ -67,9 +68,10 @@ test.each(POLICIES)("a kill at any moment of queued rolls leaves a prefix of a %
     expect(offsets).toEqual(offsets.map((_, index) => index));
     expect(fixture.log.endOffset).toBe(offsets.length);
     expect(offsets.length).toBeGreaterThanOrEqual(fixture.written.length);
-    lengths.add(offsets.length);
+    lengths.add(fixture.written.length);
   }
-  expect(lengths.size).toBeGreaterThan(3);
+  // Each segment's two batches share a write.
+  expect([...lengths]).toEqual([0, 2, 4, 6, 7]);
 });
 
 describe.each(POLICIES)("in a %s log that the cleaner has not touched", (policy) => {

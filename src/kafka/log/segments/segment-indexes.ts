@@ -187,9 +187,12 @@ export class SegmentIndexes {
 
   /** Shrinks the files and then grows them, so that everything after the entries is zeros. */
   preallocate(): void {
-    this.trim();
-    // The size limit may have been lowered since the entries were written.
-    for (const [file, { table, maxBytes }] of this.#written) file.truncateSync(Math.max(maxBytes, table.sizeBytes));
+    for (const [file, { table, maxBytes }] of this.#written) {
+      if (file.sizeSync() !== table.sizeBytes) file.truncateSync(table.sizeBytes);
+      // The size limit may have been lowered since the entries were written.
+      file.truncateSync(Math.max(maxBytes, table.sizeBytes));
+    }
+    this.#hasChanged = true;
     this.#isPreallocated = true;
   }
 
