@@ -118,3 +118,18 @@ test("an append is asynchronous if the file's last page may have left the cache"
   await fixture.reopen({ clean: true, recoveryPoint: 4 });
   expect([await isSynchronous(), await isSynchronous()]).toEqual([false, true]);
 });
+
+test("a busy event loop does not keep the appends after an idle time asynchronous", async () => {
+  const { fixture, done, append } = setUp();
+  append({}, false);
+  await fixture.run(6000);
+  append({}, false);
+  await fixture.run(0);
+  expect(done).toHaveLength(1);
+  fixture.node.pause();
+  await fixture.run(50);
+  fixture.node.resume();
+  await fixture.run(100);
+  append({}, false);
+  expect(done).toHaveLength(3);
+});

@@ -1,6 +1,6 @@
 import type { Clock, Timers } from "../../../host/clock.ts";
 import { toError } from "../../../lib/error.ts";
-import { unshiftAll } from "../../../lib/collections/lists.ts";
+import { sumOf, unshiftAll } from "../../../lib/collections/lists.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { LogLatencies } from "../log-latencies.ts";
 import type { Segment } from "../segments/segment.ts";
@@ -167,10 +167,10 @@ export class WriteQueue {
       const elapsedMs = this.#clock.monotonicMs() - startMs;
       this.#times.writtenAsync.observe(elapsedMs);
       this.#lastWriteMs = startMs;
-      this.#slow = wasSlow(
-        elapsedMs,
-        run.reduce((sum, queued) => sum + queued.bytes.length, 0),
-      );
+      const runBytes = sumOf(run, ({ bytes }) => bytes.length);
+      // This time includes the wait for a busy event loop, so a write that was only a precaution proves nothing.
+      const wasPrecaution = !this.#slow && runBytes <= SYNC_BYTES_MAX;
+      this.#slow = !wasPrecaution && wasSlow(elapsedMs, runBytes);
       this.#settle(run);
     }
     this.#draining = undefined;
