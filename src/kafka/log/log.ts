@@ -25,7 +25,7 @@ import {
   type LogParts,
   type UnexpectedOffset,
 } from "./log-context.ts";
-import type { LogAppender } from "./append/log-appender.ts";
+import type { AppendKind, LogAppender } from "./append/log-appender.ts";
 import type { LogRead, LogReader, TimestampOffset } from "./read/log-reader.ts";
 import type { ProducerEntry } from "./producers/producer-entry.ts";
 import { BatchChecker } from "./recovery/batch-checker.ts";
@@ -232,7 +232,13 @@ export class PartitionLog {
     const byAppend = config.messageTimestampType === "LogAppendTime";
     setBatchOffsetAndEpoch(batch, 0, this.endOffset, append.leaderEpoch);
     setBatchTimestamp(batch, 0, valid.size, config.messageTimestampType, byAppend ? wallMs : valid.maxTimestamp);
-    return this.#append(batch, wallMs, byAppend ? wallMs : NO_TIMESTAMP, onWritten, append.gathers === true);
+    return this.#append(
+      batch,
+      wallMs,
+      byAppend ? wallMs : NO_TIMESTAMP,
+      onWritten,
+      append.gathers === true ? "gathered" : "leader",
+    );
   }
 
   /** Appends any number of complete batches fetched from the leader, keeping their offsets and epochs. */
@@ -252,7 +258,7 @@ export class PartitionLog {
       this.#state.context.clock.wallMs(),
       NO_TIMESTAMP,
       onWritten,
-      false,
+      "follower",
     );
   }
 
@@ -280,11 +286,11 @@ export class PartitionLog {
     wallMs: number,
     logAppendTime: number,
     onWritten: WriteDone,
-    gathers: boolean,
+    kind: AppendKind,
   ): Appended | Refusal {
     const firstOffset = batchBaseOffset(bytes, 0);
     try {
-      this.#appender.append(bytes, wallMs, onWritten, gathers);
+      this.#appender.append(bytes, wallMs, onWritten, kind);
     } catch (thrown) {
       this.#access.changeFailed(thrown);
       return refused(ErrorCode.KAFKA_STORAGE_ERROR, `Disk error while writing to ${this.#state.directory.path}.`);

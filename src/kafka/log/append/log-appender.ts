@@ -29,6 +29,9 @@ import type { SnapshotFiles } from "../producers/snapshot-files.ts";
 import { TailCache } from "../read/tail-cache.ts";
 import { WriteQueue, type WriteDone } from "./write-queue.ts";
 
+/** A leader's small batches may be `gathered` with others of the same turn. */
+export type AppendKind = "gathered" | "leader" | "follower";
+
 export interface LogAppenderHooks {
   onFailure(error: Error): void;
   /** Runs an I/O task in the background. An I/O error fails the log. */
@@ -106,7 +109,7 @@ export class LogAppender {
    * Appends complete, validated batches whose offsets are assigned. `done` is called once, when the last byte is
    * written, or flushed if flush.messages requires it.
    */
-  append(bytes: Buffer, wallMs: number, done: WriteDone, gathers: boolean): void {
+  append(bytes: Buffer, wallMs: number, done: WriteDone, kind: AppendKind): void {
     let chunkAt = 0;
     for (let at = 0; at < bytes.length;) {
       const size = wholeBatchSize(bytes, at, bytes.length);
@@ -119,7 +122,7 @@ export class LogAppender {
           this.config,
         )
       ) {
-        if (at > chunkAt) this.#write(bytes.subarray(chunkAt, at), ignore, false);
+        if (at > chunkAt) this.#write(bytes.subarray(chunkAt, at), ignore, kind === "gathered" ? "leader" : kind);
         chunkAt = at;
         this.roll(rollBase(bytes, at, this.offset));
       }
@@ -129,7 +132,7 @@ export class LogAppender {
     // After an election every log gets a new epoch, and thousands of syncs would hold up all other file I/O.
     this.saveEpochs(this.epochs.entries.length > 1 ? this.#context.epochWrites : undefined);
     const durable = !this.defersFlushes && this.offset - this.flusher.recoveryPoint >= this.config.flushMessages;
-    this.#write(chunkAt === 0 ? bytes : bytes.subarray(chunkAt), durable ? this.#afterFlush(done) : done, gathers);
+    this.#write(chunkAt === 0 ? bytes : bytes.subarray(chunkAt), durable ? this.#afterFlush(done) : done, kind);
   }
 
   #applyBatch(bytes: Buffer, at: number, size: number, wallMs: number): void {
@@ -155,9 +158,9 @@ export class LogAppender {
   /**
    * Writes the bytes of batches already applied to the in-memory state. They are the last ones in the active segment.
    */
-  #write(bytes: Buffer, done: WriteDone, gathers: boolean): void {
+  #write(bytes: Buffer, done: WriteDone, kind: AppendKind): void {
     const segment = this.segments.active;
-    const written = this.tail.add(bytes, this.offset - 1);
+    const written = this.tail.add(bytes, this.offset - 1, kind === "follower");
     this.reserve.writing(bytes.length);
     this.queue.write(
       segment,
@@ -169,7 +172,7 @@ export class LogAppender {
         if (error === undefined) written();
         done(error);
       },
-      gathers,
+      kind === "gathered",
     );
   }
 

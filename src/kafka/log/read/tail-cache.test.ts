@@ -2,7 +2,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { describe, expect, test, vi } from "vitest";
 import { BufferPool } from "../../../lib/bytes/buffer-pool.ts";
-import { ENTRY_BYTES, TailBudget, TailCache } from "./tail-cache.ts";
+import { ENTRY_BYTES, TailBudget, TailCache, UNREAD_APPENDS_MAX } from "./tail-cache.ts";
 import { testBatch } from "../testing.ts";
 
 const BATCH = testBatch({ bytes: 5000 });
@@ -10,7 +10,7 @@ const BATCH = testBatch({ bytes: 5000 });
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc") as () => void;
 
-function stage(batches: number) {
+function stage(batches: number, { isFollower = false } = {}) {
   const pool = new BufferPool({ poisons: true });
   const budget = new TailBudget(batches * (BATCH.length + ENTRY_BYTES), pool);
   const tail = new TailCache(budget, 0);
@@ -18,13 +18,39 @@ function stage(batches: number) {
   /** Appends like a produce request, which releases its own reference immediately. */
   const append = (batch = pool.copyOf(BATCH)): (() => void) => {
     batch.writeBigInt64BE(BigInt(offset), 0);
-    const written = tail.add(batch, offset++);
+    const written = tail.add(batch, offset++, isFollower);
     pool.release(batch);
     return written;
   };
   const read = (from: number) => tail.read({ offset: from, maxBytes: 1e6, maxOffset: offset, minOneMessage: true });
   return { pool, budget, tail, append, read };
 }
+
+describe("a follower's tail cache", () => {
+  test("has a batch only until it is written, if nobody reads", () => {
+    const { pool, budget, tail, append } = stage(1000, { isFollower: true });
+    const [first, second] = [append(), append()];
+    first();
+    expect([tail.startOffset, tail.bytesBetween(1, 2)]).toEqual([1, BATCH.length]);
+    second();
+    expect([tail.startOffset, budget.bytes]).toEqual([2, 0]);
+    expect(pool.freeBytes).toBeGreaterThanOrEqual(2 * BATCH.length);
+  });
+
+  test("keeps batches for a reader, and drops them when it has gone", () => {
+    const { budget, tail, append, read } = stage(1000, { isFollower: true });
+    append()();
+    expect(read(0)).toBeUndefined();
+    for (let offset = 1; offset < 200; offset++) {
+      append()();
+      expect(read(offset)?.nextOffset).toBe(offset + 1);
+    }
+    for (let count = 0; count < UNREAD_APPENDS_MAX; count++) append()();
+    expect(tail.startOffset).toBe(1);
+    append()();
+    expect([tail.startOffset, budget.bytes]).toEqual([201 + UNREAD_APPENDS_MAX, 0]);
+  });
+});
 
 describe("tail cache memory", () => {
   test("is released when the budget evicts a written entry", () => {

@@ -8,6 +8,8 @@ const KEPT_ALIVE_FACTOR_MAX = 4;
 const SLAB_BYTES = 8192;
 /** What an entry takes on the heap. For single records that is more than their bytes. */
 export const ENTRY_BYTES = 256;
+/** After so many appends without a read, a follower has no reader. */
+export const UNREAD_APPENDS_MAX = 64;
 
 interface TailEntry {
   readonly tail: TailCache;
@@ -130,6 +132,7 @@ export class TailCache {
   readonly #budget: TailBudget;
   #entries: TailEntry[] = [];
   #head = 0;
+  #unreadAppends = UNREAD_APPENDS_MAX;
   /** All batches that end at or above this offset are here. */
   startOffset: number;
 
@@ -138,8 +141,13 @@ export class TailCache {
     this.startOffset = startOffset;
   }
 
-  /** Adds complete batches, which must not be modified afterwards. Call the returned function once they are written. */
-  add(bytes: Buffer, lastOffset: number): () => void {
+  /**
+   * Adds complete batches, which must not be modified afterwards. Call the returned function once they are written. Most
+   * followers are never read, so they keep their batches only until then.
+   */
+  add(bytes: Buffer, lastOffset: number, isFollower = false): () => void {
+    if (this.#unreadAppends < UNREAD_APPENDS_MAX) this.#unreadAppends++;
+    else if (isFollower) return this.#addUntilWritten(bytes, lastOffset);
     const budget = this.#budget;
     const { buffers } = budget;
     const backing = bytes.buffer;
@@ -156,6 +164,26 @@ export class TailCache {
       if (kept !== bytes && isPooled) buffers.release(bytes);
       if (entry.dropped) buffers.release(kept);
       else budget.add(entry);
+    };
+  }
+
+  #addUntilWritten(bytes: Buffer, lastOffset: number): () => void {
+    const { buffers } = this.#budget;
+    const isPooled = buffers.retain(bytes);
+    const entry: TailEntry = {
+      tail: this,
+      bytes,
+      frame: undefined,
+      isInSlab: false,
+      lastOffset,
+      unwritten: true,
+      dropped: false,
+    };
+    this.#entries.push(entry);
+    return () => {
+      // Writes complete in order, so the earlier entries are written too.
+      while (!entry.dropped) this.dropOldest(this.#entries[this.#head] as TailEntry);
+      if (isPooled) buffers.release(bytes);
     };
   }
 
@@ -176,6 +204,7 @@ export class TailCache {
    */
   read(limits: ReadLimits): TailRead | undefined {
     const { offset, maxBytes, maxOffset } = limits;
+    this.#unreadAppends = 0;
     if (offset < this.startOffset) return undefined;
     const chunks: Buffer[] = [];
     let bytes = 0;
