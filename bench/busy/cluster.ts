@@ -15,10 +15,8 @@ import type { Contestant } from "../contestants/contestant.ts";
 import { plan } from "../contestants/plan.ts";
 import type { Settings } from "../settings.ts";
 import { createPartitionsEverywhere } from "../topics.ts";
-import { BROKERS, PARTITIONS_PER_PRODUCER, TOPIC, type Engine, type Victim } from "./scenario.ts";
+import { assignmentOf, BROKERS, TOPIC, type Engine, type Victim } from "./scenario.ts";
 
-/** Every order of the brokers, so that the victim's partitions go to both others. */
-const ORDERS = ["123", "231", "312", "132", "213", "321"].map((order) => Array.from(order, Number));
 /** Apache Kafka needs minutes for thousands of partitions on two cores. */
 export const SETTLE_MS_MAX = 300_000;
 const PREFERRED_ELECTION = 0;
@@ -55,10 +53,7 @@ export class BusyCluster {
     this.servers.launch();
     for (const index of this.servers.roots.keys()) this.#follow(index);
     await this.servers.serving();
-    const assignment = Array.from({ length: partitions }, (_, partition) =>
-      must(ORDERS[Math.floor(partition / PARTITIONS_PER_PRODUCER) % ORDERS.length], "an order"),
-    );
-    await createPartitionsEverywhere(this.servers, TOPIC, partitions, { assignment });
+    await createPartitionsEverywhere(this.servers, TOPIC, partitions, { assignment: assignmentOf(partitions) });
   }
 
   async brokerFor(victim: Victim): Promise<number> {

@@ -1,3 +1,5 @@
+import { must } from "../../src/lib/assert.ts";
+
 /** The terms of the benchmark, which docs/reference/benchmarks.md describes. */
 
 export const ENGINES = ["odradek", "apache", "kraft"] as const;
@@ -29,3 +31,13 @@ export const TOPIC = "busy";
 export const PARTITIONS_PER_PRODUCER = 25;
 export const DOWN_SECONDS = 20;
 export const REJOIN_SECONDS_MAX = 90;
+
+/** Every order of the brokers, so that the victim's partitions go to both others. */
+const ORDERS = ["123", "231", "312", "132", "213", "321"].map((order) => Array.from(order, Number));
+
+/** All partitions of a producer have the same replicas. */
+export function assignmentOf(partitions: number): (typeof ORDERS)[number][] {
+  return Array.from({ length: partitions }, (_, partition) =>
+    must(ORDERS[Math.floor(partition / PARTITIONS_PER_PRODUCER) % ORDERS.length], "an order"),
+  );
+}

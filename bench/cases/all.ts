@@ -7,6 +7,7 @@ import { kitCases } from "./kit.ts";
 import { largeGroupCase } from "./large-group.ts";
 import { latencyCases } from "./latency.ts";
 import { loopCases } from "./loop.ts";
+import { manyPartitionsCase } from "./many-partitions.ts";
 import { memoryCase } from "./memory.ts";
 import { produceCases } from "./produce.ts";
 import { pythonCase } from "./python.ts";
@@ -46,6 +47,7 @@ export const allCases: readonly Case[] = [
   ...upCases,
   startCase,
   compactionCase,
+  manyPartitionsCase,
   sessionCase,
   largeGroupCase,
   worstRequestsCase,
