@@ -11,6 +11,9 @@ import type { Partition } from "./partition.ts";
 import type { PartitionChange } from "./ports.ts";
 import type { ReplicaThrottle } from "./throttle.ts";
 
+/** Proposing a new ISR, and sending that, takes about as long as so many items of a request. */
+const ISR_CHANGE_ITEMS = 4;
+
 export interface FollowerPartition extends TopicPartition, PartitionFetch {
   readonly logStartOffset: number;
 }
@@ -67,7 +70,7 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
 
   /**
    * Records the follower's position at once, and not again after a wait: it dates from when the follower sent the request.
-   * Only thousands of ISR changes interrupt that. Returns undefined if the session was closed meanwhile.
+   * Only hundreds of ISR changes interrupt that. Returns undefined if the session was closed meanwhile.
    */
   fetch(options: FetchOptions, pace?: Pace): Promise<EntryResult<Entry>[] | undefined> {
     // A copy: an acknowledgement may mark entries of this session dirty, and the next fetch handles those.
@@ -89,7 +92,7 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
     for (const entry of entries) {
       const wasChanging = isChangingIsr(entry);
       this.#acknowledge(entry);
-      if (!wasChanging && isChangingIsr(entry) && pace.spend(1)) await pace.pause();
+      if (!wasChanging && isChangingIsr(entry) && pace.spend(ISR_CHANGE_ITEMS)) await pace.pause();
       if (this.isClosed) return undefined;
     }
     return this.#respond(arrivedMs, options);
