@@ -40,8 +40,8 @@ export class SegmentIndexes {
   #files: Pair<File> | undefined;
   /** Whether the files have changed since the last sync. */
   #hasChanged = false;
-  /** Whether the open files have zeros after their entries. */
-  #isPreallocated = false;
+  /** Whether the open files will be trimmed, and have nothing of value after their entries. */
+  #writesWholePages = false;
 
   constructor(options: Options, pathOf: (kind: SegmentFileKind) => string) {
     this.#options = options;
@@ -132,7 +132,7 @@ export class SegmentIndexes {
   /** Starts with no entries, and opens the files. */
   clear(mode: OpenMode): void {
     this.#loaded = this.#parse(Buffer.alloc(0), Buffer.alloc(0));
-    this.#isPreallocated = false;
+    this.#writesWholePages = mode === "write";
     this.open(mode);
   }
 
@@ -162,13 +162,13 @@ export class SegmentIndexes {
   }
 
   /**
-   * Writes the new entries. An active index is written in whole pages: to change part of a page that has left the cache,
+   * Writes the new entries. An active or overwritten index is written in whole pages: to change part of a page that has left the cache,
    * the kernel would first read it, and the event loop would wait behind all other reads of that disk.
    */
   write(): void {
     for (const [file, { table, maxBytes }] of this.#written) {
       if (table.unpersistedBytes === 0) continue;
-      if (this.#isPreallocated) {
+      if (this.#writesWholePages) {
         const { bytes, position } = table.unpersistedFromPageStart();
         const end = Math.min(Math.ceil(table.sizeBytes / PAGE_BYTES) * PAGE_BYTES, maxBytes);
         file.writeSync([bytes, ZEROS.subarray(0, Math.max(0, end - table.sizeBytes))], position);
@@ -180,7 +180,7 @@ export class SegmentIndexes {
 
   /** Cuts the files after their entries, which must be written. */
   trim(): void {
-    this.#isPreallocated = false;
+    this.#writesWholePages = false;
     this.#hasChanged = true;
     for (const [file, { table }] of this.#written) file.truncateSync(table.sizeBytes);
   }
@@ -193,7 +193,7 @@ export class SegmentIndexes {
       file.truncateSync(Math.max(maxBytes, table.sizeBytes));
     }
     this.#hasChanged = true;
-    this.#isPreallocated = true;
+    this.#writesWholePages = true;
   }
 
   /** Covers what has been written. */
@@ -207,7 +207,7 @@ export class SegmentIndexes {
   takeFiles(): (File | undefined)[] {
     const open = [this.#files?.offsets, this.#files?.times];
     this.#files = undefined;
-    this.#isPreallocated = false;
+    this.#writesWholePages = false;
     return open;
   }
 
