@@ -30,7 +30,7 @@ export class DiskLane {
   readonly #small: Waiter[] = [];
   readonly #large: Waiter[] = [];
   #smallInRow = 0;
-  /** How many operations may run. A slow one halves it, and a quick one adds one if a busy loop has more. */
+  /** How many operations may run. Slow ones halve it once in a round, and a quick one adds one if a busy loop has more. */
   #width: number;
   #count = 0;
   #bytes = 0;
@@ -117,7 +117,10 @@ export class DiskLane {
 
   #adapt(wasSlow: boolean): void {
     if (wasSlow) {
-      this.#slowAtMs = this.#host.clock.monotonicMs();
+      const nowMs = this.#host.clock.monotonicMs();
+      // One wait for a core makes all running operations slow, and they end together.
+      if (nowMs - this.#slowAtMs < ROUND_MS) return;
+      this.#slowAtMs = nowMs;
       this.#width = Math.max(this.#threads, Math.floor(Math.min(this.#width, this.#count) / 2));
     } else if (this.#waiting.length > 0) {
       const widthMax = this.#isLoopBusy() ? LANE_MAX.count : this.#firstWidth;

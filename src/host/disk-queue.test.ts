@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { LANE_MAX } from "./disk-lane.ts";
+import { DiskLane, LANE_MAX } from "./disk-lane.ts";
 import { DiskQueue, GIVE_WAY_MS_MAX } from "./disk-queue.ts";
 import { DiskWatch } from "./disk-watch.ts";
 import { RateLimiter } from "./rate-limiter.ts";
@@ -157,4 +157,17 @@ test("small old reads overtake a replay, but cannot stop it", async () => {
   expect(large.left).toBe(62);
   await world.run({ until: () => many.left === 0, withinMs: 10_000 });
   expect(large.left).toBe(52);
+});
+
+test("operations that were slow together halve a lane only once", async () => {
+  const { world, node } = setUp();
+  const lane = new DiskLane(node.host, 1, "quick");
+  const ends = [];
+  const run = () => lane.run(1, () => new Promise((end) => ends.push(end)));
+  const slow = Array.from({ length: 64 }, run);
+  await world.run({ forMs: 100 });
+  for (const end of ends.splice(0)) end();
+  await world.settle(Promise.all(slow));
+  for (let count = 0; count < 64; count++) void run();
+  expect(ends).toHaveLength(32);
 });
