@@ -49,8 +49,10 @@ async function main(): Promise<number> {
   console.log(`\n${tables.join("\n")}`);
   if (hasFailed) return 1;
   if (options.docs) {
-    if (tables.includes("")) throw new Error("The docs are unchanged, because a size has not been measured");
-    writeGenerated({ "docs/reference/benchmarks.md": { wide: tables.join("\n") } });
+    const saved = Object.entries(results).map(([title, columns]) => table(title, columns));
+    if (saved.every((text) => text === ""))
+      throw new Error("The docs are unchanged, because nothing has been measured");
+    writeGenerated({ "docs/reference/benchmarks.md": { wide: saved.filter((text) => text !== "").join("\n") } });
   }
   return 0;
 }
