@@ -82,8 +82,10 @@ test.for(["tmpfs", "ext4"] as const)(
     // Something else takes the last byte: first while they run, and then after a crash.
     await odradek("topics alter big --unset retention.ms");
     await send("big", megabytes(30));
-    const fill = async () =>
-      expect((await shell("cat /dev/zero >>other; sync -f .; cat /dev/zero >>other")).stderr).toContain("No space");
+    // After a large write has failed, ext4 may still have a few blocks for small ones.
+    const fillCommand =
+      "cat /dev/zero >>other; sync -f .; cat /dev/zero >>other; sync -f .; dd if=/dev/zero of=other bs=1k oflag=append,sync conv=notrunc";
+    const fill = async () => expect((await shell(fillCommand)).stderr).toContain("No space");
     await fill();
     await untilFull(1);
     expect(await read(1)).toBe("b\n");
