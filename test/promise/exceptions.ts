@@ -7,7 +7,7 @@ export interface Exception {
   readonly failure: RegExp;
   /** Set if the test passes by chance in some runs. */
   readonly mayPass?: true;
-  readonly kind: "corrected result" | "wording";
+  readonly kind: "corrected result" | "wording" | "set-up";
   readonly reason: string;
 }
 
@@ -123,6 +123,15 @@ export const EXCEPTIONS: readonly Exception[] = [
     mayPass: true,
     kind: "corrected result",
     reason: "For the same reason, the hook runs only once Kubernetes has noticed that the pod is down.",
+  },
+  {
+    files: ["4f1596c:test/system/disk-reserve.test.ts"],
+    title: "outlast a full ext4",
+    failure: /disk-reserve\.test\.ts:95:/,
+    mayPass: true,
+    kind: "set-up",
+    reason:
+      "The test leaves a few blocks free, so the servers may start without their ballast. Today's test fills those too.",
   },
 ];
 
