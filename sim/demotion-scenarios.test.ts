@@ -72,3 +72,24 @@ test("one cut link demotes both ends, also while the other brokers pause or rest
     expect(s.logLines("No broker is demoted any more")).toEqual([]);
     await s.finish();
   }));
+
+test.each([
+  { peers: [2, 3], withinMs: 6500, demoted: [1] },
+  { peers: [2], withinMs: 15_000, demoted: [1, 2] },
+])("a cut from brokers $peers counts while broker 3 keeps stalling", ({ peers, withinMs, demoted }) =>
+  Scenario.play({ controller: 2, shipped: true, topics: [] }, async (s) => {
+    const { world, cluster } = s;
+    await s.run(6000);
+    world.net.partition(
+      [cluster.node(1)],
+      peers.map((id) => cluster.node(id)),
+    );
+    for (let atMs = 1000; atMs < withinMs; atMs += 6000) {
+      world.after(atMs, () => cluster.node(3).pause());
+      world.after(atMs + 2300, () => cluster.node(3).resume());
+    }
+    await s.run(withinMs);
+    expect(demotedBrokers(s)).toEqual(demoted);
+    await s.finish();
+  }),
+);

@@ -129,8 +129,7 @@ test("a successor leads although the controller cannot tell it", () =>
   Scenario.play({ shipped: true, controller: 3, topics: ["t"] }, async (s) => {
     await s.topic("t");
     cut(s, 1, [2, 3]);
-    // So late that the link between the other two still counts as working when broker 1 is demoted.
-    await s.run(4500);
+    await s.run(2000);
     cut(s, 2, [3]);
     await s.run(7000);
     expect(await s.write(2, "t", ["a"])).toBe(NONE);

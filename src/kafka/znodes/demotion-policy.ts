@@ -34,10 +34,11 @@ export function findFaults(reports: readonly HealthReport[]): Faults {
   const graph = new LinkGraph(reports);
   const stalled = brokers((report) => stallsAlone(report, reports));
   const candidates = brokers(({ id }) => !stalled.includes(id));
-  // A demotion that has begun outlasts a pause or a restart of the better broker.
-  const badlyConnected = brokers(({ id, isDemoted }) =>
-    candidates.some((other) => (isDemoted ? graph.hasMoreCuts(id, other) : graph.surelyHasMoreCuts(id, other))),
-  );
+  const badlyConnected = brokers(({ id, isDemoted }) => {
+    // A demotion that has begun outlasts a pause or a restart of the better broker.
+    const needsProof = !isDemoted && !graph.isCutFromAll(id);
+    return candidates.some((other) => (needsProof ? graph.surelyHasMoreCuts(id, other) : graph.hasMoreCuts(id, other)));
+  });
   const cutOff = badlyConnected.filter((id) => graph.cutCount(id) > 1);
   return {
     reports,

@@ -51,6 +51,11 @@ export class LinkGraph {
     return this.cutCount(broker) > this.cutCount(other) + undecided.length;
   }
 
+  /** No broker can be worse connected than such a one, however the other links turn out. */
+  isCutFromAll(broker: number): boolean {
+    return this.cutCount(broker) === this.#peers.size - 1;
+  }
+
   #isUndecided(one: number, other: number): boolean {
     if (this.#hasOldReport || this.#peersOf(one).cut.has(other)) return false;
     return !this.#peersOf(one).reached.has(other) || !this.#peersOf(other).reached.has(one);

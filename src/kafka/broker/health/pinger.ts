@@ -30,7 +30,7 @@ export class Pinger {
   #hasResponded = false;
   /** The time of the last response, or else that of the start. */
   #heardAtMs: number;
-  #lateAtMs = -Infinity;
+  #unsureUntilMs = -Infinity;
 
   constructor(link: Link, options: PingerOptions) {
     this.#link = link;
@@ -42,8 +42,7 @@ export class Pinger {
   get state(): PeerState {
     const { clock, timing } = this.#options;
     if ((this.#silentMs ?? 0) >= timing.silentMs) return "silent";
-    // The other brokers may need as long to hear a returning peer again as they took to report it.
-    const wasLate = clock.monotonicMs() - this.#lateAtMs < timing.silentMs;
+    const wasLate = clock.monotonicMs() < this.#unsureUntilMs;
     return this.#hasResponded && !wasLate ? "steady" : "unsure";
   }
 
@@ -72,6 +71,8 @@ export class Pinger {
   #noticeGap(): void {
     const { clock, timing } = this.#options;
     const nowMs = clock.monotonicMs();
-    if (nowMs - this.#heardAtMs >= timing.lateMs) this.#lateAtMs = nowMs;
+    const gapMs = nowMs - this.#heardAtMs;
+    // TCP's retransmissions back off, so the other brokers may need as long again to hear a returning peer.
+    if (gapMs >= timing.lateMs) this.#unsureUntilMs = nowMs + Math.min(gapMs, timing.silentMs);
   }
 }
