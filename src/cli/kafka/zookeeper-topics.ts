@@ -7,6 +7,7 @@ import { createTopicConfigs } from "../../kafka/config/alter.ts";
 import { addPartitions } from "../../kafka/controller/add-partitions.ts";
 import type { Candidate } from "../../kafka/controller/assignment.ts";
 import { createTopic, planTopics } from "../../kafka/controller/create-topics.ts";
+import { topicNamesOf } from "../../kafka/controller/topic-names.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { toBrokerId } from "../../kafka/protocol/ids.ts";
 import { isInternalTopic } from "../../kafka/protocol/internal-topics.ts";
@@ -43,7 +44,7 @@ export function* createInZooKeeper(topic: NewTopic, ifNotExists: boolean, { host
   }));
   const plans = planTopics([{ name, numPartitions: -1, replicationFactor: -1, assignments, configs: entries }], {
     brokers: yield* readCandidates(),
-    topics: new Set(yield* listChildren(paths.topics)),
+    topics: topicNamesOf(yield* listChildren(paths.topics)),
     numPartitions: partitions ?? -1,
     replicationFactor: replicationFactor ?? -1,
     validateOnly: false,

@@ -1,6 +1,7 @@
 import type { BrokerRegistration, VersionRange } from "../znodes/broker.ts";
 import { NO_FAULTS, type Faults } from "../znodes/demotion-policy.ts";
 import { isBeingReassigned, targetReplicas, type LeaderAndIsr, type ReplicaAssignment } from "../znodes/topic.ts";
+import { TopicMap } from "./topic-names.ts";
 
 /** Source of the states and their transitions: PartitionStateMachine.scala, ReplicaStateMachine.scala. */
 export type PartitionState = "nonExistent" | "new" | "online" | "offline";
@@ -54,7 +55,7 @@ export class ControllerContext {
   /** Live brokers, including those that are shutting down. */
   readonly brokers = new Map<number, LiveBroker>();
   readonly shuttingDown = new Set<number>();
-  readonly topics = new Map<string, Map<number, ControllerPartition>>();
+  readonly topics = new TopicMap<Map<number, ControllerPartition>>();
   /** The partitions whose assignment is adding or removing replicas. */
   readonly reassigning = new Set<ControllerPartition>();
   /** Those of `reassigning` whose target replicas are all in sync. */

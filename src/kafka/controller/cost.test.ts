@@ -7,6 +7,7 @@ import { paths } from "../znodes/paths.ts";
 import { remove } from "../znodes/requests.ts";
 import { ControllerConditions } from "./conditions.ts";
 import { planTopics } from "./create-topics.ts";
+import { topicNamesOf } from "./topic-names.ts";
 import { ClusterModel, type ModelBroker } from "./testing/cluster-model.ts";
 
 /** Counts what each action costs the controller at two sizes, ten times apart. */
@@ -150,10 +151,12 @@ test.each<[string, Action, Action, number]>([
   expect(await workAt({ ...SMALL, partitions: 10 })).toBeLessThanOrEqual(small);
 });
 
-test.each(["t.1", "t_1", "new.topic_v1"])("a request to create %s does not visit the other topics", async (name) => {
+const NEW_NAMES = ["t.1", "t_1", "new.topic_v1", "prod.eu_west_1.order_service.order_created.v1.t"];
+
+test.each(NEW_NAMES)("a request to create %s does not visit the other topics", async (name) => {
   const workAt = async (count: number) => {
     const rules = {
-      topics: new Set(range(count).map((topic) => `t.${topic}`)),
+      topics: topicNamesOf(range(count).map((topic) => `t.${topic}`)),
       brokers: [{ id: 1, rack: null }],
       numPartitions: 1,
       replicationFactor: 1,

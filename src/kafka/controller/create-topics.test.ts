@@ -14,11 +14,12 @@ import {
   type TopicPlan,
   type TopicRules,
 } from "./create-topics.ts";
+import { topicNamesOf } from "./topic-names.ts";
 import { ZooKeeperModel } from "./testing/zookeeper-model.ts";
 
 const rules: TopicRules = {
   brokers: [1, 2, 3].map((id) => ({ id, rack: null })),
-  topics: new Set(["taken", "with.dot"]),
+  topics: topicNamesOf(["taken", "with.dot"]),
   numPartitions: 2,
   replicationFactor: 3,
   validateOnly: false,

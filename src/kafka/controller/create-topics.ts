@@ -9,7 +9,7 @@ import { paths } from "../znodes/paths.ts";
 import { sendOne, create, setData, unexpected, ZkCode, type Step, type ZkRequest } from "../znodes/requests.ts";
 import { assign, encodeTopic, type TopicZnode } from "../znodes/topic.ts";
 import { placeReplicas, type Candidate, type RackRule } from "./assignment.ts";
-import { TopicNames, type ExistingTopics } from "./topic-names.ts";
+import { namesInEither, TopicMap, type TopicNames } from "./topic-names.ts";
 
 export type CreatableTopic = Decoded<typeof createTopicsRequest>["topics"][number];
 
@@ -17,7 +17,7 @@ export interface TopicRules extends RackRule {
   /** Live brokers, by ascending id. */
   readonly brokers: readonly Candidate[];
   /** All topics in the cluster, including those being deleted. */
-  readonly topics: ExistingTopics;
+  readonly topics: TopicNames;
   /** num.partitions and default.replication.factor, for a -1 in the request. */
   readonly numPartitions: number;
   readonly replicationFactor: number;
@@ -69,16 +69,17 @@ export function* planTopicsInSteps(
   rules: TopicRules,
   isRepeated: (topic: CreatableTopic) => boolean,
 ): Steps<TopicPlan[]> {
-  const topics = new TopicNames(rules.topics);
+  const added = new TopicMap<true>();
+  const topics = namesInEither(rules.topics, added);
   const plans: TopicPlan[] = [];
   const budget = { partitions: NEW_PARTITIONS_MAX };
   for (const topic of requested) {
     const before = budget.partitions;
     const plan = isRepeated(topic)
       ? reject(topic, ErrorCode.INVALID_REQUEST, "the request names the topic more than once")
-      : yield* planTopic(topic, topics, rules, budget);
+      : planTopic(topic, topics, rules, budget);
     // Topics in one request must not collide with each other either, unless they are only validated.
-    if (plan.kind === "create" && !rules.validateOnly) topics.add(topic.name);
+    if (plan.kind === "create" && !rules.validateOnly) added.set(topic.name, true);
     plans.push(plan);
     yield 5 + topic.configs.length + before - budget.partitions;
   }
@@ -116,12 +117,12 @@ export function topicNameProblem(name: string): string | undefined {
     : "a topic's name may hold ASCII letters, digits, '.', '_' and '-' only";
 }
 
-function* planTopic(
+function planTopic(
   topic: CreatableTopic,
   topics: TopicNames,
   rules: TopicRules,
   budget: { partitions: number },
-): Steps<TopicPlan> {
+): TopicPlan {
   if (!rules.mayCreate(topic.name))
     return reject(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED, "not authorized to create the topic");
   if (topics.has(topic.name)) return reject(topic, ErrorCode.TOPIC_ALREADY_EXISTS, `topic ${topic.name} exists`);
@@ -154,7 +155,7 @@ function* planTopic(
   }
   const nameProblem = topicNameProblem(topic.name);
   if (nameProblem !== undefined) return reject(topic, ErrorCode.INVALID_TOPIC_EXCEPTION, nameProblem);
-  const colliding = yield* topics.colliding(topic.name);
+  const colliding = topics.colliding(topic.name);
   if (colliding.length > 0)
     return reject(
       topic,

@@ -1,65 +1,55 @@
-import type { Steps } from "../../lib/async/steps.ts";
-
-export interface ExistingTopics extends Iterable<string> {
+export interface TopicNames {
   has(name: string): boolean;
+  /** The topics whose names equal this one, or differ from it only in '.' and '_'. They would share their metrics. */
+  colliding(name: string): readonly string[];
 }
 
-/** A name with more separators has too many spellings to look each of them up. */
-const SEPARATORS_MAX = 8;
+/** Values by topic. It also finds colliding names, without visiting the others. */
+export class TopicMap<V> extends Map<string, V> implements TopicNames {
+  /** Only the names with a dot. Any other is its own flat name. */
+  readonly #byFlatName = new Map<string, readonly string[]>();
 
-/**
- * The names that one request finds taken: those that exist, and those that it adds. Names collide if they differ only in
- * '.' and '_'. An ordinary name costs a few lookups, however many topics exist.
- */
-export class TopicNames {
-  readonly #existing: ExistingTopics;
-  /** The added names, and the existing ones with many separators once they are needed. By their name in metrics. */
-  readonly #byFlatName = new Map<string, Set<string>>();
-  #hasScanned = false;
-
-  constructor(existing: ExistingTopics) {
-    this.#existing = existing;
+  override set(name: string, value: V): this {
+    if (name.includes(".") && !this.has(name)) this.#byFlatName.set(flatName(name), [...this.#withDots(name), name]);
+    return super.set(name, value);
   }
 
-  add(name: string): void {
+  override delete(name: string): boolean {
+    const others = this.#withDots(name).filter((other) => other !== name);
+    if (others.length > 0) this.#byFlatName.set(flatName(name), others);
+    else this.#byFlatName.delete(flatName(name));
+    return super.delete(name);
+  }
+
+  override clear(): void {
+    this.#byFlatName.clear();
+    super.clear();
+  }
+
+  colliding(name: string): readonly string[] {
     const flat = flatName(name);
-    this.#byFlatName.set(flat, (this.#byFlatName.get(flat) ?? new Set<string>()).add(name));
+    return this.has(flat) ? [...this.#withDots(name), flat] : this.#withDots(name);
   }
 
-  has(name: string): boolean {
-    return this.#existing.has(name) || this.#byFlatName.get(flatName(name))?.has(name) === true;
+  #withDots(name: string): readonly string[] {
+    return this.#byFlatName.get(flatName(name)) ?? [];
   }
+}
 
-  /** `name` must be valid. */
-  *colliding(name: string): Steps<string[]> {
-    const spellings = hasManySeparators(name) ? [] : spellingsOf(name);
-    if (spellings.length === 0) yield* this.#scan();
-    yield spellings.length / 4;
-    const existing = spellings.filter((spelling) => this.#existing.has(spelling));
-    return [...new Set([...existing, ...(this.#byFlatName.get(flatName(name)) ?? [])])];
-  }
+export function topicNamesOf(names: Iterable<string>): TopicNames {
+  const topics = new TopicMap<true>();
+  for (const name of names) topics.set(name, true);
+  return topics;
+}
 
-  *#scan(): Steps<void> {
-    if (this.#hasScanned) return;
-    this.#hasScanned = true;
-    for (const name of this.#existing) {
-      if (hasManySeparators(name)) this.add(name);
-      yield 0.5;
-    }
-  }
+/** The names that are in either at the time of a lookup. */
+export function namesInEither(one: TopicNames, other: TopicNames): TopicNames {
+  return {
+    has: (name) => one.has(name) || other.has(name),
+    colliding: (name) => [...new Set([...one.colliding(name), ...other.colliding(name)])],
+  };
 }
 
 function flatName(name: string): string {
   return name.replaceAll(".", "_");
-}
-
-function hasManySeparators(name: string): boolean {
-  return name.split(/[._]/).length - 1 > SEPARATORS_MAX;
-}
-
-function spellingsOf(name: string): string[] {
-  const [first = "", ...rest] = name.split(/[._]/);
-  let spellings = [first];
-  for (const part of rest) spellings = spellings.flatMap((start) => [`${start}.${part}`, `${start}_${part}`]);
-  return spellings;
 }

@@ -1,5 +1,6 @@
 import type { Decoded } from "../../../codec/schema.ts";
 import type { Address } from "../../../lib/network/address.ts";
+import { TopicMap, type TopicNames } from "../../controller/topic-names.ts";
 import type { updateMetadataRequest } from "../../protocol/messages/update-metadata.ts";
 import { toBrokerId, toLeaderEpoch, type BrokerId, type LeaderEpoch } from "../../protocol/ids.ts";
 
@@ -42,7 +43,7 @@ const LEADER_DURING_DELETE = -2;
  */
 export class MetadataCache {
   #brokers = new Map<number, LiveBroker>();
-  readonly #topics = new Map<string, Map<number, PartitionMetadata>>();
+  readonly #topics = new TopicMap<Map<number, PartitionMetadata>>();
   #controllerId: number | undefined;
   #controllerEpoch = 0;
   readonly #waiters = new Set<Watcher>();
@@ -185,6 +186,10 @@ export class MetadataCache {
 
   get topics(): readonly string[] {
     return [...this.#topics.keys()];
+  }
+
+  get topicNames(): TopicNames {
+    return this.#topics;
   }
 
   hasTopic(topic: string): boolean {

@@ -19,7 +19,7 @@ import {
   type TopicPlan,
   type TopicRules,
 } from "../../controller/create-topics.ts";
-import type { ExistingTopics } from "../../controller/topic-names.ts";
+import { namesInEither, type TopicNames } from "../../controller/topic-names.ts";
 import type { RequestMeter } from "../../network/request-meter.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { queueTopicDeletion } from "../../znodes/operations.ts";
@@ -41,7 +41,7 @@ export interface TopicAdminOptions extends RackRule {
   /** default.replication.factor */
   readonly replicationFactor: number;
   /** The topics that the controller knows, including those being deleted. Empty or undefined on other brokers. */
-  controllerTopics(): ReadonlyMap<string, unknown> | undefined;
+  controllerTopics(): TopicNames | undefined;
   /** On the controller, what the deletion of a topic is waiting for, if it is being deleted. */
   explainDeletion?(topic: string): string | undefined;
   /** On the controller, waits for a deletion that has begun; see Controller.whenDeleted. */
@@ -125,13 +125,10 @@ export class TopicAdmin {
       .toSorted((a, b) => a.id - b.id);
   }
 
-  #existingTopics(): ExistingTopics {
+  #existingTopics(): TopicNames {
     const { metadata } = this.#options;
     const known = this.#options.controllerTopics();
-    return {
-      has: (name) => metadata.hasTopic(name) || known?.has(name) === true,
-      [Symbol.iterator]: () => [...metadata.topics, ...(known?.keys() ?? [])].values(),
-    };
+    return known === undefined ? metadata.topicNames : namesInEither(metadata.topicNames, known);
   }
 
   async #create(
