@@ -181,3 +181,17 @@ test.each([
   expect(await stopMs(leader)).toBeGreaterThan(8000);
   expect(brokers.node(leader).log.lines().join("\n")).toContain("Controlled shutdown succeeded");
 });
+
+test("a broker stops within 10 s if only the controller is cut from ZooKeeper", async () => {
+  const { brokers, world, stopMs } = await setUp();
+  world.net.partition([brokers.node(1)], [brokers.zookeeperNode]);
+  expect(await stopMs(2)).toBeLessThan(9000);
+});
+
+test("a controlled shutdown outlasts a short stall of ZooKeeper", async () => {
+  const { brokers, world, stopMs } = await setUp({ settings: ["controlled.shutdown.max.retries=1"] });
+  brokers.zookeeperNode.pause();
+  world.after(4500, () => brokers.zookeeperNode.resume());
+  expect(await stopMs(2)).toBeLessThan(6000);
+  expect(brokers.node(2).log.lines().join("\n")).toContain("Controlled shutdown succeeded");
+});

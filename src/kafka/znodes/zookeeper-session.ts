@@ -49,17 +49,18 @@ export class ZooKeeperSession {
   }
 
   run<T>(step: Step<T>, options?: RunOptions): Promise<T> {
-    return options?.unlessStalled === true ? this.#runUnlessStalled(step) : this.#run(step);
+    return options?.unlessStalled === true ? this.unlessStalled(() => this.#run(step)) : this.#run(step);
   }
 
-  #runUnlessStalled<T>(step: Step<T>): Promise<T> {
+  /** Rejects with ERR_ZOOKEEPER_STALLED if ZooKeeper stalls first. A task that has begun goes on. */
+  unlessStalled<T>(task: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const giveUp = (): void =>
         reject(
           new OperationalError("ERR_ZOOKEEPER_STALLED", "ZooKeeper is not responding; check that it has a quorum"),
         );
       if (this.client.isStalled) giveUp();
-      else this.#run(step).finally(this.client.whenStalled(giveUp)).then(resolve, reject);
+      else task().finally(this.client.whenStalled(giveUp)).then(resolve, reject);
     });
   }
 

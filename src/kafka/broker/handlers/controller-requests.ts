@@ -4,6 +4,7 @@ import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { alterIsr } from "../../protocol/messages/alter-isr.ts";
 import { controlledShutdown } from "../../protocol/messages/controlled-shutdown.ts";
+import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /**
  * Requests from brokers to the controller: AlterIsr 0 and ControlledShutdown 3. Kafka 2.7.1 also has ControlledShutdown
@@ -13,6 +14,7 @@ import { controlledShutdown } from "../../protocol/messages/controlled-shutdown.
  */
 export function controllerRoutes(
   controller: () => Pick<Controller, "alterIsr" | "controlledShutdown"> | undefined,
+  zookeeper: Pick<ZooKeeperSession, "unlessStalled">,
 ): Route[] {
   return [
     route(
@@ -23,11 +25,17 @@ export function controllerRoutes(
     route(
       controlledShutdown,
       () => [onCluster("ClusterAction")],
-      (request) =>
-        controller()?.controlledShutdown(request) ?? {
-          errorCode: ErrorCode.STALE_CONTROLLER_EPOCH,
-          remainingPartitions: [],
-        },
+      async (request) => {
+        const started = controller();
+        if (started === undefined) return { errorCode: ErrorCode.STALE_CONTROLLER_EPOCH, remainingPartitions: [] };
+        try {
+          return await zookeeper.unlessStalled(() => started.controlledShutdown(request));
+        } catch (error) {
+          if (!isOutage(error)) throw error;
+          // The stopping broker would otherwise take this controller to be at work.
+          return { errorCode: ErrorCode.REQUEST_TIMED_OUT, remainingPartitions: [] };
+        }
+      },
       { firstVersion: 3 },
     ),
   ];

@@ -16,6 +16,7 @@ const CHECK_EVERY_MS = 1000;
 /** The longest delay of a timer. */
 const TOTAL_MS_MAX = 0x7fff_ffff;
 const NO_FOLLOWER = "the remaining partitions have no replica on another live broker";
+const STALLED = "the controller made no progress; it is down, or ZooKeeper has no quorum";
 const NEW_CONTROLLER = "another broker has become the controller";
 
 export interface ControlledShutdownOptions {
@@ -72,11 +73,13 @@ export async function requestControlledShutdown(options: ControlledShutdownOptio
         log.info("Controlled shutdown succeeded");
         return true;
       }
-      if (!hasMovedMore(failure, outcome)) attemptsLeft--;
+      const isStalled = outcome.reason === STALLED;
+      if (!isStalled && !hasMovedMore(failure, outcome)) attemptsLeft--;
       failure = outcome;
       if (attemptsLeft === 0 || failure.reason === NO_FOLLOWER || leftMs() <= backoffMs) break;
       // A working controller is only waiting for followers to catch up, so that backoff is not idle time.
       if (failure.errorCode === ErrorCode.NONE) await idle.suspend(backoffMs);
+      else if (isStalled) await idle.sleep(CHECK_EVERY_MS);
       else if (failure.reason !== NEW_CONTROLLER) await idle.sleep(backoffMs);
     }
   } finally {
@@ -108,8 +111,8 @@ async function attemptOnce(
       watch.replaced,
     ]);
     if (response === "replaced") return { controller: at.id, reason: NEW_CONTROLLER };
-    if (response === undefined)
-      return { controller: at.id, reason: "the controller made no progress; it is down, or ZooKeeper has no quorum" };
+    if (response === undefined || response.errorCode === ErrorCode.REQUEST_TIMED_OUT)
+      return { controller: at.id, reason: STALLED };
     const { errorCode: error, remainingPartitions } = response;
     if (error === ErrorCode.NONE && remainingPartitions.length === 0) return "done";
     const isHopeless =

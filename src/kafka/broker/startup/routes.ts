@@ -164,7 +164,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
 
 /** Requests from and to the controller. They bypass the start gate, which they open. */
 function controlRoutes(
-  { metadata, topicConfigs, membership }: StartupContext,
+  { metadata, topicConfigs, membership, zookeeper }: StartupContext,
   { replication: { replicas }, coordinators: { groups } }: RouteServices,
   topicIds: TopicIds,
   missedDeletions: MissedTopicDeletions,
@@ -183,7 +183,7 @@ function controlRoutes(
       },
       onPartitionsGone: (partitions) => groups.partitionsDeleted(partitions),
     }),
-    ...controllerRoutes(() => membership.controller),
+    ...controllerRoutes(() => membership.controller, zookeeper),
   ];
 }
 
