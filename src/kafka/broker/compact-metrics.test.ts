@@ -8,7 +8,7 @@ import { SimulatedBrokers } from "../../../test/support/simulated/simulated-brok
 import { prepareMetrics, renderMetrics } from "../../lib/metrics.ts";
 import { createTopics } from "../protocol/messages/create-topics.ts";
 import { alterShareGroupOffsets } from "../protocol/messages/share-group-offsets.ts";
-import { COMPACT_SERIES_MAX, largest } from "./compact-metrics.ts";
+import { COMPACT_SERIES_MAX, GrowthRanking, largest } from "./compact-metrics.ts";
 
 type Scrape = Map<string, ExposedFamily>;
 
@@ -80,4 +80,18 @@ test("a compact scrape does not grow with the partitions", async () => {
   expect(seriesOf(await scrapeWith(true, 100))).toHaveLength(seriesOf(compact).length);
   const values = Array.from({ length: 2 * COMPACT_SERIES_MAX }, (_, index) => index);
   expect(largest(values, Number)).toEqual(values.slice(COMPACT_SERIES_MAX).toReversed());
+});
+
+test("a busy counter displaces idle ones with higher totals, also in a scrape that follows at once", () => {
+  let nowMs = 0;
+  const ranking = new GrowthRanking<number>({ monotonicMs: () => nowMs }, String);
+  const totals = [...Array(COMPACT_SERIES_MAX).fill(1e9), 1];
+  const scrape = () => ranking.fastest([...totals.keys()], (index) => totals[index]);
+  expect(scrape()).not.toContain(COMPACT_SERIES_MAX);
+  nowMs += 60_000;
+  totals[COMPACT_SERIES_MAX]++;
+  for (const kept of [scrape(), scrape()]) {
+    expect(kept).toContain(COMPACT_SERIES_MAX);
+    expect(kept).toHaveLength(COMPACT_SERIES_MAX);
+  }
 });

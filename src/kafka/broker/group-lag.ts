@@ -1,3 +1,4 @@
+import type { Clock } from "../../host/clock.ts";
 import { family, labels, single, type Family, type Sample } from "../../lib/metrics.ts";
 import type { Steps } from "../../lib/async/steps.ts";
 import type { GroupCoordinator } from "../coordinators/group/group-coordinator.ts";
@@ -5,13 +6,14 @@ import type { Group } from "../coordinators/group/group.ts";
 import type { SharePosition } from "../coordinators/group/share/types.ts";
 import { isRestoreGroup } from "../../marks/marks.ts";
 import type { ShareTotals } from "../protocol/share-state.ts";
-import { largest } from "./compact-metrics.ts";
+import { GrowthRanking, largest } from "./compact-metrics.ts";
 import { partitionKey } from "./leader-queries.ts";
 import type { PartitionMetadata } from "./metadata/metadata-cache.ts";
 import type { PartitionEnds } from "./partition-ends.ts";
 import { findBacklogs, shareLag, type Backlog, type BacklogSources } from "./share-fetch/backlogs.ts";
 
 export interface GroupLagSources extends BacklogSources {
+  readonly clock: Clock;
   /** The groups that this broker coordinates. */
   groups(): Iterable<Group>;
   readonly sharePositions: GroupCoordinator["sharePositions"];
@@ -73,6 +75,15 @@ export function groupLagFamilies(sources: GroupLagSources): Family[] {
   const kept = <T>(items: readonly T[], valueOf: (item: T) => number, isNotable: (item: T) => boolean): Iterable<T> =>
     isCompact ? new Set([...items.filter(isNotable), ...largest(items, valueOf)]) : items;
   const lags = (commit: Commit, current: Report): boolean => (lagOf(commit, current) ?? 0) > NOTABLE_LAG;
+  const ranking = new GrowthRanking<GroupCommit>(
+    sources.clock,
+    ({ group, commit }) => `${group.label} ${partitionKey(commit.partition)}`,
+  );
+  const laggingOrBusy = (current: Report): Set<GroupCommit> => {
+    const all = commitsIn(current);
+    const busy = ranking.fastest(all, ({ commit }) => offsetOf(commit, current));
+    return new Set([...all.filter(({ commit }) => lags(commit, current)), ...busy]);
+  };
   const totals = (name: keyof ShareTotals): Iterable<Sample> => shareTotals(report, name, isCompact ? 1 : 0);
   const gauge = (name: string, help: string, samples: (report: Report) => Iterable<Sample>): Family =>
     family("gauge", `kafka_consumergroup_${name}`, help, () => samples(report));
@@ -98,11 +109,7 @@ export function groupLagFamilies(sources: GroupLagSources): Family[] {
       ),
     ),
     gauge("current_offset", "The group's committed offset, or a share group's start offset", function* (current) {
-      const listed = kept(
-        commitsIn(current),
-        ({ commit }) => offsetOf(commit, current),
-        ({ commit }) => lags(commit, current),
-      );
+      const listed = isCompact ? laggingOrBusy(current) : commitsIn(current);
       for (const { group, commit } of listed) yield [commitLabels(group.label, commit), offsetOf(commit, current)];
     }),
     gauge("members", "Members of the group", (current) => {

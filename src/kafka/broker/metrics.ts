@@ -15,7 +15,7 @@ import type { InSyncMin } from "../replication/produce.ts";
 import type { TopicTraffic } from "../replication/traffic.ts";
 import { brokersWithFaults } from "../znodes/demotion-policy.ts";
 import { isBeingReassigned } from "../znodes/topic.ts";
-import { largest } from "./compact-metrics.ts";
+import { GrowthRanking, largest } from "./compact-metrics.ts";
 
 /** The components that a broker's metrics are read from. */
 export interface BrokerSources {
@@ -105,10 +105,11 @@ export function brokerFamilies(sources: BrokerSources): readonly Family[] {
 }
 
 /** Each family has the total over all topics, without a label, and then one sample per topic. */
-function topicFamilies({ replicas: { traffic }, isCompact }: BrokerSources): Family[] {
+function topicFamilies({ replicas: { traffic }, isCompact, clock }: BrokerSources): Family[] {
+  const ranking = new GrowthRanking<readonly [string, TopicTraffic]>(clock, ([topic]) => topic);
   const topicsFor = (field: keyof TopicTraffic): Iterable<readonly [string, TopicTraffic]> => {
     if (!isCompact) return traffic.topics;
-    return field === "messagesIn" ? largest(traffic.topics, ([, counted]) => counted.messagesIn) : [];
+    return field === "messagesIn" ? ranking.fastest([...traffic.topics], ([, counted]) => counted.messagesIn) : [];
   };
   const perTopic = TOPIC_COUNTERS.map(([name, field, help]) =>
     family("counter", `kafka_server_brokertopicmetrics_${name}_total`, help, function* () {

@@ -11,6 +11,7 @@ export function createGroupLag(
   return groupLagFamilies({
     groups: () => groups.core.groups(),
     sharePositions: (groupId) => groups.sharePositions(groupId),
+    clock: host.clock,
     scheduler: host.scheduler,
     metadata,
     ends: partitionEnds,
