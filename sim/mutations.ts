@@ -773,7 +773,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a broker keeps a replica that a reassignment removed while it was down",
     file: "kafka/broker/lifecycle/stray-replicas.ts",
-    find: "await replicas.removeStray(log, leaderEpoch, verdict);",
+    find: "await replicas.removeStrays(judged.filter(({ log }) => !this.#isAssigned(log)));",
     replace: ";",
     by: { file: "reassignment-scenarios", title: "a replica that is removed while" },
   },

@@ -86,6 +86,13 @@ export interface ReplicaManagerOptions {
 /** For a log that is not assigned to this broker: up to where the leader has its records, or why it must be kept. */
 export type StrayVerdict = { readonly sharedEnd: number } | { readonly reason: SetAsideReason };
 
+export interface Stray {
+  readonly log: PartitionLog;
+  /** The log is spared if its `leaderEpochOf` has changed since. */
+  readonly leaderEpoch: number;
+  readonly verdict: StrayVerdict;
+}
+
 /** One partition of a request, with its result. */
 interface Item<S> {
   readonly topic: string;
@@ -550,24 +557,26 @@ export class ReplicaManager {
     return typeof partition === "object" ? partition.leaderEpoch : -1;
   }
 
-  /** Deletes or sets aside a log that is not assigned to this broker, unless its `leaderEpochOf` has changed. */
-  removeStray(log: PartitionLog, leaderEpoch: number, verdict: StrayVerdict): Promise<void> {
-    return this.#serialized(async () => {
-      const { logs, followers } = this.#options;
-      const { name, topic, partition } = log;
-      if (this.#isClosed || logs.get(topic, partition) !== log || this.leaderEpochOf(name) !== leaderEpoch) return;
-      const isDamaged = this.repairs.has(name);
-      await this.#drop(name);
-      followers.closeIdle();
-      if (this.#isClosed) return;
-      if ("reason" in verdict || isDamaged) {
-        await logs.assignments.setAside(name, "reason" in verdict ? verdict.reason : "unassigned");
-        return;
-      }
-      await truncateReplica(log, verdict.sharedEnd, "movedAway");
-      if (await logs.delete(topic, partition))
-        this.#log.info("Deleted a replica that was moved to another broker", { partition: name });
-    });
+  /** Deletes them or sets them aside. They go together, so that they share the rewrites of the checkpoints. */
+  removeStrays(strays: readonly Stray[]): Promise<void> {
+    return this.#serialized(() => forEach(strays, LOGS_AT_ONCE, (stray) => this.#removeStray(stray)));
+  }
+
+  async #removeStray({ log, leaderEpoch, verdict }: Stray): Promise<void> {
+    const { logs, followers } = this.#options;
+    const { name, topic, partition } = log;
+    if (this.#isClosed || logs.get(topic, partition) !== log || this.leaderEpochOf(name) !== leaderEpoch) return;
+    const isDamaged = this.repairs.has(name);
+    await this.#drop(name);
+    followers.closeIdle();
+    if (this.#isClosed) return;
+    if ("reason" in verdict || isDamaged) {
+      await logs.assignments.setAside(name, "reason" in verdict ? verdict.reason : "unassigned");
+      return;
+    }
+    await truncateReplica(log, verdict.sharedEnd, "movedAway");
+    if (await logs.delete(topic, partition))
+      this.#log.info("Deleted a replica that was moved to another broker", { partition: name });
   }
 
   /** Stops the partition and forgets it. Its log stays. */

@@ -3,6 +3,7 @@ import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { isOperational } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
+import { batchesOf } from "../../../lib/collections/lists.ts";
 import { responseOf } from "../../client/connection/peer-link.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import type { PartitionLog } from "../../log/log.ts";
@@ -10,7 +11,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { toBrokerId } from "../../protocol/ids.ts";
 import { offsetForLeaderEpoch } from "../../protocol/messages/offset-for-leader-epoch.ts";
 import type { RepairCluster } from "../../replication/repair/context.ts";
-import type { ReplicaManager, StrayVerdict } from "../../replication/replica-manager.ts";
+import type { ReplicaManager, Stray, StrayVerdict } from "../../replication/replica-manager.ts";
 import { readAssignments, readTopicIdentities } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
@@ -20,13 +21,15 @@ const DELAY_MS = 2000;
 /** How long the partition may take to get a leader that responds. */
 const PROOF_WAIT_MS = 10_000;
 const EPOCH_VERSION = 3;
+/** The controller's requests wait while so many logs are removed. */
+const BATCH_LOGS = 100;
 
 export interface StrayReplicasOptions {
   readonly host: Pick<Host, "clock" | "timers">;
   readonly brokerId: number;
   readonly metadata: MetadataCache;
   readonly logs: Pick<LogManager, "logs" | "assignments">;
-  readonly replicas: Pick<ReplicaManager, "leaderEpochOf" | "removeStray">;
+  readonly replicas: Pick<ReplicaManager, "leaderEpochOf" | "removeStrays">;
   readonly peers: Pick<RepairCluster, "linkTo" | "closeLinks">;
   readonly zookeeper: ZooKeeperSession;
   readonly tasks: TaskGroup;
@@ -86,14 +89,23 @@ export class StrayReplicas {
       const stored = await zookeeper.run(readAssignments(topics));
       const identities = await zookeeper.run(readTopicIdentities(topics));
       const silent = new Set<number>();
-      for (const { log, leaderEpoch } of suspects) {
-        const assignment = stored.get(log.topic)?.get(log.partition);
-        if (this.#closed || assignment?.replicas.includes(brokerId) === true) continue;
-        const isRecreated = logs.assignments.isOtherTopic(log, identities.get(log.topic));
-        const reason = assignment === undefined ? "unknown" : isRecreated ? "recreated" : undefined;
-        const verdict = reason === undefined ? await this.#askLeader(log, silent) : ({ reason } as const);
-        if (verdict === undefined) this.#schedule();
-        else if (!this.#closed && !this.#isAssigned(log)) await replicas.removeStray(log, leaderEpoch, verdict);
+      const unassigned = suspects.filter(
+        ({ log }) => stored.get(log.topic)?.get(log.partition)?.replicas.includes(brokerId) !== true,
+      );
+      const judge = async (log: PartitionLog): Promise<StrayVerdict | undefined> => {
+        if (stored.get(log.topic)?.get(log.partition) === undefined) return { reason: "unknown" };
+        if (logs.assignments.isOtherTopic(log, identities.get(log.topic))) return { reason: "recreated" };
+        return this.#askLeader(log, silent);
+      };
+      for (const batch of batchesOf(unassigned, BATCH_LOGS)) {
+        const judged: Stray[] = [];
+        for (const { log, leaderEpoch } of batch) {
+          const verdict = await judge(log);
+          if (verdict === undefined) this.#schedule();
+          else judged.push({ log, leaderEpoch, verdict });
+        }
+        if (this.#closed) return;
+        await replicas.removeStrays(judged.filter(({ log }) => !this.#isAssigned(log)));
       }
     } catch (error) {
       // If the session was lost, the next registration brings new metadata, and with it another check.
