@@ -17,6 +17,10 @@ const BUILD = path.resolve(import.meta.dirname, "..");
 const ROOT = path.resolve(BUILD, "../..");
 /** A mutant may loop without advancing simulated time. */
 const CHILD_MS_MAX = 1_200_000;
+/** Node.js loads the compiled modules itself. Transforming them for each fault would take longer than most scenarios. */
+const VITEST_CONFIG = String.raw`export default {
+  test: { testTimeout: 600_000, server: { deps: { external: [/(?<!\.test)\.js$/] } } },
+};`;
 
 async function main(): Promise<number> {
   const wanted = process.argv.slice(2);
@@ -31,7 +35,7 @@ async function main(): Promise<number> {
     fs.rmSync(copy, { recursive: true, force: true });
     fs.cpSync(BUILD, copy, { recursive: true });
     // Otherwise vitest finds the project's configuration, which looks for tests elsewhere.
-    fs.writeFileSync(path.join(copy, "vitest.config.js"), "export default { test: { testTimeout: 600_000 } };\n");
+    fs.writeFileSync(path.join(copy, "vitest.config.js"), VITEST_CONFIG);
     for (const mutation of queue) {
       const caught = await run(copy, mutation);
       if (caught === undefined) missed += 1;
