@@ -153,14 +153,14 @@ export function* addAcls(acls: readonly Acl[]): Step<(Error | undefined)[]> {
   });
 }
 
-/**
- * Returns a result for each filter. An ACL counts for the first filter that matches it. `alsoIn` are patterns that the
- * caller knows of: a listing misses those with a slash in their name, which Apache Kafka stores as nested znodes.
- */
-export function* removeAcls(filters: readonly AclFilter[], alsoIn: readonly AclPattern[] = []): Step<DeletedAcls[]> {
-  const candidates = filters.every(namesResource)
-    ? filters.flatMap(patternsNamedBy)
-    : [...(yield* listAclPatterns()), ...alsoIn];
+/** Returns a result for each filter. An ACL counts for the first filter that matches it. */
+export function* removeAcls(filters: readonly AclFilter[]): Step<DeletedAcls[]> {
+  const candidates = filters.every(namesResource) ? filters.flatMap(patternsNamedBy) : yield* listAclPatterns();
+  return yield* removeAclsIn(candidates, filters);
+}
+
+/** Like `removeAcls`, but it reads only these patterns. */
+export function* removeAclsIn(candidates: readonly AclPattern[], filters: readonly AclFilter[]): Step<DeletedAcls[]> {
   const known = new Map(candidates.map((pattern) => [patternKey(pattern), pattern]));
   const patterns = [...known.values()].filter((pattern) => filters.some((filter) => matchesPattern(filter, pattern)));
   // Kept across attempts: a write whose reply was lost is sent again and fails, and the next attempt finds nothing.

@@ -68,7 +68,7 @@ export function aclRoutes(store?: AclStore): Route[] {
         const all = await pace.map(filters, (filter) => parsed(filterFromFields, filter));
         const areNarrow = all.every((filter) => filter instanceof Error || namesResource(filter));
         const removed = await pace.inBatches(all, areNarrow ? ACLS_AT_ONCE : WIDE_FILTERS_AT_ONCE, (batch) =>
-          forValid(batch, (valid) => store.remove(valid)),
+          forValid(batch, (valid) => store.remove(valid, pace)),
         );
         const filterResults = await pace.map(removed, async (result) => {
           const { deleted, error } = result instanceof Error ? { deleted: [], error: result } : result;

@@ -71,6 +71,10 @@ export class AclAuthorizer implements Authorizer {
     return this.#index.find(filter);
   }
 
+  patternsWithMatches(filters: readonly AclFilter[]): Steps<AclPattern[]> {
+    return this.#index.patternsWithMatches(filters);
+  }
+
   update({ isComplete, stored }: AclsRead): void {
     if (isComplete) this.#index = new AclIndex();
     for (const { pattern, entries, error } of stored)

@@ -112,6 +112,19 @@ export class AclIndex {
     return found;
   }
 
+  /** The patterns with an ACL that a filter matches. One whose ACLs could not be read may have such an ACL. */
+  *patternsWithMatches(filters: readonly AclFilter[]): Steps<AclPattern[]> {
+    const found: AclPattern[] = [];
+    for (const { pattern, entries } of this.#patterns.values()) {
+      const isUnreadable = entries.length === 0;
+      const covering = filters.filter((filter) => matchesPattern(filter, pattern));
+      if (covering.some((filter) => isUnreadable || entries.some((entry) => matchesEntry(filter, entry))))
+        found.push(pattern);
+      yield 1 + entries.length;
+    }
+    return found;
+  }
+
   #candidatesFor({ name }: AclFilter): Indexed[] {
     if (name === undefined) return Array.from(this.#patterns.values());
     const applying = new Set(namesOf(RESOURCE_TYPE_CODES).flatMap((type) => this.#applyingTo(type, name)));

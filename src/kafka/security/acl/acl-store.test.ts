@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { AclCluster, ANONYMOUS_USER } from "../../../../test/support/clusters/acl-cluster.ts";
 import { aclOf, metadataOf, outcomeOf } from "../../../../test/support/requests/authorization-table.ts";
 import { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
@@ -80,6 +80,7 @@ test("malformed ACLs deny everything they cover, and a malformed notification lo
   expect([await mayDescribe("t"), await mayDescribe("u")]).toEqual([false, true]);
   expect(cluster.node(1).log.lines().join("\n")).toMatch(/Malformed ACLs.*\/kafka-acl\/Topic\/t/s);
   await expect(world.settle(cluster.admin.add([readOf("t")]))).rejects.toThrow(/correct the znode/);
+  await expect(world.settle(cluster.admin.remove([{ principal: "User:nobody" }]))).rejects.toThrow(/correct the znode/);
   await send(setData("/kafka-acl/Topic/t", null));
   await notify("Topic:t");
   expect(await mayDescribe("t")).toBe(true);
@@ -92,6 +93,19 @@ test("follows and removes an ACL that Apache stored under a name with a slash", 
   expect(await mayDescribe("a/b")).toBe(true);
   expect(await world.settle(cluster.admin.remove([{ name: "a/b" }]))).toHaveLength(1);
   expect(await mayDescribe("a/b")).toBe(false);
+});
+
+test("a deletion by principal finds an ACL that was just added elsewhere, and reads no other", async () => {
+  const { cluster, world, zookeeper } = await setUp(1);
+  await world.settle(cluster.admin.add(Array.from({ length: 500 }, (_, index) => readOf(`t${index}`))));
+  await world.run({ forMs: 2000 });
+  const getData = vi.spyOn(ZooKeeperClient.prototype, "getData");
+  // After the first change, the broker rests before it lists so many notifications again.
+  const added = ["a", "b"].map((name) => ({ ...readOf(name), principal: "User:leaver" }));
+  for (const acl of added) await world.settle(zookeeper.run(addAcls([acl])));
+  expect(await world.settle(cluster.admin.remove([{ principal: "User:leaver" }]))).toEqual(added);
+  const read = getData.mock.calls.map(([path]) => path).filter((path) => path.startsWith("/kafka-acl/"));
+  expect(new Set(read)).toEqual(new Set(["/kafka-acl/Topic/a", "/kafka-acl/Topic/b"]));
 });
 
 test("keeps every ACL of concurrent writers, and refuses invalid ones singly", async () => {

@@ -2,6 +2,7 @@ import type { Timer } from "../../../host/clock.ts";
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
+import type { Pace } from "../../../host/scheduler/pace.ts";
 import type { StateClient } from "../../../host/state-holders.ts";
 import type { StateLimit, StatePool } from "../../../host/state-limits.ts";
 import { isOperational, OperationalError, toError } from "../../../lib/error.ts";
@@ -15,11 +16,11 @@ import {
   namesResource,
   patternsNamedBy,
   readAcls,
-  removeAcls,
+  removeAclsIn,
   type DeletedAcls,
 } from "../../znodes/acl-operations.ts";
 import { ACL_CHANGE_ROOTS } from "../../znodes/acl.ts";
-import type { Step } from "../../znodes/requests.ts";
+import { sendOne, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { AclAuthorizer } from "./acl-authorizer.ts";
 import { aclBytes, type PatternAcls } from "./acl-index.ts";
@@ -106,11 +107,21 @@ export class AclStore {
     return errors;
   }
 
-  async remove(filters: readonly AclFilter[]): Promise<DeletedAcls[]> {
-    const areNarrow = filters.every(namesResource);
-    const deleted = await this.#write(removeAcls(filters, areNarrow ? [] : this.#nestedPatterns()));
-    await (areNarrow ? this.#enforce(filters.flatMap(patternsNamedBy)) : this.#refresh());
+  async remove(filters: readonly AclFilter[], pace: Pace): Promise<DeletedAcls[]> {
+    const patterns = filters.every(namesResource)
+      ? filters.flatMap(patternsNamedBy)
+      : await this.#patternsWithMatches(filters, pace);
+    const deleted = await this.#write(removeAclsIn(patterns, filters));
+    await this.#enforce(patterns);
     return deleted;
+  }
+
+  /** Searches in memory, once that has the changes that were made through other brokers. */
+  async #patternsWithMatches(filters: readonly AclFilter[], pace: Pace): Promise<AclPattern[]> {
+    const { zookeeper, authorizer } = this.#options;
+    await zookeeper.run(sendOne({ op: "sync", path: "/" }), { unlessStalled: true });
+    await zookeeper.unlessStalled(() => this.#refresh());
+    return pace.run(authorizer.patternsWithMatches(filters));
   }
 
   #write<T>(step: Step<T>): Promise<T> {
@@ -183,6 +194,7 @@ export class AclStore {
     if (read.isComplete) log.info("Loaded ACLs", { patterns: read.stored.length });
   }
 
+  /** A listing misses the names with a slash, which Apache Kafka stores as nested znodes. */
   #nestedPatterns(): AclPattern[] {
     return this.#options.authorizer.patterns.filter(({ name }) => name.includes("/"));
   }
