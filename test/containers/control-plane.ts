@@ -42,6 +42,8 @@ export async function startControlPlane({ network, directory, started }: Site, c
   const kubectl = (words: string, input?: object) => call("kubectl", words.split(" "), input);
   const restrict = "label namespace default pod-security.kubernetes.io/enforce=restricted";
   await eventually("the API server serves", async () => (await kubectl(restrict)).code === 0, 90_000);
+  // It creates its default roles later, and other users cannot even read its version until then.
+  await eventually("the API server is ready", async () => (await kubectl("get --raw /readyz")).code === 0, 90_000);
   if (controllers.length > 0)
     start(
       "kube-controller-manager",
