@@ -12,6 +12,9 @@ import type { Acknowledgements } from "./figures.ts";
 import type { MetadataWatch } from "./metadata-watch.ts";
 import { PARTITIONS_PER_PRODUCER, TOPIC } from "./scenario.ts";
 
+/** A cluster that keeps up with a fixed rate has at most this share of the producers waiting. */
+const IN_FLIGHT_SHARE_MAX = 0.2;
+
 interface Producer {
   readonly partitions: readonly number[];
   /** For all of its partitions, which have the same leader except during an election. */
@@ -28,6 +31,7 @@ export class Producers {
   readonly #metadata: MetadataWatch;
   readonly #producers: Producer[] = [];
   readonly #intervalMs: number;
+  #writesInFlight = 0;
   #isStopped = false;
 
   /** `rate` is in batches a second, and Infinity saturates the cluster. */
@@ -53,6 +57,11 @@ export class Producers {
     return this.acknowledgements.every(({ timesMs }) => (timesMs.at(-1) ?? -Infinity) >= ms);
   }
 
+  /** Whether writes at a fixed rate have queued up. Their acknowledgements would then come faster than that rate. */
+  get hasBacklog(): boolean {
+    return this.#intervalMs > 0 && this.#writesInFlight > IN_FLIGHT_SHARE_MAX * this.#producers.length;
+  }
+
   stop(): void {
     this.#isStopped = true;
     for (const { connections } of this.#producers) for (const connection of connections.values()) connection.close();
@@ -61,12 +70,14 @@ export class Producers {
   async #keepWriting(producer: Producer): Promise<void> {
     while (!this.#isStopped) {
       if (this.#intervalMs > 0) await this.#untilDue(producer);
+      this.#writesInFlight++;
       let pending = producer.partitions;
       while (pending.length > 0 && !this.#isStopped) {
         const attempts = Array.from(this.#byLeader(pending), ([leader, led]) => this.#write(producer, leader, led));
         pending = (await Promise.all(attempts)).flat();
         if (pending.length > 0) await this.#metadata.refreshed();
       }
+      this.#writesInFlight--;
     }
   }
 

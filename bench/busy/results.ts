@@ -1,11 +1,7 @@
+import type { Origin } from "../origin.ts";
 import type { OneBroker } from "./one-broker.ts";
 import type { Round } from "./round.ts";
 import { ENGINES, LOADS, VICTIMS, type Engine, type Scenario } from "./scenario.ts";
-
-export interface Origin {
-  readonly commit: string;
-  readonly machine: string;
-}
 
 export interface Results {
   /** By `keyOf`. */

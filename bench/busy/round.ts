@@ -14,6 +14,8 @@ import { Producers } from "./producers.ts";
 import { percent, say, showProgress } from "./progress.ts";
 import { DOWN_SECONDS, REJOIN_SECONDS_MAX, type Scale, type Scenario } from "./scenario.ts";
 
+/** A cluster that cannot sustain the common rate keeps its backlog. */
+const BACKLOG_MS_MAX = 30_000;
 const STEADY_MS = 6000;
 /** A follower that has just joined the ISRs may still hold up writes. */
 const AFTER_WHOLE_MS = 3000;
@@ -100,6 +102,7 @@ async function killAndRestart(
 ): Promise<Observed> {
   cluster.takeOutput();
   await untilAllWrite(producers);
+  await waitAtMost(BACKLOG_MS_MAX, () => !producers.hasBacklog);
   const steadyMs = performance.now();
   await sleep(STEADY_MS);
   const demoted = new Set(demotedBrokers(cluster.takeOutput()));

@@ -1,9 +1,10 @@
+import { originLine } from "../origin.ts";
 import { HEADINGS } from "../outages/tables.ts";
 import { digits, markdownTable } from "../report.ts";
 import { goalsOf, isMet, type Goal } from "./goals.ts";
 import type { OneBroker } from "./one-broker.ts";
 import { percent } from "./progress.ts";
-import { keyOf, measuredScenarios, type Origin, type Results } from "./results.ts";
+import { keyOf, measuredScenarios, type Results } from "./results.ts";
 import type { Round } from "./round.ts";
 import { ENGINES, REJOIN_SECONDS_MAX, type Engine, type Scenario } from "./scenario.ts";
 
@@ -31,12 +32,13 @@ export function tables(results: Results): string {
   const rounds = Object.values(results.rounds);
   const cells = [...rounds, ...Object.values(results.oneBroker)];
   if (cells.length === 0) return "";
-  const distinct = (key: keyof Origin): string => [...new Set(cells.map((cell) => cell[key]))].join(" or ");
+  const ourRounds = measuredScenarios(results).map((scenario) => results.rounds[keyOf("odradek", scenario)]);
+  const ours = [...ourRounds, results.oneBroker.odradek].filter((cell) => cell !== undefined);
   const total = (key: "acknowledged" | "lost"): string => digits(rounds.reduce((sum, round) => sum + round[key], 0));
   const losses =
     rounds.length > 0 ? `Of ${total("acknowledged")} acknowledged batches, ${total("lost")} were lost.\n` : "";
   return [
-    `Commit ${distinct("commit")}, on ${distinct("machine")}.\n${losses}`,
+    `${originLine(ours, cells)}\n${losses}`,
     ...measuredScenarios(results).map((scenario) =>
       table(titleOf(scenario), ROUND_ROWS, (engine) => results.rounds[keyOf(engine, scenario)]),
     ),

@@ -1,5 +1,5 @@
-import type { Origin } from "../busy/results.ts";
 import { ENGINES, type Engine } from "../busy/scenario.ts";
+import { originLine, type Origin } from "../origin.ts";
 import { HEADINGS } from "../outages/tables.ts";
 import { markdownTable } from "../report.ts";
 import { memoryRow, repairRow, replayRow, searchRow, slowDiskRow, standbyRow, terabytesRow } from "./forged-rows.ts";
@@ -33,7 +33,6 @@ export function table(results: Results): string {
     ]);
   });
   const ours = Object.values(results).flatMap(({ odradek }) => odradek ?? []);
-  const distinct = (key: keyof Origin, of = cells): string => [...new Set(of.map((cell) => cell[key]))].join(" or ");
   const headings = ["Case", "Figure", ...ENGINES.map((engine) => HEADINGS[engine])];
-  return `Commit ${distinct("commit", ours)}, on ${distinct("machine")}.\n\n${markdownTable(headings, lines)}`;
+  return `${originLine(ours, cells)}\n\n${markdownTable(headings, lines)}`;
 }

@@ -2,15 +2,14 @@ import { APPLICATIONS } from "../../test/support/outages/application.ts";
 import type { Step } from "../../test/support/outages/client-process.ts";
 import { ENGINES, type Engine } from "../../test/support/outages/engines.ts";
 import { writeGenerated } from "../docs/generated.ts";
+import { originLine, type Origin } from "../origin.ts";
 import { markdownTable } from "../report.ts";
 import { versions } from "../settings.ts";
 import type { Wait } from "./figures.ts";
 import type { Measured, Round } from "./measure.ts";
 import { hasApplications, ROWS } from "./rows.ts";
 
-export interface Cell {
-  readonly commit: string;
-  readonly machine: string;
+export interface Cell extends Origin {
   readonly rounds: Round[];
 }
 
@@ -26,8 +25,9 @@ export const HEADINGS: Readonly<Record<Engine, string>> = {
 };
 
 export function tables(results: Results, engines: readonly Engine[]): string {
-  const cells = engines.flatMap((engine) => ROWS.flatMap(({ id }) => results[`${engine} ${id}`] ?? []));
-  const distinct = (read: (cell: Cell) => string | number): string => [...new Set(cells.map(read))].join(" or ");
+  const cellsOf = (engine: Engine): Cell[] => ROWS.flatMap(({ id }) => results[`${engine} ${id}`] ?? []);
+  const cells = engines.flatMap(cellsOf);
+  const roundCounts = [...new Set(cells.map(({ rounds }) => rounds.length))];
   const total = (key: "acknowledged" | "missing"): string =>
     cells
       .flatMap(measured)
@@ -45,8 +45,8 @@ export function tables(results: Results, engines: readonly Engine[]): string {
       : [[title, `${most("watchedSeconds")} s`, most("controller"), most("leaders"), most("isrs")]];
   });
   return [
-    `Commit ${distinct((cell) => cell.commit)}, on ${distinct((cell) => cell.machine)}.\n` +
-      `Rounds for each figure: ${distinct((cell) => cell.rounds.length)}. ` +
+    `${originLine(cellsOf("odradek"), cells)}\n` +
+      `Rounds for each figure: ${roundCounts.join(" or ")}. ` +
       `Of ${total("acknowledged")} acknowledged records, ${total("missing")} were lost.\n`,
     markdownTable(
       ["New connections, when one server", ...engines.map((engine) => HEADINGS[engine])],

@@ -7,7 +7,7 @@ import { packageRoot } from "../../test/support/harness/package-root.ts";
 import { shippedNode } from "../../test/support/harness/shipped-node.ts";
 import { builtCheckout } from "../ab/builds.ts";
 import { say } from "../busy/progress.ts";
-import type { Origin } from "../busy/results.ts";
+import type { Origin } from "../origin.ts";
 import { discardAll } from "../contestants/deployment.ts";
 import { configure } from "../contestants/plan.ts";
 import { writeGenerated } from "../docs/generated.ts";

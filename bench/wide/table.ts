@@ -1,4 +1,4 @@
-import type { Origin } from "../busy/results.ts";
+import { originLine, type Origin } from "../origin.ts";
 import { HEADINGS } from "../outages/tables.ts";
 import { digits, markdownTable } from "../report.ts";
 import { ACTIONS, type Action } from "./actions.ts";
@@ -50,10 +50,7 @@ export function table(title: string, columns: Columns): string {
       ...engines.flatMap((engine) => rowCells(engine, action, columns[engine]?.cells[action.id])),
     ],
   );
-  const distinct = (key: keyof Origin, cells: readonly Cell[]): string =>
-    [...new Set(cells.map((cell) => cell[key]))].join(" or ");
-  const commit = distinct("commit", cellsOf(engines[0] ?? "odradek"));
-  const origin = `Commit ${commit}, on ${distinct("machine", engines.flatMap(cellsOf))}.`;
+  const origin = originLine(cellsOf("odradek"), engines.flatMap(cellsOf));
   const summaries = ENGINES.map((engine) => summary(engine, columns[engine])).join("");
   return `**${title}.** ${origin}\n\n${markdownTable(["Action", ...headings], rows)}\n${summaries}`;
 }
