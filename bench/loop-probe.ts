@@ -1,3 +1,4 @@
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import { isMainThread } from "node:worker_threads";
@@ -23,13 +24,22 @@ if (isMainThread) {
     last = now;
   };
   setInterval(sample, INTERVAL_MS).unref();
+  const reset = (): void => {
+    sample();
+    longest = { clockMs: 0, cpuMs: 0 };
+  };
+  // Loading the program holds up nobody: a broker has no session and no clients before it connects to ZooKeeper.
+  const onFirstConnection = (): void => {
+    unsubscribe("net.client.socket", onFirstConnection);
+    reset();
+  };
+  subscribe("net.client.socket", onFirstConnection);
   const report = (): void => {
     sample();
     globalThis.gc?.();
     const { heapUsed, arrayBuffers } = process.memoryUsage();
     process.stderr.write(`loop-probe ${JSON.stringify({ ...longest, heapUsed, arrayBuffers })}\n`);
-    sample();
-    longest = { clockMs: 0, cpuMs: 0 };
+    reset();
   };
   process.on("SIGUSR2", report).on("exit", report);
 }
