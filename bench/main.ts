@@ -8,6 +8,8 @@ const PROGRAMS = new Map<string, () => Promise<unknown>>([
   ["busy", () => import("./busy/run.ts")],
   ["large", () => import("./large/run.ts")],
   ["wide", () => import("./wide/run.ts")],
+  ["long-link", () => import("./long-link.ts")],
+  ["releases", () => import("./ab/releases.ts")],
 ]);
 
 const program = PROGRAMS.get(process.argv[2] ?? "");

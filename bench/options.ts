@@ -18,7 +18,8 @@ Runs the published cases, or those whose id is NAME or begins with NAME-.
   --scale S        multiply sizes and durations by S, to check the harness
   --profile        profile each side's first round with perf
 Results go to .cache/bench/ after each case: core.json, or partial.json if options change the method.
-"outages", "busy", "large" and "client-state" have options of their own: see bench/README.md.`;
+"outages", "busy", "large", "wide", "long-link", "releases" and "client-state" have options of their own:
+see bench/README.md.`;
 
 const WARM_UP_SECONDS_MAX = { published: 210, quick: 30 } as const;
 

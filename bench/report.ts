@@ -2,6 +2,7 @@ import { PARTS } from "./profile.ts";
 import type { Doubt, Row, Value } from "./rows.ts";
 import type { Run } from "./saved-run.ts";
 import { versions } from "./settings.ts";
+import type { Spread } from "./statistics.ts";
 
 const DOUBTS: Readonly<Record<Doubt, { readonly mark: string; readonly text: string }>> = {
   compiling: { mark: "†", text: "The JVMs were still compiling" },
@@ -76,9 +77,13 @@ function cellsOf({ title, figure, ours, peers, ratio, met, clientShare }: Row, i
   ];
 }
 
-function valueText({ median, min, max, rounds, doubt }: Value): string {
-  const range = rounds > 1 ? ` (${digits(min)}–${digits(max)})` : "";
-  return `${digits(median)}${range}${doubt === undefined ? "" : ` ${DOUBTS[doubt].mark}`}`;
+function valueText(value: Value): string {
+  const text = value.rounds > 1 ? spreadText(value) : digits(value.median);
+  return value.doubt === undefined ? text : `${text} ${DOUBTS[value.doubt].mark}`;
+}
+
+export function spreadText({ median, min, max }: Spread): string {
+  return `${digits(median)} (${digits(min)}–${digits(max)})`;
 }
 
 /** Where the time went, one line per case and side; empty if nothing was profiled. */

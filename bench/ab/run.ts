@@ -4,37 +4,26 @@ import process from "node:process";
 import { parseArgs } from "node:util";
 import { toError } from "../../src/lib/error.ts";
 import { packageRoot } from "../../test/support/harness/package-root.ts";
-import { run } from "../../test/support/harness/processes.ts";
-import type { Case, Measured } from "../case.ts";
 import { allCases } from "../cases/all.ts";
-import { Clusters } from "../clusters.ts";
-import type { Contestant } from "../contestants/contestant.ts";
 import { discardAll, leftBehind } from "../contestants/deployment.ts";
 import { configure, isSetting, settingsOf } from "../contestants/plan.ts";
 import { shippedNode } from "../../test/support/harness/shipped-node.ts";
 import { buildDrivers, whatIsMissing } from "../drivers/build.ts";
-import { meterOf } from "../meter.ts";
 import { invalid, numberOf } from "../options.ts";
 import { loadAverage } from "../processes.ts";
-import { setScale } from "../scale.ts";
 import { builtCheckout } from "./builds.ts";
-import { comparison, type Pair } from "./comparison.ts";
+import { comparison } from "./comparison.ts";
+import { measureStarts, USUAL_EXTENT } from "./measure.ts";
 
 const USAGE = `npm run bench:ab -- ROW [COMMIT] [OPTIONS]
 Compares this checkout with another build. ROW is a case from npm run bench -- --list.
 COMMIT is HEAD by default. It can also be the directory of a built checkout, such as "." for this one.
-  --seconds S      run pairs for S seconds in all (default 100)
-  --starts N       spread the pairs over N starts of both clusters (default 3)
-  --scale S        multiply the size of a round by S (default 0.4)
+  --seconds S      run pairs for S seconds in all (default ${USUAL_EXTENT.seconds})
+  --starts N       spread the pairs over N starts of both clusters (default ${USUAL_EXTENT.starts})
+  --scale S        multiply the size of a round by S (default ${USUAL_EXTENT.scale})
   --set KEY=VALUE  add a config to this checkout's brokers
   --plant P        add P percent to this checkout's CPU time, to check the comparison
 The pairs are saved in .cache/bench/ab.json.`;
-
-/** The first pairs of a start do not count, because V8 is still compiling. */
-const WARM_UP_SHARE = 0.3;
-
-/** Before --scale. Many short pairs cancel a drift better than a few long ones. */
-const ROUND_SECONDS = 1;
 
 const say = (line: string): void => console.log(line);
 
@@ -54,9 +43,9 @@ async function main(): Promise<void> {
   const { values, positionals } = parseArgs({
     allowPositionals: true,
     options: {
-      seconds: { type: "string", default: "100" },
-      starts: { type: "string", default: "3" },
-      scale: { type: "string", default: "0.4" },
+      seconds: { type: "string", default: String(USUAL_EXTENT.seconds) },
+      starts: { type: "string", default: String(USUAL_EXTENT.starts) },
+      scale: { type: "string", default: String(USUAL_EXTENT.scale) },
       set: { type: "string", multiple: true, default: [] },
       plant: { type: "string" },
       help: { type: "boolean" },
@@ -70,7 +59,7 @@ async function main(): Promise<void> {
   const seconds = numberOf("seconds", values.seconds, 1, 3600);
   const starts = Math.round(numberOf("starts", values.starts, 1, 100));
   const plant = values.plant === undefined ? undefined : numberOf("plant", values.plant, 0, 100);
-  setScale(numberOf("scale", values.scale, 0.01, 10), ROUND_SECONDS);
+  const scale = numberOf("scale", values.scale, 0.01, 10);
   const obstacle = whatIsMissing() ?? leftBehind();
   if (obstacle !== undefined) throw invalid(obstacle);
 
@@ -89,12 +78,7 @@ async function main(): Promise<void> {
   configure("other", { checkout, env: envWith(plant === undefined ? undefined : 0) });
   await buildDrivers();
 
-  const byStart: Pair[][] = [];
-  for (let start = 0; start < starts; start++) {
-    byStart.push(await measurePairs(what, (1000 * seconds) / starts, start));
-    await discardAll();
-    say(`  start ${start + 1} of ${starts}: ${byStart.at(-1)?.length} pairs`);
-  }
+  const byStart = await measureStarts(what, { seconds, starts, scale });
   const pairs = byStart.flat();
   say(
     `\n${what.title}: ${pairs.length} pairs against ${other}, on Node.js ${node.version}, at load ${loadAverage()}\n`,
@@ -102,29 +86,4 @@ async function main(): Promise<void> {
   say(comparison(what.figures, pairs));
   mkdirSync(join(packageRoot, ".cache/bench"), { recursive: true });
   writeFileSync(join(packageRoot, ".cache/bench/ab.json"), `${JSON.stringify({ row, other, byStart })}\n`);
-}
-
-/** Starts both clusters anew, because two processes of the same build differ in what V8 has made of their code. */
-async function measurePairs(what: Case, withinMs: number, start: number): Promise<Pair[]> {
-  const clusters = new Clusters(what, { casesOf: () => [], warmUpSecondsMax: 0, say: () => undefined });
-  const [ours, other] = await Promise.all([clusters.get("odradek"), clusters.get("other")]);
-  for (const cluster of [ours, other]) await what.prepare?.(cluster);
-  if (what.prepare !== undefined) await run("sync", [], { timeoutMs: 600_000 });
-  const round = (cluster: Contestant): Promise<Measured> =>
-    what
-      .run(cluster, meterOf(what, cluster), () => undefined)
-      .catch((error: unknown) => {
-        throw new Error(`${cluster.name}: ${String(error)}\n${cluster.recentOutput()}`, { cause: error });
-      });
-  const pairs: Pair[] = [];
-  const deadline = performance.now() + withinMs;
-  do {
-    if ((pairs.length + start) % 2 === 0) pairs.push([await round(ours), await round(other)]);
-    else {
-      const first = await round(other);
-      pairs.push([await round(ours), first]);
-    }
-  } while (performance.now() < deadline);
-  // A case that starts its own processes has nothing to warm up.
-  return what.topology === "none" ? pairs : pairs.slice(Math.round(WARM_UP_SHARE * pairs.length));
 }

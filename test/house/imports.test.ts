@@ -286,6 +286,7 @@ test("the table lets no top folders import each other, not even through differen
 const BENCH = [
   "bench/",
   "test/support/",
+  "test/releases.ts",
   "src/index.ts",
   "src/admin/acls.ts",
   "src/kafka/client/",

@@ -25,6 +25,8 @@ export interface Server {
   readonly addresses: readonly string[];
   /** Takes the place of /opt/kafka. */
   readonly root: string;
+  /** Added to the broker's file. */
+  readonly settings: Readonly<Record<string, string | number>>;
 }
 
 export interface Commands {
@@ -93,7 +95,7 @@ async function installApache(server: Server, files: Files): Promise<Commands> {
   };
 }
 
-async function installKraft({ id, addresses, root }: Server): Promise<Commands> {
+async function installKraft({ id, addresses, root, settings }: Server): Promise<Commands> {
   const [own, logs] = [addresses[id - 1], join(root, "logs")];
   const file = writeProperties(join(root, "server.properties"), {
     "process.roles": "broker,controller",
@@ -103,6 +105,7 @@ async function installKraft({ id, addresses, root }: Server): Promise<Commands> 
     "controller.quorum.voters": addresses.map((address, index) => `${index + 1}@${address}:${PORTS.controller}`).join(),
     "log.dirs": logs,
     "offsets.topic.num.partitions": OFFSETS_PARTITIONS,
+    ...settings,
   });
   // Formatting takes a JVM, and its result does not depend on the addresses.
   const formatted = join(CACHE, `kafka-${NEWEST_KAFKA}`, `formatted-${id}`);
@@ -119,14 +122,15 @@ async function installKraft({ id, addresses, root }: Server): Promise<Commands> 
   return { broker: await java(NEWEST_KAFKA, "kafka.Kafka", file) };
 }
 
-function writeFiles({ id, root }: Server, member: string, broker: string): [string, string] {
+function writeFiles({ id, root, settings }: Server, member: string, broker: string): [string, string] {
   const write = (name: string, text: string): string => {
     writeFileSync(join(root, name), text.replaceAll("/opt/kafka", root));
     return join(root, name);
   };
   for (const directory of ["zookeeper", "log/zookeeper", "logs"]) mkdirSync(join(root, directory), { recursive: true });
   write("zookeeper/myid", `${id}\n`);
-  return [write("zookeeper.properties", member), write("server.properties", broker)];
+  const added = Object.entries(settings).map(([key, value]) => `${key}=${value}\n`);
+  return [write("zookeeper.properties", member), write("server.properties", broker + added.join(""))];
 }
 
 /** Dozens of JVMs share the machine, so they must be small and start quickly. */

@@ -15,7 +15,7 @@ import { ServerNetwork } from "../../nemesis/server-network.ts";
 import { JVM_MS_MAX } from "../apache/newest-kafka.ts";
 import { ownClient } from "../clusters/own-client.ts";
 import { eventually, run, temporaryDirectory } from "../harness/processes.ts";
-import { install, PORTS, type Engine } from "./engines.ts";
+import { install, PORTS, type Engine, type Server } from "./engines.ts";
 import { FaultyDisk } from "./faulty-disk.ts";
 import { Service } from "./service.ts";
 
@@ -34,6 +34,12 @@ export interface Roles {
   /** The two servers that only lead partitions. */
   readonly plain: number;
   readonly other: number;
+}
+
+interface StartOptions {
+  readonly logs?: string | undefined;
+  readonly signal?: AbortSignal;
+  readonly settings?: Server["settings"];
 }
 
 const host = realHost({ logLevel: "silent" });
@@ -65,14 +71,11 @@ export class ThreeServers {
   }
 
   /** Resolves when TOPIC is in sync. The processes' output goes to the directory `logs`, which `remove` leaves. */
-  static async start(
-    engine: Engine,
-    { logs, signal }: { readonly logs?: string | undefined; readonly signal?: AbortSignal } = {},
-  ): Promise<ThreeServers> {
+  static async start(engine: Engine, { logs, signal, settings = {} }: StartOptions = {}): Promise<ThreeServers> {
     signal?.throwIfAborted();
     const servers = new ThreeServers(engine, await ServerNetwork.create(SERVERS.length), signal);
     try {
-      await servers.#install(logs ?? servers.#directory.path);
+      await servers.#install(logs ?? servers.#directory.path, settings);
       await servers.#boot();
       return servers;
     } catch (error) {
@@ -191,7 +194,7 @@ export class ThreeServers {
     this.#directory.remove();
   }
 
-  async #install(logs: string): Promise<void> {
+  async #install(logs: string, settings: Server["settings"]): Promise<void> {
     mkdirSync(logs, { recursive: true });
     for (const id of SERVERS) {
       await this.disk(id).create();
@@ -199,6 +202,7 @@ export class ThreeServers {
         id,
         addresses: this.network.addresses,
         root: this.disk(id).path,
+        settings,
       });
       const service = (name: string, command: readonly string[]): Service =>
         new Service([...this.network.on(id), ...command], join(logs, `${name}-${id}.log`));
