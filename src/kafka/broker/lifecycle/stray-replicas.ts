@@ -25,7 +25,7 @@ const EPOCH_VERSION = 3;
 const BATCH_LOGS = 100;
 
 export interface StrayReplicasOptions {
-  readonly host: Pick<Host, "clock" | "timers">;
+  readonly host: Pick<Host, "clock" | "scheduler" | "timers">;
   readonly brokerId: number;
   readonly metadata: MetadataCache;
   readonly logs: Pick<LogManager, "logs" | "assignments">;
@@ -78,11 +78,12 @@ export class StrayReplicas {
   }
 
   async #check(): Promise<void> {
-    const { logs, replicas, zookeeper, brokerId, peers } = this.#options;
+    const { host, logs, replicas, zookeeper, brokerId, peers } = this.#options;
+    const pace = host.scheduler.background();
     // The epoch spares a replica that a later LeaderAndIsr request assigns to this broker again.
-    const suspects = [...logs.logs]
-      .filter((log) => !this.#isAssigned(log))
-      .map((log) => ({ log, leaderEpoch: replicas.leaderEpochOf(log.name) }));
+    const suspects = await pace.flatMap([...logs.logs], (log) =>
+      this.#isAssigned(log) ? [] : [{ log, leaderEpoch: replicas.leaderEpochOf(log.name) }],
+    );
     if (suspects.length === 0 || this.#closed) return;
     try {
       const topics = [...new Set(suspects.map(({ log }) => log.topic))];

@@ -1,6 +1,7 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ZooKeeperModel } from "../../controller/testing/zookeeper-model.ts";
 import { createPersistentPaths } from "../../znodes/operations.ts";
+import { ZNODES_AT_ONCE } from "../../znodes/batches.ts";
 import { paths } from "../../znodes/paths.ts";
 import { create, remove, ZkCode, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -133,4 +134,13 @@ test("an update looks up only its own topics, unless an earlier lookup has found
   await ids.prefetchAll(metadata, ["new"]);
   expect(ids.cachedIdOf("new")).toBeDefined();
   expect(walks).toBe(2);
+});
+
+test("reads the ids of thousands of topics a few hundred at a time", async () => {
+  const run = vi.fn(() => new Promise(() => undefined));
+  // The sync is answered, and no read is.
+  run.mockResolvedValueOnce([]);
+  const ids = new TopicIds({ run } as unknown as ZooKeeperSession, "cluster");
+  void ids.prefetch(Array.from({ length: 10 * ZNODES_AT_ONCE }, (_, index) => `t${index}`));
+  await vi.waitFor(() => expect(run).toHaveBeenCalledTimes(1 + ZNODES_AT_ONCE));
 });

@@ -1,6 +1,7 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { forEach } from "../../../lib/async/for-each.ts";
+import { Slots } from "../../../lib/async/slots.ts";
 import type { TopicIdentity } from "../../log/files/topic-identity.ts";
 import { creationOf } from "../../znodes/operations.ts";
 import { decodeTopic } from "../../znodes/topic.ts";
@@ -30,6 +31,7 @@ export class TopicIds {
   readonly #names = new Map<string, string>();
   /** ZooKeeper lookups in flight, by topic. Concurrent callers share one. */
   readonly #lookups = new Map<string, Promise<FoundTopic | undefined>>();
+  readonly #reads = new Slots(ZNODES_AT_ONCE);
   #synced: Promise<string | undefined> | undefined;
   #version = 0;
   /** Whether a topic of the metadata may have neither a cached id nor a lookup in flight. */
@@ -53,7 +55,7 @@ export class TopicIds {
     if (inFlight !== undefined) return inFlight.then((found) => found?.id);
     this.#synced ??= this.#sync();
     const lookup = this.#synced
-      .then((cluster) => this.#lookUp(topic, cluster, { unlessStalled: true }))
+      .then((cluster) => this.#reads.run(() => this.#lookUp(topic, cluster, { unlessStalled: true })))
       .catch((error: unknown) => {
         if (isOutage(error)) return undefined;
         throw error;
