@@ -68,7 +68,7 @@ const LINTERS = ["actionlint", "shellcheck .ci/{common,steps,run,release,soak,fu
 export const LONGEST_IN_RELEASE = [
   "test/promise/releases.test.ts",
   "test/twins/twins.test.ts",
-  "test/servers/lifecycle-hosts.test.ts",
+  "test/interop/client-matrix.test.ts",
 ];
 
 /**
@@ -197,7 +197,7 @@ export const SUITES = [
     files: ["test/interop/**/*.test.ts"],
     releaseFiles: [
       "test/interop/{client-{matrix,formats},{consumer-protocol,share,registry,zookeeper-ensemble}-clients}.test.ts",
-      "test/interop/{streams,transactions,sasl,tls,acls,quotas}.test.ts",
+      "test/interop/{streams,sasl,tls,acls,quotas}.test.ts",
       "test/interop/{exchanged-directories,offsets-topic,share-storage,mixed-cluster,zookeeper-ensemble}.test.ts",
     ],
     // Half of their time is spent waiting for sessions to expire.
@@ -246,7 +246,7 @@ export const SUITES = [
     name: "servers",
     about: "the guide and odradek deploy on bare servers, from upgrades to the way to Kafka 4",
     files: ["test/servers/**/*.test.ts"],
-    releaseFiles: ["test/servers/{guide,deploy-upgrade,lifecycle-hosts}.test.ts"],
+    releaseFiles: ["test/servers/{guide,deploy-upgrade}.test.ts"],
     // It saturates the machine.
     release: ["suite_as_root servers test/servers/peak-load.test.ts"],
     vitest: { testTimeout: 900_000, hookTimeout: 600_000 },

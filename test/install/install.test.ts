@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { copyCheckout } from "../support/harness/checkout.ts";
 import { expectConsoleServes } from "../support/clusters/console.ts";
 import { freePlace } from "../support/clusters/local-cluster.ts";
+import { IS_FULL } from "../support/harness/iterations.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
 import { brokenLinks } from "../support/harness/links.ts";
@@ -125,7 +126,8 @@ describe("the packed file", () => {
   });
 });
 
-test("a git URL installs a package that runs a cluster", async () => {
+// It builds the package once more, as the newcomer's test does.
+test.runIf(IS_FULL)("a git URL installs a package that runs a cluster", async () => {
   const [origin, project] = [temporaryDirectory(), new Project()];
   onTestFinished(() => [origin, project].forEach((each) => each.remove()));
   await copyCheckout(origin.path);

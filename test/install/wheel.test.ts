@@ -12,6 +12,7 @@ import { writeTarball } from "../../src/deploy/tarball.ts";
 import { writeNodeArchive } from "../support/deploy/node-archives.ts";
 import { cachedRuntime, DOWNLOADS } from "../support/deploy/pinned-runtime.ts";
 import { buildWheel, runWheels, VirtualEnvironment } from "../support/deploy/wheel.ts";
+import { IS_FULL, shortOrFull } from "../support/harness/iterations.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
 
@@ -34,10 +35,10 @@ async function unzipProduct(path: string, name: string): Promise<string> {
   return join(directory, "odradek/_product");
 }
 
-describe.each([
-  ["pip", ["clients", "open_producers", "cluster", "plugin", "cleanup"]],
-  ["uv", ["clients"]],
-])("installed with %s, without Node.js and Java", (installer, subjects) => {
+const PIP = ["pip", ["clients", "open_producers", "cluster", "plugin", "cleanup"]];
+const INSTALLERS = shortOrFull([PIP], [PIP, ["uv", ["clients"]]]);
+
+describe.each(INSTALLERS)("installed with %s, without Node.js and Java", (installer, subjects) => {
   let environment: VirtualEnvironment;
   beforeAll(async () => {
     environment = await VirtualEnvironment.create(join(place.path, `with ${installer}`));
@@ -92,7 +93,7 @@ async function serveAsMirror(directory: string): Promise<void> {
   });
 }
 
-describe("from archives", () => {
+describe.runIf(IS_FULL)("from archives", () => {
   test.each([
     ["darwin-arm64", "macosx_13_0_arm64", "node"],
     ["win32-x64", "win_amd64", "node.exe"],

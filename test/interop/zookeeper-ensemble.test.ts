@@ -7,6 +7,7 @@ import { ErrorCode } from "../../src/zookeeper/protocol/errors.ts";
 import { CreateFlag } from "../../src/zookeeper/protocol/op-codes.ts";
 import { digestOf } from "../../src/zookeeper/tree/acl.ts";
 import { normalizeResponse, fourLetterWord } from "../support/apache/apache-zookeeper.ts";
+import { shortOrFull } from "../support/harness/iterations.ts";
 import { hasKazoo, KAZOO_USER, runKazoo } from "../support/zookeeper/kazoo.ts";
 import { connectClient, Load, syncedTree, valueOf, withClient } from "../support/zookeeper/zookeeper-clients.ts";
 import {
@@ -93,8 +94,9 @@ function comparable(line: string): string {
   return ownNode ? line : line.replace(/"pzxid":\d+/, '"pzxid":-');
 }
 
+const wanted = shortOrFull(COMPOSITIONS.slice(0, 1), COMPOSITIONS);
 const compositions: Composition[] = [];
-for (const composition of [...COMPOSITIONS, ...(process.env["ODRADEK_TEST_CONTROL"] === "1" ? [CONTROL] : [])])
+for (const composition of [...wanted, ...(process.env["ODRADEK_TEST_CONTROL"] === "1" ? [CONTROL] : [])])
   if (await isAble(composition)) compositions.push(composition);
 
 describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) => {

@@ -12,7 +12,7 @@ import { temporaryDirectory } from "../support/harness/processes.ts";
 import { EXCEPTIONS, NOT_RUN } from "./exceptions.ts";
 import { problemsOf } from "./judge.ts";
 import { ReleasedTests } from "./released-tests.ts";
-import { blackBoxTests, isCheap, withoutRepeats } from "./selection.ts";
+import { blackBoxTests, changedTests, isCheap, withoutRepeats } from "./selection.ts";
 
 /** The tests of this release and of every later one run. */
 const FIRST = RELEASES.findIndex(({ commit }) => commit === "bc76ada");
@@ -59,7 +59,7 @@ function usualFiles(): typeof files {
   if (SEED_OFFSET > 0) return new Prng(SEED_OFFSET).shuffle([...distinct]).slice(0, SOAK_FILES);
   if (IS_FULL) return distinct;
   const forRelease = runnable.filter((file) => file.release === newest || isCheap(file));
-  return withoutRepeats(forRelease, today);
+  return changedTests(forRelease, today);
 }
 
 test("every selection has a file to run", () => {

@@ -94,19 +94,25 @@ export function blackBoxTests(root: string): TestFile[] {
   });
 }
 
-/**
- * The released tests that add something to today's, given those of the newest release first. A changed helper can hide a
- * break too, so each version of a helper runs with at least one test.
- */
-export function withoutRepeats<File extends TestFile>(released: readonly File[], today: readonly TestFile[]): File[] {
-  const covered = new Set(today.flatMap(({ fingerprint, helpers }) => [fingerprint, ...helpers]));
+/** One file for each version of a test that today's checkout lacks, given those of the newest release first. */
+export function changedTests<File extends TestFile>(released: readonly File[], today: readonly TestFile[]): File[] {
+  const covered = new Set(today.map(({ fingerprint }) => fingerprint));
   const chosen: File[] = [];
-  const choose = (file: File): void => {
-    chosen.push(file);
-    for (const part of [file.fingerprint, ...file.helpers]) covered.add(part);
-  };
-  for (const file of released) if (!covered.has(file.fingerprint)) choose(file);
-  for (const file of released) if (file.helpers.some((helper) => !covered.has(helper))) choose(file);
+  for (const file of released) {
+    if (!covered.has(file.fingerprint)) chosen.push(file);
+    covered.add(file.fingerprint);
+  }
+  return chosen;
+}
+
+/** The changed tests. A changed helper can hide a break too, so each version of a helper also runs with at least one test. */
+export function withoutRepeats<File extends TestFile>(released: readonly File[], today: readonly TestFile[]): File[] {
+  const chosen = changedTests(released, today);
+  const covered = new Set([...today, ...chosen].flatMap(({ helpers }) => helpers));
+  for (const file of released) {
+    if (file.helpers.some((helper) => !covered.has(helper))) chosen.push(file);
+    for (const helper of file.helpers) covered.add(helper);
+  }
   return chosen;
 }
 

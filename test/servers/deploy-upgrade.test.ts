@@ -23,9 +23,8 @@ async function installationOf(commit: string, directory: string): Promise<Buffer
 }
 
 const COMMITS = ["5b67834", "75a75f0", "bc76ada", "0613c27", "3b4b217", "4f1596c"];
-const OLDEST_AND_NEWEST = [COMMITS[0], COMMITS.at(-1)];
 
-describe.runIf(missing === undefined).each(shortOrFull(OLDEST_AND_NEWEST, COMMITS))("a cluster of %s", (commit) => {
+describe.runIf(missing === undefined).each(shortOrFull(COMMITS.slice(-1), COMMITS))("a cluster of %s", (commit) => {
   const deployment = Deployment.forSuite(ADDRESSES);
   const { build } = JSON.parse(readFileSync(join(packageRoot, BUILD_FILE), "utf8"));
 
