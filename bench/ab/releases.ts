@@ -16,7 +16,7 @@ import { measureStarts, USUAL_EXTENT } from "./measure.ts";
 const BASELINE = "bc76ada";
 const COMMITS = RELEASES.map(({ commit }) => commit);
 
-/** The size of a round, by case. Most of a start's round is an idle wait. */
+/** The size of a round, by case. A start's round skips most of its idle wait. */
 const SCALES = new Map([
   ["produce-replay-1024-none", USUAL_EXTENT.scale],
   ["singles-32", USUAL_EXTENT.scale],
@@ -53,7 +53,9 @@ async function main(): Promise<number> {
       );
       console.log(`${what.title}, against ${commit}`);
       const byStart = await measureStarts(what, { ...USUAL_EXTENT, seconds, scale: must(SCALES.get(id), "a scale") });
-      console.log(`\n${comparison(what.figures, byStart.flat())}\n`);
+      // The heaps have not shrunk yet so soon after a start.
+      const figures = what.figures.filter(({ key }) => key !== "idle");
+      console.log(`\n${comparison(figures, byStart.flat())}\n`);
     }
   }
   return 0;
