@@ -35,10 +35,10 @@ async function unzipProduct(path: string, name: string): Promise<string> {
   return join(directory, "odradek/_product");
 }
 
-const PIP = ["pip", ["clients", "open_producers", "cluster", "plugin", "cleanup"]];
-const INSTALLERS = shortOrFull([PIP], [PIP, ["uv", ["clients"]]]);
+const PIP = { installer: "pip", subjects: ["clients", "open_producers", "cluster", "plugin", "cleanup"] };
+const INSTALLERS = shortOrFull([PIP], [PIP, { installer: "uv", subjects: ["clients"] }]);
 
-describe.each(INSTALLERS)("installed with %s, without Node.js and Java", (installer, subjects) => {
+describe.each(INSTALLERS)("installed with $installer, without Node.js and Java", ({ installer, subjects }) => {
   let environment: VirtualEnvironment;
   beforeAll(async () => {
     environment = await VirtualEnvironment.create(join(place.path, `with ${installer}`));

@@ -99,12 +99,12 @@ test("a deletion by principal finds an ACL that was just added elsewhere, and re
   const { cluster, world, zookeeper } = await setUp(1);
   await world.settle(cluster.admin.add(Array.from({ length: 500 }, (_, index) => readOf(`t${index}`))));
   await world.run({ forMs: 2000 });
-  const getData = vi.spyOn(ZooKeeperClient.prototype, "getData");
+  const reads = vi.spyOn(ZooKeeperClient.prototype, "getData");
   // After the first change, the broker rests before it lists so many notifications again.
   const added = ["a", "b"].map((name) => ({ ...readOf(name), principal: "User:leaver" }));
   for (const acl of added) await world.settle(zookeeper.run(addAcls([acl])));
   expect(await world.settle(cluster.admin.remove([{ principal: "User:leaver" }]))).toEqual(added);
-  const read = getData.mock.calls.map(([path]) => path).filter((path) => path.startsWith("/kafka-acl/"));
+  const read = reads.mock.calls.map(([path]) => path).filter((path) => path.startsWith("/kafka-acl/"));
   expect(new Set(read)).toEqual(new Set(["/kafka-acl/Topic/a", "/kafka-acl/Topic/b"]));
 });
 
