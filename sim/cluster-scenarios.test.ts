@@ -167,10 +167,10 @@ test("a follower that truncates part of one fetch response serves the rest of it
   await Scenario.play({ topics: ["t"], settings: ["replica.lag.time.max.ms=60000"] }, async (s) => {
     const [first, next, late] = [1, 2, 3];
     await s.topic("t");
-    expect(await s.write(first, "t", ["all"])).toBe(NONE);
     // A follower caches its batches only while somebody reads them.
     const limits = { offset: 0, maxOffset: 1, maxBytes: 1000, minOneMessage: true };
     await s.world.settle(s.replica(late, "t")!.log.read(limits));
+    expect(await s.write(first, "t", ["all"])).toBe(NONE);
     s.cluster.node(late).pause();
     // "one" completes the paused follower's pending fetch, so "two" and "dropped" arrive together.
     expect(await s.write(first, "t", ["one", "two"], { acks: 1 })).toBe(NONE);
