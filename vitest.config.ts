@@ -2,7 +2,7 @@ import { defineConfig } from "vitest/config";
 import { LogReporter } from "./test/runner/log-reporter.ts";
 import { LongestFirst } from "./test/runner/longest-first.ts";
 import { ownNetworkPool } from "./test/runner/own-network-pool.ts";
-import { projectsOf, SUITES } from "./test/suites.js";
+import { ONLY_AS_RELEASED, projectsOf, SUITES } from "./test/suites.js";
 
 // Tests, and the commands that they start, must never reach the cluster of the developer's profile.
 process.env["ODRADEK_PROFILE"] = "none";
@@ -25,6 +25,7 @@ function allProjects() {
 function releaseProjects() {
   return SUITES.flatMap((suite) => projectsOf({ ...suite, files: suite.releaseFiles })).map((project) => ({
     ...project,
+    exclude: ONLY_AS_RELEASED,
     pool: ownNetworkPool,
     maxWorkers: RELEASE_WORKERS,
     maxConcurrency: 1,

@@ -64,6 +64,14 @@ export const WINDOWS_WORLDS = ["nodes", "operators", "backups"];
 const FIXED_SEED = "test/runner/fixed-seed.ts";
 const LINTERS = ["actionlint", "shellcheck .ci/{common,steps,run,release,soak,full} test/runner/own-network"];
 
+/** Slow black-box tests that .ci/release runs only once, in the newest release's version. */
+export const ONLY_AS_RELEASED = [
+  "test/console/record-formats.test.ts",
+  "test/console/topics-records-groups-transactions.test.ts",
+  "test/containers/chart-backup.test.ts",
+  "test/install/examples.test.ts",
+];
+
 /** .ci/release starts these first. */
 export const LONGEST_IN_RELEASE = [
   "test/promise/releases.test.ts",
@@ -198,7 +206,7 @@ export const SUITES = [
     releaseFiles: [
       "test/interop/{client-{matrix,formats},{consumer-protocol,share,registry,zookeeper-ensemble}-clients}.test.ts",
       "test/interop/{streams,sasl,tls,acls,quotas}.test.ts",
-      "test/interop/{exchanged-directories,offsets-topic,share-storage,mixed-cluster,zookeeper-ensemble}.test.ts",
+      "test/interop/{exchanged-directories,share-storage,mixed-cluster,zookeeper-ensemble}.test.ts",
     ],
     // Half of their time is spent waiting for sessions to expire.
     vitest: { maxWorkers: 2, testTimeout: 300_000 },
@@ -213,7 +221,7 @@ export const SUITES = [
     about:
       "the package, a git URL, test runners, the server tarballs, the wheels, the examples, and the workflows' files",
     files: ["test/install/**/*.test.ts"],
-    releaseFiles: ["test/install/{install,tarball,wheel,examples,tooling}.test.ts"],
+    releaseFiles: ["test/install/{install,tarball,wheel,tooling}.test.ts"],
     vitest: { testTimeout: 300_000, hookTimeout: 300_000 },
     minutes: 60,
     packages: [...PEERS, "git", "xz-utils", "python3-pip", "python3-venv", ...ARM64_EMULATOR],

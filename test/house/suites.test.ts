@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { isBlackBoxTest } from "../promise/selection.ts";
 import { RELEASES } from "../releases.ts";
-import { LONGEST_IN_RELEASE, SUITES } from "../suites.js";
+import { LONGEST_IN_RELEASE, ONLY_AS_RELEASED, SUITES } from "../suites.js";
 
 /** Expands `a/{b,c}` as the shell does. */
 function expand(pattern: string): string[] {
@@ -44,7 +44,7 @@ test("the release check has a part of every stage, and each stored format", () =
     ...formats.map((path) => join("test", path)),
     ...LONGEST_IN_RELEASE,
     // A released test is left out if today's has the same code, so today's must run.
-    ...listed.map(({ path }) => path).filter(isBlackBoxTest),
+    ...listed.map(({ path }) => path).filter((path) => isBlackBoxTest(path) && !ONLY_AS_RELEASED.includes(path)),
   ];
   const run = new Set([...onlyInGate, ...listFiles("--mode", "release")].map(({ path }) => path));
   expect(required.filter((path) => !run.has(path))).toEqual([]);

@@ -11,7 +11,7 @@ import { reportSkipped } from "../support/harness/skipped.ts";
 const unavailable = await ThreeServers.unavailableReason();
 if (unavailable !== undefined) reportSkipped(`the failures of one server: ${unavailable}`);
 
-const NAMES = ["frozen-controller", "cut-leader", ...shortOrFull([], ["power-controller", "cut-controller"])];
+const NAMES = ["cut-leader", ...shortOrFull([], ["frozen-controller", "power-controller", "cut-controller"])];
 
 test.runIf(unavailable === undefined).each(NAMES)(
   "writes resume while the fault %s lasts, and no acknowledged record is lost",

@@ -6,6 +6,7 @@ import { Prng } from "../../src/lib/prng.ts";
 import { IS_FULL } from "../support/harness/iterations.ts";
 import { SEED_OFFSET } from "../support/harness/seed.ts";
 import { RELEASES } from "../releases.ts";
+import { ONLY_AS_RELEASED } from "../suites.js";
 import { isBroken, mentionsOf } from "../support/harness/links.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { temporaryDirectory } from "../support/harness/processes.ts";
@@ -59,11 +60,17 @@ function usualFiles(): typeof files {
   if (SEED_OFFSET > 0) return new Prng(SEED_OFFSET).shuffle([...distinct]).slice(0, SOAK_FILES);
   if (IS_FULL) return distinct;
   const forRelease = runnable.filter((file) => file.release === newest || isCheap(file));
-  return changedTests(forRelease, today);
+  const runToday = today.filter(({ path }) => !ONLY_AS_RELEASED.includes(path));
+  return changedTests(forRelease, runToday);
 }
 
 test("every selection has a file to run", () => {
   expect(WANTED.filter((start) => selectedBy(start).length === 0)).toEqual([]);
+});
+
+test("the newest release has each file that runs only in its released version", () => {
+  const released = runnable.filter(({ release }) => release === newest).map(({ path }) => path);
+  expect(released).toEqual(expect.arrayContaining(ONLY_AS_RELEASED));
 });
 
 test("every exception is for a file that the stage runs", () => {
