@@ -2,6 +2,7 @@
 export interface FaultState {
   readonly node: number;
   readonly host: HostFaults;
+  readonly isIsolated: boolean;
   readonly injections: readonly InjectionRule[];
   /** Other clients' requests that could create a topic wait, so that they neither do so nor find one missing. */
   readonly isResetting: boolean;

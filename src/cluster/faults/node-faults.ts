@@ -24,6 +24,8 @@ export class NodeFaults<Inner extends Host> {
     this.hooks = {
       wrapRoutes: (routes, nameOf) => this.#injector.wrapRoutes(routes.map(this.#epochs.watch), nameOf),
       firstLeaderEpoch: this.#epochs.firstOf,
+      // `isolate()` gives a leader that knows nothing of its replacement, even just after another test has paused it.
+      trustsRoles: () => this.#state.isIsolated,
     };
   }
 
@@ -40,6 +42,6 @@ export class NodeFaults<Inner extends Host> {
 
   /** Releases all that is held back, and with it every timer that the hooks have set. */
   clear(): void {
-    this.set({ ...this.#state, host: NO_HOST_FAULTS, injections: [], isResetting: false });
+    this.set({ ...this.#state, host: NO_HOST_FAULTS, isIsolated: false, injections: [], isResetting: false });
   }
 }

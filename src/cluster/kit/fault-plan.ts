@@ -43,6 +43,7 @@ export class FaultPlan {
         .filter(({ id }) => id !== node && (this.isolated.has(id) || this.isolated.has(node)))
         .flatMap(({ listens }) => listens.map(({ port }) => port)),
     },
+    isIsolated: this.isolated.has(node),
     injections: [...this.#injections],
     isResetting: this.#resets > 0,
     leaderEpochs: [...this.leaderEpochs],

@@ -22,6 +22,8 @@ export interface PauseWatchOptions {
   /** zookeeper.session.timeout.ms */
   readonly sessionTimeoutMs: number;
   readonly membership: { readonly brokerEpoch: number };
+  /** While this holds, no leadership is in doubt. */
+  readonly trustsRoles: (() => boolean) | undefined;
 }
 
 interface Doubt {
@@ -53,7 +55,7 @@ export class PauseWatch implements LeadershipDoubt {
   /** Reads the clocks, because the requests that waited during a pause may be handled before the next tick. */
   isInDoubt(stamp: number): boolean {
     this.#noticePause();
-    return this.#doubt !== undefined && stamp < this.#doubtsBegun;
+    return this.#doubt !== undefined && stamp < this.#doubtsBegun && this.#options.trustsRoles?.() !== true;
   }
 
   /** The number of doubts that are older than the controller's decision. */

@@ -76,6 +76,7 @@ export interface BrokerOptions {
 export interface BrokerHooks {
   wrapRoutes(routes: readonly Route[], topicNameOf: (topicId: string) => string | undefined): readonly Route[];
   readonly firstLeaderEpoch?: (topic: string) => number;
+  readonly trustsRoles?: () => boolean;
 }
 
 export interface StartedBroker {
@@ -135,6 +136,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     statePool,
     saturation: new SaturationWatch(options.host.cpuTimes),
     pauses: new PauseWatch({
+      trustsRoles: options.hooks?.trustsRoles,
       clock: host.clock,
       log,
       brokerId,
