@@ -99,3 +99,12 @@ test("the loss is reported although an interrupted start has already claimed the
   });
   expect(await reports()).toEqual(LOST);
 });
+
+test("a replica is not lost if the broker has deleted it, and has not yet rewritten its checkpoints", async () => {
+  const { world, admin, restart, reports } = await setUp();
+  await restart(async (disk) => {
+    await world.settle(admin.deleteTopics(["t"]));
+    await world.settle(disk.removeDirectory("/kafka/t-0"));
+  });
+  expect(await reports()).toEqual(QUIET);
+});

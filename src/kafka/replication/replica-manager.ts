@@ -68,6 +68,7 @@ export interface ReplicaManagerOptions {
   readonly isRackAware?: boolean;
   /** Whether the disks showed at the start that this partition's log may have been removed from them. */
   readonly mayHaveHeld?: (name: string) => boolean;
+  readonly topicsBeingDeleted?: () => Promise<readonly string[]>;
   /** Whether the partition is in the metadata received from the controller. */
   isKnown(topic: string, partition: number): boolean;
   /** Called before logs of these topics are opened or created, to load their configs. */
@@ -336,8 +337,8 @@ export class ReplicaManager {
         await this.#options.logs.assignments.restore(topic, state.partitionIndex, identities.get(topic));
       await pace.step();
     });
-    const vanished = new Set(missing.filter((item) => this.#hasVanished(item)));
-    const replicated = [...vanished].filter(({ state }) => state.replicas.length > 1);
+    const vanished = new Set(await this.#withoutDeleted(missing.filter((item) => this.#hasVanished(item))));
+    const replicated = [...vanished].filter(isReplicated);
     if (replicated.length > 0)
       this.#log.warn("Logs of in-sync replicas are missing; repairing them from the other replicas", {
         partitions: replicated.length,
@@ -405,6 +406,13 @@ export class ReplicaManager {
     // No other replica can tell whether there were records. The partition may have been created while the broker was down.
     const hadLeader = state.leaderEpoch > 0;
     return hadLeader && mayHaveHeld?.(name) === true;
+  }
+
+  /** A crash during a deletion leaves a checkpoint's entry without its log, which must not be reported as a loss. */
+  async #withoutDeleted(vanished: readonly Item<PartitionState>[]): Promise<readonly Item<PartitionState>[]> {
+    if (vanished.every(isReplicated)) return vanished;
+    const deleting = new Set(await this.#options.topicsBeingDeleted?.());
+    return vanished.filter((item) => isReplicated(item) || !deleting.has(item.topic));
   }
 
   get #isClosed(): boolean {
@@ -653,4 +661,8 @@ function itemsOf<S extends { readonly partitionIndex: number }>(
       error: ErrorCode.NONE,
     })),
   );
+}
+
+function isReplicated({ state }: Item<PartitionState>): boolean {
+  return state.replicas.length > 1;
 }

@@ -13,6 +13,8 @@ import { ReplicaFetchers } from "../../replication/replica-fetchers.ts";
 import { ReplicaManager } from "../../replication/replica-manager.ts";
 import { ZNODES_AT_ONCE } from "../../znodes/batches.ts";
 import { readTopicIdentities } from "../../znodes/operations.ts";
+import { paths } from "../../znodes/paths.ts";
+import { listChildren } from "../../znodes/requests.ts";
 import { LeaderWatch } from "../health/leader-watch.ts";
 import { healthTiming } from "../health/timing.ts";
 import type { Generations } from "../lifecycle/generations.ts";
@@ -91,6 +93,7 @@ export function createReplication(
     repairs: config.repairs,
     sessions: { slots: config.maxIncrementalFetchSessionCacheSlots },
     mayHaveHeld: (name) => mayLackLogs || storage.logs.wasRemoved(name),
+    topicsBeingDeleted: () => zookeeper.run(listChildren(paths.deleteTopics)),
     isKnown: (topic, partition) => metadata.partition(topic, partition) !== undefined,
     beforeCreate: async (created) => {
       // A replica must know its topic's id, because clients may fetch with an id that they got from another broker.
