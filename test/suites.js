@@ -35,8 +35,10 @@ const INTEGRATION = [
 ];
 /** Each runs the first seeds of a world. */
 const WORLD_TESTS = "sim/{nodes,cluster,groups,queues,backups,ensemble}.test.ts";
+/** It repeats other scenarios with the file rules of Windows. */
+const WINDOWS_SCENARIOS = "sim/windows-scenarios.test.ts";
 const LONG_SCENARIOS = [
-  "sim/{operator,recover,moves,registry,address,full-disk,windows,groups,outage,keep-offsets}-scenarios.test.ts",
+  "sim/{operator,recover,moves,registry,address,full-disk,groups,outage,keep-offsets}-scenarios.test.ts",
   "sim/{admin,consumer-group,share-group,wide}-scenarios.test.ts",
   "sim/{hostile-requests,large-topics,missing-files-repair,zookeeper-outages,zookeeper-read-only}.test.ts",
 ];
@@ -149,13 +151,14 @@ export const SUITES = [
     name: "simulation",
     about: "scripted incidents, random faults and deliberate bugs in the simulation",
     files: ["sim/**/*.test.ts"],
-    isolated: ["sim/windows-scenarios.test.ts"],
+    isolated: [WINDOWS_SCENARIOS],
     vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%", testTimeout: 600_000 },
     minutes: 300,
-    gate: [`suite_except sim ${WORLD_TESTS} ${LONG_SCENARIOS.join(" ")}`],
+    gate: [`suite_except sim ${WORLD_TESTS} ${WINDOWS_SCENARIOS} ${LONG_SCENARIOS.join(" ")}`],
     release: [
       // At the lowest priority, a test can take many times its usual time.
-      `suite simulation ${WORLD_TESTS} ${LONG_SCENARIOS.join(" ")} --testTimeout=3600000`,
+      `suite simulation sim/{cluster,ensemble}.test.ts ${LONG_SCENARIOS.join(" ")} --testTimeout=3600000`,
+      ...["nodes", "groups", "queues", "backups"].map((world) => `${SWEEP} --world ${world} --seed 2..3`),
       ...["operators", "outages", "recoveries", "twins"].map((world) => `${SWEEP} --world ${world} --sweep 4`),
       `${SWEEP} --windows`,
       "node dist/sim/main.js --mutations --scripted",
