@@ -22,6 +22,7 @@ function resultOf(id: string, peer: object = {}): Result {
 
 const complete: Run = {
   time: "2026-11-22T20:00:00.000Z",
+  version: "1.2.3",
   commit: "abc1234",
   machine: "2 cores",
   changes: "",
@@ -86,8 +87,10 @@ test("writes the figures into the manual and both READMEs", () => {
   writeGenerated(pages, root);
   const page = (path: string): string => readFileSync(join(root, path), "utf8");
   expect(page("docs/reference/benchmarks.md")).toContain("| New cluster: idle memory | MB | 4 | 2.7.1: 8 | 0.5× |");
-  for (const path of ["README.md", "README.zh.md"])
+  for (const path of ["README.md", "README.zh.md"]) {
+    expect(page(path)).toContain("| Odradek 1.2.3 |");
     expect(page(path).match(/\| 4 (\S+) \| 8 \1 \| 2\.7\.1 \|/g)).toHaveLength(6);
+  }
 });
 
 test.each([{ compilerShare: 1 }, { backlogShare: 1 }])(

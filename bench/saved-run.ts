@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, totalmem } from "node:os";
 import { dirname } from "node:path";
+import { readManifest } from "../src/deploy/native-packages.ts";
 import { packageRoot } from "../test/support/harness/package-root.ts";
 import { run as runCommand } from "../test/support/harness/processes.ts";
 import type { Case } from "./case.ts";
@@ -10,6 +11,8 @@ import type { Result } from "./rows.ts";
 export interface Run {
   /** ISO 8601. */
   readonly time: string;
+  /** From package.json. */
+  readonly version: string;
   readonly commit: string;
   readonly machine: string;
   /** The options that changed the method; empty in a run that can be published. */
@@ -20,7 +23,7 @@ export interface Run {
 
 const UNCOMMITTED = " with changes";
 
-export async function aboutThisRun(nodeVersion: string): Promise<Pick<Run, "time" | "commit" | "machine">> {
+export async function aboutThisRun(nodeVersion: string): Promise<Pick<Run, "time" | "version" | "commit" | "machine">> {
   const git = async (...args: readonly string[]): Promise<string> =>
     (await runCommand("git", ["-C", packageRoot, ...args])).stdout.trim();
   const commit = (await git("rev-parse", "--short=8", "HEAD")) || "unknown";
@@ -28,6 +31,7 @@ export async function aboutThisRun(nodeVersion: string): Promise<Pick<Run, "time
   const changed = (await git("status", "--porcelain", "--untracked-files=no", "--", ".", ":!docs", ":!*.md")) !== "";
   return {
     time: new Date().toISOString(),
+    version: readManifest(packageRoot).version,
     commit: changed ? commit + UNCOMMITTED : commit,
     machine: `${availableParallelism()} cores (${cpus()[0]?.model}), ${Math.round(totalmem() / 1e9)} GB and Node.js ${nodeVersion}`,
   };

@@ -56,7 +56,7 @@ export function pagesOf(run: Run): Generated {
   };
   const headlines = (language: 0 | 1, version: string): string =>
     markdownTable(
-      ["", "Odradek", "Apache Kafka", version],
+      ["", `Odradek ${run.version}`, "Apache Kafka", version],
       HEADLINES.flatMap(([id, key, ...titles]) => {
         const found = compared(id, key);
         return found === undefined ? [] : [[titles[language], found.ours, found.theirs, found.peer]];
