@@ -9,7 +9,7 @@ const PARTS = ["restart", "one-broker"] as const;
 const FLAGS = {
   engines: { type: "string", default: ENGINES.join() },
   parts: { type: "string", default: PARTS.join() },
-  victims: { type: "string", default: VICTIMS.join() },
+  victims: { type: "string", default: "controller" },
   loads: { type: "string", default: LOADS.join() },
   burners: { type: "string", default: "0" },
   partitions: { type: "string", default: String(PUBLISHED_SCALE.partitions) },

@@ -40,6 +40,8 @@ const QUEUES: readonly Queue[] = [
   { ...JOBS, id: "queue-jobs-12", title: "Queue, 12 partitions, commits of 10 records", partitions: 12 },
 ];
 
+const PUBLISHED = new Set(["queue-bulk-12", "queue-jobs-1"]);
+
 let groups = 0;
 
 function caseOf({ id: topic, title, partitions, batchRecords, workers, ...queue }: Queue): Case {
@@ -72,7 +74,7 @@ function caseOf({ id: topic, title, partitions, batchRecords, workers, ...queue 
     title,
     topology: "queues",
     peers: ["kraft"],
-    core: true,
+    core: PUBLISHED.has(topic),
     timed: true,
     warmWith: [warming],
     figures: [

@@ -17,10 +17,10 @@ export interface Row {
   readonly aloneSeconds?: number;
 }
 
-/** Applications on every cluster of cold JVMs would overload the machine, so Apache has them only in a power loss. */
+/** Applications on every cluster of cold JVMs would overload the machine, so only the newest Kafka has them, in a power loss. */
 export function hasApplications(engine: Engine, { id, inject }: Row): boolean {
   const isOurs = engine === "odradek" || engine === "guide";
-  return isOurs ? inject !== undefined : id === "power" || id === "power-controller";
+  return isOurs ? inject !== undefined : engine === "kraft" && (id === "power" || id === "power-controller");
 }
 
 /** Of 1 KB each, which leaves room on the disks. */

@@ -24,7 +24,8 @@ export const HEADINGS: Readonly<Record<Engine, string>> = {
   guide: "Odradek with the guide's files",
 };
 
-export function tables(results: Results, engines: readonly Engine[]): string {
+/** The manual leaves out the applications' figures for cut links, which repeat those of new connections. */
+export function tables(results: Results, engines: readonly Engine[], { isForManual = false } = {}): string {
   const cellsOf = (engine: Engine): Cell[] => ROWS.flatMap(({ id }) => results[`${engine} ${id}`] ?? []);
   const cells = engines.flatMap(cellsOf);
   const roundCounts = [...new Set(cells.map(({ rounds }) => rounds.length))];
@@ -56,7 +57,7 @@ export function tables(results: Results, engines: readonly Engine[]): string {
       markdownTable(
         [`Applications on ${HEADINGS[engine]} (write / read)`, ...APPLICATIONS.map(({ title }) => title)],
         faults
-          .filter((row) => hasApplications(engine, row))
+          .filter((row) => hasApplications(engine, row) && !(isForManual && row.id.startsWith("cut-")))
           .map(({ id, title }) => [
             title,
             ...APPLICATIONS.map((application) => writeAndRead(results[`${engine} ${id}`], application.id)),
@@ -79,7 +80,7 @@ export function incomplete(results: Results): string[] {
 }
 
 export function writeDocs(results: Results): void {
-  writeGenerated({ "docs/reference/benchmarks.md": { outages: tables(results, ENGINES) } });
+  writeGenerated({ "docs/reference/benchmarks.md": { outages: tables(results, ENGINES, { isForManual: true }) } });
 }
 
 function measured(cell: Cell | undefined): Measured[] {
@@ -115,11 +116,11 @@ function outage(cell: Cell | undefined): string[] {
     seconds === null ? `over ${watchedSeconds} s` : `${Number(stoppedSeconds.toFixed(1))} s`;
   const [best, worst] = [text(rounds[0]), text(rounds.at(-1))];
   const notes = [
-    best !== worst && `${best} to ${worst}`,
+    best !== worst && `${best}–${worst}`.replaceAll(" s", ""),
     (median.seconds ?? median.watchedSeconds) - median.stoppedSeconds > 1 &&
       (median.seconds === null
         ? `stopped for ${median.stoppedSeconds.toFixed(1)} s of them`
-        : `ending at ${median.seconds.toFixed(1)} s`),
+        : `ending ${median.seconds.toFixed(1)} s after the fault`),
     median.endsStale && "stale metadata",
     rounds.some(({ missing }) => missing > 0) && "**records lost**",
   ].filter(Boolean);
