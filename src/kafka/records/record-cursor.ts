@@ -19,6 +19,7 @@ import {
  */
 export class RecordCursor {
   buffer: Buffer = EMPTY;
+  timestampDelta: Long = 0;
   offsetDelta = 0;
   keyAt = 0;
   /** -1: null. */
@@ -37,7 +38,6 @@ export class RecordCursor {
   #position = 0;
   #end = 0;
   #remaining = 0;
-  #timestampDelta: Long = 0;
   #baseOffset = 0;
   #baseTimestamp: Long = 0;
   #baseSequence = 0;
@@ -77,30 +77,26 @@ export class RecordCursor {
   #nextShort(): boolean {
     const { buffer } = this;
     let at = this.#position;
-    const length = shortVarint(buffer, at);
-    const bodyEnd = at + varintBytes(buffer, at) + length;
-    if (length === NOT_SHORT || bodyEnd > this.#end) return false;
-    at += varintBytes(buffer, at) + 1;
-    const timestampDelta = shortVarint(buffer, at);
-    at += varintBytes(buffer, at);
-    const offsetDelta = shortVarint(buffer, at);
-    at += varintBytes(buffer, at);
-    const keyLength = shortVarint(buffer, at);
-    const keyAt = (at += varintBytes(buffer, at));
+    const rawLength = rawVarint(buffer, at);
+    at += sizeOf(rawLength);
+    const bodyEnd = at + valueOf(rawLength);
+    if (bodyEnd > this.#end) return false;
+    const rawTimestamp = rawVarint(buffer, at + 1);
+    at += 1 + sizeOf(rawTimestamp);
+    const rawOffset = rawVarint(buffer, at);
+    at += sizeOf(rawOffset);
+    const rawKeyLength = rawVarint(buffer, at);
+    const keyLength = valueOf(rawKeyLength);
+    const keyAt = (at += sizeOf(rawKeyLength));
     if (keyLength > 0) at += keyLength;
-    const valueLength = shortVarint(buffer, at);
-    const valueAt = (at += varintBytes(buffer, at));
+    const rawValueLength = rawVarint(buffer, at);
+    const valueLength = valueOf(rawValueLength);
+    const valueAt = (at += sizeOf(rawValueLength));
     if (valueLength > 0) at += valueLength;
-    if (at !== bodyEnd - 1 || buffer[at] !== 0) return false;
-    if (
-      timestampDelta === NOT_SHORT ||
-      offsetDelta === NOT_SHORT ||
-      keyLength === NOT_SHORT ||
-      valueLength === NOT_SHORT
-    )
-      return false;
-    this.#timestampDelta = timestampDelta;
-    this.offsetDelta = offsetDelta;
+    const hasLongVarint = (rawLength | rawTimestamp | rawOffset | rawKeyLength | rawValueLength) >= HAS_THIRD_BYTE;
+    if (hasLongVarint || at !== bodyEnd - 1 || buffer[at] !== 0) return false;
+    this.timestampDelta = valueOf(rawTimestamp);
+    this.offsetDelta = valueOf(rawOffset);
     this.keyLength = keyLength;
     this.keyAt = keyAt;
     this.valueLength = valueLength;
@@ -116,7 +112,7 @@ export class RecordCursor {
     const bodyAt = this.#position;
     if (length < BODY_BYTES_MIN || length > this.#end - bodyAt) return this.#fail("a record has an invalid length");
     this.#position++;
-    this.#timestampDelta = this.#varlong();
+    this.timestampDelta = this.#varlong();
     this.offsetDelta = this.#varint();
     this.keyLength = this.#varint();
     this.keyAt = this.#skip(this.keyLength);
@@ -141,7 +137,7 @@ export class RecordCursor {
 
   /** LogAppendTime batches give every record the time of the append. */
   get timestamp(): Long {
-    return this.#appendTime ?? addLongs(this.#baseTimestamp, this.#timestampDelta);
+    return this.#appendTime ?? addLongs(this.#baseTimestamp, this.timestampDelta);
   }
 
   /** -1 where the batch has none. */
@@ -250,18 +246,19 @@ function longVarint(buffer: Buffer, start: number, end: number): Long {
 const EMPTY = Buffer.alloc(0);
 /** Attributes and five varints. */
 const BODY_BYTES_MIN = 6;
-/** Returned by `shortVarint` for a longer varint. No two-byte varint has this value. */
-const NOT_SHORT = 0x8000;
+/** The continuation bit of a raw varint's second byte. */
+const HAS_THIRD_BYTE = 0x8000;
 
-/** Decodes a varint of one or two bytes. The result is arbitrary beyond the end of the buffer. */
-function shortVarint(buffer: Buffer, at: number): number {
+/** The first one or two bytes of a varint, in little-endian order. The result is arbitrary beyond the end of the buffer. */
+function rawVarint(buffer: Buffer, at: number): number {
   const low = buffer[at] as number;
-  if (low < 0x80) return (low >>> 1) ^ -(low & 1);
-  const high = buffer[at + 1] as number;
-  if (high >= 0x80) return NOT_SHORT;
-  return (((low & 0x7f) | (high << 7)) >>> 1) ^ -(low & 1);
+  return low < 0x80 ? low : low | ((buffer[at + 1] as number) << 8);
 }
 
-function varintBytes(buffer: Buffer, at: number): number {
-  return (buffer[at] as number) < 0x80 ? 1 : 2;
+function sizeOf(raw: number): number {
+  return raw < 0x80 ? 1 : 2;
+}
+
+function valueOf(raw: number): number {
+  return (((raw & 0x7f) >> 1) | ((raw >> 8) << 6)) ^ -(raw & 1);
 }

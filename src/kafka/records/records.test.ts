@@ -532,6 +532,26 @@ describe("produce validation", () => {
     expect(error(placed, { timestampBeforeMaxMs: 900, timestampAfterMaxMs: 900 })).toBe(ErrorCode.INVALID_TIMESTAMP);
   });
 
+  test("judges each record, whether or not it shares its timestamp with its neighbours", () => {
+    // The deltas and lengths lie on both sides of the limits of varints with one and two bytes.
+    const sizes = [0, 63, 64, 65, 8191, 8192, 8193];
+    const field = fc.constantFrom(null, ...sizes.map((size) => Buffer.alloc(size, 0xff)));
+    const timestamp = fc.constantFrom(...sizes.map((ms) => 1_000_000 + ms));
+    const batches = fc.array(fc.record({ key: field, value: field, timestamp }), { minLength: 1 });
+    fc.assert(
+      fc.property(batches, fc.boolean(), (records, compacted) => {
+        const limits = { ...lax, compacted, timestampAfterMaxMs: 8192 };
+        const recordErrors = records.flatMap((record, batchIndex) =>
+          (compacted && record.key === null) || record.timestamp > 1_008_192 ? [{ batchIndex }] : [],
+        );
+        const maxTimestamp = Math.max(...records.map((record) => record.timestamp));
+        expect(validateRecords(buildBatch(records), limits, 1_000_000)).toMatchObject(
+          recordErrors.length > 0 ? { recordErrors } : { recordCount: records.length, maxTimestamp },
+        );
+      }),
+    );
+  });
+
   test("producers may not set LogAppendTime", () => {
     const claims = bytes("v2appendTime");
     setBatchOffsetAndEpoch(claims, 0, 0, -1);

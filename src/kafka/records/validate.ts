@@ -271,6 +271,8 @@ function checkRecords(
   let errors: RecordError[] | undefined;
   let badTime = false;
   let maxTimestamp: Long = NO_TIMESTAMP;
+  /** Neighbouring records usually have the same timestamp, which is then checked only once. */
+  let acceptedDelta: Long | undefined;
   let count = 0;
   for (; record.next(); count++) {
     if (record.offsetDelta !== count) {
@@ -279,8 +281,10 @@ function checkRecords(
         `Record ${count} of the batch has the unexpected offset delta ${record.offsetDelta}.`,
       );
     }
+    const lacksKey = rules.compacted && record.keyLength < 0;
+    if (!lacksKey && acceptedDelta !== undefined && record.timestampDelta === acceptedDelta) continue;
     const { timestamp } = record;
-    if (rules.compacted && record.keyLength < 0) {
+    if (lacksKey) {
       if ((errors ??= []).length < RECORD_ERRORS_MAX)
         errors.push({ batchIndex: count, message: "A record for a compacted topic must have a key." });
     } else if (!isCreateTime || !timestampAllowed(timestamp, rules, wallMs)) {
@@ -289,8 +293,9 @@ function checkRecords(
         const message = isCreateTime ? outOfRange(timestamp, rules, wallMs) : APPEND_TIME_REFUSED;
         errors.push({ batchIndex: count, message });
       }
-    } else if (timestamp > maxTimestamp) {
-      maxTimestamp = timestamp;
+    } else {
+      acceptedDelta = record.timestampDelta;
+      if (timestamp > maxTimestamp) maxTimestamp = timestamp;
     }
   }
   if (record.problem !== undefined)
