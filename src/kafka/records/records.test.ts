@@ -540,7 +540,7 @@ describe("produce validation", () => {
     const batches = fc.array(fc.record({ key: field, value: field, timestamp }), { minLength: 1 });
     fc.assert(
       fc.property(batches, fc.boolean(), (records, compacted) => {
-        const limits = { ...lax, compacted, timestampAfterMaxMs: 8192 };
+        const limits = { ...lax, compacted, maxMessageBytes: Infinity, timestampAfterMaxMs: 8192 };
         const recordErrors = records.flatMap((record, batchIndex) =>
           (compacted && record.key === null) || record.timestamp > 1_008_192 ? [{ batchIndex }] : [],
         );
