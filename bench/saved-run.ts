@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { availableParallelism, cpus, totalmem } from "node:os";
 import { dirname } from "node:path";
-import { readManifest } from "../src/deploy/native-packages.ts";
+import { BUILD } from "../src/lib/build.ts";
 import { packageRoot } from "../test/support/harness/package-root.ts";
 import { run as runCommand } from "../test/support/harness/processes.ts";
 import type { Case } from "./case.ts";
@@ -31,7 +31,7 @@ export async function aboutThisRun(nodeVersion: string): Promise<Pick<Run, "time
   const changed = (await git("status", "--porcelain", "--untracked-files=no", "--", ".", ":!docs", ":!*.md")) !== "";
   return {
     time: new Date().toISOString(),
-    version: readManifest(packageRoot).version,
+    version: BUILD.version,
     commit: changed ? commit + UNCOMMITTED : commit,
     machine: `${availableParallelism()} cores (${cpus()[0]?.model}), ${Math.round(totalmem() / 1e9)} GB and Node.js ${nodeVersion}`,
   };
