@@ -69,7 +69,7 @@ test("amends a run at a later commit of the same machine, and says so in the man
   );
 });
 
-test.each(["", "null", '{"results":[]}'])("rejects a file that holds %j", (text) => {
+test.each(["", "null", '{"results":[]}', '{"changes":"","results":[]}'])("rejects a file that holds %j", (text) => {
   const file = join(directory(), "core.json");
   writeFileSync(file, text);
   expect(() => readRun(file)).toThrow("is not a run");

@@ -41,7 +41,7 @@ export function readRun(file: string): Run {
   if (!existsSync(file)) throw invalid(`${file} does not exist; run npm run bench first`);
   try {
     const run = JSON.parse(readFileSync(file, "utf8")) as Partial<Run> | null;
-    if (typeof run?.changes === "string" && Array.isArray(run.results)) return run as Run;
+    if (typeof run?.version === "string" && Array.isArray(run.results)) return run as Run;
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
   }

@@ -17,7 +17,7 @@ export interface Row {
   readonly aloneSeconds?: number;
 }
 
-/** Applications on every cluster of cold JVMs would overload the machine, so only the newest Kafka has them, in a power loss. */
+/** Applications on every cluster of cold JVMs would overload the machine, so of Apache's sides only KRaft has them. */
 export function hasApplications(engine: Engine, { id, inject }: Row): boolean {
   const isOurs = engine === "odradek" || engine === "guide";
   return isOurs ? inject !== undefined : engine === "kraft" && (id === "power" || id === "power-controller");
