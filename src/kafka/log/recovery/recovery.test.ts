@@ -530,7 +530,11 @@ async function runCrashCycles(seed: number, crash: "kill" | "powerLoss"): Promis
             sequences.set(entry.producerId, (entry.batches.at(-1)?.lastSequence ?? -1) + 1);
           truncating = undefined;
         };
-        void truncate();
+        // A crash in this turn leaves the truncation's microtasks to run without a disk.
+        const { lives } = fixture.node;
+        void truncate().catch((error: unknown) => {
+          if (fixture.node.lives === lives) throw error;
+        });
         model.durable = Math.min(model.durable, batches.findLast((batch) => batch.last < offset)?.last ?? 0);
       } else {
         await fixture.run(prng.below(5));
