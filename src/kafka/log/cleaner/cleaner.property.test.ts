@@ -170,7 +170,7 @@ class History {
       await this.#check("a pass");
       return;
     }
-    if (crash === "powerLoss") await fixture.settle(fixture.log.flush());
+    await this.#secureAppends(crash);
     const crashAt = fixture.node.disk.calls + this.prng.between(1, 150);
     let settled = false;
     const { recoveryPoint } = fixture.log;
@@ -189,10 +189,17 @@ class History {
   }
 
   async #crash(crash: "kill" | "powerLoss"): Promise<void> {
-    if (crash === "powerLoss") await this.fixture.settle(this.fixture.log.flush());
+    await this.#secureAppends(crash);
     const { recoveryPoint } = this.fixture.log;
     this.fixture.node[crash]();
     await this.#restart(crash, recoveryPoint);
+  }
+
+  /** The reference log has every append, and even a kill loses those that are still queued. */
+  async #secureAppends(crash: "kill" | "powerLoss"): Promise<void> {
+    const { log, world } = this.fixture;
+    if (crash === "powerLoss") await this.fixture.settle(log.flush());
+    else await world.run({ until: () => log.writtenOffset === log.endOffset, withinMs: 60_000 });
   }
 
   async #restart(crash: string, recoveryPoint: number): Promise<void> {
