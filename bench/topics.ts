@@ -144,7 +144,9 @@ export async function deleteTopic(contestant: Contestant, name: string): Promise
   const withinMs = DELETION_MS_MAX.topic + DELETION_MS_MAX.replica * countLeft();
   const deadline = performance.now() + withinMs;
   const code = (await contestant.adminWithin(withinMs).deleteTopics([name])).get(name)?.code;
-  if (code !== 0 && code !== ErrorCode.REQUEST_TIMED_OUT)
+  // A request that is repeated after a change of controller may find the topic gone.
+  const isGone = code === ErrorCode.NONE || code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  if (!isGone && code !== ErrorCode.REQUEST_TIMED_OUT)
     throw new Error(`${contestant.name} does not delete topic ${name}: error ${code}`);
   while (countLeft() > 0 && performance.now() < deadline) await sleep(20);
 }
