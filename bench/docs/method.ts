@@ -15,7 +15,8 @@ export const METHOD = `- **Same terms.** All sides get the same clients and conf
   record. On consume, Odradek verifies checksums [over TLS and at a first read](../internals/repair.md#checks-on-reads), and Apache never.
 - **Rounds.** A value is the median of ${ROUNDS} rounds, with their range. A round measures for at least ${ROUND_SECONDS} s, and begins with
   nothing left to write back. Compaction and librdkafka's pass over the topic are shorter, and are repeated to fill it. On
-  a shared machine, rounds of the same code can differ by a quarter, so a ratio near 1 can reverse.
+  a shared machine, rounds of the same code can differ by a quarter, so a ratio near 1 can reverse. The machine's speed drifts
+  further between cases, so compare figures only within a row.
 - **Warm JVMs.** Each cluster is warmed up when it starts, and again with each case's own load. Before the latency
   rounds, a JVM has served ${SINGLES_SECONDS_MIN} s of single records. A JVM counts as compiling
   while its side's JIT compiler threads use ${100 * COMPILER_SHARE_MAX} % of the machine or more. Start and memory use \
