@@ -259,8 +259,6 @@ export function availableBytes(
     return Infinity;
   const { log } = partition;
   if (fetchOffset < log.startOffset || fetchOffset > log.endOffset) return Infinity;
-  const until = partition.boundOf(bound);
-  if (until <= fetchOffset) return 0;
-  const bytes = log.availableBytes(fetchOffset, until);
+  const bytes = log.availableBytes(fetchOffset, partition.boundOf(bound));
   return bytes === Infinity ? Infinity : Math.min(bytes, maxBytes);
 }

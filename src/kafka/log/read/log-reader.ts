@@ -225,7 +225,7 @@ export class LogReader {
 
   /** Returns Infinity if `from` precedes the tail cache. */
   availableBytes(from: number, to: number): number {
-    return from < this.#tail.startOffset ? Infinity : this.#tail.bytesBetween(from, to);
+    return this.#tail.bytesBetween(from, to);
   }
 
   abortedTransactions(from: number, to: number): AbortedTxn[] | undefined {

@@ -50,6 +50,14 @@ describe("a follower's tail cache", () => {
     append()();
     expect([tail.startOffset, budget.bytes]).toEqual([201 + UNREAD_APPENDS_MAX, 0]);
   });
+
+  test("counts the bytes for a fetch that waits at its end, however many batches that takes", () => {
+    const { tail, append } = stage(1000, { isFollower: true });
+    for (let end = 0; end < 3 * UNREAD_APPENDS_MAX; end++) {
+      expect(tail.bytesBetween(0, end)).toBe(end * BATCH.length);
+      append()();
+    }
+  });
 });
 
 describe("tail cache memory", () => {

@@ -187,8 +187,12 @@ export class TailCache {
     };
   }
 
-  /** Bytes of the entries that end in [from, to). */
+  /** Bytes of the entries that end in [from, to), or Infinity if some are no longer cached. */
   bytesBetween(from: number, to: number): number {
+    // A fetch that waits for more bytes is a reader too.
+    this.#unreadAppends = 0;
+    if (to <= from) return 0;
+    if (from < this.startOffset) return Infinity;
     let bytes = 0;
     for (let index = this.#find(from); index < this.#entries.length; index++) {
       const entry = this.#entries[index] as TailEntry;
