@@ -33,7 +33,7 @@ const HEADLINES = [
     "Consume from the page cache, librdkafka",
     "消费吞吐量（从页缓存读取，librdkafka）",
   ],
-  ["latency-100", "p99Ms", "End-to-end latency at 100 records/s, p99", "端到端延迟 p99（每秒 100 条消息）"],
+  ["latency-100", "p50Ms", "End-to-end latency at 100 records/s, p50", "端到端延迟 p50（每秒 100 条消息）"],
 ] as const;
 
 /** The run with only its core cases. Throws unless it followed the method that the pages state. */
