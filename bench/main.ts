@@ -14,6 +14,7 @@ const PROGRAMS = new Map<string, () => Promise<unknown>>([
 
 const program = PROGRAMS.get(process.argv[2] ?? "");
 if (program === undefined) await import("./run.ts");
+else if (process.argv.includes("--help")) console.log(`bench/README.md describes ${process.argv[2]} and its options.`);
 else {
   process.argv.splice(2, 1);
   await program();
