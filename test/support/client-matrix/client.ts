@@ -75,7 +75,11 @@ export class Consumer {
   /** Sends SIGTERM, so that the consumer leaves its group. */
   async stop(): Promise<void> {
     void this.process.stop("SIGTERM");
-    await eventually("a member that was told to stop has ended", () => !this.process.running);
+    await eventually("a member that was told to stop has ended", () => !this.process.running).catch(
+      (error: unknown) => {
+        throw new Error(`${String(error)}\n${this.process.output.slice(-4000)}`, { cause: error });
+      },
+    );
   }
 
   async kill(): Promise<void> {

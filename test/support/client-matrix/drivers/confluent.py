@@ -82,6 +82,9 @@ def consume():
         "group.id": OPTIONS["group"], "auto.offset.reset": "earliest",
         "enable.auto.commit": not one_by_one, "auto.commit.interval.ms": int(COMMIT_S * 1000),
         "on_commit": committed,
+        # librdkafka 2.0.2 may queue FindCoordinator on the coordinator's connection that it has just given up.
+        # The request is never sent, and commits wait until it times out.
+        "socket.timeout.ms": 10000,
         # The log says when close() has left the group.
         "debug": "consumer",
     })
