@@ -54,4 +54,13 @@ export const RELEASES = [
     },
     upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
   },
+  {
+    commit: "c327932",
+    format: 7,
+    fixtures: {
+      "volumes-c327932.tgz": "system/released-volumes.test.ts",
+      "format-7.tgz": "system/released-site.test.ts",
+    },
+    upgrades: ["servers/deploy-upgrade.test.ts", "system/released-volumes.test.ts"],
+  },
 ];

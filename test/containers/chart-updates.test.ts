@@ -30,6 +30,7 @@ const UPGRADES = [
   ["0613c27", "chart"],
   ["3b4b217", "image"],
   ["4f1596c", "chart"],
+  ["c327932", "image"],
 ] as const;
 
 describe.runIf(hasTools() && noNetwork === undefined)("under Kubernetes' controllers", { timeout: 600_000 }, () => {

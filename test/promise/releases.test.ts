@@ -21,8 +21,6 @@ const FIRST = RELEASES.findIndex(({ commit }) => commit === "bc76ada");
 const WANTED = (process.env["RELEASED_FILES"] ?? "").split(",");
 const TITLES = process.env["RELEASED_TITLES"];
 const SOAK_FILES = 5;
-/** The titles that .ci/release runs of long files that got their short form only after their release. */
-const SHORT_FORMS = { "4f1596c:test/containers/chart-updates.test.ts": "the pods start cold" };
 
 /** With this file of today's product emptied, a released test that passed must fail. */
 const BREAKS = [
@@ -106,11 +104,10 @@ describe.each(releases)("release $commit", (release) => {
   test.each(own.map(({ name, path }) => [name, path]))("%s", async (name, path) => {
     const groups = NOT_RUN.flatMap(({ file, group }) => (file === name ? (group ?? []) : []));
     const outsideGroups = groups.map((group) => `(?!${group} )`).join("");
-    const titles = TITLES ?? (IS_FULL || !isWhole ? undefined : SHORT_FORMS[name]);
-    const outcome = await release.run(path, `^${outsideGroups}[^]*(${titles ?? ""})`);
+    const outcome = await release.run(path, `^${outsideGroups}[^]*(${TITLES ?? ""})`);
     onTestFailed(() => console.error(outcome.output));
     const exceptions = EXCEPTIONS.filter((one) => one.files.includes(name)).filter(
-      ({ title }) => titles === undefined || outcome.tests.some((one) => one.title.includes(title)),
+      ({ title }) => TITLES === undefined || outcome.tests.some((one) => one.title.includes(title)),
     );
     expect(problemsOf(outcome, exceptions)).toEqual([]);
   });

@@ -5,6 +5,7 @@ import { describe, expect, test } from "vitest";
 import { earlierRelease } from "../support/harness/earlier-release.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { storedSite } from "./stored-site.ts";
+import { HELD_TOPICS, LOST_VALUE } from "./write-holds.ts";
 import { QUEUE, STATE, writeQueueSite } from "./write-queue-site.ts";
 import { BULK, pay, QUERIES, RECORDS, RETENTION_MS, writeSite } from "./write-site.ts";
 
@@ -29,6 +30,13 @@ const FIXTURE = join(packageRoot, "test/fixtures/format-5.tgz");
  * - backup, remote: the compacted topic "state", in which one snapshot has replaced files, and a later one has not
  */
 const QUEUE_FIXTURE = join(packageRoot, "test/fixtures/format-6.tgz");
+/**
+ * The site of format 6 from 0.9.0, with four more compacted topics. Each has lost a record that the backup has.
+ * - lost-held: a snapshot has found the loss
+ * - policy-held: its cleanup.policy has become "delete"
+ * - lost-released, policy-released: the same, and `backup --release` has run since the last backup
+ */
+const HOLDS_FIXTURE = join(packageRoot, "test/fixtures/format-7.tgz");
 const TAKE_JOBS = "consume jobs --share-group workers --max 2 --profile alice";
 const lines = (text: string) => text.trimEnd().split("\n").toSorted();
 
@@ -37,7 +45,11 @@ test.runIf(process.env["WRITE_FIXTURE"] === "3b4b217")("writes the site's fixtur
 });
 
 test.runIf(process.env["WRITE_FIXTURE"] === "4f1596c")("writes the queue's fixture", { timeout: 600_000 }, async () => {
-  await writeQueueSite(await earlierRelease("4f1596c"), QUEUE_FIXTURE);
+  await writeQueueSite(await earlierRelease("4f1596c"), QUEUE_FIXTURE, 6);
+});
+
+test.runIf(process.env["WRITE_FIXTURE"] === "c327932")("writes the holds' fixture", { timeout: 600_000 }, async () => {
+  await writeQueueSite(await earlierRelease("c327932"), HOLDS_FIXTURE, 7);
 });
 
 async function unpacked(fixture = FIXTURE) {
@@ -119,9 +131,12 @@ describe("a site of format 5", { timeout: 180_000 }, () => {
   });
 });
 
-describe("a site of format 6", { timeout: 180_000 }, () => {
+describe.each([
+  { format: 6, fixture: QUEUE_FIXTURE },
+  { format: 7, fixture: HOLDS_FIXTURE },
+])("a site of format $format", { timeout: 180_000 }, ({ fixture }) => {
   test("opens with its dead letters, the position of its retries, and its backup's snapshots", async () => {
-    const { start, odradek, expectSame, records } = await unpacked(QUEUE_FIXTURE);
+    const { start, odradek, expectSame, records } = await unpacked(fixture);
     await start();
     await expectSame([QUEUE]);
     await odradek("groups retry mailers --execute");
@@ -131,7 +146,7 @@ describe("a site of format 6", { timeout: 180_000 }, () => {
   });
 
   test("comes back from its remote copy alone", async () => {
-    const { at, start, odradek, expectSame, records } = await unpacked(QUEUE_FIXTURE);
+    const { at, start, odradek, expectSame, records } = await unpacked(fixture);
     for (const lost of ["odradek-data", "backup"]) rmSync(at(lost), { recursive: true });
     await odradek(`backup backup --download ${at("remote")}`);
     await expectSame(QUERIES.backup);
@@ -143,11 +158,29 @@ describe("a site of format 6", { timeout: 180_000 }, () => {
   });
 
   test("has a backup that goes on, and keeps every key when it is pruned", async () => {
-    const { at, start, odradek, records } = await unpacked(QUEUE_FIXTURE);
+    const { at, start, odradek, records } = await unpacked(fixture);
     await start();
     await odradek("produce state --key later", "value\n");
     expect(await odradek(`backup backup --keep 1ms --remote ${at("remote")}`)).toContain("Copied 1 new record");
     await odradek("restore backup --topic state --as again --skip-deleted");
     expect(lines(await odradek(`${STATE} again`))).toEqual([...records, "later\tvalue"].toSorted());
   });
+});
+
+test("a backup of format 7 opens with its held records, and prunes released ones", { timeout: 180_000 }, async () => {
+  const { start, attempt, odradek } = await unpacked(HOLDS_FIXTURE);
+  await start();
+  // The first run takes the snapshot by which the second prunes.
+  for (let run = 0; run < 2; run++) {
+    const { code, stdout, stderr } = await attempt("backup backup --keep 1ms");
+    expect(code, `run ${run}: ${stderr}`).toBe(0);
+    expect((stdout + stderr).match(/(?<=--release --topic )\S+/g)?.toSorted()).toEqual(HELD_TOPICS);
+  }
+  const restored = async (topic: string): Promise<string> => {
+    await odradek(`restore backup --topic ${topic} --as ${topic}-again`);
+    return (await odradek(`${STATE} ${topic}-again`)).replace(LOST_VALUE, "LOST_VALUE");
+  };
+  for (const topic of HELD_TOPICS)
+    expect(await restored(topic), `topic ${topic}`).toBe("lost\tLOST_VALUE\nkept\tvalue\n");
+  expect(await restored("lost-released")).toBe("kept\tvalue\n");
 });

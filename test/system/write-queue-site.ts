@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { expect } from "vitest";
 import { run } from "../support/harness/processes.ts";
 import { storedSite, type StoredSite } from "./stored-site.ts";
+import { writeHolds } from "./write-holds.ts";
 import { QUERIES, startLasting } from "./write-site.ts";
 
 export const QUEUE = "groups describe mailers";
@@ -55,12 +56,13 @@ async function writeSnapshots({ odradek, at }: StoredSite): Promise<void> {
   await expect.poll(() => backUp("1d"), WAIT).toMatchObject({ snapshots: { length: 1 } });
 }
 
-/** Has a release write the site of format 6 that released-site.test.ts describes. */
-export async function writeQueueSite(release: string, fixture: string): Promise<void> {
+/** Has a release write the site of format 6 or 7 that released-site.test.ts describes. */
+export async function writeQueueSite(release: string, fixture: string, format: 6 | 7): Promise<void> {
   const site = await storedSite(release);
   await startLasting(site);
   await writeDeadLetters(site, release);
   await writeSnapshots(site);
+  if (format === 7) await writeHolds(site);
   const expected = { writtenMs: Date.now(), records: await site.odradek(`${STATE} state`) };
   for (const line of [QUEUE, ...QUERIES.backup]) expected[line] = JSON.parse(await site.odradek(`${line} --json`));
   writeFileSync(site.at("expected.json"), JSON.stringify(expected));

@@ -29,6 +29,7 @@ export async function startLasting(site: StoredSite): Promise<void> {
     "offsets.topic.num.partitions=1",
     "transaction.state.log.num.partitions=1",
     "log.cleaner.backoff.ms=500",
+    "log.retention.check.interval.ms=500",
   ];
   site.edit("odradek-data/node-1/config/server.properties", (text) => `${text}${settings.join("\n")}\n`);
   await site.start();
