@@ -82,11 +82,19 @@ export interface Workplace {
   readonly undo: string;
   /** The ids and addresses of all nodes, so that one that has left the cluster file can still be found. */
   readonly roster: string;
+  /** The rosters that were replaced, by which an outdated cluster file is recognized. */
+  readonly earlierRosters: string;
 }
 
 export function workplace({ paths }: ClusterSpec): Workplace {
   const root = `${paths.install}/.deploy`;
-  return { root, staged: `${root}/staged`, undo: `${root}/undo`, roster: `${root}/nodes` };
+  return {
+    root,
+    staged: `${root}/staged`,
+    undo: `${root}/undo`,
+    roster: `${root}/nodes`,
+    earlierRosters: `${root}/earlier-nodes`,
+  };
 }
 
 /** Relative to the installation directory. */
@@ -114,6 +122,11 @@ export function rootDirectories(spec: ClusterSpec): string[] {
 
 export function myIdPath({ paths }: ClusterSpec): string {
   return `${paths.zookeeperData}/myid`;
+}
+
+/** A service's key and certificate. */
+export function identityPath(spec: ClusterSpec, service: Service): string {
+  return `${securityDirectory(spec, service)}/${NODE_IDENTITY_FILE}`;
 }
 
 /** The files that only the services' user may read. */

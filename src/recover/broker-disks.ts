@@ -53,7 +53,7 @@ export async function readBrokerDisks(
     logs.push(await readLogs(disk, path));
     if ((await disk.stat(`${path}/${RESTORE_DIRECTORY}`)) !== undefined) restoringDirectory = path;
     if (owner === undefined) {
-      emptyDirectories.push(path);
+      if (logs.at(-1)?.length === 0) emptyDirectories.push(path);
       continue;
     }
     first ??= owner;

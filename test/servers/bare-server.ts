@@ -38,7 +38,7 @@ export interface BareServerOptions {
  * over ssh.
  */
 export class BareServer {
-  readonly address: string;
+  address: string;
   readonly #options: BareServerOptions;
   readonly #cgroups: readonly string[];
   #container: ServerProcess | undefined;
@@ -108,6 +108,20 @@ export class BareServer {
     await this.kill();
     rmSync(this.#options.disk, { recursive: true });
     this.#formatDisk();
+  }
+
+  /** Gives a server that is powered off another address. */
+  async readdress(address: string): Promise<void> {
+    const ip = ["ip", "-n", this.#options.name, "address"];
+    await succeed([...ip, "flush", "dev", "eth0"]);
+    await succeed([...ip, "add", `${address}/24`, "dev", "eth0"]);
+    this.address = address;
+  }
+
+  /** Powers it off, and gives it a copy of the disk of a server that is powered off. */
+  async cloneFrom(original: BareServer): Promise<void> {
+    await this.erase();
+    await succeed(["cp", "-aT", join(original.#options.disk, "upper"), join(this.#options.disk, "upper")]);
   }
 
   async cutOff(): Promise<void> {

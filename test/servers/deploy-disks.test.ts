@@ -52,4 +52,22 @@ describe.runIf(missing === undefined)("odradek deploy and the data disks", () =>
     expect((await server.run("odradek doctor --json")).stdout).toContain("disk-not-mounted");
     await server.succeed(`systemctl start kafka; mountpoint ${SMALL}`);
   });
+
+  test("a disk that /etc/fstab lacks keeps the broker from starting empty after a reboot", async () => {
+    const site = deployment();
+    const server = site.server(3);
+    await site.stopClients();
+    await server.succeed(`systemctl stop kafka ${SMALL}; chown kafka ${SMALL}; sed -i /overlay/d /etc/fstab`);
+    await server.reboot();
+    expect((await server.run("systemctl start kafka")).stderr).toContain("Assertion failed");
+    for (const command of ["deploy", "restart"])
+      expect(await site.odradek(command, "--yes")).toMatchObject({
+        code: 1,
+        stdout: expect.stringContaining("odradek-disks.conf"),
+      });
+    expect(await server.succeed(`ls -A ${SMALL}`)).toBe("");
+
+    await server.succeed("rm /etc/systemd/system/*.service.d/odradek-disks.conf");
+    expect((await site.deploy()).findings).toContainEqual(expect.objectContaining({ code: "emptied-server" }));
+  });
 });

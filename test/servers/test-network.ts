@@ -80,10 +80,7 @@ export class TestNetwork {
   async #setUpSsh(root: string): Promise<string> {
     const { sshKey: key, knownHosts } = this;
     await succeed(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key]);
-    writeFileSync(
-      knownHosts,
-      `${[...ADDRESSES, ...SPARE_ADDRESSES].join()} ${readFileSync(`${root}/etc/ssh/ssh_host_ed25519_key.pub`, "utf8")}`,
-    );
+    writeFileSync(knownHosts, `172.31.57.* ${readFileSync(`${root}/etc/ssh/ssh_host_ed25519_key.pub`, "utf8")}`);
     const settings = [
       "User root",
       `IdentityFile "${key}"`,

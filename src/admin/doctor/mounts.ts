@@ -4,7 +4,10 @@ import { shellWord } from "../../lib/text/shell-word.ts";
 import { problem, type Finding } from "../finding.ts";
 import type { DirectoryFacts } from "./facts.ts";
 
-/** The texts of /etc/fstab, of the mount units in /etc/systemd/system, and of /proc/self/mounts. */
+/** The drop-in of a service in which a deploy lists the mount points of its data. */
+export const DISKS_DROP_IN = "odradek-disks.conf";
+
+/** The texts of /etc/fstab, of the mount units and those drop-ins in /etc/systemd/system, and of /proc/self/mounts. */
 export type MountTables = Readonly<Record<"fstab" | "units" | "mounted", string>>;
 
 /** The mount point that is meant to hold `realPath`, if nothing is mounted there. */
@@ -14,7 +17,10 @@ export function missingMount(realPath: string, { fstab, units, mounted }: MountT
       .map((point) => posix.join(point, "/"))
       .filter((point) => `${realPath}/`.startsWith(point))
       .toSorted((a, b) => b.length - a.length)[0];
-  const ofUnits = Array.from(units.matchAll(/^\s*Where\s*=\s*(\/.*?)\s*$/gm), ([, point = ""]) => point);
+  const ofUnits = Array.from(
+    units.matchAll(/^\s*(?:Where|AssertPathIsMountPoint)\s*=\s*(\/.*?)\s*$/gm),
+    ([, point = ""]) => point,
+  );
   const [wanted, actual] = [nearest([...mountPoints(fstab), ...ofUnits]), nearest(mountPoints(mounted))];
   return wanted !== undefined && actual !== undefined && wanted.length > actual.length
     ? wanted.slice(0, -1)
@@ -31,8 +37,9 @@ export function checkMounted({ path, missingMount: point }: Pick<DirectoryFacts,
     problem(
       "disk-not-mounted",
       `${path} belongs on the disk at ${point}, which is not mounted. A server there starts without its data, and fills another disk.`,
-      "If that disk is gone for good, remove its line in /etc/fstab or its mount unit. " +
-        "Otherwise stop this node's services, mount it, and start them:",
+      "If that disk is gone for good, remove its line in /etc/fstab or its mount unit, " +
+        `and /etc/systemd/system/*.service.d/${DISKS_DROP_IN}. ` +
+        "Otherwise stop this node's services, mount it, and start them. If /etc/fstab has it:",
       `systemctl start ${shellWord(point)}`,
     ),
   ];

@@ -2,6 +2,7 @@ import { expectNoBackups } from "../../deploy/backup-timer/expectation.ts";
 import { placesWithTimer } from "../../deploy/backup-timer/plan.ts";
 import { removeTimerScript } from "../../deploy/backup-timer/scripts.ts";
 import { CONTROLLER } from "../../deploy/cluster-file/spec.ts";
+import { hasUnits } from "../../deploy/identity/identify.ts";
 import { planDestroy, type Removal } from "../../deploy/plan/destroy.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import type { Script } from "../../deploy/remote/script.ts";
@@ -10,8 +11,8 @@ import { retireScript, uninstallScript } from "../../deploy/roll/scripts.ts";
 import { setStateAside } from "../../deploy/saved-state/file.ts";
 import { asFound } from "../../deploy/security/stages.ts";
 import { vaultDirectory } from "../../deploy/security/vault.ts";
-import { isServing, type Survey } from "../../deploy/survey/facts.ts";
-import { surveySite, type Site } from "../../deploy/survey/survey.ts";
+import { isServing } from "../../deploy/survey/facts.ts";
+import { surveySite } from "../../deploy/survey/survey.ts";
 import { counted } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { requireConsent } from "../io/consent.ts";
@@ -32,7 +33,9 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
   return withSite(options, io, async (site) => {
     const { spec } = site;
     const survey = await surveySite(site, { locks: options.plan !== true });
-    const { removals, findings } = planDestroy(spec, survey);
+    const { removals, spared, findings } = planDestroy(spec, survey);
+    const timers = placesWithTimer({ ...survey, departed: [] });
+    const goesOn = survey.departed.some(hasUnits) || (survey.foreign ?? []).length > 0;
     const checks = [{ name: "servers", title: "Servers", skipped: undefined, findings }];
     const result = (ok: boolean): number => {
       const nodes = removals.map(({ place: { id, address }, data }) => ({ id, address, data }));
@@ -42,6 +45,7 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
             ok,
             dataDeleted: ok && deletesData && options.plan !== true,
             nodes,
+            spared: spared.map(({ id, address }) => ({ id, address })),
             findings: findingsOf(checks),
           }),
         );
@@ -55,35 +59,28 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
       say(`${placeText(place)}: stop the services, remove their units and the programs in ${spec.paths.install}`);
       if (data.length > 0) say(`  ${deletesData ? "DELETE" : "keep"} the settings and ${data.join(", ")}`);
     }
-    for (const place of placesWithTimer(survey))
-      say(`${placeText(place)}: remove the backup timer, and keep the backups`);
+    for (const place of timers) say(`${placeText(place)}: remove the backup timer, and keep the backups`);
+    for (const place of spared) say(`${placeText(place)}: leave it as it is, because ${spec.file} does not name it`);
     if (options.plan === true) return result(true);
     const what = `the cluster on ${counted(removals.length, "server")}`;
     await requireConsent(deletesData ? `Destroy ${what}, and delete all of its data?` : `Destroy ${what}?`, options);
     const onAll = (action: string, script: (removal: Removal) => Script): Promise<void> =>
       all(removals.map((removal) => changeServer(site, removal.place, action, script(removal))));
-    await endBackups(site, survey, say);
+    await all(timers.map((place) => changeServer(site, place, "removing the backup timer", removeTimerScript(spec))));
+    const hasQuorum = survey.servers.some(({ place }) => isServing(survey.cluster, place));
+    if (timers.length > 0 && hasQuorum && !goesOn) await expectNoBackups(asFound(site, survey.servers), say);
     // A broker needs ZooKeeper or the controllers to stop cleanly.
     await onAll("stopping the broker", ({ further }) => retireScript(spec, ...further, "kafka"));
     await onAll("stopping the controller", () => retireScript(spec, CONTROLLER));
     await onAll("stopping ZooKeeper", () => retireScript(spec, "zookeeper"));
     await onAll("removing files", ({ data }) => uninstallScript(spec, deletesData ? data : undefined));
-    if (deletesData) for (const line of setStateAside(spec)) say(line);
+    if (deletesData && !goesOn) for (const line of setStateAside(spec)) say(line);
     say(deletesData ? "Destroyed, with its data." : "Destroyed. odradek deploy starts it again with the same data.");
-    if (deletesData && site.vault !== undefined)
+    if (spared.length > 0) say(`Not changed: ${spared.map(placeText).join(", ")}.`);
+    if (deletesData && spared.length === 0 && site.vault !== undefined)
       say(
         `${vaultDirectory(spec)} is kept. Delete it, unless the next cluster is to have the same authority and passwords.`,
       );
     return result(true);
   });
-}
-
-async function endBackups(site: Site, survey: Survey, say: (line: string) => void): Promise<void> {
-  const places = placesWithTimer(survey);
-  if (places.length === 0) return;
-  await all(
-    places.map((place) => changeServer(site, place, "removing the backup timer", removeTimerScript(site.spec))),
-  );
-  const hasQuorum = survey.servers.some(({ place }) => isServing(survey.cluster, place));
-  if (hasQuorum) await expectNoBackups(asFound(site, survey.servers), say);
 }

@@ -5,6 +5,8 @@ import type { ClusterTarget } from "../../admin/health/target.ts";
 import { withBrokerLogin } from "../../deploy/adopt/login.ts";
 import { brokerAddresses, brokersOf } from "../../deploy/cluster-file/brokers.ts";
 import { membersOf } from "../../deploy/cluster-file/spec.ts";
+import { haveAllMoved } from "../../deploy/identity/identify.ts";
+import { checkInPlace } from "../../deploy/preflight/identity.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import { checkRegistries, probeRegistries } from "../../deploy/schema-registry/health.ts";
 import { plaintextUse } from "../../deploy/security/plaintext-clients.ts";
@@ -22,7 +24,7 @@ import { ExitCode } from "../io/command-io.ts";
 import { surveyedStatus } from "../odradek/health/status.ts";
 import { prepareDeploy } from "./deploy.ts";
 import { securityReport } from "./security.ts";
-import { findingsOf, hasProblem, withSite, type SiteOptions } from "./session.ts";
+import { findingsOf, findingsText, hasProblem, withSite, type SiteOptions } from "./session.ts";
 
 /** `status -f` and `doctor -f`: the usual reports, from inside the servers' network. */
 
@@ -57,9 +59,12 @@ export function withSiteCluster(
           .catch((error: unknown) => io.err(`${placeText(node)}: ssh failed: ${toError(error).message}`)),
       ),
     );
-    const found = spec.security
-      ? await visitServers(given, { locks: false, probes: false })
-      : { site: await withBrokerLogin(given), visited: [] };
+    const { site, visited } = await visitServers(given, { locks: false, probes: false });
+    const surveyed = { servers: visited, departed: [] };
+    const misplaced = checkInPlace(spec, surveyed);
+    if (haveAllMoved(surveyed)) throw new OperationalError("ERR_DEPLOY", findingsText(misplaced.slice(0, 1)));
+    for (const finding of misplaced) io.err(findingsText([finding]));
+    const found = { site: await withBrokerLogin(site, visited), visited };
     return work(targetOf(found.site), { ...io, host: probingHost(given) }, found);
   });
 }
@@ -67,17 +72,17 @@ export function withSiteCluster(
 export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
   return withSite(options, io, async (given) => {
     const { checks: preflight, survey, site, security } = await prepareDeploy(given, { locks: false });
-    const isInstalled = survey.servers.some(({ facts }) => facts?.units.kafka.isLoaded);
+    const canBeAsked = !haveAllMoved(survey) && survey.servers.some(({ facts }) => facts?.units.kafka.isLoaded);
     const surveyOptions = { timeoutMs: options.timeout, thorough: true, waitsForBusy: true };
     const cluster =
-      isInstalled && (site.access === undefined || !lacksVault(given))
+      canBeAsked && (site.access === undefined || !lacksVault(given))
         ? await surveyCluster(probingHost(site), targetOf(site), surveyOptions)
         : undefined;
     const facts = { nodes: [], cluster };
     // Preflight has said more about the open port than the general check does.
     const isNew = ({ code }: Finding): boolean => code !== "plaintext-listener" || !security?.report.json.plaintext;
     const diagnosed = diagnose(facts).map((check) => ({ ...check, findings: check.findings.filter(isNew) }));
-    const registries = isInstalled ? await probeRegistries(site) : undefined;
+    const registries = canBeAsked ? await probeRegistries(site) : undefined;
     const checks = [
       ...preflight,
       ...diagnosed.filter(({ skipped }) => skipped === undefined),

@@ -1,5 +1,7 @@
 import { withBrokerLogin } from "../../deploy/adopt/login.ts";
+import { missingOwnerFiles } from "../../deploy/plan/owner-files.ts";
 import { planRestart } from "../../deploy/plan/restart.ts";
+import { checkInPlace } from "../../deploy/preflight/identity.ts";
 import { servicesOf } from "../../deploy/preflight/servers.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import { Executor } from "../../deploy/roll/execute.ts";
@@ -20,7 +22,7 @@ import { restoreKeepingOffsets, type KeepOffsetsArguments } from "../restore/kee
 import { lacksVault } from "./inspect.ts";
 import { moveReplicas } from "./move-replicas.ts";
 import { reportersOn, stopAll, type Reporter } from "./recover.ts";
-import { humanOutput, withSite, type SiteOptions } from "./session.ts";
+import { findingsText, humanOutput, withSite, type SiteOptions } from "./session.ts";
 
 /** `restore --keep-offsets -f`: each server's own program writes what it gets over ssh. */
 
@@ -59,7 +61,10 @@ export function restoreOnSite(path: string, options: Options, io: AdminIo): Prom
   });
 }
 
-function requireDeployed({ spec }: Site, { servers, departed }: Survey): void {
+function requireDeployed({ spec }: Site, survey: Survey): void {
+  const { servers, departed } = survey;
+  const misplaced = checkInPlace(spec, survey);
+  if (misplaced.length > 0) throw restoreError(findingsText(misplaced));
   for (const { place, facts, failure } of servers) {
     const name = placeText(place);
     if (failure?.kind === "locked") throw restoreError(`another run is working on ${name}. Wait until it ends`);
@@ -70,6 +75,8 @@ function requireDeployed({ spec }: Site, { servers, departed }: Survey): void {
     const services = spec.nodes.filter(({ id }) => id === place.id).flatMap(servicesOf);
     if (!services.every((service) => unitOf(facts, service).isLoaded))
       throw restoreError(`${name} is not fully deployed. Run odradek deploy first`);
+    const [missing] = facts === undefined ? [] : missingOwnerFiles(facts);
+    if (missing !== undefined) throw restoreError(`${name} lacks ${missing.path}. Run odradek deploy first`);
   }
   if (departed[0] !== undefined)
     throw restoreError(
@@ -81,7 +88,7 @@ async function remoteNode({ fleet, spec }: Site, { visit, service, words }: Repo
   const machine = placeText(visit.place);
   const ssh = await fleet.login(visit.place);
   const variables = Buffer.from(recoverInput(await serviceEnvironment(ssh, spec, service)));
-  const script = recoverScript(spec, [...words, "--restore-step"], false);
+  const script = recoverScript(spec, [...words, "--restore-step"]);
   const take: RestoreNode["take"] = async (step, body) => {
     async function* input(): AsyncGenerator<Buffer> {
       yield variables;

@@ -2,14 +2,15 @@ import { Readable } from "node:stream";
 import { isDeepStrictEqual } from "node:util";
 import type { CheckResult } from "../../admin/finding.ts";
 import { brokersOf, FURTHER_BROKERS, hostOfBroker, numberOf } from "../../deploy/cluster-file/brokers.ts";
-import { myIdOf, type ClusterSpec, type Service } from "../../deploy/cluster-file/spec.ts";
-import { ALL_SERVICES, SERVICES, settingsPath, STEP_SECONDS_MAX } from "../../deploy/layout.ts";
-import { accessProblem, loginAdvice } from "../../deploy/preflight/servers.ts";
-import { placeText, type Place } from "../../deploy/remote/fleet.ts";
+import { myIdOf, type Service } from "../../deploy/cluster-file/spec.ts";
+import { haveAllMoved, isOutdated } from "../../deploy/identity/identify.ts";
+import { hasData } from "../../deploy/identity/stored-data.ts";
+import { ALL_SERVICES, settingsPath, STEP_SECONDS_MAX } from "../../deploy/layout.ts";
+import { placeText } from "../../deploy/remote/fleet.ts";
 import { all, changeServer, Executor } from "../../deploy/roll/execute.ts";
 import { haltScript, recoverInput, recoverScript } from "../../deploy/roll/scripts.ts";
 import { serviceEnvironment } from "../../deploy/survey/environment.ts";
-import { hasData, servicesOn, unitOf, type Failure, type Survey, type Visit } from "../../deploy/survey/facts.ts";
+import { servicesOn, unitOf, type Survey, type Visit } from "../../deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
@@ -22,8 +23,9 @@ import { planWithBackup, present, type RecoverOptions } from "../recover/dialogu
 import { prepareDeploy } from "./deploy.ts";
 import { userDownloads } from "./downloads.ts";
 import { moveReplicas } from "./move-replicas.ts";
+import { reportingServers, requireAllServers, requireRightServers } from "./recover-checks.ts";
 import type { PlanOptions, Prepared } from "./run-plan.ts";
-import { findingsOf, humanOutput, withSite } from "./session.ts";
+import { findingsOf, findingsText, humanOutput, withSite } from "./session.ts";
 
 /** `recover -f`: the servers report and carry out orders over ssh, and a deploy then starts them. */
 
@@ -42,12 +44,13 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
       );
     io.err(`Contacting ${counted(spec.nodes.length, "server")}`);
     const survey = await surveySite(site, { locks: options.plan !== true });
-    const servers = reportingServers(site, survey, lost);
+    requireRightServers(spec, survey);
+    const servers = reportingServers(spec, survey, lost);
     const reporters = servers.flatMap((visit) => reportersOn(site, visit));
     const roster = brokersOf(spec).map(({ id }) => id);
     const hostOf = spec.sharesHosts === true ? hostOfBroker : undefined;
     const makePlan = async (): Promise<Plan> => {
-      const reports = await readReports(site, reporters, io.err);
+      const reports = await readReports(site, survey, reporters, io.err);
       return planWithBackup(host.disk, options, {
         reports,
         lost,
@@ -61,12 +64,11 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
     const ask = (): Promise<void> => requireConsent("Carry out this plan?", options);
     const plan = await makePlan();
     if (!needsStop(plan)) {
-      const isWhole = survey.cluster.brokers.size >= roster.length;
-      const advice = isWhole ? plan.advice : [...plan.advice, "Run odradek deploy to start or replace what is down."];
+      const advice = adviceAfter(plan, site, survey);
       return present({ ...plan, advice }, options, io, () => ask().then(() => carryOut(plan)));
     }
 
-    requireAllServers(site, survey, lost);
+    requireAllServers(spec, survey, lost);
     io.err("Checking that the servers can be deployed");
     const prepare = (found: Survey): Promise<Prepared> =>
       prepareDeploy(site, { locks: false, downloads: userDownloads(io) }, { ...found, isRecovered: true });
@@ -100,6 +102,15 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
   });
 }
 
+function adviceAfter({ advice }: Plan, { spec }: Site, survey: Survey): readonly string[] {
+  if (haveAllMoved(survey))
+    return [
+      `The servers have new addresses. Run "odradek deploy -f ${spec.file} --allow-downtime" to start them there.`,
+    ];
+  const isWhole = survey.cluster.brokers.size >= brokersOf(spec).length;
+  return isWhole ? advice : [...advice, "Run odradek deploy to start or replace what is down."];
+}
+
 export async function stopAll(site: Site, servers: readonly Visit[], say: Say): Promise<void> {
   say("Stopping all brokers and members");
   for (const service of ALL_SERVICES.toReversed()) {
@@ -123,67 +134,7 @@ async function start({ site, checks, plan, source, security }: Prepared, options
 
 function requireNoProblem(checks: readonly CheckResult[], excused?: string): void {
   const problems = findingsOf(checks).filter(({ severity, code }) => severity === "problem" && code !== excused);
-  if (problems.length > 0)
-    throw refusal(
-      `the servers can't be deployed: ${problems.map(({ message, fix }) => `${message} ${fix}`).join(" ")}`,
-    );
-}
-
-/** A server that has responded is not lost, and --lost would give up its data. */
-function unreadableText(spec: ClusterSpec, place: Place, failure: Failure): string {
-  const hasResponded = failure.kind !== "ssh" || loginAdvice(spec, place, failure) !== undefined;
-  if (hasResponded) {
-    const { message, fix } = accessProblem(spec, place, failure, false);
-    return `${message} ${fix}`;
-  }
-  return `${failure.detail}. Bring it back. If it is lost for good, add its id to --lost`;
-}
-
-/** Those that have been set up. The others that can be reached are empty. */
-function reportingServers({ spec }: Site, { servers }: Survey, lost: readonly number[]): Visit[] {
-  return servers.filter(({ place, facts, failure }) => {
-    if (failure?.kind === "locked") throw refusal(`another run is working on ${placeText(place)}. Wait until it ends`);
-    if (failure !== undefined && !lost.includes(place.id))
-      throw refusal(`${placeText(place)} can't be read: ${unreadableText(spec, place, failure)}`);
-    if (facts === undefined) return false;
-    const isSetUp =
-      facts.release !== undefined && SERVICES.some((service) => facts.files.has(settingsPath(spec, service)));
-    const holdsData = facts.directories.some(
-      ({ owner, entries }) => owner !== undefined || entries.includes("version-2"),
-    );
-    if (holdsData && !isSetUp)
-      throw refusal(
-        `${placeText(place)} has data, but no programs or settings in ${spec.paths.install}. Install them as docs/operate/servers.md says`,
-      );
-    return isSetUp;
-  });
-}
-
-function requireAllServers({ spec }: Site, { servers, departed }: Survey, lost: readonly number[]): void {
-  const names = (visits: readonly Visit[]): string => visits.map(({ place }) => placeText(place)).join(" and ");
-  const dead = servers.filter(({ facts }) => facts === undefined);
-  if (dead.length > 0)
-    throw refusal(
-      `${spec.file} still lists ${names(dead)}. Put a new server's address in its place, or remove it, and run the command again`,
-    );
-  const alive = departed.filter(
-    ({ facts }) => facts !== undefined && ALL_SERVICES.some((service) => hasData(facts, service)),
-  );
-  if (alive.length > 0)
-    throw refusal(`${names(alive)} still has data. Put it back in ${spec.file} until the cluster has recovered`);
-  const silent = departed.filter(({ place, facts }) => facts === undefined && !lost.includes(place.id));
-  for (const { place, failure } of silent) {
-    const advice = failure && loginAdvice(spec, place, failure);
-    if (advice !== undefined)
-      throw refusal(
-        `ssh can't log in to ${placeText(place)}, which may have the newest data. ${advice} ` +
-          "Add its id to --lost only if another machine now has its address",
-      );
-  }
-  if (silent.length > 0)
-    throw refusal(
-      `${names(silent)} can't be reached, and may have the newest data. If it is lost for good, add its id to --lost`,
-    );
+  if (problems.length > 0) throw refusal(`the servers can't be deployed: ${findingsText(problems)}`);
 }
 
 /** A server's own `odradek recover`, with the arguments that name the files of one broker and any member. */
@@ -242,7 +193,9 @@ async function carryOutOrders(
     for (const order of list) {
       const reporter = reporterOf(order);
       const { place } = reporter.visit;
-      const script = recoverScript(site.spec, [...reporter.words, "--carry-out"], changesMember(order));
+      const script = recoverScript(site.spec, [...reporter.words, "--carry-out"], {
+        writesMember: changesMember(order),
+      });
       const input = await inputFor(site, reporter, JSON.stringify(order));
       await changeServer(site, place, "the recovery", script, { input, timeoutMs: TIMEOUT_MS });
       say(`  ${placeText(place)}: change ${++doneCount} of ${orders.length} is done`);
@@ -259,22 +212,22 @@ async function inputFor({ fleet, spec }: Site, { visit, service }: Reporter, tex
   return Readable.from([recoverInput(environment, text)]);
 }
 
-function readReports(site: Site, reporters: readonly Reporter[], say: Say): Promise<Report[]> {
+function readReports(site: Site, survey: Survey, reporters: readonly Reporter[], say: Say): Promise<Report[]> {
   say("Reading the servers' data");
   let doneCount = 0;
   return Promise.all(
     reporters.map(async (reporter) => {
-      const report = await reportOf(site, reporter);
+      const report = await reportOf(site, reporter, isOutdated(survey, reporter.visit));
       say(`  ${placeText(reporter.visit.place)}: read (${++doneCount} of ${reporters.length})`);
       return report;
     }),
   );
 }
 
-async function reportOf(site: Site, reporter: Reporter): Promise<Report> {
+async function reportOf(site: Site, reporter: Reporter, isOffline: boolean): Promise<Report> {
   const { visit, words } = reporter;
   const name = placeText(visit.place);
-  const script = recoverScript(site.spec, [...words, "--report"], false);
+  const script = recoverScript(site.spec, [...words, "--report"], { isOffline });
   const ssh = await site.fleet.login(visit.place);
   const input = await inputFor(site, reporter);
   const output = await ssh.run(script, { input, timeoutMs: TIMEOUT_MS }).catch((error: unknown) => {

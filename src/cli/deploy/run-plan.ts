@@ -1,11 +1,12 @@
 import { warning, type CheckResult } from "../../admin/finding.ts";
 import { brokerAddresses, brokersOf, hostOfBroker } from "../../deploy/cluster-file/brokers.ts";
 import type { ClusterSpec } from "../../deploy/cluster-file/spec.ts";
+import { hasData } from "../../deploy/identity/stored-data.ts";
 import { clientPort } from "../../deploy/node-files/securing.ts";
 import { installedJson, installedLines, planJson, planLines } from "../../deploy/plan/describe.ts";
 import { riskLines, riskReminder, risksOf } from "../../deploy/plan/risks.ts";
-import type { ReplicaStep, Step } from "../../deploy/plan/steps.ts";
-import { checkAvailability } from "../../deploy/preflight/replicas.ts";
+import type { Step } from "../../deploy/plan/steps.ts";
+import { checkAvailability } from "../../deploy/preflight/availability.ts";
 import { checkSharedReplicas } from "../../deploy/preflight/shared-hosts.ts";
 import { checkDowntime } from "../../deploy/preflight/skip.ts";
 import { Executor } from "../../deploy/roll/execute.ts";
@@ -14,7 +15,7 @@ import { saveState } from "../../deploy/saved-state/file.ts";
 import type { SavedState } from "../../deploy/saved-state/schema.ts";
 import { registryUrls } from "../../deploy/schema-registry/plan.ts";
 import { vaultDirectory } from "../../deploy/security/vault.ts";
-import { commonView, hasData, knownBrokerIds, type Survey } from "../../deploy/survey/facts.ts";
+import { commonView, knownBrokerIds, type Survey } from "../../deploy/survey/facts.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import { isOperational, toError } from "../../lib/error.ts";
@@ -55,6 +56,16 @@ export interface Prepared {
   readonly irreversible?: string | undefined;
 }
 
+/** The warnings that are repeated beside the question, since the plan's beginning may have left the screen. */
+const REPEATED_CODES = [
+  "reverses-deploy",
+  "clone-replaces-original",
+  "cluster-moved",
+  "emptied-server",
+  "outage",
+  "single-replica",
+];
+
 export function runPlan(
   options: PlanOptions,
   io: AdminIo,
@@ -79,14 +90,22 @@ export function runPlan(
     } = await prepare(surveyed);
     let report = security?.report;
     const { spec, host } = site;
-    const finish = async (): Promise<void> => {
+    const clients = spec.security ? clientPaths(vaultDirectory(spec)) : undefined;
+    const steps = hasProblem(accepting(options, found)) ? [] : plan();
+    const carryOut = async (): Promise<void> => {
+      await new Executor(site, {
+        timeoutMs: options.timeout,
+        waitsForCopies: options.isTimeoutGiven !== true,
+        source,
+        moveReplicas: (current, step) => moveReplicas(current, step, options, io),
+        say,
+      }).run(steps);
       report = await security?.finish();
       if (state !== undefined) for (const line of saveState(spec, state)) say(line);
     };
-    const clients = spec.security ? clientPaths(vaultDirectory(spec)) : undefined;
-    const steps = hasProblem(accepting(options, found)) ? [] : plan();
     const risks = risksOf(steps, survey);
-    const irreversible = steps.length === 0 ? undefined : warned;
+    const changesNothing = steps.every(({ kind }) => kind === "record");
+    const irreversible = changesNothing ? undefined : warned;
     const findings = [
       ...checkDowntime(spec, survey, steps, irreversible !== undefined),
       ...checkAvailability(spec, survey, steps),
@@ -128,14 +147,16 @@ export function runPlan(
     }
     const installed = installedLines(survey.servers);
     if (installed.length > 0) for (const line of [...installed, ""]) say(line);
-    if (steps.length === 0) {
-      if (options.plan !== true) await finish();
+    if (changesNothing) {
+      if (options.plan !== true) await carryOut();
       say(`Nothing to change: the servers match ${spec.file}.`);
       for (const line of report?.lines ?? []) say(line);
       return result(true);
     }
     for (const line of [...riskLines(risks), ...planLines(steps), ...(security?.notes ?? []), ...riskReminder(risks)])
       say(line);
+    for (const { code, message } of findingsOf(checks))
+      if (REPEATED_CODES.includes(code)) for (const line of ["", message]) say(line);
     if (irreversible !== undefined) for (const line of ["", `There is no way back. ${irreversible}`]) say(line);
     if (options.plan === true) return result(true);
     const beganAtMs = host.clock.monotonicMs();
@@ -150,15 +171,7 @@ export function runPlan(
         );
       security?.begin();
       hasBegun = true;
-      const move = (current: Site, step: ReplicaStep): Promise<void> => moveReplicas(current, step, options, io);
-      await new Executor(site, {
-        timeoutMs: options.timeout,
-        waitsForCopies: options.isTimeoutGiven !== true,
-        source,
-        moveReplicas: move,
-        say,
-      }).run(steps);
-      await finish();
+      await carryOut();
     } catch (error) {
       if (isOperational(error)) result(false, toError(error).message);
       throw error;
@@ -184,10 +197,13 @@ function addsBrokers(spec: ClusterSpec, { servers, departed, cluster }: Survey):
 }
 
 /** Turns the problems that a flag accepts into warnings. */
-function accepting({ acceptDataLoss, allowDowntime }: PlanOptions, checks: readonly CheckResult[]): CheckResult[] {
+export function accepting(
+  { acceptDataLoss, allowDowntime }: PlanOptions,
+  checks: readonly CheckResult[],
+): CheckResult[] {
   const codes = [
     ...(acceptDataLoss === true ? ["only-replica", "unclean-election"] : []),
-    ...(allowDowntime === true ? ["skip-downtime", "full-stop"] : []),
+    ...(allowDowntime === true ? ["skip-downtime", "full-stop", "cluster-moved"] : []),
   ];
   return checks.map((check) => ({
     ...check,

@@ -1,5 +1,6 @@
 import type { Finding } from "../../admin/finding.ts";
 import type { ClusterSpec } from "../../deploy/cluster-file/spec.ts";
+import { identify } from "../../deploy/identity/identify.ts";
 import type { Stage } from "../../deploy/plan/stages.ts";
 import { checkSecurityStages, rotationPending, stillOpen } from "../../deploy/preflight/security-stages.ts";
 import { checkSecurity } from "../../deploy/preflight/security.ts";
@@ -77,6 +78,8 @@ export async function prepareSecurity(
   const use = await plaintextUse(site, survey.servers);
   const directory = vaultDirectory(spec);
   const backUp = `Back up ${directory}: later runs need it. To log in, give --command-config ${clientPaths(directory).java}`;
+  // The client files name the brokers, and must go on working until the brokers have their new names.
+  const changesAddresses = survey.servers.some((visit) => ["renamed", "moved"].includes(identify(survey, visit).kind));
   const security: SecurityPlan = {
     stages: await securityStages(path, survey, nowMs),
     checkedSpec: { ...left.spec, ports: spec.ports },
@@ -86,7 +89,7 @@ export async function prepareSecurity(
         ? `Close the plaintext ports, and shut out ${someOf([...new Set(use.clients.map(({ address }) => address))])}?`
         : undefined,
     report: securityReport(site, use),
-    begin: () => writeVault(spec, site.vault ?? vault, site.rotation?.isAccepted),
+    begin: () => writeVault(spec, site.vault ?? vault, !changesAddresses && site.rotation?.isAccepted),
     async finish() {
       writeVault(spec, left.vault ?? vault, left.rotation?.isAccepted);
       const report = securityReport(left, await plaintextUse({ ...site, ...left }, survey.servers));

@@ -7,8 +7,8 @@ import { tunnelledTls } from "../../deploy/remote/tunnel-connection.ts";
 import { withSavedState } from "../../deploy/saved-state/file.ts";
 import { accessOf, readVault } from "../../deploy/security/vault.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
-import { UsageError } from "../../lib/error.ts";
-import type { Printable } from "../../lib/text/printable.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
+import { joined, type Printable } from "../../lib/text/printable.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { sudoPasswordFrom } from "./sudo-password.ts";
 
@@ -22,6 +22,8 @@ export interface SiteOptions {
 }
 
 const INTERRUPTS = { SIGINT: 130, SIGTERM: 143 } as const;
+const AFTER_DROPPED_CONNECTION =
+  "An ssh connection was dropped. The command is safe to repeat: once the server can be reached, run it again to go on.";
 
 /** Runs `work` with the cluster file's servers at hand. An interrupt ends the process, after `onInterrupt`. */
 export async function withSite<T>(
@@ -57,6 +59,9 @@ export async function withServers<T>(
   try {
     const host = { ...io.host, net: fleet.network, tls: tunnelledTls(io.host.tls) };
     return await work({ spec, fleet, skipped, host, vault, access: vault && accessOf(vault) });
+  } catch (error) {
+    if (!(error instanceof OperationalError) || !fleet.hasDroppedConnection) throw error;
+    throw new OperationalError(error.code, joined([error.text, AFTER_DROPPED_CONNECTION], "\n"), { cause: error });
   } finally {
     for (const signal of Object.keys(INTERRUPTS)) process.off(signal, interrupt);
     fleet.close();
@@ -81,4 +86,9 @@ export function findingsOf(checks: readonly CheckResult[]): (Finding & { readonl
 
 export function hasProblem(checks: readonly CheckResult[]): boolean {
   return findingsOf(checks).some(({ severity }) => severity === "problem");
+}
+
+/** For a command that reports problems in an error. */
+export function findingsText(findings: readonly Finding[]): string {
+  return findings.map(({ message, fix, commands }) => [message, fix, commands.join("; ")].join(" ").trim()).join(" ");
 }

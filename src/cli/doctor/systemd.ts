@@ -4,7 +4,7 @@ import { readdir, readFile, realpath } from "node:fs/promises";
 import { basename, resolve } from "node:path";
 import { promisify } from "node:util";
 import type { UnitFacts } from "../../admin/doctor/facts.ts";
-import { missingMount } from "../../admin/doctor/mounts.ts";
+import { DISKS_DROP_IN, missingMount } from "../../admin/doctor/mounts.ts";
 import { ignoreCodes, ignoreOperational, isError } from "../../lib/error.ts";
 import { ENVIRONMENT_PROPERTIES, unitEnvironment } from "../../lib/unit-environment.ts";
 
@@ -62,7 +62,10 @@ export async function serverUnits(): Promise<Unit[] | undefined> {
 
 export async function missingMountOf(path: string): Promise<string | undefined> {
   const directory = "/etc/systemd/system";
-  const names = (await namesIn(directory)).filter((name) => name.endsWith(".mount"));
+  const names = (await namesIn(directory)).flatMap((name) => {
+    if (name.endsWith(".service.d")) return `${name}/${DISKS_DROP_IN}`;
+    return name.endsWith(".mount") ? name : [];
+  });
   const files = ["/etc/fstab", "/proc/self/mounts", ...names.map((name) => `${directory}/${name}`)];
   const [fstab = "", mounted = "", ...units] = await Promise.all(files.map(textOf));
   // A link into a disk that is not mounted leads nowhere, which only the command can follow.

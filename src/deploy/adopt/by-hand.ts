@@ -20,6 +20,7 @@ import { isOlder } from "../kraft/versions.ts";
 import { listenersOf } from "../node-files/settings.ts";
 import type { Release } from "../survey/facts.ts";
 import type { Launch } from "../survey/launch.ts";
+import { withoutFormerJars } from "./class-path.ts";
 import { valuesOf, type Original } from "./original.ts";
 
 /** A service whose files deploy has not written. */
@@ -55,7 +56,7 @@ export function originalOf(found: ServiceByHand, { address, kafkaPort, hostCount
   if (settings.get("listeners")?.trim() === generatedListener) settings.delete("listeners");
   return {
     settings,
-    variables: new Map([...(launch?.variables ?? [])].filter(([name]) => !OWN_VARIABLES.includes(name))),
+    variables: withoutFormerJars([...(launch?.variables ?? [])].filter(([name]) => !OWN_VARIABLES.includes(name))),
     environmentFiles: launch?.environmentFiles ?? [],
   };
 }

@@ -16,10 +16,13 @@ import {
   type ClusterSpec,
   type HostSpec,
 } from "../cluster-file/spec.ts";
+import { formerAddresses } from "../identity/addresses.ts";
+import { hasData, hasPartitions } from "../identity/stored-data.ts";
 import { settingsPath, unitPath } from "../layout.ts";
 import { on } from "../preflight/servers.ts";
-import { hasData, hasPartitions, isServing, type ServerFacts, type Survey, type Visit } from "../survey/facts.ts";
+import { isServing, type ServerFacts, type Survey, type Visit } from "../survey/facts.ts";
 import { originalOf } from "./by-hand.ts";
+import { withoutFormerJars } from "./class-path.ts";
 import { inheritSaved } from "./from-saved.ts";
 import { inherit, type Inheritance } from "./inherit.ts";
 import {
@@ -75,7 +78,8 @@ export function withKeptSettings(given: ClusterSpec, survey: Survey): CheckedSpe
 }
 
 /** `NOTHING` if deploy has set the service up from the cluster file alone. Undefined if it is yet to be set up. */
-function originalOn(spec: ClusterSpec, { place, facts }: Visit, service: AdoptedService): Original | undefined {
+function originalOn(spec: ClusterSpec, visit: Visit, service: AdoptedService): Original | undefined {
+  const { place, facts } = visit;
   if (facts === undefined || facts.setup.errors.length > 0) return undefined;
   const path = settingsPath(spec, service);
   const bytes = facts.files.get(path);
@@ -96,13 +100,14 @@ function originalOn(spec: ClusterSpec, { place, facts }: Visit, service: Adopted
   if (unit !== undefined && facts.release?.engine === "apache") return NOTHING;
   const properties = decodeProperties(bytes, path);
   const found = { service, launch, properties, release: facts.release, myId: myIdOf(spec, place.id) };
+  const address = formerAddresses(visit).movedFrom ?? place.address;
   const original = originalOf(found, {
-    address: place.address,
+    address,
     kafkaPort: spec.ports.kafka,
     hostCount: spec.nodes.length,
   });
   const variables = new Map([...original.variables].filter(([name]) => unit?.includes(`${name}=`) ?? true));
-  return withoutAddress({ ...original, variables }, place.address);
+  return withoutAddress({ ...original, variables }, address);
 }
 
 /** The text of the service's unit, if a deploy has run on the server and may have written it. */
@@ -150,7 +155,7 @@ function withOriginal(spec: ClusterSpec, node: HostSpec, service: AdoptedService
     environmentFiles: spec.unset?.includes("EnvironmentFile") === true ? [] : stored.environmentFiles.filter(isOneLine),
   };
   const fitsUnit = ([name, value]: readonly [string, string]): boolean => isOneLine(name + value);
-  const adopted = { original, variables: new Map([...variables].filter(applies).filter(fitsUnit)) };
+  const adopted = { original, variables: withoutFormerJars([...variables].filter(applies).filter(fitsUnit)) };
   return {
     ...node,
     rack,

@@ -8,8 +8,8 @@ import { PROTOCOL } from "../kraft/settings.ts";
 import { SHARED_PROTOCOL } from "../kraft/versions.ts";
 import { ALL_SERVICES } from "../layout.ts";
 import type { Draft } from "../plan/draft.ts";
-import { differingIds, ensembleOf, leavers } from "../plan/ensemble.ts";
-import { isSameRelease, serverOf } from "../plan/planned-server.ts";
+import { differingIds, ensembleOf } from "../plan/ensemble.ts";
+import { isSameRelease } from "../plan/planned-server.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
 import { isServing, isStarted, skippedIds, unitOf, type Release, type Survey } from "../survey/facts.ts";
 
@@ -43,9 +43,8 @@ export function stopForProtocol(draft: Draft): void {
   const { spec, survey, listed } = draft;
   if (!needsFullStop(spec, survey)) return;
   const stop = (service: Service): void => {
-    const places = toStop(spec, survey, draft.target.release, service);
-    if (places.length > 0) draft.push({ kind: "stop", service, places });
-    for (const { id } of places) serverOf(listed, id).running.delete(service);
+    const ids = toStop(spec, survey, draft.target.release, service).map(({ id }) => id);
+    draft.stop(service, ids, "protocol");
   };
   // The way back has no such gate, since it may be the cure.
   const isUntouched = listed.every(({ release, running }) => release?.engine === "apache" && running.has("kafka"));
@@ -75,7 +74,7 @@ export function checkFullStop(
       problem("skip-stages", `${cause}, so the swap needs every node.`, `Bring node ${someOf(skipped)} back first.`),
     ];
   const others = Object.entries({
-    hosts: leavers(survey).length > 0 || differingIds(ensembleOf(spec, survey).members, membersOf(spec)).length > 0,
+    hosts: survey.departed.length > 0 || differingIds(ensembleOf(spec, survey).members, membersOf(spec)).length > 0,
     "security or secrets": changesSecurity,
   }).flatMap(([what, differs]) => (differs ? what : []));
   if (others.length > 0)

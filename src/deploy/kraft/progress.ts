@@ -1,9 +1,10 @@
 import { maxOf } from "../../lib/collections/lists.ts";
 import { CONTROLLER, type ClusterSpec, type MigrationStage, type Service } from "../cluster-file/spec.ts";
+import { hasData } from "../identity/stored-data.ts";
 import { settingsPath } from "../layout.ts";
 import type { Place } from "../remote/fleet.ts";
 import { valuesIn } from "../security/securing.ts";
-import { hasData, type ServerDirectory, type ServerFacts, type Survey } from "../survey/facts.ts";
+import type { ServerDirectory, ServerFacts, Survey } from "../survey/facts.ts";
 import { MIGRATES, PROTOCOL } from "./settings.ts";
 import { compareLines, lineOf, SHARED_PROTOCOL } from "./versions.ts";
 

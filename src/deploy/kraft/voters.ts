@@ -1,5 +1,4 @@
 import { CONTROLLER, controllersOf, type ClusterSpec, type MemberSpec } from "../cluster-file/spec.ts";
-import { leavers } from "../plan/ensemble.ts";
 import type { PlannedServer } from "../plan/planned-server.ts";
 import type { Step } from "../plan/steps.ts";
 import { isRunning, isSameNode, quorumIn, type Survey, type Visit } from "../survey/facts.ts";
@@ -27,7 +26,7 @@ export class Voters {
     this.lost = [];
     if (spec.kraft === undefined || !progressOf(spec, survey).usesQuorum) return;
     const quorum = quorumIn(survey.cluster);
-    const visits = [...survey.servers, ...leavers(survey)];
+    const visits = [...survey.servers, ...survey.departed];
     const votes = (visit: Visit): boolean => {
       const { place, facts, failure } = visit;
       if (failure?.kind === "skipped") return this.#isWanted(place);

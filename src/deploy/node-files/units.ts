@@ -1,4 +1,5 @@
 import type { Disk } from "../../host/disk.ts";
+import { withoutScriptJars } from "../adopt/class-path.ts";
 import { baseOf } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type Adopted, type ClusterSpec, type HostSpec, type Service } from "../cluster-file/spec.ts";
 import { dataDirectories, settingsFile } from "../layout.ts";
@@ -29,7 +30,7 @@ export function adoptedOf({ adopted }: HostSpec, service: Service): Adopted | un
 
 /** The cluster file's variables, and those that an adopted service keeps. */
 export function variablesOf(spec: ClusterSpec, node: HostSpec, service: Service): Map<string, string> {
-  return new Map([...(adoptedOf(node, service)?.variables ?? []), ...spec.environment[baseOf(service)]]);
+  return withoutScriptJars([...(adoptedOf(node, service)?.variables ?? []), ...spec.environment[baseOf(service)]]);
 }
 
 /** With the defaults, this is the shipped unit unchanged. */

@@ -57,6 +57,13 @@ function replicaText({ topic, factor, minIsr }: ReplicaChange): string {
   return `${topic} to ${parts.filter(Boolean).join(" and ")}`;
 }
 
+function startTitle(updates: readonly Update[]): string {
+  const restarts = updates.filter(({ restart }) => restart.length > 0).length;
+  if (restarts === 0) return updates.every(({ start }) => start.length === 0) ? "Enable units" : "Start";
+  if (updates.length === 1) return "Restart";
+  return restarts === updates.length ? "Restart these nodes at once" : "Start or restart these nodes at once";
+}
+
 export function stepTitle(step: Step): string | undefined {
   switch (step.kind) {
     case "stage":
@@ -65,8 +72,12 @@ export function stepTitle(step: Step): string | undefined {
       return `Stop ${step.service} on ${step.places.map(placeText).join(", ")}`;
     case "store-topic-ids":
       return "Store the ids of the topics that were created under Odradek";
+    case "expire-brokers":
+      return "Wait until no broker is registered at a former address";
+    case "write-owner":
+      return `Write ${step.path} again on ${placeText(step.place)}`;
     case "start":
-      return step.updates.every(({ start }) => start.length === 0) ? "Enable units" : "Start";
+      return startTitle(step.updates);
     case "roll":
       return "Restart one node at a time, each when the cluster is healthy";
     case "drain":
@@ -113,10 +124,8 @@ export function stepTitle(step: Step): string | undefined {
 }
 
 /** What happens to the services, such as "restart zookeeper and kafka". */
-export function actionText({ start, stop, enable, gate }: Update): string {
-  const restarted = gate === undefined ? [] : start.filter((service) => stop.includes(service));
-  const started = start.filter((service) => !restarted.includes(service));
-  return Object.entries({ enable, restart: restarted, start: started })
+export function actionText({ start, restart, enable }: Update): string {
+  return Object.entries({ enable, restart, start: start.filter((service) => !restart.includes(service)) })
     .filter(([, services]) => services.length > 0)
     .map(([verb, services]) => `${verb} ${listed(services)}`)
     .join(", ");
@@ -172,13 +181,14 @@ export function planLines(steps: readonly Step[]): string[] {
 
 export function planJson(steps: readonly Step[]): object[] {
   const placeJson = ({ id, address }: Place) => ({ id, address });
-  const updateJson = ({ place, release, files, enable, start, gate, resumes }: Update) => ({
+  const updateJson = ({ place, release, files, enable, start, restart, gate, resumes }: Update) => ({
     id: place.id,
     address: place.address,
     release: release === undefined ? null : { from: releaseJson(release.from), to: releaseJson(release.to) },
     files: files.map(fileJson),
     enable,
     start,
+    restart,
     interrupts: gate !== undefined,
     resumes,
   });
@@ -188,6 +198,8 @@ export function planJson(steps: readonly Step[]): object[] {
     if (kind === "begin") return step.stage.title === undefined ? [] : [{ kind, title: step.stage.title }];
     if (kind === "check" || kind === "protect" || kind === "store-topic-ids") return [{ kind }];
     if (kind === "save-group-configs" || kind === "carry-groups-over") return [{ kind }];
+    if (kind === "expire-brokers") return [{ kind }];
+    if (kind === "write-owner") return [{ kind, path: step.path, nodes: [placeJson(step.place)] }];
     if (kind === "stop") return [{ kind, service: step.service, nodes: step.places.map(placeJson) }];
     if (kind === "quorum") return [{ kind, action: step.action.name, title: stepTitle(step) }];
     if (kind === "replicate" || kind === "abandon") return [step];

@@ -1,12 +1,13 @@
 import type { Finding } from "../../admin/finding.ts";
 import { isFurther } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, FurtherBroker } from "../cluster-file/spec.ts";
+import { hasUnits } from "../identity/identify.ts";
 import { dataDirectories } from "../layout.ts";
+import { checkSshHosts } from "../preflight/identity.ts";
 import { checkClusterIds, checkOwnership, holdsOtherFiles } from "../preflight/installation.ts";
 import { checkAccess, on } from "../preflight/servers.ts";
 import type { Place } from "../remote/fleet.ts";
 import { servicesOn, type ServerFacts, type Survey } from "../survey/facts.ts";
-import { leavers } from "./ensemble.ts";
 
 export interface Removal {
   readonly place: Place;
@@ -15,11 +16,17 @@ export interface Removal {
   readonly data: readonly string[];
 }
 
-/** The servers that `destroy` clears, and what keeps it from doing so. */
-export function planDestroy(spec: ClusterSpec, survey: Survey): { removals: Removal[]; findings: Finding[] } {
-  const servers = [...survey.servers, ...leavers(survey)].flatMap(({ place, facts }) =>
-    facts === undefined ? [] : [{ node: place, facts }],
-  );
+export interface Destruction {
+  readonly removals: Removal[];
+  /** The nodes that the named servers remember, and that may still be in use. */
+  readonly spared: Place[];
+  readonly findings: Finding[];
+}
+
+/** Only the servers that the cluster file names are cleared. */
+export function planDestroy(spec: ClusterSpec, survey: Survey): Destruction {
+  const servers = survey.servers.flatMap(({ place, facts }) => (facts === undefined ? [] : [{ node: place, facts }]));
+  const spared = survey.departed.filter((visit) => visit.facts === undefined || hasUnits(visit));
   const named = (facts: ServerFacts): string[] =>
     servicesOn(facts).flatMap((service) => dataDirectories(spec, service));
   return {
@@ -30,9 +37,11 @@ export function planDestroy(spec: ClusterSpec, survey: Survey): { removals: Remo
         .filter((one) => one.exists && named(facts).includes(one.path) && !holdsOtherFiles(one))
         .map(({ path }) => path),
     })),
+    spared: spared.map(({ place }) => place),
     findings: [
       ...checkAccess(spec, survey.servers, { canSkip: false }),
       ...servers.flatMap(({ node, facts }) => on(node, checkOwnership(spec, facts))),
+      ...checkSshHosts(spec, survey),
       ...checkClusterIds(servers),
     ],
   };

@@ -12,15 +12,15 @@ import { Voters } from "../kraft/voters.ts";
 import { nodeFiles, type NodeFile } from "../node-files/files.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
 import type { SecretFiles } from "../security/secret-files.ts";
-import { isSameNode, knownBrokerIds, type Release, type Survey } from "../survey/facts.ts";
-import { ensembleOf, leavers, type DeployedEnsemble } from "./ensemble.ts";
+import { isSameNode, knownBrokerIds, type Release, type Survey, type Visit } from "../survey/facts.ts";
+import { ensembleOf, type DeployedEnsemble } from "./ensemble.ts";
 import { inRollOrder } from "./gate.ts";
 import { Invariants } from "./invariants.ts";
 import { isAmong } from "./member-change.ts";
 import { PlannedServer, serverOf } from "./planned-server.ts";
 import { furtherIdsOn, hasFurtherBrokers } from "./shared-hosts.ts";
 import type { Stage } from "./stages.ts";
-import type { Gate, Step, Update } from "./steps.ts";
+import type { Gate, Step, StopCause, Update } from "./steps.ts";
 
 /** What the servers are to become. */
 export interface Target {
@@ -54,11 +54,15 @@ export class Draft {
   constructor(target: Target, survey: Survey) {
     this.target = target;
     this.survey = survey;
-    const leaving = survey.isRecovered === true ? [] : leavers(survey);
+    this.ensemble = ensembleOf(target.spec, survey);
+    const isVacated = ({ place, facts }: Visit): boolean =>
+      this.ensemble.relocation !== undefined &&
+      facts === undefined &&
+      target.spec.nodes.some(({ id }) => id === place.id);
+    const leaving = survey.isRecovered === true ? [] : survey.departed.filter((visit) => !isVacated(visit));
     this.listed = survey.servers.map((visit) => new PlannedServer(visit, survey.cluster));
     this.leaving = leaving.map((visit) => new PlannedServer(visit, survey.cluster));
     this.servers = [...this.listed, ...this.leaving];
-    this.ensemble = ensembleOf(target.spec, survey);
     this.#members = this.ensemble.members;
     this.voters = new Voters(target.spec, survey);
     this.#invariants = new Invariants(survey, leaving, this.ensemble.changing, brokersOf(target.spec));
@@ -120,7 +124,7 @@ export class Draft {
     if (gated.length > 0) this.push({ kind: "roll", updates: inRollOrder(this.survey.cluster, gated) });
   }
 
-  /** The gate applies if a running service is stopped. The release changes only along with all that runs. */
+  /** The release changes only along with all that runs. */
   update(server: PlannedServer, node: HostSpec, services: readonly Service[], gate: Gate): Update | undefined {
     const { units, release, secretFiles } = this.target;
     const spec = this.#sharesHosts === undefined ? this.spec : { ...this.spec, sharesHosts: this.#sharesHosts };
@@ -131,11 +135,28 @@ export class Draft {
       const own = nodeFiles(spec, node, units, isBroker(service) ? known : this.members).filter(isOwn);
       return own.length === 0 ? [] : [...own, ...(secretFiles?.get(node.address) ?? []).filter(isOwn)];
     });
+    const isWhole = [...server.running].every((service) => files.some((file) => file.service === service));
+    return this.write(server, files, isWhole && this.listed.includes(server) ? release : undefined, gate);
+  }
+
+  /** Brings up the services that these files belong to. The gate applies if a running service is stopped. */
+  write(
+    server: PlannedServer,
+    files: readonly NodeFile[],
+    release: Release | undefined,
+    gate: Gate,
+  ): Update | undefined {
     const running = [...server.running];
-    const isWhole = running.every((service) => files.some((file) => file.service === service));
-    const update = server.update(files, isWhole && this.listed.includes(server) ? release : undefined);
+    const update = server.update(files, release);
     const interrupts = running.some((service) => update?.stop.includes(service));
     return update && { ...update, joins: false, gate: interrupts ? gate : undefined };
+  }
+
+  /** Stops a service on these listed nodes at once. */
+  stop(service: Service, ids: readonly number[], cause: StopCause): void {
+    const servers = ids.map((id) => serverOf(this.listed, id));
+    if (servers.length > 0) this.push({ kind: "stop", service, places: servers.map(({ place }) => place), cause });
+    for (const { running, started } of servers) for (const set of [running, started]) set.delete(service);
   }
 
   retire(server: PlannedServer, services: readonly Service[], gate: Gate | undefined): void {
@@ -148,7 +169,8 @@ export class Draft {
         services: installed,
         gate: isServing ? gate : undefined,
       });
-    for (const service of services) for (const set of [server.running, server.installed]) set.delete(service);
+    for (const service of services)
+      for (const set of [server.running, server.started, server.installed]) set.delete(service);
   }
 
   rollBrokers(servers: readonly PlannedServer[]): void {

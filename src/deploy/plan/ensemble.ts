@@ -1,5 +1,8 @@
 import { membersOf, type ClusterSpec, type MemberSpec } from "../cluster-file/spec.ts";
-import { hasData, isSameNode, type Survey, type Visit } from "../survey/facts.ts";
+import { isEntryOf } from "../identity/addresses.ts";
+import { haveAllMoved, isCurrent } from "../identity/identify.ts";
+import { hasData, hasZnodes } from "../identity/stored-data.ts";
+import { isSameNode, type Survey, type Visit } from "../survey/facts.ts";
 import { isAmong } from "./member-change.ts";
 
 /** Works out the running ensemble from the members' files, which differ while it is changing. */
@@ -11,16 +14,11 @@ export interface DeployedEnsemble {
   readonly changing: readonly number[];
   /** The members whose files have this list. */
   readonly holdersOf: (list: readonly MemberSpec[]) => MemberSpec[];
-}
-
-/** The listed server that a departed node is under another name, if any. */
-export function renamedTo({ servers }: Survey, { place, facts }: Visit): Visit | undefined {
-  return servers.find((one) => one.place.id === place.id && facts !== undefined && one.facts?.bootId === facts.bootId);
-}
-
-/** The departed nodes that are servers of their own. */
-export function leavers(survey: Survey): Visit[] {
-  return survey.departed.filter((visit) => renamedTo(survey, visit) === undefined);
+  /**
+   * Set if too many members have moved for a quorum at the former addresses. All nodes then stop, and `members` has the
+   * new addresses. It lacks those that are `leftBehind`, which nothing may connect to.
+   */
+  readonly relocation?: { readonly leftBehind: readonly MemberSpec[] };
 }
 
 export function differingIds(a: readonly MemberSpec[], b: readonly MemberSpec[]): number[] {
@@ -38,25 +36,60 @@ export function isEstablished({ servers, departed, isRecovered }: Survey): boole
 export function ensembleOf(spec: ClusterSpec, survey: Survey): DeployedEnsemble {
   const wanted = membersOf(spec);
   if (wanted.length === 0 || !isEstablished(survey)) return { members: wanted, changing: [], holdersOf: () => [] };
-  const currentName = (member: MemberSpec): MemberSpec => {
-    const old = survey.departed.find(({ place }) => isSameNode(place, member));
-    const { id, address } = (old && renamedTo(survey, old))?.place ?? member;
-    return { id, address: address === "0.0.0.0" ? (wanted.find((one) => one.id === id)?.address ?? address) : address };
-  };
+  if (haveAllMoved(survey)) return atNewAddresses(spec, survey);
+  const inPlace = fromFiles(spec, survey, (member) => {
+    const listed = survey.servers.find(({ place }) => place.id === member.id);
+    return listed !== undefined && (member.address === "0.0.0.0" || isEntryOf(listed, member)) ? listed.place : member;
+  });
+  const isUsable = (ensemble: DeployedEnsemble): boolean =>
+    ensemble.changing.length <= 1 && hasEnoughData(survey, ensemble);
+  if (isUsable(inPlace) || survey.departed.some(({ facts }) => hasZnodes(facts))) return inPlace;
+  const relocated = atNewAddresses(spec, survey);
+  return isUsable(relocated) ? relocated : inPlace;
+}
+
+/** The members that can be reached and have their data. */
+export function keepersOf({ servers, departed }: Survey, { members }: DeployedEnsemble): Visit[] {
+  return [...servers, ...departed].filter(({ place, facts }) => hasZnodes(facts) && isAmong(members, place));
+}
+
+export function sizeOf({ members, relocation }: DeployedEnsemble): number {
+  return members.length + (relocation?.leftBehind.length ?? 0);
+}
+
+/** Fewer members may have missed a write, and empty ones could outvote them. */
+export function hasEnoughData(survey: Survey, ensemble: DeployedEnsemble): boolean {
+  return 2 * keepersOf(survey, ensemble).length >= sizeOf(ensemble);
+}
+
+function atNewAddresses(spec: ClusterSpec, survey: Survey): DeployedEnsemble {
+  const listedAs = ({ id }: MemberSpec): MemberSpec | undefined => spec.nodes.find((node) => node.id === id);
+  const ensemble = fromFiles(spec, survey, (member) => listedAs(member) ?? member);
+  const leftBehind = ensemble.members.filter((member) => listedAs(member) === undefined);
+  const members = ensemble.members.filter((member) => !leftBehind.includes(member));
+  return { ...ensemble, members, relocation: { leftBehind } };
+}
+
+/** `locate` gives the address that an entry of a member's list has now. */
+function fromFiles(spec: ClusterSpec, survey: Survey, locate: (member: MemberSpec) => MemberSpec): DeployedEnsemble {
+  const wanted = membersOf(spec);
+  const located = (member: MemberSpec): MemberSpec => ({ id: member.id, address: locate(member).address });
   const filesOf = (visits: readonly Visit[], hasUnit: boolean) =>
     visits.flatMap(({ place, facts }) => {
       const listed = facts?.setup.members;
       if (facts === undefined || listed === undefined || !hasData(facts, "zookeeper")) return [];
       // A former member keeps its file, so files without a unit count only after `destroy`.
       const counts = hasUnit ? facts.units.zookeeper.isLoaded : !facts.units.kafka.isLoaded;
-      return counts ? [{ place, list: (listed.length === 0 ? [place] : listed).map(currentName) }] : [];
+      return counts ? [{ place, list: (listed.length === 0 ? [place] : listed).map(located) }] : [];
     });
-  const [staying, leaving] = [filesOf(survey.servers, true), filesOf(survey.departed, true)];
+  const current = survey.servers.filter((visit) => isCurrent(survey, visit));
+  const [staying, leaving] = [filesOf(current, true), filesOf(survey.departed, true)];
   const destroyed = filesOf(survey.servers, false);
   const files =
     [
       [...staying, ...leaving.filter(({ place }) => staying.some(({ list }) => isAmong(list, place)))],
       leaving,
+      filesOf(survey.servers, true),
       destroyed.filter(({ place }) => isAmong(wanted, place)),
       destroyed,
     ].find((found) => found.length > 0) ?? [];

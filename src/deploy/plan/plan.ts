@@ -2,13 +2,17 @@ import { pushAll } from "../../lib/collections/lists.ts";
 import { brokerAt, brokersAmong, brokersOf, hostOfBroker, isBroker } from "../cluster-file/brokers.ts";
 import { CONTROLLER, membersOf, type BrokerService, type MemberSpec, type Service } from "../cluster-file/spec.ts";
 import { stopForProtocol } from "../engine/full-stop.ts";
+import { formerPlaces, isRosterConfirmed, wasContacted } from "../identity/departed.ts";
+import { hasData, hasPartitions } from "../identity/stored-data.ts";
 import { ALL_SERVICES, servicesWith } from "../layout.ts";
-import { commonView, hasData, hasPartitions, isSameNode, type Survey } from "../survey/facts.ts";
+import { commonView, isSameNode, type Survey } from "../survey/facts.ts";
 import { redirectBrokers, SeatChange } from "./change-seat.ts";
 import { Draft, type Target } from "./draft.ts";
 import { differingIds, isEstablished } from "./ensemble.ts";
 import { isAmong, isMajority } from "./member-change.ts";
+import { certifyNewNames, expireFormerBrokers, stopOutdated } from "./new-addresses.ts";
 import { onlyCopies, possibleHolders } from "./only-copies.ts";
+import { rewriteOwnerFiles } from "./owner-files.ts";
 import { isSameRelease, serverOf, type PlannedServer } from "./planned-server.ts";
 import { canMoveReplicas, narrowings, tooWide, widenings } from "./replicas.ts";
 import { withoutSkipped } from "./skip.ts";
@@ -22,10 +26,14 @@ const BROKERS = ALL_SERVICES.filter(isBroker);
  */
 export function planDeploy(target: Target, survey: Survey): Step[] {
   const draft = new Draft({ ...target, ...target.stages?.[0] }, survey);
+  for (const step of rewriteOwnerFiles(draft.spec, survey)) draft.push(step);
+  stopOutdated(draft);
   stopForProtocol(draft);
+  certifyNewNames(draft);
   retireStrays(draft);
   regainQuorum(draft);
   startMembersWithData(draft);
+  expireFormerBrokers(draft);
   const moving = movingIds(draft);
   abandonLostPartitions(draft, moving);
   repair(draft, moving);
@@ -54,7 +62,7 @@ function regainQuorum(draft: Draft): void {
   const canHaveQuorum = (): boolean => isMajority(usableMembers(draft), draft.members);
   const { changing } = draft.ensemble;
   if (changing.length > 0 || !canHaveQuorum())
-    for (const { place, running } of draft.servers)
+    for (const { place, running } of draft.ensemble.relocation === undefined ? draft.servers : [])
       if (draft.survey.cluster.members.get(place.address)?.kind === "waiting") running.add("zookeeper");
   for (const id of changing) seatChange(draft, id)?.resume();
   const usable = usableMembers(draft);
@@ -279,8 +287,11 @@ function rollStages(draft: Draft): void {
 /** Puts the uploads first and the health check last, between two records of the nodes. */
 function framed(draft: Draft): Step[] {
   const roster = draft.listed.map(({ place }) => place);
-  const former = draft.survey.departed.map(({ place }) => place);
-  if (draft.steps.length === 0 && former.length === 0) return [];
+  const { servers, departed } = draft.survey;
+  // The next run would contact any node that this one records.
+  const former = [...departed.filter(wasContacted).map(({ place }) => place), ...servers.flatMap(formerPlaces)];
+  if (draft.steps.length === 0 && former.length === 0)
+    return isRosterConfirmed(servers) ? [] : [{ kind: "record", roster }];
   const isStaged = (place: MemberSpec): boolean =>
     draft.survey.servers.some(
       (one) => isSameNode(one.place, place) && one.facts?.staged === draft.target.release.fingerprint,

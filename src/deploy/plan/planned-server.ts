@@ -3,11 +3,12 @@ import { decodeProperties } from "../../lib/java/properties.ts";
 import { hasOriginal } from "../adopt/original.ts";
 import { isBroker } from "../cluster-file/brokers.ts";
 import type { BrokerService, Service } from "../cluster-file/spec.ts";
+import { hasZnodes } from "../identity/stored-data.ts";
 import { ALL_SERVICES, servicesWith } from "../layout.ts";
 import { fileChanges } from "../node-files/changes.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import type { Place } from "../remote/fleet.ts";
-import { hasZnodes, isRunning, unitOf, type ClusterView, type Release, type Visit } from "../survey/facts.ts";
+import { isRunning, isStarted, unitOf, type ClusterView, type Release, type Visit } from "../survey/facts.ts";
 import type { FileUpdate, Update } from "./steps.ts";
 
 /** An installation by hand is judged by its build and its Node.js. Many builds of Odradek are 0.1.0, so that number proves nothing. */
@@ -24,6 +25,8 @@ export class PlannedServer {
   readonly place: Place;
   readonly isReachable: boolean;
   readonly running: Set<Service>;
+  /** The services that have a process, even if they have not joined the cluster. */
+  readonly started: Set<Service>;
   /** The services that have a unit. */
   readonly installed: Set<Service>;
   /** Whether its member has the ensemble's data. */
@@ -40,6 +43,7 @@ export class PlannedServer {
     this.place = { id: place.id, address: place.address, sshHost: place.sshHost };
     this.isReachable = facts !== undefined;
     this.running = where((service) => isRunning(cluster, visit, service));
+    this.started = where((service) => isStarted(unitOf(facts, service)));
     this.installed = where((service) => unitOf(facts, service).isLoaded);
     this.hasZnodes = hasZnodes(facts);
     this.release = facts?.release;
@@ -87,15 +91,17 @@ export class PlannedServer {
     const start = services.filter((service) => resumes || stop.includes(service) || !this.running.has(service));
     if (start.length === 0 && enable.length === 0) return undefined;
 
+    const restart = start.filter((service) => stop.includes(service) && this.started.has(service));
+    for (const service of stop) this.started.delete(service);
     const exchange = release && { from: this.release, to: release };
     this.release = release ?? this.release;
     for (const { file } of changed) this.#files.set(file.path, Buffer.from(file.content));
     for (const service of services) {
-      for (const set of [this.running, this.installed, this.#enabled]) set.add(service);
+      for (const set of [this.running, this.started, this.installed, this.#enabled]) set.add(service);
       this.#toRestart.delete(service);
     }
     this.#isUnfinished = this.#toRestart.size > 0;
-    return { place: this.place, release: exchange, files: changed, enable, stop, start, resumes };
+    return { place: this.place, release: exchange, files: changed, enable, stop, start, restart, resumes };
   }
 }
 

@@ -8,10 +8,11 @@ import { maxOf, minOf } from "../../lib/collections/lists.ts";
 import { decodeProperties } from "../../lib/java/properties.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
+import { hasData } from "../identity/stored-data.ts";
 import { SHARE_STATE_DEFAULTS, SHARE_STATE_TOPIC, shareStateSettings } from "../kraft/groups/state-topic.ts";
 import { settingsPath } from "../layout.ts";
 import { brokerSettings } from "../node-files/settings.ts";
-import { commonView, hasData, skippedIds, type Survey } from "../survey/facts.ts";
+import { commonView, skippedIds, type Survey } from "../survey/facts.ts";
 import type { ReplicaChange } from "./steps.ts";
 
 /** Keeps the topics' replicas and min.insync.replicas in step with the number of hosts. */

@@ -1,7 +1,7 @@
 import { brokersOf } from "../cluster-file/brokers.ts";
 import { controllersOf, membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { ALL_SERVICES } from "../layout.ts";
-import { isRunning, unitOf, type Survey } from "../survey/facts.ts";
+import { isRunning, isStarted, unitOf, type Survey } from "../survey/facts.ts";
 import { inRollOrder } from "./gate.ts";
 import { withoutSkipped } from "./skip.ts";
 import { restartOf, type Step, type Update } from "./steps.ts";
@@ -17,7 +17,8 @@ export function planRestart(spec: ClusterSpec, survey: Survey, ids: readonly num
         const services = ALL_SERVICES.filter(
           (service) => unitOf(visit.facts, service).isLoaded && isRunning(cluster, visit, service) === running,
         );
-        return { ...restartOf(visit.place, services), gate: running ? gate : undefined };
+        const started = services.filter((service) => isStarted(unitOf(visit.facts, service)));
+        return { ...restartOf(visit.place, services, started), gate: running ? gate : undefined };
       })
       .filter(({ start }) => start.length > 0);
   const steps = [

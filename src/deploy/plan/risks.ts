@@ -11,10 +11,11 @@ import { NODE_IDENTITY_FILE } from "../../node/security/settings.ts";
 import { memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { impliedSettings } from "../adopt/by-hand.ts";
 import { valuesOf } from "../adopt/original.ts";
+import { hasData } from "../identity/stored-data.ts";
 import { fileChanges, unitVariables } from "../node-files/changes.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import { listenersOf } from "../node-files/settings.ts";
-import { hasData, isSameNode, isStarted, unitOf, type ServerFacts, type Survey } from "../survey/facts.ts";
+import { isSameNode, isStarted, unitOf, type ServerFacts, type Survey } from "../survey/facts.ts";
 import { updatesOf, type Step } from "./steps.ts";
 
 /** Picks out of a plan what deletes data or changes access, so that it can be shown before the steps. */

@@ -1,3 +1,4 @@
+import type { DirectoryOwner } from "../../kafka/config/meta-properties.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import type { Broker } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, MemberSpec, Service } from "../cluster-file/spec.ts";
@@ -44,6 +45,8 @@ export interface Update {
   /** Stopped first, if they run. */
   readonly stop: readonly Service[];
   readonly start: readonly Service[];
+  /** Those of `start` that are stopped while they have a process, whether or not it serves. */
+  readonly restart: readonly Service[];
   /** Whether it completes the update of an interrupted run. */
   readonly resumes: boolean;
   /** A member that joins starts empty. What it has from an earlier membership is set aside. */
@@ -83,6 +86,8 @@ interface RegistryInstance {
   readonly unit: string;
 }
 
+export type StopCause = "protocol" | "addresses";
+
 export type Step =
   /** Uploads and unpacks the tarball beside the running programs. */
   | { readonly kind: "stage"; readonly places: readonly Place[] }
@@ -98,7 +103,11 @@ export type Step =
       };
     }
   /** Begins an outage: the service stops on all of these at once, until a later step starts it. */
-  | { readonly kind: "stop"; readonly service: Service; readonly places: readonly Place[] }
+  | { readonly kind: "stop"; readonly service: Service; readonly places: readonly Place[]; readonly cause: StopCause }
+  /** Waits until these members know of no broker's session, except those with these ids. */
+  | { readonly kind: "expire-brokers"; readonly members: readonly MemberSpec[]; readonly except: readonly number[] }
+  /** Writes the meta.properties that a running broker has lost. */
+  | { readonly kind: "write-owner"; readonly place: Place; readonly path: string; readonly owner: DirectoryOwner }
   /** Writes the topic ids that Odradek derives into the topics' znodes, where Apache Kafka looks for them. */
   | { readonly kind: "store-topic-ids" }
   /** In parallel, because nothing that serves is stopped. */
@@ -151,7 +160,7 @@ export function isReversible({ release, files, resumes }: Update): boolean {
 }
 
 /** Restarts services with the files that they have. */
-export function restartOf(place: Place, services: readonly Service[]): Omit<Update, "gate"> {
+export function restartOf(place: Place, services: readonly Service[], restart = services): Omit<Update, "gate"> {
   const unchanged = { release: undefined, files: [], enable: [], resumes: false, joins: false };
-  return { place, stop: services, start: services, ...unchanged };
+  return { place, stop: services, start: services, restart, ...unchanged };
 }

@@ -1,10 +1,15 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
+import { hasMoved } from "../identity/addresses.ts";
+import { wasContacted } from "../identity/departed.ts";
+import { changesEngine } from "../identity/stored-data.ts";
 import { ALL_SERVICES } from "../layout.ts";
-import { differingIds, ensembleOf, isEstablished, leavers } from "../plan/ensemble.ts";
+import { differingIds, ensembleOf, hasEnoughData, isEstablished, keepersOf, sizeOf } from "../plan/ensemble.ts";
 import { isAmong } from "../plan/member-change.ts";
-import { changesEngine, hasZnodes, isRunning, isServing, quorumIn, type Survey, type Visit } from "../survey/facts.ts";
+import { isRunning, isServing, quorumIn, type Survey, type Visit } from "../survey/facts.ts";
+import { checkMoves, checkRenames } from "./addresses.ts";
+import { checkOutdatedFile } from "./outdated-file.ts";
 import { checkOnlyCopies, checkRoom } from "./replicas.ts";
 import { on } from "./servers.ts";
 import { checkBrokerCounts } from "./shared-hosts.ts";
@@ -15,8 +20,11 @@ import { checkSkipped } from "./skip.ts";
 export function checkChanges(spec: ClusterSpec, survey: Survey): Finding[] {
   return [
     ...checkResponse(spec, survey),
+    ...checkOutdatedFile(spec, survey),
+    ...checkMoves(spec, survey),
+    ...checkRenames(spec, survey),
     ...checkEnsemble(spec, survey),
-    ...leavers(survey).flatMap((visit) => on(visit.place, checkLeaver(spec, survey, visit))),
+    ...survey.departed.flatMap((visit) => on(visit.place, checkLeaver(spec, survey, visit))),
     ...checkSkipped(spec, survey),
     ...checkBrokerCounts(spec, survey),
     ...checkOnlyCopies(spec, survey),
@@ -46,7 +54,8 @@ export function checkResponse({ ports, security }: ClusterSpec, { servers, clust
 
 function checkEnsemble(spec: ClusterSpec, survey: Survey): Finding[] {
   if (!isEstablished(survey)) return [];
-  const { members, changing } = ensembleOf(spec, survey);
+  const ensemble = ensembleOf(spec, survey);
+  const { members, changing } = ensemble;
   if (changing.length > 1)
     return [
       problem(
@@ -56,15 +65,12 @@ function checkEnsemble(spec: ClusterSpec, survey: Survey): Finding[] {
       ),
     ];
   const findings: Finding[] = [];
-  const keepers = [...survey.servers, ...survey.departed].filter(
-    ({ place, facts }) => hasZnodes(facts) && isAmong(members, place),
-  );
-  // Fewer may have missed a write, and empty members could outvote them.
-  if (2 * keepers.length < members.length)
+  const keepers = keepersOf(survey, ensemble);
+  if (!hasEnoughData(survey, ensemble))
     findings.push(
       problem(
         "quorum-lost",
-        `Only ${keepers.length} of ${counted(members.length, "ZooKeeper member")} can be reached and have their data.`,
+        `Only ${keepers.length} of ${counted(sizeOf(ensemble), "ZooKeeper member")} can be reached and have their data.`,
         `Bring another member back. If their data is lost, run "odradek recover -f ${spec.file}", which keeps the records that are left.`,
       ),
     );
@@ -92,9 +98,18 @@ function checkEnsemble(spec: ClusterSpec, survey: Survey): Finding[] {
   return findings;
 }
 
-function checkLeaver(spec: ClusterSpec, { cluster }: Survey, visit: Visit): Finding[] {
-  const { failure } = visit;
+function checkLeaver(spec: ClusterSpec, { servers, cluster }: Survey, visit: Visit): Finding[] {
+  const { place, failure } = visit;
   const isAlive = ALL_SERVICES.some((service) => isRunning(cluster, visit, service));
+  if (failure?.kind === "unconfirmed" && isAlive)
+    return [
+      problem(
+        "former-node-runs",
+        `it is not in ${spec.file} and still runs. The address or ssh of every other host has changed since the last deploy, ` +
+          `so ${place.sshHost} may now lead to another server.`,
+        "Deploy once with this node in the file, and remove it then.",
+      ),
+    ];
   if (failure !== undefined && isAlive)
     return [
       problem(
@@ -103,7 +118,12 @@ function checkLeaver(spec: ClusterSpec, { cluster }: Survey, visit: Visit): Find
         "Make it reachable with ssh, stop its two services by hand, or put it back in the file.",
       ),
     ];
-  if (failure === undefined) return [];
+  const isVacated = servers.some((one) => one.place.id === place.id && hasMoved(one));
+  if (failure === undefined || isVacated) return [];
+  if (!wasContacted(visit))
+    return [
+      warning("former-node-lost", "the cluster goes on without it. The server at that address is left as it is.", ""),
+    ];
   return [
     warning(
       "former-node-lost",

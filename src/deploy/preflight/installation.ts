@@ -2,12 +2,13 @@ import { problem, type Finding } from "../../admin/finding.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { brokerAt, furtherBrokers } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec } from "../cluster-file/spec.ts";
+import { CHECKPOINT_FILE, hasData } from "../identity/stored-data.ts";
 import { dataDirectories, PROGRAM_ENTRIES, settingsPath } from "../layout.ts";
 import { fileChanges } from "../node-files/changes.ts";
 import { nodeFiles } from "../node-files/files.ts";
 import type { Target } from "../plan/draft.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
-import { hasData, isStarted, servicesOn, unitOf, type ServerDirectory, type ServerFacts } from "../survey/facts.ts";
+import { isStarted, servicesOn, unitOf, type ServerDirectory, type ServerFacts } from "../survey/facts.ts";
 import { servicesOf, type Server } from "./servers.ts";
 
 /** The checks of what a server already has: nothing that is deployed may separate a service from its data. */
@@ -108,7 +109,8 @@ const KNOWN_ENTRY = /^(meta\.properties|\.lock|myid|version-2|bootstrap\.checkpo
 const HARMLESS_ENTRY = /^(lost\+found|README\.md|\.odradek-ballast(\.tmp)?)$|\.(out|log)(\.[\w.-]+)?$/;
 
 /** A data directory is given to the services' user, and `destroy --data` empties it. */
-export function holdsOtherFiles({ entries }: ServerDirectory): boolean {
+export function holdsOtherFiles({ entries, hasSegments }: ServerDirectory): boolean {
+  if (hasSegments === true || entries.includes(CHECKPOINT_FILE)) return false;
   return !entries.some((name) => KNOWN_ENTRY.test(name)) && entries.some((name) => !HARMLESS_ENTRY.test(name));
 }
 
@@ -133,7 +135,8 @@ function checkDirectories(spec: ClusterSpec, { node, facts }: Server): Finding[]
           "id-mismatch",
           `${path} holds the data of broker ${owner.brokerId}.`,
           further === undefined
-            ? `Give this host "id: ${owner.brokerId}" in ${spec.file}. If that broker has left the cluster, delete its data.`
+            ? `If it is that broker, give this host "id: ${owner.brokerId}" in ${spec.file}. If it is a clone, or that broker ` +
+                `has left the cluster, stop its services and delete its data with "odradek fresh ${spec.paths.install} --yes".`
             : `It is needed for broker ${brokerAt(node, further).id}. Move it away, or delete it if that broker has left the cluster.`,
         ),
       );

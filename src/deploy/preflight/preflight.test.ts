@@ -4,7 +4,7 @@ import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { planDestroy } from "../plan/destroy.ts";
 import { planDeploy } from "../plan/plan.ts";
 import type { ServerFacts } from "../survey/facts.ts";
-import { checkAvailability } from "./replicas.ts";
+import { checkAvailability } from "./availability.ts";
 import { preflight } from "./preflight.ts";
 import type { Offer } from "./release.ts";
 
@@ -108,7 +108,8 @@ test("the plan says that a topic with one replica will be unavailable", () => {
     return checkAvailability(spec, survey, planDeploy({ spec, units: UNITS, release: RELEASE }, survey));
   };
   expect(warnings([2])).toMatchObject([{ code: "single-replica", message: expect.stringContaining("orders") }]);
-  expect(warnings([2, 3])).toEqual([]);
+  expect(warnings([2, 3])).toMatchObject([{ code: "outage", message: expect.stringMatching(/acks=all.*orders/) }]);
+  expect(warnings([1, 2, 3])).toEqual([]);
 });
 
 test("destroy does not count a directory with other files as data", () => {

@@ -3,8 +3,10 @@ import { withKeptOptions } from "../adopt/named-files.ts";
 import { engineProblems } from "../engine/problems.ts";
 import type { Target } from "../plan/draft.ts";
 import { skippedIds, type Survey } from "../survey/facts.ts";
+import { checkNames } from "./addresses.ts";
 import { checkChanges } from "./changes.ts";
 import { checkFirewall, checkSelinux } from "./hardening.ts";
+import { checkIdentities, needsFresh } from "./identity.ts";
 import { checkClusterIds, checkInstallation } from "./installation.ts";
 import { checkRelease, engineFindings, type Offer } from "./release.ts";
 import {
@@ -44,6 +46,11 @@ export function preflight(
   });
   const needsOne = servers.length === 0 ? "no server can be read" : undefined;
   const needsAll = servers.length + skippedIds(survey).length < spec.nodes.length ? "needs every server" : undefined;
+  const identities = checkIdentities(spec, survey);
+  const clones = survey.servers.filter((visit) => needsFresh(survey, visit)).map(({ place }) => place.id);
+  // Advice that rests on a mistaken server would contradict the advice on that server.
+  const isMistaken = identities.some(({ severity }) => severity === "problem");
+  const needsNodes = needsAll ?? (isMistaken ? "needs the right servers" : undefined);
   return [
     result("settings", "Cluster file", [
       ...spec.warnings.map((message) => warning("config-warning", message, "")),
@@ -60,6 +67,7 @@ export function preflight(
       "Ports",
       each((one) => [
         ...checkFreePorts(spec, one),
+        ...checkNames(spec, survey, one),
         ...checkRoutes(spec, one, servers),
         ...checkFirewall(spec, one.node, one.facts),
       ]),
@@ -76,8 +84,9 @@ export function preflight(
       "installation",
       "Existing installation",
       [
+        ...identities,
         ...each((one) => [
-          ...checkInstallation(target, one),
+          ...(clones.includes(one.node.id) ? [] : checkInstallation(target, one)),
           ...checkSelinux(spec, one.facts),
           ...checkMemory(spec, one),
         ]),
@@ -87,6 +96,6 @@ export function preflight(
     ),
     ...(spec.security || security.length > 0 ? [result("security", "Security", security, needsOne)] : []),
     ...(spec.kraft || upgrade.length > 0 ? [result("upgrade", "Protocol and KRaft", upgrade, needsAll)] : []),
-    result("changes", "Changes to the cluster", needsAll === undefined ? checkChanges(spec, survey) : [], needsAll),
+    result("changes", "Changes to the cluster", needsNodes === undefined ? checkChanges(spec, survey) : [], needsNodes),
   ];
 }

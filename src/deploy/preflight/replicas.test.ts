@@ -8,7 +8,8 @@ import { withSafeMinIsr } from "../plan/replicas.ts";
 import { planRestart } from "../plan/restart.ts";
 import { updatesOf, type Step } from "../plan/steps.ts";
 import type { ServerFacts, Survey } from "../survey/facts.ts";
-import { checkAvailability, checkOnlyCopies, checkRoom } from "./replicas.ts";
+import { checkAvailability } from "./availability.ts";
+import { checkOnlyCopies, checkRoom } from "./replicas.ts";
 import { checkRestart } from "./restart.ts";
 import { checkDowntime, checkSkipped } from "./skip.ts";
 

@@ -1,14 +1,13 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
-import { brokersAmong, hostOfBroker } from "../cluster-file/brokers.ts";
+import { hostOfBroker } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
-import { leavers } from "../plan/ensemble.ts";
+import { hasMoved } from "../identity/addresses.ts";
 import { onlyCopies, possibleHolders } from "../plan/only-copies.ts";
-import { alterCommand, belowMinIsr, canMoveReplicas, tooWide, widenings } from "../plan/replicas.ts";
-import { updatesOf, type Step } from "../plan/steps.ts";
+import { belowMinIsr, tooWide } from "../plan/replicas.ts";
 import { placeText } from "../remote/fleet.ts";
-import { commonView, type Survey } from "../survey/facts.ts";
+import type { Survey } from "../survey/facts.ts";
 
 /** The checks of what a plan does to the partitions. */
 
@@ -17,11 +16,15 @@ export function checkOnlyCopies(spec: ClusterSpec, survey: Survey, restarted?: r
   const accept = `To give them up, ${restarted === undefined ? "add" : "run odradek deploy with"} --accept-data-loss.`;
   const isTouched = (id: number): boolean => restarted?.includes(hostOfBroker(id)) ?? true;
   const nameOf = (id: number): string => {
-    const visit = [...leavers(survey), ...survey.servers].find(({ place }) => place.id === hostOfBroker(id));
+    const visit = [...survey.departed, ...survey.servers].find(({ place }) => place.id === hostOfBroker(id));
     if (visit === undefined) return `broker ${id}`;
     return visit.place.id === id ? placeText(visit.place) : `broker ${id} on ${placeText(visit.place)}`;
   };
   if (survey.cluster.brokers.size === 0) {
+    const toFindOut = survey.servers.some(hasMoved)
+      ? `To keep them, list that node in ${spec.file} with its data.`
+      : `Run "systemctl start zookeeper kafka${spec.sharesHosts === true ? " kafka-N" : ""}" ` +
+        "on the other servers to find out, and not on this one.";
     return possibleHolders(spec, survey)
       .filter(isTouched)
       .map((id) =>
@@ -29,8 +32,7 @@ export function checkOnlyCopies(spec: ClusterSpec, survey: Survey, restarted?: r
           "only-replica",
           `${nameOf(id)}: its data is missing or leaves the cluster. No broker responds, ` +
             "so it is unknown whether that includes the only in-sync copy of any partitions.",
-          `Run "systemctl start zookeeper kafka${spec.sharesHosts === true ? " kafka-N" : ""}" ` +
-            `on the other servers to find out, and not on this one. ${accept}`,
+          `${toFindOut} ${accept}`,
         ),
       );
   }
@@ -69,31 +71,6 @@ export function checkRoom(spec: ClusterSpec, survey: Survey): Finding[] {
       `${counted(length, spec.sharesHosts === true ? "host" : "broker")} will remain, ` +
         `so these topics will have only ${counted(length, "replica")}: ${topics.join(", ")}.`,
       `To keep their replicas, add a host to ${spec.file}.`,
-    ),
-  ];
-}
-
-/** What clients will notice of these steps. */
-export function checkAvailability(spec: ClusterSpec, survey: Survey, steps: readonly Step[]): Finding[] {
-  const restarted = updatesOf(steps)
-    .flatMap(({ gate, place, stop }) => (gate === undefined ? [] : brokersAmong(place, stop)))
-    .map(({ id }) => id);
-  const single = (commonView(survey.cluster)?.topics ?? [])
-    .filter(({ partitions }) =>
-      partitions.some(({ replicas }) => replicas.length === 1 && replicas.some((id) => restarted.includes(id))),
-    )
-    .map(({ name }) => name)
-    .filter((name) => !canMoveReplicas(survey) || !widenings(spec, survey).some(({ topic }) => topic === name));
-  if (single.length === 0) return [];
-  const isPossible = canMoveReplicas(survey) && survey.cluster.brokers.size > 1;
-  const advice = isPossible
-    ? `To avoid that, first run "${alterCommand(spec, survey.cluster.brokers.size)}".`
-    : `To avoid that next time, run "${alterCommand(spec)}" after this deploy.`;
-  return [
-    warning(
-      "single-replica",
-      `A partition with one replica is unavailable while its broker restarts: ${someOf(single)}.`,
-      spec.nodes.length > 1 ? advice : "",
     ),
   ];
 }

@@ -1,13 +1,19 @@
+import { checkMounted } from "../../admin/doctor/mounts.ts";
 import { problem, type Finding } from "../../admin/finding.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { checkHalfSwapped } from "../engine/full-stop.ts";
-import { hasZnodes, isServing, type Survey } from "../survey/facts.ts";
+import { hasZnodes } from "../identity/stored-data.ts";
+import { isServing, type Survey } from "../survey/facts.ts";
+import { checkEmptied, checkInPlace } from "./identity.ts";
 import { checkOnlyCopies } from "./replicas.ts";
 import { on } from "./servers.ts";
 
 /** A restart must not start a broker or a member that has lost its data, if the others could then copy from it. */
 export function checkRestart(spec: ClusterSpec, survey: Survey, ids: readonly number[]): Finding[] {
   const { servers, cluster } = survey;
+  const misplaced = checkInPlace(spec, survey);
+  if (misplaced.length > 0) return misplaced;
+  const chosen = servers.filter(({ place }) => ids.includes(place.id));
   const isAtRisk =
     !servers.some(({ place }) => isServing(cluster, place)) && servers.some(({ facts }) => hasZnodes(facts));
   const empty = servers.filter(
@@ -18,9 +24,11 @@ export function checkRestart(spec: ClusterSpec, survey: Survey, ids: readonly nu
     "its ZooKeeper member has no data, and there is no quorum, so it could outvote a member that has the data.",
     "Run odradek deploy, which starts the members in a safe order.",
   );
-  return [
+  const problems = [
+    ...chosen.flatMap(({ place, facts }) => on(place, facts?.directories.flatMap(checkMounted) ?? [])),
     ...empty.flatMap(({ place }) => on(place, [finding])),
     ...checkOnlyCopies(spec, survey, ids),
     ...checkHalfSwapped(spec, survey),
   ];
+  return problems.length > 0 ? problems : chosen.flatMap((visit) => on(visit.place, checkEmptied(survey, visit)));
 }

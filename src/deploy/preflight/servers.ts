@@ -7,9 +7,10 @@ import { shellWord } from "../../lib/text/shell-word.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { furtherBrokers, isBroker, isFurther, portOf } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type HostSpec, type Service } from "../cluster-file/spec.ts";
+import { hasData } from "../identity/stored-data.ts";
 import { dataDirectories, SERVICES } from "../layout.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
-import { hasData, isStarted, unitOf, type Failure, type ServerFacts, type Visit } from "../survey/facts.ts";
+import { isStarted, unitOf, type Failure, type ServerFacts, type Visit } from "../survey/facts.ts";
 import { firewallCommands } from "./hardening.ts";
 
 /** The checks of the machines, whatever is installed on them. */
@@ -90,6 +91,8 @@ export function accessProblem(spec: ClusterSpec, place: Place, failure: Failure,
       );
     case "survey":
     case "reused":
+    case "unconfirmed":
+    case "left-alone":
     case "skipped":
       return problem("survey", `the server can't be read: ${detail}`, "Correct that, and run the command again.");
   }

@@ -5,11 +5,12 @@ import { shellWord } from "../../lib/text/shell-word.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import { furtherBrokers, hostOfBroker, isFurther, numberOf } from "../cluster-file/brokers.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
+import { changesEngine, hasPartitions } from "../identity/stored-data.ts";
 import { dataDirectories } from "../layout.ts";
 import { differingIds, ensembleOf } from "../plan/ensemble.ts";
 import { hasFurtherBrokers, surplusBrokers } from "../plan/shared-hosts.ts";
 import { updatesOf, type Step } from "../plan/steps.ts";
-import { changesEngine, commonView, hasPartitions, servicesOn, skippedIds, type Survey } from "../survey/facts.ts";
+import { commonView, servicesOn, skippedIds, type Survey } from "../survey/facts.ts";
 import { on, type Server } from "./servers.ts";
 
 /** The checks of hosts that have several brokers, or have had them. */

@@ -80,6 +80,10 @@ export class Fleet {
       throw new OperationalError("ERR_SSH", `the ssh connection to ${placeText(this.#lostLock)} was lost`);
   }
 
+  get hasDroppedConnection(): boolean {
+    return this.#lostLock !== undefined || this.#all.some(({ wasDropped }) => wasDropped);
+  }
+
   /** The login through which an address is reached. Throws EHOSTUNREACH. */
   routeTo(address: string): Ssh {
     const [first] = this.#byAddress.values();

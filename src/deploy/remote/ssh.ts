@@ -52,6 +52,7 @@ export class Ssh {
   readonly #children = new Set<ChildProcessWithoutNullStreams>();
   #complaints = (): string => "";
   #launcher = AS_ROOT;
+  #wasDropped = false;
 
   /** `socket` is a path in a private directory. */
   constructor(spec: SshSpec, host: string, socket: string) {
@@ -71,8 +72,14 @@ export class Ssh {
     const uid = await firstMatch(master, /^@uid (\d+)\n/m).finally(() => clearTimeout(timer));
     if (uid === undefined)
       throw new OperationalError("ERR_SSH", lastLines(this.#complaints()).join(" ") || "no response");
+    master.on("exit", () => (this.#wasDropped = true));
     if (uid !== "0")
       this.#launcher = await sudoLauncher((command, input) => this.#attempt(command, input), sudoPassword);
+  }
+
+  /** Whether the connection has failed after the login. */
+  get wasDropped(): boolean {
+    return this.#wasDropped;
   }
 
   /** Whether the server's sshd has refused a tunnel. */
@@ -147,6 +154,7 @@ export class Ssh {
     if (code === 0) return output;
     const said = [...(reason === undefined ? [] : [reason]), ...lastLines(complaints())];
     const isLost = code === SSH_FAILED;
+    this.#wasDropped ||= isLost;
     const fallback = isLost ? "the ssh connection was lost" : `a command failed with exit code ${code}`;
     throw new OperationalError(isLost ? "ERR_SSH" : "ERR_REMOTE", joined(said.length > 0 ? said : [fallback], "\n  "));
   }

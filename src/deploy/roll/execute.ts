@@ -4,7 +4,7 @@ import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, ignoreOperational, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { joined, multiline, printable, type Printable } from "../../lib/text/printable.ts";
-import { sizeText } from "../../lib/text/wording.ts";
+import { sizeText, someOf } from "../../lib/text/wording.ts";
 import { expectBackups, expectNoBackups } from "../backup-timer/expectation.ts";
 import { installTimerScript, removeTimerScript, stopTimerScript } from "../backup-timer/scripts.ts";
 import { brokersAmong, type Broker } from "../cluster-file/brokers.ts";
@@ -23,6 +23,7 @@ import { closeZnodes } from "../security/znodes.ts";
 import { viewCluster, withBrokers } from "../survey/cluster-view.ts";
 import { isStarted, unitOf, type ClusterView } from "../survey/facts.ts";
 import { missingBytes } from "../survey/missing-bytes.ts";
+import { registeredBrokers } from "../survey/registrations.ts";
 import { unitStates } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { journalSince, serverTime } from "./journal.ts";
@@ -30,6 +31,7 @@ import {
   confirmScript,
   dismissScript,
   haltScript,
+  ownerScript,
   recordScript,
   registryScript,
   registryUnitScript,
@@ -88,7 +90,9 @@ export class Executor {
       for (const line of stageHeading(step)) this.#options.say(line);
       if (titled.includes(step)) this.#options.say(`[${titled.indexOf(step) + 1}/${titled.length}] ${stepTitle(step)}`);
       await this.#step(step).catch((error: unknown) => {
-        const isOutage = steps.slice(0, steps.indexOf(step) + 1).some(({ kind }) => kind === "stop");
+        const isOutage = steps
+          .slice(0, steps.indexOf(step) + 1)
+          .some((one) => one.kind === "stop" && one.cause === "protocol");
         throw isOutage && error instanceof OperationalError ? deployError([error.text, AFTER_FULL_STOP]) : error;
       });
     }
@@ -117,6 +121,10 @@ export class Executor {
         return undefined;
       case "stop":
         return all(step.places.map((place) => this.#change(place, "stopping", haltScript(spec, step.service))));
+      case "expire-brokers":
+        return this.#awaitExpiry(step);
+      case "write-owner":
+        return this.#change(step.place, `writing ${step.path}`, ownerScript(spec, step.path, step.owner));
       case "store-topic-ids":
         return this.#options.say(`      ${await keepTopicIds(this.#site)}`);
       case "start":
@@ -292,6 +300,19 @@ export class Executor {
       }
       return { reason: absence(cluster, update), isFinal: false };
     });
+  }
+
+  async #awaitExpiry(step: Step & { readonly kind: "expire-brokers" }): Promise<void> {
+    const reason = await this.#wait("waiting", async () => {
+      const ids = (await registeredBrokers(this.#site, step.members))?.filter((id) => !step.except.includes(id));
+      if (ids === undefined) return { reason: "ZooKeeper does not respond", isFinal: false };
+      return { reason: ids.length === 0 ? undefined : `broker ${someOf(ids)} is still registered`, isFinal: false };
+    });
+    if (reason === undefined) return;
+    throw deployError([
+      `The step "${stepTitle(step)}" is not done: ${reason}`,
+      "Stop any broker that still uses these ZooKeeper members, and run the command again to go on.",
+    ]);
   }
 
   async #askControllers(step: Step & { readonly kind: "quorum" }): Promise<void> {

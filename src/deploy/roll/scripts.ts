@@ -1,4 +1,5 @@
 import { posix } from "node:path";
+import { formatMetaProperties, type DirectoryOwner } from "../../kafka/config/meta-properties.ts";
 import { must } from "../../lib/assert.ts";
 import { brokerServices, isFurther } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
@@ -32,7 +33,8 @@ import { bash, lines, type Script } from "../remote/script.ts";
 import { userPaths } from "../remote/user-paths.ts";
 import { REMOVE_REGISTRY, startRegistry, writeRegistryUnit } from "../schema-registry/scripts.ts";
 import { isSameNode, type Release } from "../survey/facts.ts";
-import { rosterText } from "../survey/server.ts";
+import { EARLIER_ROSTERS_MAX, rosterText } from "../survey/roster.ts";
+import { releaseDisks, requireDisks } from "./required-disks.ts";
 
 /**
  * The scripts that change a server. Each may be cut off after any command and run again. The undo directory holds:
@@ -128,12 +130,24 @@ export function keepOwnRelease(home: string, fingerprint = ""): Script {
 }
 
 export function recordScript(spec: ClusterSpec, places: readonly Place[]): Script {
-  const { roster } = workplace(spec);
+  const { roster, earlierRosters } = workplace(spec);
   return step(spec, [
     claimInstallation(spec),
     WORKPLACE,
-    bash`printf %s ${rosterText(places)} >"$work/new"; mv "$work/new" ${roster}`,
+    bash`
+      printf %s ${rosterText(places)} >"$work/new"
+      if [ -f ${roster} ] && [ "$(cat ${roster})" != "$(cat "$work/new")" ]; then
+        { tail -n ${EARLIER_ROSTERS_MAX - 1} ${earlierRosters} 2>/dev/null || true
+          echo "$(date -u +%FT%TZ) $(tr '\n' , <${roster})"
+        } >"$work/earlier"
+        mv "$work/earlier" ${earlierRosters}
+      fi
+      mv "$work/new" ${roster}`,
   ]);
+}
+
+export function ownerScript(spec: ClusterSpec, path: string, owner: DirectoryOwner): Script {
+  return step(spec, [bash`printf %s ${formatMetaProperties(owner)} | put_file ${path} 644 root`]);
 }
 
 /** Hard links leave the staged release whole, in case this is cut off or undone. */
@@ -232,7 +246,8 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
     ...reowned.map((service) => shareFiles(spec, service)),
     start.includes("kafka") && hideSetAside(spec),
     ...start.map((service) => formatScript(spec, service)),
-    changes && bash`systemctl daemon-reload`,
+    ...start.map((service) => requireDisks(spec, service)),
+    bash`systemctl daemon-reload`,
     enable.length > 0 && bash`systemctl enable --quiet ${enable}`,
     ...start.flatMap((service) => [bash`launch ${service}`, changes && bash`rm -f "$undo"/restart-${service}`]),
     release === undefined && !start.includes("kafka") && bash`[ -z "$bystander" ] || systemctl start kafka`,
@@ -312,6 +327,7 @@ function retire(service: Service): Script {
     halt ${service}
     if loaded ${service}; then systemctl disable --quiet ${service}; fi
     systemctl reset-failed ${service} 2>/dev/null || true
+    ${releaseDisks(service)}
     rm -f ${unitPath(service)}`;
 }
 
@@ -353,8 +369,22 @@ export function recoverInput(environment: Readonly<Record<string, string>>, comm
   return [...variables.map(([name, value]) => `${name}=${value}`), "", commandInput].join("\0");
 }
 
-/** Runs the server's own `odradek recover` as the broker's user. The member's directories may be lost with its data. */
-export function recoverScript(spec: ClusterSpec, words: readonly string[], writesMember: boolean): Script {
+interface RecoverNeeds {
+  /** The member's directories may be lost with its data, and are then created. */
+  readonly writesMember?: boolean;
+  /** Runs it without a network, for a server whose settings may name another cluster's ZooKeeper. */
+  readonly isOffline?: boolean;
+}
+
+/** Runs the server's own `odradek recover` as the broker's user. */
+export function recoverScript(
+  spec: ClusterSpec,
+  words: readonly string[],
+  { writesMember = false, isOffline = false }: RecoverNeeds = {},
+): Script {
+  const runAs = isOffline
+    ? bash`export -f run_as group_of; unshare --net bash --norc -c 'run_as "$@"' -`
+    : bash`run_as`;
   return step(spec, [
     bash`
       unit=kafka; loaded kafka || unit=zookeeper
@@ -366,7 +396,7 @@ export function recoverScript(spec: ClusterSpec, words: readonly string[], write
           make_directory "$path"
           [ -z "$owner" ] || hand_over "$path" "$owner"
         done`,
-    bash`cd /; run_as "$owner" bash --norc -c ${WITH_VARIABLES} - "$install/bin/odradek" recover ${words}`,
+    bash`cd /; ${runAs} "$owner" bash --norc -c ${WITH_VARIABLES} - "$install/bin/odradek" recover ${words}`,
   ]);
 }
 

@@ -4,11 +4,12 @@ import type { ClusterSecrets } from "../../node/security/credentials.ts";
 import { authorityFile, identityFile, NODE_IDENTITY_FILE, nodeSecretFiles } from "../../node/security/settings.ts";
 import { furtherBrokers } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
-import { securityDirectory, SERVICES } from "../layout.ts";
+import { identityPath, securityDirectory, SERVICES } from "../layout.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
 import type { Survey, Visit } from "../survey/facts.ts";
 import { currentIdentity, hasExpired, identityIn } from "./certificates.ts";
+import { certifiedFormerNames } from "./new-names.ts";
 import { overlapOf, type Rotation } from "./rotation.ts";
 
 /** By a server's address: the keys and passwords of all services, whether or not it runs them. */
@@ -46,7 +47,7 @@ export async function secretFiles(
   };
   const filesOf = async (visit: Visit, service: Service): Promise<NodeFile[]> => {
     const directory = securityDirectory(spec, service);
-    const [{ address }, keyPath] = [visit.place, `${directory}/${NODE_IDENTITY_FILE}`];
+    const [{ address }, keyPath] = [visit.place, identityPath(spec, service)];
     const existing =
       planned?.get(address)?.find(({ path }) => path === keyPath)?.content ?? visit.facts?.files.get(keyPath);
     const identity = await identityOf(existing, hostsOf(spec, survey, visit, service));
@@ -86,9 +87,11 @@ export async function secretFiles(
   return new Map(await Promise.all(entries));
 }
 
-function hostsOf(spec: ClusterSpec, { servers }: Survey, { place: { address } }: Visit, service: Service): string[] {
+function hostsOf(spec: ClusterSpec, { servers }: Survey, visit: Visit, service: Service): string[] {
+  const { address } = visit.place;
   // Apache's members check a peer's IP address, and its brokers the name that an IP address resolves to.
-  const own = [address, ...servers.flatMap(({ facts }) => facts?.resolved.get(address) ?? [])];
+  const resolved = servers.flatMap(({ facts }) => facts?.resolved.get(address) ?? []);
+  const own = [address, ...resolved, ...certifiedFormerNames(spec, visit, service)];
   if (service !== "kafka") return own;
   const advertised = spec.nodes
     .filter((node) => node.address === address)

@@ -1,5 +1,5 @@
 import { splitList } from "../../kafka/config/listeners.ts";
-import { formatAddress } from "../../lib/network/address.ts";
+import { formatAddress, formatHost } from "../../lib/network/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { decodeProperties } from "../../lib/java/properties.ts";
 import {
@@ -10,9 +10,11 @@ import {
   type SecuringStage,
   type Service,
 } from "../cluster-file/spec.ts";
+import { formerAddresses } from "../identity/addresses.ts";
+import { hasAnyData } from "../identity/stored-data.ts";
 import { securityDirectory, SERVICES, settingsPath } from "../layout.ts";
 import { hasReached } from "../node-files/securing.ts";
-import { hasData, isStarted, servicesOn, unitOf, type ServerFacts, type Visit } from "../survey/facts.ts";
+import { isStarted, servicesOn, unitOf, type ServerFacts, type Visit } from "../survey/facts.ts";
 
 /** Works out from the servers' files how far a cluster has got that is secured while it runs. */
 
@@ -22,7 +24,7 @@ export function runs(facts: ServerFacts): boolean {
 
 /** A server that neither runs nor has data may be a clone, whose files say nothing about this cluster. */
 export function belongs(facts: ServerFacts | undefined): facts is ServerFacts {
-  return facts !== undefined && (runs(facts) || servicesOn(facts).some((service) => hasData(facts, service)));
+  return facts !== undefined && (runs(facts) || hasAnyData(facts));
 }
 
 export function hasBrokerFile(spec: ClusterSpec, facts: ServerFacts): boolean {
@@ -61,21 +63,16 @@ function stageOf(spec: ClusterSpec, facts: ServerFacts, service: Service): Secur
  * that is stopped when security is turned on, and one that has begun in either way. Empty servers continue the saved state.
  */
 export function securingOf(spec: ClusterSpec, servers: readonly Visit[]): Securing | undefined {
-  const known = servers.flatMap(({ place: { address }, facts }) => (belongs(facts) ? { address, facts } : []));
-  const isLost = !known.some(({ facts }) => hasBrokerFile(spec, facts));
-  const progress =
-    (isLost ? savedProgress(spec) : undefined) ??
-    progressOn(
-      spec,
-      known.map(({ facts }) => facts),
-    );
+  const known = servers.map(({ facts }) => facts).filter(belongs);
+  const areAllEmpty = !known.some((facts) => hasBrokerFile(spec, facts));
+  const progress = (areAllEmpty ? savedProgress(spec) : undefined) ?? progressOn(spec, known);
   if (progress === undefined) return undefined;
   const { stage, securePorts } = progress;
   const { kafka: plaintextPort, secure } = spec.ports;
   const isRenamed = stage === "closed" && securePorts.includes(plaintextPort);
-  const listeners = known.flatMap(({ address, facts }) => {
-    const listener = plaintextListener(spec, facts);
-    return listener === undefined ? [] : [[address, listener] as const];
+  const listeners = servers.flatMap((visit) => {
+    const listener = belongs(visit.facts) ? plaintextListener(spec, visit.facts) : undefined;
+    return listener === undefined ? [] : [[visit.place.address, atPresentAddress(listener, visit)] as const];
   });
   return {
     stage,
@@ -121,6 +118,14 @@ function plaintextListener(spec: ClusterSpec, facts: ServerFacts): PlaintextList
   const named =
     host && `PLAINTEXT://${formatAddress({ host, port: Number(value("advertised.port") ?? spec.ports.kafka) })}`;
   return { bound, advertised: entry("advertised.listeners") ?? (named || bound) };
+}
+
+function atPresentAddress(listener: PlaintextListener, visit: Visit): PlaintextListener {
+  const { movedFrom } = formerAddresses(visit);
+  if (movedFrom === undefined) return listener;
+  const moved = (entry: string): string =>
+    entry.replace(`//${formatHost(movedFrom)}:`, `//${formatHost(visit.place.address)}:`);
+  return { bound: moved(listener.bound), advertised: moved(listener.advertised) };
 }
 
 /** The deployer goes on in plaintext until every broker has the secure listener. */

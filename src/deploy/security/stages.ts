@@ -3,6 +3,7 @@ import { SECURING_STAGES, type ClusterSpec, type Securing, type SecuringStage } 
 import type { Stage } from "../plan/stages.ts";
 import type { Access } from "../survey/reach.ts";
 import type { Survey, Visit } from "../survey/facts.ts";
+import { uncertifiedServices, withoutNameCheck } from "./new-names.ts";
 import { ROTATION_STAGES, rotationOf, type Rotation, type RotationStage } from "./rotation.ts";
 import { secretFiles, type SecretFiles } from "./secret-files.ts";
 import { atStage, securingOf, usesTls } from "./securing.ts";
@@ -39,7 +40,9 @@ const TITLES: Readonly<Record<SecuringStage | RotationStage, string | undefined>
 export function asFound<Site extends SecurityState>(site: Site, servers: readonly Visit[]): Site {
   const { spec, vault } = site;
   if (!spec.security) return site;
-  return { ...site, ...stateAt(spec, vault, securingOf(spec, servers), vault && rotationOf(spec, servers, vault)) };
+  const state = stateAt(spec, vault, securingOf(spec, servers), vault && rotationOf(spec, servers, vault));
+  const lacksNames = servers.some((visit) => uncertifiedServices(spec, visit).length > 0);
+  return { ...site, ...state, access: lacksNames ? state.access && withoutNameCheck(state.access) : state.access };
 }
 
 function stateAt(

@@ -1,5 +1,5 @@
 import { aclsThroughBrokers } from "../../admin/acls.ts";
-import { takeSnapshot } from "../../admin/health/snapshot.ts";
+import { withMoves } from "../../admin/health/snapshot.ts";
 import { listQuotas } from "../../admin/quotas.ts";
 import { ClusterAdmin, type ConfigResult } from "../../kafka/client/admin/cluster-admin.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
@@ -77,7 +77,8 @@ async function brokerView(reach: Reach, { address, service }: Omit<Broker, "id">
   const at = { host: address, port: portOf(reach.spec.ports.kafka, service) };
   const client = clientOf(reach, [at], 0);
   try {
-    const { controllerId, brokers, topics } = await takeSnapshot(client);
+    const metadata = await client.metadata(null);
+    const { controllerId, brokers, topics } = await withMoves(client, metadata);
     if (brokers.length === 0) return undefined;
     const lowestId = minOf(brokers.map(({ nodeId }) => nodeId));
     const node = reach.spec.nodes.find((one) => one.address === address);
@@ -85,6 +86,7 @@ async function brokerView(reach: Reach, { address, service }: Omit<Broker, "id">
     const isListed = own !== undefined && brokers.some(({ nodeId }) => nodeId === own.id);
     return {
       isFull: isListed && (await fullDirectoriesOf(client, own.id)).length > 0,
+      clusterId: metadata.clusterId ?? undefined,
       // Under KRaft a broker names one at random. The gates ask the real controllers.
       controllerId: reach.spec.kraft !== undefined && controllerId >= 0 ? lowestId : controllerId,
       brokers: brokers.map(({ nodeId: id, host }) => ({ id, address: host })).toSorted((a, b) => a.id - b.id),

@@ -19,13 +19,16 @@ import type { StoredSettings } from "../engine/problems.ts";
 import { ALL_SERVICES } from "../layout.ts";
 import type { Place } from "../remote/fleet.ts";
 import type { Launch } from "./launch.ts";
+import type { EarlierRoster } from "./roster.ts";
 
 /** What preflight and planning judge. It is all read from the servers and the cluster, and is plain data. */
 export interface Survey {
   /** One for each node of the cluster file, in its order. */
   readonly servers: readonly Visit[];
-  /** The nodes that the cluster has and the file has not, or has at another address. */
+  /** The nodes that the cluster has and the file has not, or has on another server. */
   readonly departed: readonly Visit[];
+  /** The servers that now have the addresses of departed nodes, and are no part of this cluster. Nothing changes them. */
+  readonly foreign?: readonly Visit[];
   readonly cluster: ClusterView;
   /** Only if a running cluster is to change its engine. */
   readonly stored: StoredSettings | undefined;
@@ -49,10 +52,29 @@ export interface Visit {
   /** Undefined if there is a failure. */
   readonly facts: ServerFacts | undefined;
   readonly failure: Failure | undefined;
+  /** Other addresses at which ssh has reached the same machine. */
+  readonly aliases?: readonly string[];
+}
+
+export function failedVisit(place: Place, kind: Failure["kind"], detail = ""): Visit {
+  return { place, facts: undefined, failure: { kind, detail } };
 }
 
 export interface Failure {
-  readonly kind: "ssh" | "sudo" | "tools" | "locked" | "tunnels" | "survey" | "reused" | "skipped";
+  readonly kind:
+    | "ssh"
+    | "sudo"
+    | "tools"
+    | "locked"
+    | "tunnels"
+    | "survey"
+    | "skipped"
+    /** Its address now belongs to a foreign server. */
+    | "reused"
+    /** No login was tried, because the roster that names it may be a clone's. */
+    | "unconfirmed"
+    /** Nothing has contacted it, because only servers that have moved or left remember it. */
+    | "left-alone";
   readonly detail: string;
 }
 
@@ -91,6 +113,8 @@ export interface ServerFacts {
   /** An update that was begun and not confirmed, with the services that it has yet to restart. */
   readonly unfinished: { readonly toRestart: readonly Service[] } | undefined;
   readonly roster: readonly Place[];
+  readonly rosterWrittenMs?: number | undefined;
+  readonly earlierRosters?: readonly EarlierRoster[];
   /** Whether its member has started, but has never been in a quorum. */
   readonly isUnsynced?: boolean;
   /** The name of its member's last snapshot. */
@@ -113,6 +137,10 @@ export interface ServerFacts {
   readonly directories: readonly ServerDirectory[];
   /** The other nodes' ports, as seen from here. */
   readonly peers: readonly PortFacts[];
+  /** The IP addresses of its interfaces. */
+  readonly ownAddresses?: readonly string[] | undefined;
+  /** What the host names in the cluster file and in its own files resolve to here. */
+  readonly addressesByName?: ReadonlyMap<string, readonly string[]>;
   /** For a secured cluster, what each node's address resolves to here: a name's IP addresses, or an address's name. */
   readonly resolved: ReadonlyMap<string, readonly string[]>;
 }
@@ -138,6 +166,10 @@ export interface Setup {
   /** Whether they are those of `security: true`. */
   readonly isSecured: boolean;
   readonly directories: ByService<readonly string[]>;
+  readonly brokerId: number | undefined;
+  /** What the broker binds. */
+  readonly listenerHosts: readonly string[];
+  readonly memberListensOnAll: boolean;
   /** Empty for a standalone member, and undefined without a file. */
   readonly members: readonly MemberSpec[] | undefined;
   readonly ports: Readonly<Partial<Record<keyof PortsSpec, number>>>;
@@ -146,6 +178,8 @@ export interface Setup {
 export interface ServerDirectory extends Omit<DirectoryFacts, "key" | "deniedUser"> {
   /** Some of its entries, always including those that tell what it holds. */
   readonly entries: readonly string[];
+  /** Whether it has a partition with a log segment. */
+  readonly hasSegments?: boolean;
   /** Replicas that are moving between log directories or are under repair. */
   readonly unsettled: readonly string[];
   /** From meta.properties. A controller's directory has the id of its host's broker. */
@@ -177,6 +211,7 @@ export function quorumIn({ controllers }: ClusterView): Quorum | undefined {
 export interface BrokerView {
   /** Whether this broker has a log directory that takes no more records. */
   readonly isFull?: boolean;
+  readonly clusterId?: string | undefined;
   readonly controllerId: number;
   readonly brokers: readonly { readonly id: number; readonly address: string }[];
   readonly topics: readonly TopicFacts[];
@@ -216,25 +251,8 @@ export function isStarted({ state }: UnitState): boolean {
   return state !== "inactive" && state !== "failed";
 }
 
-/** Whether the service has stored anything, where its existing settings point. */
-export function hasData({ setup, directories }: ServerFacts, service: Service): boolean {
-  const mark = service === "zookeeper" ? "version-2" : "meta.properties";
-  return directories.some(
-    ({ path, entries }) => setup.directories[service]?.includes(path) === true && entries.includes(mark),
-  );
-}
-
-/** Whether a broker's directories show a partition. */
-export function hasPartitions({ setup, directories }: ServerFacts, service: Service): boolean {
-  return directories.some(
-    ({ path, entries }) =>
-      setup.directories[service]?.includes(path) === true && entries.some((name) => /-\d+$/.test(name)),
-  );
-}
-
-/** Whether its member has the ensemble's data, or had it when it last ran. */
-export function hasZnodes(facts: ServerFacts | undefined): boolean {
-  return facts !== undefined && hasData(facts, "zookeeper") && facts.isUnsynced !== true;
+export function isBrokerListening({ setup: { ports }, listeningPorts }: ServerFacts): boolean {
+  return listeningPorts.some((port) => port === ports.kafka || port === ports.secure);
 }
 
 /** The view that most brokers share. One that has lost ZooKeeper still responds, with what it last knew. */
@@ -256,7 +274,9 @@ export function isServing({ members }: ClusterView, { address }: MemberSpec): bo
  * Whether clients may depend on the service, so that stopping it needs a gate. On a server that can be read, one that is
  * merely slow to respond counts as running.
  */
-export function isRunning(cluster: ClusterView, { place, facts }: Visit, service: Service): boolean {
+export function isRunning(cluster: ClusterView, { place, facts, failure }: Visit, service: Service): boolean {
+  // What responds at its address is another node.
+  if (failure?.kind === "reused" || failure?.kind === "left-alone") return false;
   if (service === CONTROLLER)
     return cluster.controllers?.has(place.address) === true && (facts === undefined || isStarted(facts.units[service]));
   if (facts === undefined)
@@ -275,11 +295,4 @@ export function skippedIds({ servers }: Survey): number[] {
 
 export function isSameNode(a: MemberSpec, b: MemberSpec): boolean {
   return a.id === b.id && a.address === b.address;
-}
-
-/** Whether a node that has run under one engine is to run under the other. */
-export function changesEngine(engine: Engine, servers: readonly Visit[]): boolean {
-  return servers.some(
-    ({ facts }) => facts !== undefined && hasData(facts, "kafka") && (facts.release?.engine ?? engine) !== engine,
-  );
 }

@@ -1,14 +1,12 @@
-import { isIP } from "node:net";
-import { missingMount } from "../../admin/doctor/mounts.ts";
+import { DISKS_DROP_IN, missingMount } from "../../admin/doctor/mounts.ts";
 import type { PortFacts } from "../../admin/health/facts.ts";
 import type { Clock } from "../../host/clock.ts";
-import { isLoopback, type Address } from "../../lib/network/address.ts";
+import type { Address } from "../../lib/network/address.ts";
 import { BUILD_FILE, buildIn } from "../../lib/build.ts";
 import { isWrittenByDeploy } from "../adopt/original.ts";
 import { askForTimer, installedTimerOf } from "../backup-timer/installed.ts";
 import { nodeVersionIn } from "../bare-server.ts";
 import { FURTHER_BROKERS, furtherBrokers, isFurther, serviceOfBroker } from "../cluster-file/brokers.ts";
-import { isHost } from "../cluster-file/schema.ts";
 import {
   ADOPTED_SERVICES,
   CONTROLLER,
@@ -19,6 +17,7 @@ import {
   type Service,
 } from "../cluster-file/spec.ts";
 import { javaProgram } from "../engine/problems.ts";
+import { CHECKPOINT_FILE, OWNER_FILE } from "../identity/stored-data.ts";
 import { hostIdOf } from "../kraft/settings.ts";
 import {
   dataDirectories,
@@ -36,12 +35,13 @@ import {
   workplace,
 } from "../layout.ts";
 import { ask, textOf, type Answers } from "../remote/ask.ts";
-import type { Place } from "../remote/fleet.ts";
 import { bash, lines, type Script } from "../remote/script.ts";
 import type { Ssh } from "../remote/ssh.ts";
 import { userPaths } from "../remote/user-paths.ts";
 import type { ByService, Release, ServerDirectory, ServerFacts, UnitState } from "./facts.ts";
 import { commandIn, isReplaceable, readLaunch, type Launch } from "./launch.ts";
+import { surveyNames } from "./names.ts";
+import { parseEarlierRosters, parseRoster } from "./roster.ts";
 import { setupOf } from "./setup.ts";
 
 /** Reads a server with nothing but the base system, and changes nothing. */
@@ -49,6 +49,7 @@ import { setupOf } from "./setup.ts";
 export const SYSTEMD_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const ENTRIES_MAX = 20;
 const RESTORE_ENTRY = "restore-in-progress";
+const SEGMENT_PATH = "[.]/[^/]+-[0-9]+/[0-9]{20}[.]log";
 const CONNECT_SECONDS_MAX = 3;
 /** What deploying needs beyond the survey. */
 const TOOLS = ["systemctl", "journalctl", "tar", "gzip", "flock", "useradd", "groupadd", "getent", "find", "setpriv"];
@@ -76,10 +77,9 @@ export async function surveyServer(
   }: { readonly clock: Clock; readonly peers: readonly Address[]; readonly brokers?: number },
 ): Promise<ServerFacts> {
   const { install } = spec.paths;
-  const { staged, undo, roster } = workplace(spec);
+  const { staged, undo, roster: rosterPath, earlierRosters } = workplace(spec);
   const services = servicesWith([...furtherBrokers(brokers), ...(await deployedBrokers(ssh, spec))]);
   const paths = managedPaths(spec, services);
-  const hosts = spec.security ? spec.nodes.map(({ address }) => address) : [];
   const askedAtMs = clock.wallMs();
   const answers = await ask(
     ssh,
@@ -128,7 +128,9 @@ export async function surveyServer(
         registry_up() { systemctl is-enabled ${REGISTRY_UNIT} && systemctl is-active ${REGISTRY_UNIT}; }
         say registryUp registry_up
         say registryReleases inside ${registryHome(spec)} ls
-        say roster read_file ${roster} ${FILE_BYTES_MAX}`,
+        say roster read_file ${rosterPath} ${FILE_BYTES_MAX}
+        say rosterWritten date -r ${rosterPath} +%s%3N
+        say earlierRosters read_file ${earlierRosters} ${FILE_BYTES_MAX}`,
       ...paths.map((path, index) => bash`say ${`file${index}`} read_file ${path} ${FILE_BYTES_MAX}`),
       unsafePaths(spec, paths),
       showUnits(services),
@@ -172,11 +174,14 @@ export async function surveyServer(
     ...services.flatMap((service) => [...dataDirectories(spec, service), ...(setup.directories[service] ?? [])]),
   ]);
   const registryUnit = answers.get("registry")?.toString();
-  const [java, found, reached, resolved] = await Promise.all([
+  const roster = parseRoster(text("roster") ?? "");
+  const listed = spec.nodes.map(({ address }) => address);
+  const remembered = [...roster, ...(setup.members ?? [])].map(({ address }) => address);
+  const [java, found, reached, names] = await Promise.all([
     spec.engine === "apache" ? javaVersion(ssh, spec) : undefined,
     surveyDirectories(ssh, spec, [...directories]),
     probePorts(ssh, peers),
-    resolveHosts(ssh, hosts),
+    surveyNames(ssh, [...listed, ...remembered, ...setup.listenerHosts], spec.security ? listed : []),
   ]);
   return {
     bootId: text("boot") ?? ssh.host,
@@ -194,7 +199,9 @@ export async function surveyServer(
     unfinished: undone && { toRestart: services.filter((service) => undone.includes(`restart-${service}`)) },
     isUnsynced: text("epoch") === "0" && text("transactions") === "",
     newestSnapshot: text("snapshot"),
-    roster: rosterOf(text("roster") ?? ""),
+    roster,
+    rosterWrittenMs: Number(text("rosterWritten")) || undefined,
+    earlierRosters: parseEarlierRosters(text("earlierRosters") ?? ""),
     files,
     unsafePaths: text("unsafe")?.match(/.+/g) ?? [],
     units,
@@ -206,7 +213,7 @@ export async function surveyServer(
     setup,
     directories: found,
     peers: reached,
-    resolved,
+    ...names,
   };
 }
 
@@ -303,18 +310,6 @@ export function releaseOf({ marker, manifest, build, libs, licenses, undone }: R
   };
 }
 
-export function rosterText(places: readonly Place[]): string {
-  return places.map(({ id, address, sshHost }) => `${id} ${address} ${sshHost}\n`).join("");
-}
-
-function rosterOf(text: string): Place[] {
-  return Array.from(text.matchAll(/^(\d+) (\S+) (\S+)$/gm), ([, id, address = "", sshHost = ""]) => ({
-    id: Number(id),
-    address,
-    sshHost,
-  }));
-}
-
 /** Finds Java as Apache's scripts do under systemd, and runs it as the services' user, who may own it. */
 async function javaVersion(ssh: Ssh, spec: ClusterSpec): Promise<string | undefined> {
   const path = spec.environment.kafka.get("PATH") ?? SYSTEMD_PATH;
@@ -329,18 +324,6 @@ async function javaVersion(ssh: Ssh, spec: ClusterSpec): Promise<string | undefi
   return textOf(answers, "java");
 }
 
-async function resolveHosts(ssh: Ssh, hosts: readonly string[]): Promise<Map<string, string[]>> {
-  if (hosts.length === 0) return new Map();
-  const lookUp = (host: string): Script =>
-    bash`say ${host} timeout ${CONNECT_SECONDS_MAX} getent ${isIP(host) === 0 ? "ahosts" : "hosts"} ${host} &`;
-  const answers = await ask(ssh, lines([...hosts.map(lookUp), bash`wait`]));
-  const aliases = (host: string): string[] =>
-    Array.from((textOf(answers, host) ?? "").matchAll(/^(\S+) +(\S+)/gm), ([, address = "", name = ""]) =>
-      isIP(host) === 0 ? address : name,
-    ).filter((alias) => isHost(alias) && !isLoopback(alias));
-  return new Map(hosts.map((host) => [host, aliases(host)]));
-}
-
 export async function surveyDirectories(
   ssh: Ssh,
   spec: ClusterSpec,
@@ -352,13 +335,14 @@ export async function surveyDirectories(
       ${userPaths(spec)}
       entries() {
         inside "$1" sh -c 'ls -d "$@"; ls -A | head -n $0' \
-          ${ENTRIES_MAX} meta.properties .lock myid version-2 .deploy ${RESTORE_ENTRY} ${PROGRAM_ENTRIES}
+          ${ENTRIES_MAX} ${OWNER_FILE} ${CHECKPOINT_FILE} .lock myid version-2 .deploy ${RESTORE_ENTRY} ${PROGRAM_ENTRIES}
       }
       unsettled() {
         inside "$1" sh -c '{ ls -d -- *-future */damage.json; grep -lE "damage.:|undecided.:.[{]" -- */odradek-state; } |
           head -n $0' ${ENTRIES_MAX}
       }
-      mount_units() { grep -hs Where /etc/systemd/system/*.mount || true; }
+      segment() { inside "$1" find . -maxdepth 2 -regextype egrep -regex ${SEGMENT_PATH} -print -quit || true; }
+      mount_units() { grep -hsE 'Where|MountPoint' /etc/systemd/system/{*.mount,*.service.d/${DISKS_DROP_IN}} || true; }
       say fstab cat /etc/fstab
       say units mount_units
       say mounted cut -d ' ' -f 1,2 /proc/self/mounts
@@ -371,6 +355,7 @@ export async function surveyDirectories(
         say "device$index" inside "$near" stat -c %d .
         say "space$index" inside "$near" stat -f -c '%a %b %S %T' .
         say "entries$index" entries "$path"
+        say "segment$index" segment "$path"
         say "unsettled$index" unsettled "$path"
         say "meta$index" read_file "$path/meta.properties" ${FILE_BYTES_MAX}
         index=$((index + 1))
@@ -399,6 +384,7 @@ export async function surveyDirectories(
           : undefined,
       missingMount: missingMount(text("target") ?? path, tables),
       entries,
+      hasSegments: (text("segment") ?? "") !== "",
       unfinishedRestore: entries.includes(RESTORE_ENTRY) ? `${path}/${RESTORE_ENTRY}` : undefined,
       unsettled: (text("unsettled")?.match(/.+/g) ?? []).map((name) => `${path}/${name}`),
       owner:

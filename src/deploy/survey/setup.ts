@@ -54,6 +54,7 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
     metrics: value(broker, "odradek.metrics.port"),
     zookeeperMetrics: value(member, "metricsProvider.httpPort"),
   });
+  const brokerId = value(broker, "broker.id") ?? "";
   return {
     errors,
     isSecured,
@@ -63,6 +64,9 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
       zookeeper: absolute([value(member, "dataDir"), value(member, "dataLogDir")]),
       [CONTROLLER]: absolute([value(controller, "log.dirs")]),
     },
+    brokerId: /^\d+$/.test(brokerId) ? Number(brokerId) : undefined,
+    listenerHosts: broker === undefined ? [] : listenersOf(broker).flatMap(({ host }) => host || []),
+    memberListensOnAll: value(member, "quorumListenOnAllIPs")?.toLowerCase() === "true",
     myIdOffset: spec.zookeeperIdOffset ?? 0,
     members: member && servers.map(({ id, address }) => ({ id: id - (spec.zookeeperIdOffset ?? 0), address })),
     ports: Object.fromEntries(ports.flatMap(([name, port]) => (port === undefined ? [] : [[name, Number(port)]]))),

@@ -9,24 +9,22 @@ import {
   serviceOfBroker,
   type Broker,
 } from "../cluster-file/brokers.ts";
-import { isHost } from "../cluster-file/schema.ts";
 import type { ClusterSpec, HostSpec, MemberSpec } from "../cluster-file/spec.ts";
+import { mayBeAsked, placesToVisit, withDeparted } from "../identity/departed.ts";
+import { haveAllMoved } from "../identity/identify.ts";
+import { changesEngine } from "../identity/stored-data.ts";
 import { isCopied } from "../kraft/actions.ts";
 import { hasZooKeeper } from "../kraft/versions.ts";
-import { SERVICES, settingsPath } from "../layout.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
 import { asFound, type SecurityState } from "../security/stages.ts";
 import { hasOpenZnodes } from "../security/znodes.ts";
 import { storedSettings, topicMinIsr, viewCluster } from "./cluster-view.ts";
 import {
-  changesEngine,
   commonView,
-  hasData,
+  failedVisit,
   installedBrokers,
   isSameNode,
   isServing,
-  isStarted,
-  servicesOn,
   type ClusterView,
   type Failure,
   type Survey,
@@ -53,19 +51,20 @@ export async function surveySite(given: Site, { locks }: { readonly locks: boole
       visits.flatMap(({ place, facts }) => (facts === undefined ? [] : place.address)),
       visits.flatMap(installedBrokers),
     );
-  const listedView = await view(visited);
-  const servers = await Promise.all(
+  // What runs on clones would pass the questions on to the originals.
+  const listedView = await view(haveAllMoved({ servers: visited, departed: [] }) ? [] : visited);
+  const listed = await Promise.all(
     visited.map(async (one) =>
-      one.facts !== undefined && (await fleet.login(one.place)).refusesTunnels ? failed(one.place, "tunnels") : one,
+      one.facts !== undefined && (await fleet.login(one.place)).refusesTunnels
+        ? failedVisit(one.place, "tunnels")
+        : one,
     ),
   );
-  const departed = await Promise.all(
-    departedPlaces(spec, servers, listedView).map(async (place) =>
-      unlessReused(spec, await visit(site, place, { locks: false, peers: [] }), servers),
-    ),
+  const others = await Promise.all(
+    placesToVisit(listed, listedView).map((place) => visit(site, place, { lock: "none", peers: [] })),
   );
-  // One that can't be logged in to is asked through another server, since it may still be running.
-  const former = departed.filter(({ failure }) => failure?.kind !== "reused");
+  const { servers, departed, foreign } = withDeparted(spec, listed, listedView, others);
+  const former = departed.filter(mayBeAsked);
   const registered = commonView(listedView)?.brokers ?? [];
   const isUnsure = ({ place, failure }: Visit): boolean =>
     failure?.kind === "skipped" && registered.some(({ id }) => hostOfBroker(id) === place.id);
@@ -84,6 +83,7 @@ export async function surveySite(given: Site, { locks }: { readonly locks: boole
   return {
     servers,
     departed,
+    foreign,
     cluster,
     stored,
     topicMinIsr: await topicMinIsr(site, cluster),
@@ -113,8 +113,12 @@ export async function visitServers(
     spec.nodes
       .filter((node) => probes && node.id === id)
       .flatMap((from) => spec.nodes.filter((to) => to !== from).flatMap((to) => portsOf(spec, from, to)));
+  const unlocked = locks ? await lockServers(given) : [];
   const found = await Promise.all(
-    given.spec.nodes.map((node) => visit(given, node, { locks, peers: peersOf(given.spec, node) })),
+    given.spec.nodes.map((node) => {
+      const lock = unlocked.includes(node) ? "refused" : "held";
+      return visit(given, node, { lock: locks ? lock : "none", peers: peersOf(given.spec, node) });
+    }),
   );
   // Without the login no broker responds. A command that needs their response then reports why.
   const loggedIn = await withBrokerLogin(given, found).catch(ignoreOperational);
@@ -146,74 +150,48 @@ function portsOf({ ports, securing }: ClusterSpec, from: HostSpec, to: HostSpec)
   return numbers.map((port) => ({ host: to.address, port }));
 }
 
-function failed(place: Place, kind: Failure["kind"], detail = ""): Visit {
-  return { place, facts: undefined, failure: { kind, detail } };
+/**
+ * Returns the nodes that it has not locked. All runs take the locks in the same order and stop at the first
+ * that is taken, so of two that start at once, one gets them all.
+ */
+async function lockServers(site: Site): Promise<Place[]> {
+  const { spec, fleet } = site;
+  const nodes = spec.nodes.filter((node) => !isSkipped(site, node)).toSorted((a, b) => a.id - b.id);
+  // The visit reports why a server is of no use.
+  const missing = await Promise.all(nodes.map((node) => fleet.login(node).then(missingTools).catch(ignoreOperational)));
+  const unlocked: Place[] = [];
+  let isRefused = false;
+  for (const [index, node] of nodes.entries()) {
+    const isUsable = missing[index]?.length === 0;
+    if (isUsable && !isRefused) isRefused = !(await fleet.lock(node));
+    if (!isUsable || isRefused) unlocked.push(node);
+  }
+  return unlocked;
+}
+
+function isSkipped({ skipped = [] }: Site, place: Place): boolean {
+  return skipped.some((node) => isSameNode(node, place));
 }
 
 async function visit(
-  { spec, fleet, host, skipped = [] }: Site,
+  site: Site,
   place: Place,
-  { locks, peers }: { readonly locks: boolean; readonly peers: readonly Address[] },
+  { lock, peers }: { readonly lock: "none" | "held" | "refused"; readonly peers: readonly Address[] },
 ): Promise<Visit> {
-  if (skipped.some((node) => isSameNode(node, place))) return failed(place, "skipped");
+  const { spec, fleet, host } = site;
+  if (isSkipped(site, place)) return failedVisit(place, "skipped");
   let stage: Failure["kind"] = "sudo";
   try {
     const ssh = await fleet.login(place);
     const missing = await missingTools(ssh);
-    if (missing.length > 0) return failed(place, "tools", missing.join(", "));
+    if (missing.length > 0) return failedVisit(place, "tools", missing.join(", "));
     stage = "survey";
-    if (locks) {
-      if (!(await fleet.lock(place))) return failed(place, "locked");
-      await awaitLastStep(ssh);
-    }
+    if (lock === "refused") return failedVisit(place, "locked");
+    if (lock === "held") await awaitLastStep(ssh);
     const brokers = spec.nodes.find((node) => isSameNode(node, place))?.brokers ?? 1;
     return { place, facts: await surveyServer(ssh, spec, { clock: host.clock, peers, brokers }), failure: undefined };
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error;
-    return failed(place, errorCode(error) === "ERR_SSH" ? "ssh" : stage, error.message.replaceAll(/\n */g, " "));
+    return failedVisit(place, errorCode(error) === "ERR_SSH" ? "ssh" : stage, error.message.replaceAll(/\n */g, " "));
   }
-}
-
-/** The nodes that the servers or the cluster know of, and the file does not have. */
-export function departedPlaces(spec: ClusterSpec, servers: readonly Visit[], cluster: ClusterView): Place[] {
-  // A server without data may be a clone, whose files name the nodes of another cluster.
-  const facts = servers
-    .flatMap((one) => one.facts ?? [])
-    .filter((one) => servicesOn(one).some((name) => hasData(one, name)));
-  // A running broker may advertise another address than its node's.
-  const isListed = ({ id }: MemberSpec): boolean =>
-    servers.some((one) => one.place.id === id && (one.facts === undefined || isStarted(one.facts.units.kafka)));
-  const roster = facts.flatMap((one) => one.roster);
-  // Only a deploy sets up further brokers, and it has first written their hosts in the roster.
-  const isFurther = ({ id }: MemberSpec): boolean =>
-    hostOfBroker(id) !== id && roster.some((one) => one.id === hostOfBroker(id));
-  const known = [
-    ...roster,
-    ...[
-      ...facts.flatMap(({ setup, units }) => (units.zookeeper.isLoaded ? (setup.members ?? []) : [])),
-      ...(commonView(cluster)?.brokers.filter((broker) => !isListed(broker) && !isFurther(broker)) ?? []),
-    ].map(({ id, address }) => ({ id, address, sshHost: address })),
-  ];
-  return known
-    .filter((place, index) => known.findIndex((other) => isSameNode(other, place)) === index)
-    .filter((place) => place.address !== "0.0.0.0" && isHost(place.address) && isHost(place.sshHost))
-    .filter((place) => !spec.nodes.some((node) => isSameNode(node, place)))
-    .toSorted((a, b) => a.id - b.id);
-}
-
-/** A former node's address may since have gone to a server that is none of this cluster's business. */
-function unlessReused(spec: ClusterSpec, departed: Visit, servers: readonly Visit[]): Visit {
-  const { place, facts: found } = departed;
-  const other = SERVICES.find(
-    (name) => found?.units[name].isLoaded === true && !found.units[name].command.includes(settingsPath(spec, name)),
-  );
-  if (other !== undefined) return failed(place, "survey", `its ${other}.service belongs to another installation`);
-  const ownersOf = ({ facts }: Visit) => facts?.directories.flatMap(({ owner }) => owner ?? []) ?? [];
-  const clusterIds = servers.flatMap(ownersOf).flatMap(({ clusterId }) => clusterId ?? []);
-  const isForeign = ownersOf(departed).some(
-    ({ brokerId, clusterId }) =>
-      (brokerId !== place.id && hostOfBroker(brokerId) !== place.id) ||
-      (clusterId !== undefined && clusterIds.length > 0 && !clusterIds.includes(clusterId)),
-  );
-  return isForeign ? failed(place, "reused") : departed;
 }

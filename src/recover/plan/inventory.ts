@@ -110,7 +110,9 @@ function lostBrokers({ reports, lost, roster = [], hostOf }: Situation): readonl
     ...(member?.histories.flatMap(({ clusters }) => clusters.flatMap((one) => one.partitions)) ?? []),
   ]);
   const running = reports.flatMap(({ live }) => live?.brokers ?? []);
-  const withData = reports.flatMap(({ broker }) => (broker?.clusterId === undefined ? [] : broker.id));
+  const withData = reports.flatMap(({ broker }) =>
+    broker !== undefined && (broker.clusterId !== undefined || broker.logs.length > 0) ? broker.id : [],
+  );
   const left = new Set([...running, ...withData]);
   const known = [...roster, ...partitions.flatMap(({ replicas }) => replicas)];
   return ascending([...lost, ...known.filter((id) => lost.includes(hostOf(id)) && !left.has(id))]);

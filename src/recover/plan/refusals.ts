@@ -17,7 +17,8 @@ export function requireOneReportEach(reports: readonly Report[]): void {
 }
 
 /** Empty brokers that start with an empty ZooKeeper found a second cluster. */
-export function chooseCluster({ reports, clusterId: wanted }: Situation): string {
+export function chooseCluster(situation: Situation): string {
+  const { reports, clusterId: wanted } = situation;
   const brokers = reports.flatMap(({ broker }) => (broker?.clusterId === undefined ? [] : broker));
   const clusters = Array.from(
     grouped(brokers, ({ clusterId = "" }) => clusterId),
@@ -27,11 +28,7 @@ export function chooseCluster({ reports, clusterId: wanted }: Situation): string
       logs: own.flatMap(({ logs }) => logs).filter(({ offset }) => offset > 0).length,
     }),
   );
-  if (clusters.length === 0)
-    throw refusal(
-      "found no broker that has data. Check log.dirs, and that the disks are mounted. Add other servers' reports with " +
-        "--with. If all disks are lost, set up a new cluster and run odradek restore",
-    );
+  if (clusters.length === 0) return clusterOfBareLogs(situation);
   const [only, ...others] = clusters.filter(({ id, logs }) => {
     if (wanted !== undefined) return id === wanted;
     return logs > 0 || clusters.length === 1;
@@ -41,6 +38,26 @@ export function chooseCluster({ reports, clusterId: wanted }: Situation): string
     (one) => `${one.id} (broker ${one.brokers.join(", ")}; ${counted(one.logs, "log")} with records)`,
   );
   throw refusal(`the disks belong to cluster ${found.join(" and ")}. Name the one to keep with --cluster-id`);
+}
+
+/** A clean-up of old files removes meta.properties, and leaves the partitions. */
+function clusterOfBareLogs({ reports, clusterId: wanted, backup }: Situation): string {
+  const broker = reports.flatMap((report) => report.broker ?? []).find(({ logs }) => logs.length > 0);
+  if (broker === undefined)
+    throw refusal(
+      "found no broker that has data. Check log.dirs, and that the disks are mounted. Add other servers' reports with " +
+        "--with. If all disks are lost, set up a new cluster and run odradek restore",
+    );
+  const stored = reports.flatMap(({ member }) => member?.histories.flatMap(({ clusters }) => clusters) ?? []);
+  const ids = new Set(
+    stored.flatMap(({ chroot, clusterId }) => (chroot === broker.settings.chroot ? (clusterId ?? []) : [])),
+  );
+  const clusterId = wanted ?? (ids.size === 1 ? [...ids][0] : backup?.manifest.clusterId);
+  if (typeof clusterId === "string") return clusterId;
+  throw refusal(
+    `broker ${broker.id} has partitions, but no broker has its meta.properties, which names the cluster. ` +
+      "Give the cluster's id with --cluster-id. The brokers log it when they start",
+  );
 }
 
 export function requireOwnBackup(backup: Backup | undefined, clusterId: string): void {

@@ -9,9 +9,8 @@ import type { Gate, QuorumAction, Step, Update } from "../../../src/deploy/plan/
 import type { Place } from "../../../src/deploy/remote/fleet.ts";
 import type { ClusterView, Release, ServerFacts, Survey, Visit } from "../../../src/deploy/survey/facts.ts";
 import { setupOf } from "../../../src/deploy/survey/setup.ts";
-import { departedPlaces } from "../../../src/deploy/survey/survey.ts";
 import { assert, must } from "../../../src/lib/assert.ts";
-import { serverFacts } from "./surveys.ts";
+import { serverFacts, withOthers } from "./surveys.ts";
 
 interface Server {
   place: Place;
@@ -44,8 +43,12 @@ export class KraftWorld {
         ? { place, facts: undefined, failure: { kind: "ssh", detail: "timed out" } }
         : { place, facts: this.#facts(spec, place), failure: undefined };
     const servers = spec.nodes.map(visit);
-    const departed = departedPlaces(spec, servers, cluster).map(visit);
-    return { servers, departed, cluster, stored: undefined, kraft: { isCopied: this.isCopied, stored: undefined } };
+    return {
+      ...withOthers(spec, servers, cluster, visit),
+      cluster,
+      stored: undefined,
+      kraft: { isCopied: this.isCopied, stored: undefined },
+    };
   }
 
   /** Returns false if it stopped after `limit` things. */

@@ -4,9 +4,8 @@ import type { Update } from "../../../src/deploy/plan/steps.ts";
 import type { Place } from "../../../src/deploy/remote/fleet.ts";
 import type { ClusterView, ServerFacts, Survey, Visit } from "../../../src/deploy/survey/facts.ts";
 import { setupOf } from "../../../src/deploy/survey/setup.ts";
-import { departedPlaces } from "../../../src/deploy/survey/survey.ts";
 import type { MemberState } from "../../../src/zookeeper/client/four-letter-word.ts";
-import { RELEASE, serverFacts } from "./surveys.ts";
+import { RELEASE, serverFacts, withOthers } from "./surveys.ts";
 
 /** Servers without processes, whose members vote and follow as ZooKeeper's do when their lists differ. */
 
@@ -146,8 +145,7 @@ export class ModelServers {
   survey(): Survey {
     const servers = this.#spec.nodes.map((node) => this.#visit(node));
     const cluster = this.view();
-    const departed = departedPlaces(this.#spec, servers, cluster).map((place) => this.#visit(place));
-    return { servers, departed, cluster, stored: undefined };
+    return { ...withOthers(this.#spec, servers, cluster, (place) => this.#visit(place)), cluster, stored: undefined };
   }
 
   #visit(place: Place): Visit {
@@ -160,7 +158,14 @@ export class ModelServers {
     BARE.set(this.#spec, bare);
     const unit = (service: Service, isActive: boolean) => {
       const isLoaded = server.units.includes(service);
-      return { ...bare.units[service], isLoaded, isEnabled: isLoaded, state: isActive ? "active" : "inactive" };
+      const command = `start.sh ${settingsPath(this.#spec, service)}`;
+      return {
+        ...bare.units[service],
+        command,
+        isLoaded,
+        isEnabled: isLoaded,
+        state: isActive ? "active" : "inactive",
+      };
     };
     const entries = (path: string): string[] => {
       if (this.#spec.paths.logDirs.includes(path)) return server.hasBrokerData ? ["meta.properties"] : [];

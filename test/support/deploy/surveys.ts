@@ -9,17 +9,20 @@ import {
 } from "../../../src/deploy/cluster-file/brokers.ts";
 import { parseClusterFile } from "../../../src/deploy/cluster-file/load.ts";
 import { CONTROLLER, type ClusterSpec, type HostSpec, type Service } from "../../../src/deploy/cluster-file/spec.ts";
+import { mayBeAsked, placesToVisit, withDeparted } from "../../../src/deploy/identity/departed.ts";
+import type { Surveyed } from "../../../src/deploy/identity/identify.ts";
 import { dataDirectories } from "../../../src/deploy/layout.ts";
 import { nodeFiles } from "../../../src/deploy/node-files/files.ts";
+import type { Place } from "../../../src/deploy/remote/fleet.ts";
 import {
   brokerKey,
+  type ClusterView,
   type Release,
   type ServerFacts,
   type Survey,
   type Visit,
 } from "../../../src/deploy/survey/facts.ts";
 import { setupOf } from "../../../src/deploy/survey/setup.ts";
-import { departedPlaces } from "../../../src/deploy/survey/survey.ts";
 import { packageRoot } from "../harness/package-root.ts";
 
 /** Surveys as `odradek deploy` would make them, for the tests of planning and preflight. */
@@ -141,6 +144,16 @@ export function surveyOf(spec: ClusterSpec, { running, dead = [], facts = {}, re
       brokers: new Map([...cluster.brokers].filter(isAsked)),
     };
   };
-  const departed = departedPlaces(spec, servers, seenFrom(servers)).map(visit);
-  return { servers, departed, cluster: seenFrom([...servers, ...departed]), stored: undefined };
+  const found = withOthers(spec, servers, seenFrom(servers), visit);
+  return { ...found, cluster: seenFrom([...servers, ...found.departed.filter(mayBeAsked)]), stored: undefined };
+}
+
+/** Adds the servers that a survey finds beside the listed ones. */
+export function withOthers(
+  spec: ClusterSpec,
+  servers: readonly Visit[],
+  cluster: ClusterView,
+  visit: (place: Place) => Visit,
+): Surveyed {
+  return withDeparted(spec, servers, cluster, placesToVisit(servers, cluster).map(visit));
 }

@@ -70,7 +70,10 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
   const planning = (usage: string, description: string): Command =>
     addSudoOption(command(usage, description))
       .option("--skip <node>", "leave out a node that is down; may be repeated", collect)
-      .option("--allow-downtime", "accept an outage: with --skip, or in a swap with Apache Kafka 2.8 to 3.9")
+      .option(
+        "--allow-downtime",
+        "accept an outage: with --skip, for new addresses, or in a swap with Apache Kafka 2.8 to 3.9",
+      )
       .option("--plan", "only check the servers and print the plan")
       .addOption(dryRunAsPlan())
       .addOption(waitOption("how long to wait for a node, or for the cluster to be healthy"))

@@ -1,0 +1,76 @@
+import { warning, type Finding } from "../../admin/finding.ts";
+import { someOf } from "../../lib/text/wording.ts";
+import { brokersAmong } from "../cluster-file/brokers.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { alterCommand, canMoveReplicas, presentMinIsr, widenings } from "../plan/replicas.ts";
+import { updatesOf, type Step } from "../plan/steps.ts";
+import { commonView, isBrokerListening, isSameNode, type Survey } from "../survey/facts.ts";
+
+/** What clients will notice of these steps. */
+export function checkAvailability(spec: ClusterSpec, survey: Survey, steps: readonly Step[]): Finding[] {
+  return [
+    ...checkUngatedRestarts(survey, steps),
+    ...checkTightTopics(spec, survey, steps),
+    ...checkSingleReplicas(spec, survey, steps),
+  ];
+}
+
+/** Brokers go on serving without ZooKeeper, and the survey can't always tell that they do. */
+function checkUngatedRestarts({ servers }: Survey, steps: readonly Step[]): Finding[] {
+  const listening = servers.filter(({ facts }) => facts !== undefined && isBrokerListening(facts));
+  const ids = updatesOf(steps)
+    .filter(({ gate, place }) => gate === undefined && listening.some((one) => isSameNode(one.place, place)))
+    .flatMap(({ place, restart }) => brokersAmong(place, restart).map(({ id }) => id));
+  if (ids.length === 0) return [];
+  const message =
+    `Broker ${someOf([...new Set(ids)])} runs outside a working cluster, and is restarted without waiting for the others. ` +
+    "Clients that still use it will see an outage.";
+  return [warning("outage", message, "")];
+}
+
+function rolledBrokers(steps: readonly Step[]): number[] {
+  return updatesOf(steps)
+    .flatMap(({ gate, place, stop }) => (gate === undefined ? [] : brokersAmong(place, stop)))
+    .map(({ id }) => id);
+}
+
+function checkTightTopics(spec: ClusterSpec, survey: Survey, steps: readonly Step[]): Finding[] {
+  const restarted = rolledBrokers(steps);
+  const brokerMinimum = presentMinIsr(spec, survey)?.highest ?? 1;
+  const tight = (commonView(survey.cluster)?.topics ?? []).filter(({ name, partitions }) => {
+    const minimum = survey.topicMinIsr?.get(name) ?? brokerMinimum;
+    const needsAll = partitions.filter(({ replicas }) => replicas.length > 1 && replicas.length <= minimum);
+    return needsAll.some(({ replicas }) => replicas.some((id) => restarted.includes(id)));
+  });
+  if (tight.length === 0) return [];
+  return [
+    warning(
+      "outage",
+      "Writes with acks=all will see an outage during each restart, where min.insync.replicas asks for every replica: " +
+        `${someOf(tight.map(({ name }) => name))}.`,
+      "To avoid that, first give these topics another replica, or a lower minimum.",
+    ),
+  ];
+}
+
+function checkSingleReplicas(spec: ClusterSpec, survey: Survey, steps: readonly Step[]): Finding[] {
+  const restarted = rolledBrokers(steps);
+  const single = (commonView(survey.cluster)?.topics ?? [])
+    .filter(({ partitions }) =>
+      partitions.some(({ replicas }) => replicas.length === 1 && replicas.some((id) => restarted.includes(id))),
+    )
+    .map(({ name }) => name)
+    .filter((name) => !canMoveReplicas(survey) || !widenings(spec, survey).some(({ topic }) => topic === name));
+  if (single.length === 0) return [];
+  const isPossible = canMoveReplicas(survey) && survey.cluster.brokers.size > 1;
+  const advice = isPossible
+    ? `To avoid that, first run "${alterCommand(spec, survey.cluster.brokers.size)}".`
+    : `To avoid that next time, run "${alterCommand(spec)}" after this deploy.`;
+  return [
+    warning(
+      "single-replica",
+      `A partition with one replica is unavailable while its broker restarts: ${someOf(single)}.`,
+      spec.nodes.length > 1 ? advice : "",
+    ),
+  ];
+}
