@@ -110,11 +110,15 @@ export class BareServer {
     this.#formatDisk();
   }
 
+  /** Runs iproute2's command in its network. The server itself lacks it. */
+  ip(...args: readonly string[]): Promise<string> {
+    return succeed(["ip", "-n", this.#options.name, ...args]);
+  }
+
   /** Gives a server that is powered off another address. */
   async readdress(address: string): Promise<void> {
-    const ip = ["ip", "-n", this.#options.name, "address"];
-    await succeed([...ip, "flush", "dev", "eth0"]);
-    await succeed([...ip, "add", `${address}/24`, "dev", "eth0"]);
+    await this.ip("address", "flush", "dev", "eth0");
+    await this.ip("address", "add", `${address}/24`, "dev", "eth0");
     this.address = address;
   }
 

@@ -88,7 +88,7 @@ describe.runIf(missing === undefined)("a secured cluster whose servers move, are
       "drill.yaml",
     );
     // A machine looks up a neighbour before it sends any packet there.
-    await onEach(clones(), "ip neigh flush all");
+    for (const clone of clones()) await clone.ip("neigh", "flush", "all");
     await site.shell("ip neigh flush all");
 
     const file = ["-f", "drill.yaml"];
@@ -99,9 +99,11 @@ describe.runIf(missing === undefined)("a secured cluster whose servers move, are
     expect(await count(CLIENT_FILE.replace("cluster", "drill"))).toBe(1000);
     await site.succeed("destroy", ...file, "--data", "--yes");
 
-    const neighbours = [await site.shell("ip neigh"), ...(await onEach(clones(), "ip neigh"))].join("");
+    const neighbours = (await Promise.all([site.shell("ip neigh"), ...clones().map((one) => one.ip("neigh"))])).join(
+      "",
+    );
     expect(neighbours).toContain(SPARE_ADDRESSES[0]);
-    for (const address of NEW_ADDRESSES) expect(neighbours).not.toContain(address);
+    for (const { address } of originals()) expect(neighbours).not.toContain(address);
     expect(await count()).toBe(1000);
   });
 
@@ -109,12 +111,14 @@ describe.runIf(missing === undefined)("a secured cluster whose servers move, are
     const site = deployment();
     const clientFile = () => readFileSync(join(site.path, CLIENT_FILE), "utf8");
     const before = clientFile();
-    const lines = NEW_ADDRESSES.map((address, index) => `${address} kafka${index + 1}\n`).join("");
+    const lines = originals()
+      .map(({ address }, index) => `${address} kafka${index + 1}\n`)
+      .join("");
     await Promise.all(originals().map((server) => server.write("/etc/hosts", lines)));
     site.edit(({ hosts }) =>
       hosts.forEach((host) => Object.assign(host, { ssh: host.address, address: `kafka${host.id}` })),
     );
-    await site.server(1).write("/etc/hosts", lines.replace(NEW_ADDRESSES[0], "127.0.1.1"));
+    await site.server(1).write("/etc/hosts", lines.replace(site.server(1).address, "127.0.1.1"));
     expect(await refusal("deploy", "--yes")).toContain('/etc/hosts, give the line "127.0.1.1 kafka1"');
     await site.server(1).write("/etc/hosts", lines);
 

@@ -259,3 +259,13 @@ test("keeps the protocol that an older Kafka speaks by default, which preflight 
   const { spec } = withKeptSettings(BARE, surveyOf(BARE, { running: BARE, facts }));
   expect(spec.nodes[0].settings.get("inter.broker.protocol.version")?.value).toBe("2.6");
 });
+
+test("a CLASSPATH loses the former installation's jars, and keeps the operator's", () => {
+  const ofScript = "/opt/zk/bin/../lib/zookeeper-3.4.14.jar:/opt/zk/bin/../lib/netty.jar:/opt/zk/bin/../conf:";
+  const classPathOn = ({ files }) => /"CLASSPATH=(.*)"/.exec(files.get(UNIT))?.[1];
+  const kept = (CLASSPATH) => classPathOn(adopted(undefined, launchWith({ KAFKA_OPTS: JAAS_OPTION, CLASSPATH })).b);
+  expect(kept(ofScript)).toBeUndefined();
+  expect(kept(`${ofScript}/usr/share/java/zookeeper.jar:/opt/zookeeper/lib/*:/srv/login.jar`)).toBe("/srv/login.jar");
+  const written = fileWith(`environment: { kafka: { CLASSPATH: "${ofScript}/srv/zookeeper-3.5.10.jar" } }`);
+  expect(classPathOn(deploy(written, byHand()).servers.b)).toBe("/srv/zookeeper-3.5.10.jar");
+});

@@ -540,3 +540,11 @@ test("a broker that has its data is not given up with the first broker of its ho
   expect(() => planRecovery({ ...situation, reports: [running, node(2002, [{}])] })).toThrow("Start broker 2002");
   expect(planRecovery({ ...situation, reports: [running] }).kind).toBe("partitions");
 });
+
+test("partitions are recovered even if no broker has its meta.properties", () => {
+  const report = node(1, [{}]);
+  report.broker.clusterId = undefined;
+  expect(() => plan([report])).toThrow(/meta\.properties.*--cluster-id/);
+  expect(plan([report], { clusterId: "c" }).elections).toMatchObject([{ topic: "t", leader: 1 }]);
+  expect(plan([report], { backup: backupOf({}) }).at("/cluster/id").id).toBe("c");
+});
