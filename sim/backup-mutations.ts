@@ -35,14 +35,14 @@ export const BACKUP_MUTATIONS = [
     by: "backup-year",
   },
   {
-    name: "a backup never gives up the history of a compacted topic",
+    name: "a backup never gives up the first files of a compacted topic",
     file: "backup/prune/snapshot-rules.ts",
     find: "ageMs >= keepMs",
     replace: "false",
     by: "backup-year",
   },
   {
-    name: "a snapshot replaces the history before --keep has passed",
+    name: "a snapshot replaces the first files before --keep has passed",
     file: "backup/prune/snapshot-rules.ts",
     find: "ageMs >= keepMs",
     replace: "true",

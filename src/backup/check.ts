@@ -17,7 +17,7 @@ import {
 import { readVersion, versionTimes } from "./format/metadata.ts";
 import { filesToVisit, visitBatches, type BatchVisitor, type PartitionVisitor } from "./format/record-files.ts";
 import { allFilesOf, bytesIn, recordsIn } from "./format/snapshots.ts";
-import { fragmentLine, heldGroupsLine, possibleLosses } from "./losses.ts";
+import { fragmentLine, deferredOffsetsLine, possibleLosses } from "./losses.ts";
 import { currentFragments } from "./unfinished-restores.ts";
 import { transactionsOf, type Transactions } from "./transactions.ts";
 import { Meter, type TransferOptions } from "./transfer.ts";
@@ -104,7 +104,7 @@ export async function scanCopies(
 ): Promise<{ problems: FileProblem[]; hasTransactions: boolean }> {
   // No run can complete the copy of a topic that is gone, so that matters only to a restore of it.
   const matters = ({ retiredMs }: TopicCopy): boolean => retiredMs === undefined || visitorOf !== undefined;
-  const problems = [...manifest.problems, ...heldGroupsLine(copies.filter(matters))].map((problem): FileProblem => ({
+  const problems = [...manifest.problems, ...deferredOffsetsLine(copies.filter(matters))].map((problem): FileProblem => ({
     kind: "incomplete",
     file: `${root}/${MANIFEST}`,
     problem,
@@ -160,7 +160,7 @@ export function problemLine({ kind, file, problem }: FileProblem): string {
 export function isComplete(manifest: Manifest): boolean {
   const { topics, problems } = manifest;
   const current = topics.filter(({ retiredMs }) => retiredMs === undefined);
-  if (problems.length > 0 || heldGroupsLine(current).length > 0) return false;
+  if (problems.length > 0 || deferredOffsetsLine(current).length > 0) return false;
   if (currentFragments(manifest).length > 0) return false;
   return current.every(({ partitions }) => partitions.every(({ complete }) => complete));
 }

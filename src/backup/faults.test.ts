@@ -142,7 +142,7 @@ test.each(shortOrFull([1], [1, 2, 3, 4, 5, 6]).map((seed) => SEED_OFFSET + seed)
       void target.begin("restore /b --throttle 2M").then(({ code }) => codes.push(code));
       await world.run({ forMs: prng.below(kills < 60 ? 60 : 30_000) });
       const id = 4 + prng.below(3);
-      // Requests that are held up arrive while the next run is writing.
+      // Requests that are delayed arrive while the next run is writing.
       if (prng.chance(1, 2)) world.net.clog(operator, brokers.node(id), prng.below(100));
       await world.run({ forMs: prng.below(20) });
       operator.kill();

@@ -76,12 +76,12 @@ export function fragmentLine({ name, number }: TopicCopy): string {
 }
 
 /** Empty if every group has the newest offsets that a run has read. */
-export function heldGroupsLine(copies: readonly TopicCopy[]): string[] {
-  const held = new Set<string>();
-  for (const { groups } of copies) for (const { group, newer } of groups) if (newer !== undefined) held.add(group);
-  if (held.size === 0) return [];
+export function deferredOffsetsLine(copies: readonly TopicCopy[]): string[] {
+  const deferred = new Set<string>();
+  for (const { groups } of copies) for (const { group, newer } of groups) if (newer !== undefined) deferred.add(group);
+  if (deferred.size === 0) return [];
   return [
-    `The earlier offsets of ${counted(held.size, "group")} (${someOf([...held].toSorted())}) are kept, because the ` +
+    `The earlier offsets of ${counted(deferred.size, "group")} (${someOf([...deferred].toSorted())}) are kept, because the ` +
       "backup may lack what they have written since. After a restore they read records again, unless it has " +
       "--newest-offsets. A group without earlier offsets starts at the beginning.",
   ];

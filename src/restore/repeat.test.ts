@@ -63,7 +63,7 @@ const INTO_ANOTHER_CLUSTER: Row[] = [
   ["", INCOMPLETE, WHOLE],
 ];
 
-/** The group's newest offset, at g, was held back. */
+/** The group's newest offset, at g, was deferred. */
 const FROM_AN_INCOMPLETE_BACKUP: Row[] = [
   [INCOMPLETE, "", REFUSED],
   [INCOMPLETE, `${INCOMPLETE} --newest-offsets`, "t=abcdef|gh"],

@@ -47,7 +47,7 @@ test("goes on in an emptied partition, but only if this copy's restore wrote its
   await source.succeed("backup /other");
   for (const directory of ["/b", "/other"])
     expect(await target.odradek(`restore ${directory}`)).toMatchObject(
-      failure("ERR_RESTORE", "has held records before"),
+      failure("ERR_RESTORE", "has had records before"),
     );
 });
 

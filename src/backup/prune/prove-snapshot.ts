@@ -5,12 +5,12 @@ import type { Snapshot } from "../format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX, readBatchesOf } from "../format/record-files.ts";
 import { newKeyMap, Proof, type StoredRange } from "./proof.ts";
 
-/** Whether the history has proof for all that the snapshot leaves out. 0.8.0 asked for none. Throws a DamagedFile. */
-export async function proveSnapshot(host: Host, history: StoredRange, snapshot: Snapshot): Promise<boolean> {
+/** Whether the partition's own files have proof for all that the snapshot leaves out. 0.8.0 asked for none. Throws a DamagedFile. */
+export async function proveSnapshot(host: Host, ownFiles: StoredRange, snapshot: Snapshot): Promise<boolean> {
   if (snapshot.proven === true) return true;
-  const proof = new Proof(host, history);
+  const proof = new Proof(host, ownFiles);
   const reader = new RecordReader();
-  const batches = readBatchesOf(host, history.directory, snapshot.files);
+  const batches = readBatchesOf(host, ownFiles.directory, snapshot.files);
   try {
     let next = await batches.next();
     await proof.findMissing(async (first, last) => {

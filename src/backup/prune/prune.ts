@@ -70,15 +70,15 @@ async function prune(run: CompleteRun, keepMs: number): Promise<Pruned> {
   return { records: Math.max(0, before.records - after.records), bytes: before.bytes - after.bytes };
 }
 
-/** A snapshot without proof is dropped, and taken again from the history. */
+/** A snapshot without proof is dropped, and taken again from the partition's own files. */
 async function proveSnapshots({ transfer, store, copies }: CompleteRun): Promise<void> {
   let hasChanged = false;
   for (const topic of copies.filter(({ retiredMs }) => retiredMs === undefined))
     for (const [index, partition] of topic.partitions.entries())
       for (const snapshot of partition.snapshots?.filter(({ proven }) => proven !== true) ?? []) {
         const directory = partitionDirectory(store.root, topic, index);
-        const history = { directory, files: partition.files, start: deletedBefore(partition) };
-        const isProven = await proveSnapshot(transfer.host, history, snapshot)
+        const ownFiles = { directory, files: partition.files, start: deletedBefore(partition) };
+        const isProven = await proveSnapshot(transfer.host, ownFiles, snapshot)
           .catch(dropDamagedSnapshot(transfer, directory, partition))
           .catch(reportFailure(transfer, `check a snapshot of ${topic.name}-${index}`));
         if (isProven === true) snapshot.proven = true;

@@ -60,7 +60,7 @@ function withRemote({ brokers, world, operator }: Awaited<ReturnType<typeof back
   };
 }
 
-test("--skip-deleted restores a snapshot, while --until and earlier releases still have the history", async () => {
+test("--skip-deleted restores a snapshot, while --until and earlier releases still have the partition's own files", async () => {
   const { source, target, written, days, values, version, put } = await withCompactedTopic();
   await days(4);
   await source.commit("g", "t", 4);
@@ -271,7 +271,7 @@ async function forgetProofs({ world, operator, put }: Awaited<ReturnType<typeof 
   put("/b/backup.json", encodeJson(manifest));
 }
 
-test("a snapshot of 0.8.0 that lacks lost keys is not restored, and does not replace the history", async () => {
+test("a snapshot of 0.8.0 that lacks lost keys is not restored, and does not replace the partition's own files", async () => {
   const clusters = await withLostKeys("BCD");
   const { source, target, values, outlastKeep } = clusters;
   for (const command of [BACK_UP, RELEASE, BACK_UP]) await source.succeed(command);
@@ -284,7 +284,7 @@ test("a snapshot of 0.8.0 that lacks lost keys is not restored, and does not rep
   expect(await values(target, "later")).toBe("A B C D E F");
 });
 
-test("a snapshot of 0.8.0 of a healthy topic is restored, and replaces the history", async () => {
+test("a snapshot of 0.8.0 of a healthy topic is restored, and replaces the partition's own files", async () => {
   const clusters = await withCompactedTopic();
   const { source, target, days, values } = clusters;
   await days(5);
@@ -322,7 +322,7 @@ test("a snapshot that takes longer than delete.retention.ms keeps the tombstones
   expect([await valuesOfZ(source), await valuesOfZ(target)]).toEqual([[], [null]]);
 });
 
-test("the history stays until the remote has the snapshot", async () => {
+test("the partition's own files stay until the remote has the snapshot", async () => {
   const clusters = await withCompactedTopic(0);
   const { source, write, values } = clusters;
   const { run, upload, download } = withRemote(clusters);

@@ -91,7 +91,7 @@ async function requireArrival(
 
 /** A file of another size is left from an interrupted upload. */
 async function missingFrom({ disk }: Host, listing: Listing, files: readonly StoredFile[]): Promise<StoredFile[]> {
-  // A snapshot's file may equal one of the history, and then has the same name.
+  // A snapshot's file may equal one of the partition's own files, and then has the same name.
   const missing = new Map<string, StoredFile>();
   for (const file of files) {
     const bytes = file.entry?.bytes ?? (await disk.stat(file.path))?.size;

@@ -13,8 +13,8 @@ import {
   type TopicCopy,
 } from "../format/manifest.ts";
 import { newestVersion } from "../format/metadata.ts";
-import { whatIsGone } from "../history.ts";
-import { fragmentLine, heldGroupsLine, holdLines, tombstonesLine } from "../losses.ts";
+import { whatIsGone } from "../version-summaries.ts";
+import { fragmentLine, deferredOffsetsLine, holdLines, tombstonesLine } from "../losses.ts";
 import { ageFiles, copiesToAge } from "../prune/expiry.ts";
 import { shrink, type Pruned } from "../prune/prune.ts";
 import { currentFragments } from "../unfinished-restores.ts";
@@ -148,17 +148,17 @@ async function copyCluster(
   await warnOfHidden(transfer, manifest);
   const acceptOffsets = stageOffsets(transfer, manifest, copies, cut);
   const acceptZooKeeperGroups = stageZooKeeperGroups(copies, zookeeperGroups);
-  const heldBack = cut.heldBack.map(({ topic, partition }) => `${topic}-${partition}`);
-  if (heldBack.length > 0)
+  const blocked = cut.blocked.map(({ topic, partition }) => `${topic}-${partition}`);
+  if (blocked.length > 0)
     transfer.problems.push(
-      `Records behind an open transaction were not copied from ${someOf(heldBack)}. Wait longer with --timeout, or ` +
+      `Records behind an open transaction were not copied from ${someOf(blocked)}. Wait longer with --timeout, or ` +
         "find the transaction with odradek transactions list.",
     );
   addReport(transfer, manifest);
 
   const { copied, withGaps } = await copyRecords(transfer, store, work);
   const incomplete = copies.flatMap(incompleteLines);
-  if (isWhole && heldBack.length === 0 && incomplete.length === 0) {
+  if (isWhole && blocked.length === 0 && incomplete.length === 0) {
     acceptOffsets();
     acceptZooKeeperGroups();
     if (doubt === undefined) {
@@ -167,7 +167,7 @@ async function copyCluster(
     }
   }
   const fragments = currentFragments(manifest).filter((fragment) => copies.includes(fragment));
-  pushAll(transfer.problems, [...incomplete, ...heldGroupsLine(copies), ...fragments.map(fragmentLine)]);
+  pushAll(transfer.problems, [...incomplete, ...deferredOffsetsLine(copies), ...fragments.map(fragmentLine)]);
   return { copied, configs };
 }
 

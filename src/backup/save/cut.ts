@@ -13,7 +13,7 @@ import { awaitStable, type Unstable } from "./open-transactions.ts";
 import { readTopology, type Topology } from "./topology.ts";
 
 /**
- * The groups' offsets, and for each partition the end up to which a run copies. Unless a partition is held back or has
+ * The groups' offsets, and for each partition the end up to which a run copies. Unless a partition is blocked or has
  * an error, everything that a group wrote before it committed its offsets is below those ends.
  */
 export interface Cut {
@@ -22,7 +22,7 @@ export interface Cut {
   /** The selected topics. */
   readonly topics: readonly CutTopic[];
   /** Partitions in which committed records may wait behind an open transaction. */
-  readonly heldBack: readonly TopicPartition[];
+  readonly blocked: readonly TopicPartition[];
   readonly waitedMs: number;
 }
 
@@ -40,9 +40,9 @@ export async function takeCut(transfer: Transfer, manifest: Manifest): Promise<C
   return isComplete(second) ? second : first;
 }
 
-export function isComplete({ groups, topics, heldBack }: Cut): boolean {
+export function isComplete({ groups, topics, blocked }: Cut): boolean {
   const hasEnds = topics.every(({ bounds }) => bounds.every(({ code }) => code === ErrorCode.NONE));
-  return hasEnds && groups.problems.length + heldBack.length === 0;
+  return hasEnds && groups.problems.length + blocked.length === 0;
 }
 
 async function attempt(transfer: Transfer, manifest: Manifest): Promise<Cut> {
@@ -65,13 +65,13 @@ async function attempt(transfer: Transfer, manifest: Manifest): Promise<Cut> {
     return { ...at, code, start, end: start, highWatermark: end, leaderEpoch: admin.client.partition(at)?.leaderEpoch };
   });
   const sinceMs = clock.monotonicMs();
-  const heldBack = await awaitStable(
+  const blocked = await awaitStable(
     transfer,
     all.filter(({ code }) => code === ErrorCode.NONE),
   );
   let at = 0;
   const topics = selected.map((topic) => ({ ...topic, bounds: all.slice(at, (at += topic.partitions.length)) }));
-  return { groups, topology, topics, heldBack, waitedMs: clock.monotonicMs() - sinceMs };
+  return { groups, topology, topics, blocked, waitedMs: clock.monotonicMs() - sinceMs };
 }
 
 function select({ options }: Transfer, { topics }: Topology): TopicDescription[] {

@@ -30,10 +30,10 @@ const FIRST_WAIT_MS = 500;
  */
 export async function awaitStable(transfer: Transfer, partitions: readonly Unstable[]): Promise<Unstable[]> {
   const { client, cluster } = transfer.admin;
-  let held = partitions.filter(({ end, highWatermark }) => end < highWatermark);
+  let blocked = partitions.filter(({ end, highWatermark }) => end < highWatermark);
   const poll = async (): Promise<void> => {
-    const found = await cluster.offsets(held, "latest", { readCommitted: true, retryTimeoutMs: 0 });
-    held = held.filter((one, index) => {
+    const found = await cluster.offsets(blocked, "latest", { readCommitted: true, retryTimeoutMs: 0 });
+    blocked = blocked.filter((one, index) => {
       const { code, offset } = must(found[index], "the last stable offset");
       one.code = code;
       one.end = Math.max(one.end, offset);
@@ -42,19 +42,19 @@ export async function awaitStable(transfer: Transfer, partitions: readonly Unsta
   };
   for (const isLast of [false, true]) {
     const retryTimeoutMs = isLast ? transfer.options.timeoutMs : FIRST_WAIT_MS;
-    await client.retry({ again: () => held.length > 0, retryTimeoutMs }, poll);
-    if (held.length === 0) break;
+    await client.retry({ again: () => blocked.length > 0, retryTimeoutMs }, poll);
+    if (blocked.length === 0) break;
     const isOpen = await openProducers(transfer, isLast);
     const harmless = new Set<Unstable>();
     await transfer.inLanes(
-      held.filter(({ code }) => code === ErrorCode.NONE),
+      blocked.filter(({ code }) => code === ErrorCode.NONE),
       async (one, channel) => {
         if ((await orFailure(isAllOpen(transfer, one, isOpen, channel))) === true) harmless.add(one);
       },
     );
-    held = held.filter((one) => !harmless.has(one));
+    blocked = blocked.filter((one) => !harmless.has(one));
   }
-  return held.filter(({ code }) => code === ErrorCode.NONE);
+  return blocked.filter(({ code }) => code === ErrorCode.NONE);
 }
 
 /**

@@ -46,7 +46,7 @@ const REFUSALS: Record<Exclude<PauseReply["outcome"], "quiet">, string> = {
 export async function takeWholeCut(transfer: Transfer, manifest: Manifest): Promise<WholeCut> {
   for (let attempt = 1; ; attempt++) {
     const cut = await takeCut(transfer, manifest);
-    if (cut.heldBack.length > 0) return { cut, doubt: "committed records wait behind an open transaction" };
+    if (cut.blocked.length > 0) return { cut, doubt: "committed records wait behind an open transaction" };
     if (!isComplete(cut)) return { cut, doubt: "some partitions or groups are unavailable" };
     const moved = await orFailure(moveIntoPause(transfer, cut));
     const result: Cut | Doubt = moved instanceof Error ? { doubt: moved.message } : moved;

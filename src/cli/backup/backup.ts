@@ -1,6 +1,6 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { checkBackup, problemLine } from "../../backup/check.ts";
-import { listVersions } from "../../backup/history.ts";
+import { listVersions } from "../../backup/version-summaries.ts";
 import { keepWarning } from "../../backup/prune/keep-warning.ts";
 import { uploadLocked, type Uploaded } from "../../backup/remote/upload.ts";
 import { backUp, type BackupResult } from "../../backup/save/backup.ts";

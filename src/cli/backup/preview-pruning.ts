@@ -37,13 +37,13 @@ export async function previewPruning(path: string, options: BackupArguments, io:
 /** A run would drop them too, like damaged ones. */
 async function dropUnprovenSnapshots({ host }: AdminIo, root: string, copy: TopicCopy): Promise<void> {
   for (const [index, partition] of copy.partitions.entries()) {
-    const history = {
+    const ownFiles = {
       directory: partitionDirectory(root, copy, index),
       files: partition.files,
       start: deletedBefore(partition),
     };
     for (const snapshot of partition.snapshots ?? [])
-      if ((await proveSnapshot(host, history, snapshot).catch(ignoreOperational)) !== true)
+      if ((await proveSnapshot(host, ownFiles, snapshot).catch(ignoreOperational)) !== true)
         partition.snapshots &&= partition.snapshots.filter((other) => other !== snapshot);
   }
 }

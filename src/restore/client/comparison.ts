@@ -121,10 +121,10 @@ export class Comparison implements Overlap {
   async *#batches(end: number, channel: string): AsyncGenerator<{ batch: Buffer; isAborted: boolean }> {
     const { client } = this.#transfer.admin;
     const { topic, partition } = this.#target;
-    const isHeldBack = ({ bytes }: PartitionFetchResult): boolean => bytes?.length === 0;
+    const isEmpty = ({ bytes }: PartitionFetchResult): boolean => bytes?.length === 0;
     while (this.end < end) {
       const query = { topic, partition, offset: this.end, bytesMax: FETCH_BYTES, readCommitted: true, channel };
-      const { bytes, aborted } = await client.retry({ again: isHeldBack }, () => fetchPartition(client, query));
+      const { bytes, aborted } = await client.retry({ again: isEmpty }, () => fetchPartition(client, query));
       if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) {
         const reason = bytes === undefined ? "it was deleted meanwhile. Run the restore again" : OPEN_TRANSACTION;
         throw new OperationalError(

@@ -7,7 +7,7 @@ import { assert } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { adviceOf, describePlan, requireNoRefusal, WAY_TEXTS } from "../plan/describe.ts";
-import { requireStillHeld } from "../plan/held-records.ts";
+import { requireRestoredEnds } from "../plan/restored-ends.ts";
 import { planRestore } from "../plan/plan.ts";
 import { stepsOf } from "../plan/steps.ts";
 import type { LiveTopic } from "../plan/survey.ts";
@@ -17,7 +17,7 @@ import type { RestoreOptions, Selection } from "../select/selection.ts";
 import { attempt, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./admin-requests.ts";
 import { executePlan } from "./execute.ts";
 import { surveyLiveTopics } from "./survey-losses.ts";
-import { surveyCluster, surveyHeld } from "./survey.ts";
+import { surveyCluster, surveyRestoredEnds } from "./survey.ts";
 
 export interface RestoreResult {
   /** The topics and partitions that were selected, and of the rest what this run added. */
@@ -39,7 +39,7 @@ export async function restore(admin: Admin, options: RestoreOptions): Promise<Re
   const survey = await surveyCluster(transfer, selection, cluster, live);
   const plan = planRestore(selection, survey);
   requireNoRefusal(plan, survey.isSource);
-  requireStillHeld(selection.topics, survey);
+  requireRestoredEnds(selection.topics, survey);
   for (const line of describePlan(plan, options.keepRecords === true)) options.onPlan?.(line);
   transfer.report(plan);
 
@@ -73,7 +73,7 @@ async function select(
   if (way === "restore" && live.length > 0)
     options.onPlan?.(`For ${someOf(live.map(({ name }) => name))}, it is a refill of the lost records instead.`);
   const selection = await selectTopics(transfer, way, manifest, { ...options, topics: others }, (topics) =>
-    surveyHeld(transfer, { manifest, options }, clusterId, topics),
+    surveyRestoredEnds(transfer, { manifest, options }, clusterId, topics),
   );
   return { selection, live };
 }

@@ -17,12 +17,12 @@ import { forEach } from "../../lib/async/for-each.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { configsGroupOf, endsGroupOf, hasRestoreMark, markInConfig, markInProducerId } from "../../marks/marks.ts";
-import { heldRecords } from "../plan/held-records.ts";
+import { restoredEnds } from "../plan/restored-ends.ts";
 import type { FoundAccess, FoundTopic, LiveTopic, Reading, Survey, UsedPartition } from "../plan/survey.ts";
 import { NO_TIME_LIMITS } from "../plan/temporary-configs.ts";
 import {
   wantedAccess,
-  type HeldRecords,
+  type RestoredEnds,
   type RestoreWay,
   type SelectedAccess,
   type SelectedTopic,
@@ -79,17 +79,17 @@ export async function surveyCluster(
 }
 
 /** Comes before the backup is read. That may take hours, so the planner gets a later survey. */
-export async function surveyHeld(
+export async function surveyRestoredEnds(
   transfer: Transfer,
   { manifest, options }: Pick<Selection, "manifest" | "options">,
   clusterId: string | null,
   selected: readonly SelectedTopic[],
-): Promise<HeldRecords[]> {
+): Promise<RestoredEnds[]> {
   const coordinators = await coordinatorsOf(transfer.admin, options);
   const names = selected.map(({ name }) => name);
   const { topics } = await readTopics(transfer.admin, "restore", names);
   await addUsedPartitions(transfer, selected, topics, endsReader(coordinators, manifest, clusterId));
-  return selected.map((topic) => heldRecords(topic, topics.get(topic.name)));
+  return selected.map((topic) => restoredEnds(topic, topics.get(topic.name)));
 }
 
 /** Only another cluster than the source has saved ends. */

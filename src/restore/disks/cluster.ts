@@ -117,7 +117,7 @@ function newestSource(
   throw restoreError("ZooKeeper's data is missing, or does not match the brokers' disks. Run odradek recover first");
 }
 
-export function hasHeldRecords({ offset, highWatermark }: StoredLog): boolean {
+export function hasHadRecords({ offset, highWatermark }: StoredLog): boolean {
   return offset > 0 || highWatermark > 0;
 }
 

@@ -77,10 +77,10 @@ async function appendSegments(disk: Disk, log: PlacedLog, staged: string, target
     await disk.rename(`${staged}/${name}`, `${target}/${name}`);
   }
   await disk.syncDirectory(target);
-  // A broker completes a missing or outdated history from the batches, but only with epochs above the last one in it.
-  const hasHistory = (await disk.stat(`${target}/${LEADER_EPOCH_FILE}`)) !== undefined;
+  // A broker completes a missing or outdated epoch file from the batches, but only with epochs above the last one in it.
+  const hasEpochFile = (await disk.stat(`${target}/${LEADER_EPOCH_FILE}`)) !== undefined;
   const wasStoppedCleanly = (await disk.stat(`${log.logDirectory}/${CLEAN_SHUTDOWN_FILE}`)) !== undefined;
-  if (!hasHistory || !wasStoppedCleanly) return;
+  if (!hasEpochFile || !wasStoppedCleanly) return;
   const epochs = await readLeaderEpochs(disk, target);
   epochs.assign(log.leaderEpoch, log.startOffset);
   await replaceTextFile(disk, target, LEADER_EPOCH_FILE, formatLeaderEpochs(epochs.entries));

@@ -66,7 +66,7 @@ export async function selectFromBackup(reader: BackupReader, options: RestoreOpt
     hash.update(JSON.stringify([topic.name, topic.copy.number, topic.copy.configs, ranges, topic.groups]));
     // Without these, the ID is that of 0.7.0, whose unfinished restores must still be recognized.
     for (const group of topic.zookeeperGroups) hash.update(JSON.stringify(group));
-    if (one.history !== undefined) hash.update(JSON.stringify(topic.partitions.map(({ records }) => records)));
+    if (one.withoutSnapshots !== undefined) hash.update(JSON.stringify(topic.partitions.map(({ records }) => records)));
     topics.push(topic);
   }
   return { id: hash.digest("hex").slice(0, 16), topics, selected };

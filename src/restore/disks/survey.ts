@@ -11,7 +11,7 @@ import { nameOf } from "../../recover/elections.ts";
 import type { FoundAccess, FoundTopic, Survey } from "../plan/survey.ts";
 import { asTopicConfigs } from "../../backup/rules/defaults.ts";
 import type { SelectedAccess, Selection } from "../select/selection.ts";
-import { entityConfigsIn, hasHeldRecords, replicasMaxOf, type TargetCluster } from "./cluster.ts";
+import { entityConfigsIn, hasHadRecords, replicasMaxOf, type TargetCluster } from "./cluster.ts";
 
 /** Turns the nodes' reports into what the planner must know. They say nothing of groups, or of who wrote a log. */
 export function surveyOf(target: TargetCluster, selection: Selection, wallMs: number): Survey {
@@ -26,7 +26,7 @@ export function surveyOf(target: TargetCluster, selection: Selection, wallMs: nu
   const topics = new Map<string, FoundTopic>();
   for (const { name, configs: overrides = {} } of metadata.topics) {
     const partitions = target.partitions.get(name) ?? [];
-    const used = logs.get(name)?.filter(hasHeldRecords) ?? [];
+    const used = logs.get(name)?.filter(hasHadRecords) ?? [];
     topics.set(name, {
       partitions: partitions.length,
       replicationFactor: partitions[0]?.replicas.length ?? replicasMaxOf(target),
@@ -74,7 +74,7 @@ function obstaclesOf(
     if (namesake !== name) obstacles.set(name, `${name} collides with topic ${namesake}`);
   }
   for (const log of [...logs.values()].flat()) {
-    const isLeftOver = !topics.has(log.topic) && hasHeldRecords(log);
+    const isLeftOver = !topics.has(log.topic) && hasHadRecords(log);
     if (isLeftOver) obstacles.set(log.topic, `${nameOf(log)} has or had records on broker ${log.broker}`);
     if (log.isDamaged) obstacles.set(log.topic, `${nameOf(log)} is being repaired on broker ${log.broker}`);
   }

@@ -39,7 +39,7 @@ export function planGroups(planning: Planning, placed: ReadonlyMap<SelectedTopic
       const offsets = byGroup.get(group) ?? [];
       byGroup.set(group, offsets);
       const wasUnfilled = placement.found.end < placement.end;
-      offsets.push({ topic, partition, offset, metadata, wasHeldBack: newer !== undefined, wasUnfilled });
+      offsets.push({ topic, partition, offset, metadata, wasDeferred: newer !== undefined, wasUnfilled });
     }
   }
   planZooKeeperGroups(planning, zookeeperOffsets);
@@ -106,7 +106,7 @@ function selectToAdvance(
     findings.notices.push(`Group ${found.group} has members, so it is not advanced.`);
     return [];
   }
-  const isRequested = ({ wasHeldBack }: OfferedOffset): boolean => wasHeldBack && newestOffsets === true;
+  const isRequested = ({ wasDeferred }: OfferedOffset): boolean => wasDeferred && newestOffsets === true;
   const kept = behind.filter((one) => !isRequested(one));
   if (kept.length > 0) findings.notices.push(`${keptLine(found, kept)} To move it forwards, add --advance-groups.`);
   return behind.filter(isRequested);

@@ -42,12 +42,12 @@ export class RefillOffsets {
   }
 
   /** --newest-offsets applies only to groups that have lost their offsets, and an earlier run may have restored those. */
-  reportHeldBack(live: LivePartition): void {
+  reportDeferred(live: LivePartition): void {
     if (this.#planning.options.newestOffsets !== true) return;
     const { loss, intact } = live;
     const stored = (loss?.copy ?? intact[0])?.groups ?? [];
-    const heldBack = stored.filter(({ partition, newer }) => partition === live.partition && newer !== undefined);
-    for (const { group, offset } of heldBack) {
+    const deferred = stored.filter(({ partition, newer }) => partition === live.partition && newer !== undefined);
+    for (const { group, offset } of deferred) {
       const committed = this.#committed.get(partitionName(live))?.get(group);
       if (committed === undefined) continue;
       const original = loss === undefined ? undefined : untranslated(loss, committed);

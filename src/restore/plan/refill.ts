@@ -34,7 +34,7 @@ export function planRefills(planning: Planning): Map<string, Configs> {
     const refilledBefore = refilled.length;
     for (const live of topic.partitions) {
       const { loss, doubtful } = live;
-      offsets.reportHeldBack(live);
+      offsets.reportDeferred(live);
       if (loss === undefined) {
         if (doubtful === undefined) reportWithoutTruncation(plan, live);
         else plan.problems.push(doubtfulLine(live, doubtful));

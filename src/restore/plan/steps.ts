@@ -67,8 +67,8 @@ export type PlanStep =
 export type StepOf<Kind extends PlanStep["kind"]> = Extract<PlanStep, { kind: Kind }>;
 
 export interface OfferedOffset extends OffsetToCommit {
-  /** Whether an incomplete backup run held back an offset of the group in this partition. */
-  readonly wasHeldBack: boolean;
+  /** Whether an incomplete backup run deferred an offset of the group in this partition. */
+  readonly wasDeferred: boolean;
   /** Whether the partition still lacked records when this run began. */
   readonly wasUnfilled: boolean;
 }

@@ -16,21 +16,21 @@ import { planAroundWrites } from "./temporary-configs.ts";
 
 /** Decides whether a topic can be restored whole, and which of its records a client still has to write. */
 
-/** A partition that has records goes on from the backup's full history, unless it may have stopped within a snapshot. */
+/** A partition that has records goes on from its own files in the backup, unless it may have stopped within a snapshot. */
 export function matchEarlierRuns(survey: Survey, topic: SelectedTopic): SelectedTopic {
-  const { history } = topic;
-  if (history === undefined) return topic;
+  const { withoutSnapshots } = topic;
+  if (withoutSnapshots === undefined) return topic;
   const stored = [...topic.copy.partitions];
   const partitions = [...topic.partitions];
   for (const used of survey.topics.get(topic.name)?.used ?? []) {
-    const [compacted, all] = [partitions[used.partition], history.partitions[used.partition]];
+    const [compacted, all] = [partitions[used.partition], withoutSnapshots.partitions[used.partition]];
     if (compacted === undefined || all === undefined) continue;
-    const { skipped = 0, skipsDeleted = false } = numberingOf(survey, history, used) ?? {};
-    const beganWithHistory = !skipsDeleted || skipped === 0 || skipped === all.first;
+    const { skipped = 0, skipsDeleted = false } = numberingOf(survey, withoutSnapshots, used) ?? {};
+    const beganWithoutSnapshot = !skipsDeleted || skipped === 0 || skipped === all.first;
     const needsSnapshot = skipped === compacted.first || used.isFirstFill === true;
-    if (needsSnapshot && !beganWithHistory) continue;
+    if (needsSnapshot && !beganWithoutSnapshot) continue;
     partitions[used.partition] = all;
-    stored[used.partition] = must(history.copy.partitions[used.partition], "the partition's copy");
+    stored[used.partition] = must(withoutSnapshots.copy.partitions[used.partition], "the partition's copy");
   }
   return { ...topic, copy: { ...topic.copy, partitions: stored }, partitions };
 }
@@ -68,7 +68,7 @@ function place(survey: Survey, topic: SelectedTopic, used: UsedPartition): Place
     return lacksSnapshot ? "was begun from a snapshot that this run cannot use" : placeBehind(selected, earlier, used);
   }
   return used.start === used.end
-    ? "has held records before"
+    ? "has had records before"
     : "holds records that are not from this backup, or are from another copy or a restore with --keep-offsets";
 }
 

@@ -19,7 +19,7 @@ import { SelectedRecords, type GroupPosition } from "./selected-records.ts";
 import {
   NO_ACCESS,
   storedOffset,
-  type HeldRecords,
+  type RestoredEnds,
   type RestoreOptions,
   type RestoreWay,
   type SelectedTopic,
@@ -29,7 +29,7 @@ import { configsOfShareGroups, withRestorableGroups } from "./share-groups.ts";
 import { withSnapshots } from "./snapshots.ts";
 
 /**
- * Reads and verifies everything that will be restored. `findHeld` gets the topics before that, and says for each what the
+ * Reads and verifies everything that will be restored. `findRestoredEnds` gets the topics before that, and says for each what the
  * cluster already has. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE.
  */
 export async function selectTopics(
@@ -37,7 +37,7 @@ export async function selectTopics(
   way: RestoreWay,
   manifest: Manifest,
   options: RestoreOptions,
-  findHeld?: (topics: readonly SelectedTopic[]) => Promise<HeldRecords[]>,
+  findRestoredEnds?: (topics: readonly SelectedTopic[]) => Promise<RestoredEnds[]>,
 ): Promise<Selection> {
   const { host } = reader;
   const nothing = { way, manifest, options, topics: [], access: NO_ACCESS };
@@ -55,9 +55,9 @@ export async function selectTopics(
       ...(options.newName !== undefined && { groups: [], zookeeperGroups: undefined }),
     };
   });
-  const held = await findHeld?.(copies.map((copy) => selectTopic(way, manifest, copy, options)));
+  const restoredEnds = await findRestoredEnds?.(copies.map((copy) => selectTopic(way, manifest, copy, options)));
   const selected = new Map(
-    copies.map((copy, index) => [copy, selectTopic(way, manifest, copy, options, held?.[index])]),
+    copies.map((copy, index) => [copy, selectTopic(way, manifest, copy, options, restoredEnds?.[index])]),
   );
   const { problems, hasTransactions } = await scanCopies(host, options, manifest, copies, (copy, index) =>
     must(selected.get(copy)?.partitions[index], "the partition's records"),
@@ -146,7 +146,7 @@ function selectTopic(
   manifest: Manifest,
   copy: TopicCopy,
   options: RestoreOptions,
-  held?: HeldRecords,
+  restoredEnds?: RestoredEnds,
 ): SelectedTopic {
   const groups = copy.partitions.map((): GroupPosition[] => []);
   for (const group of copy.groups) groups[group.partition]?.push(storedOffset(group, options));
@@ -160,7 +160,7 @@ function selectTopic(
     way,
     partitions: groups.map(
       (ofOne, index) =>
-        new SelectedRecords(ofOne, untilMs, { ...copy.partitions[index], skipDeleted, heldEnd: held?.get(index) }),
+        new SelectedRecords(ofOne, untilMs, { ...copy.partitions[index], skipDeleted, restoredEnd: restoredEnds?.get(index) }),
     ),
   };
 }

@@ -26,14 +26,14 @@ test("passing over the files that a standby has changes no position", () => {
       offset: prng.below(next + 2),
       metadata: "",
     }));
-    const select = (heldEnd: number) => {
-      const selected = new SelectedRecords(groups, undefined, { ...copy, skipDeleted: round % 2 === 0, heldEnd });
+    const select = (restoredEnd: number) => {
+      const selected = new SelectedRecords(groups, undefined, { ...copy, skipDeleted: round % 2 === 0, restoredEnd });
       for (const file of filesToVisit(copy, selected, () => passed++))
         for (const base of files.find((one) => one === file).bases) {
           setBatchOffsetAndEpoch(batch, 0, base, 0);
           selected.visit(batch, 0, batch.length);
         }
-      expect(selected.unreadEnd).toBeLessThanOrEqual(heldEnd);
+      expect(selected.unreadEnd).toBeLessThanOrEqual(restoredEnd);
       return [selected.first, selected.end, selected.deletedRecords, selected.groups];
     };
     expect(select(prng.below(30))).toEqual(select(0));

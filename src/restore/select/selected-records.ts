@@ -11,7 +11,7 @@ export interface GroupPosition extends GroupOffset {
 interface PartitionStart extends Pick<PartitionCopy, "prunedRecords" | "sourceStart" | "compactedEnd"> {
   readonly skipDeleted?: boolean | undefined;
   /** The cluster needs no record before this position. */
-  readonly heldEnd?: number | undefined;
+  readonly restoredEnd?: number | undefined;
 }
 
 /**
@@ -42,7 +42,7 @@ export class SelectedRecords implements PartitionVisitor {
   /** Files before this position may not have been verified. `largestBatchBytes` and `oldestMs` leave those out. */
   unreadEnd = 0;
 
-  readonly #heldEnd: number;
+  readonly #restoredEnd: number;
   readonly #untilMs: number;
   readonly #groups: readonly GroupPosition[];
   /** The groups that have not been reached, the next one last. */
@@ -54,7 +54,7 @@ export class SelectedRecords implements PartitionVisitor {
     this.#pending = groups.toSorted((a, b) => b.offset - a.offset);
     this.#groups = groups;
     this.#untilMs = untilMs;
-    this.#heldEnd = start.heldEnd ?? 0;
+    this.#restoredEnd = start.restoredEnd ?? 0;
     this.compactedEnd = start.compactedEnd?.position ?? 0;
     this.prunedRecords = start.prunedRecords ?? 0;
     this.skipsDeleted = start.skipDeleted ?? false;
@@ -87,7 +87,7 @@ export class SelectedRecords implements PartitionVisitor {
     return new SelectedRecords(this.#groups, this.#untilMs, {
       ...start,
       skipDeleted: this.skipsDeleted,
-      heldEnd: this.#heldEnd,
+      restoredEnd: this.#restoredEnd,
     });
   }
 
@@ -97,7 +97,7 @@ export class SelectedRecords implements PartitionVisitor {
 
   passOver({ offset, records, bytes }: RecordFile, endOffset: number): boolean {
     const needsTimestamps = this.#untilMs !== Infinity;
-    if (needsTimestamps || this.end + records > this.#heldEnd) return false;
+    if (needsTimestamps || this.end + records > this.#restoredEnd) return false;
     const before = this.records;
     const hasGaps = records !== endOffset - offset;
     if (hasGaps) {

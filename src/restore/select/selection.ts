@@ -41,11 +41,11 @@ export interface SelectedTopic {
   readonly restoreId: number;
   readonly partitions: readonly SelectedRecords[];
   /** If snapshots stand in for some of its files: the same selection without them. */
-  readonly history?: SelectedTopic;
+  readonly withoutSnapshots?: SelectedTopic;
 }
 
 /** By partition, the position up to which earlier restores have filled a topic. */
-export type HeldRecords = ReadonlyMap<number, number>;
+export type RestoredEnds = ReadonlyMap<number, number>;
 
 export interface SelectedAccess extends Pick<Manifest, "users" | "acls" | "quotas"> {
   readonly groupConfigs: readonly GroupConfig[];

@@ -11,21 +11,21 @@ import type { RestoreOptions, SelectedTopic } from "./selection.ts";
 /** For --skip-deleted: leaves out what compaction had removed from the source, as far as the backup's snapshots show it. */
 export async function withSnapshots(
   reader: BackupReader,
-  history: SelectedTopic,
+  topic: SelectedTopic,
   { directory: root }: RestoreOptions,
 ): Promise<SelectedTopic> {
-  const stored = [...history.copy.partitions];
-  const partitions = [...history.partitions];
-  for (const [index, all] of history.partitions.entries()) {
+  const stored = [...topic.copy.partitions];
+  const partitions = [...topic.partitions];
+  for (const [index, all] of topic.partitions.entries()) {
     const partition = must(stored[index], "the partition's copy");
     const snapshot = usableSnapshots(partition, all.cutOffset).at(-1);
     if (snapshot === undefined) continue;
     const compacted = fromSnapshot(partition, snapshot);
     const selected = all.sameSelectionOf(compacted);
-    const directory = partitionDirectory(root, history.copy, index);
+    const directory = partitionDirectory(root, topic.copy, index);
     const range = { directory, files: partition.files, start: all.sourceStart, end: all.cutOffset };
     const noticeUnused = (reason: string): void =>
-      reader.notice(`${reason}. So ${history.name}-${index} also gets the records that compaction had removed.`);
+      reader.notice(`${reason}. So ${topic.name}-${index} also gets the records that compaction had removed.`);
     try {
       if (!(await proveSnapshot(reader.host, range, snapshot))) {
         noticeUnused(`The snapshot in ${directory} lacks records that the source may have lost`);
@@ -39,11 +39,11 @@ export async function withSnapshots(
       noticeUnused(error.message);
     }
   }
-  const removed = sumOf(history.partitions, ({ records }) => records) - sumOf(partitions, ({ records }) => records);
-  if (removed === 0) return history;
+  const removed = sumOf(topic.partitions, ({ records }) => records) - sumOf(partitions, ({ records }) => records);
+  if (removed === 0) return topic;
   reader.notice(
-    `Topic ${history.copy.name}: the backup has ${counted(removed, "record")} that compaction had removed from the source. ` +
+    `Topic ${topic.copy.name}: the backup has ${counted(removed, "record")} that compaction had removed from the source. ` +
       "A partition that is still empty does not get them.",
   );
-  return { ...history, copy: { ...history.copy, partitions: stored }, partitions, history };
+  return { ...topic, copy: { ...topic.copy, partitions: stored }, partitions, withoutSnapshots: topic };
 }

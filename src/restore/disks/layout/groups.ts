@@ -11,7 +11,7 @@ import { grouped } from "../../../lib/collections/lists.ts";
 import { mostComplete, nameOf } from "../../../recover/elections.ts";
 import { listing } from "../../../recover/plan/text.ts";
 import { shareGroupsIn } from "../../select/share-groups.ts";
-import { hasHeldRecords, type TargetCluster } from "../cluster.ts";
+import { hasHadRecords, type TargetCluster } from "../cluster.ts";
 import type { SourceTopic } from "../selection.ts";
 import { restoreError } from "../steps.ts";
 import { assignReplicas, type PlannedLog, type PlannedTopic } from "./topics.ts";
@@ -109,7 +109,7 @@ function appendPoint(
 ): { readonly brokers: readonly number[]; readonly startOffset: number } {
   const name = nameOf({ topic: GROUP_METADATA_TOPIC, partition });
   const logs = (target.logs.get(name) ?? []).filter(({ broker }) => replicas.includes(broker));
-  if (!logs.some(hasHeldRecords)) return { brokers: replicas, startOffset: 0 };
+  if (!logs.some(hasHadRecords)) return { brokers: replicas, startOffset: 0 };
   const isr = target.partitions.get(GROUP_METADATA_TOPIC)?.[partition]?.isr ?? [];
   const intact = logs.filter(({ isDamaged }) => !isDamaged);
   const best = mostComplete(intact.filter(({ broker }) => isr.includes(broker)));

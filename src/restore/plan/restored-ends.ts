@@ -1,17 +1,17 @@
 import { endPositionOf } from "../../backup/copies.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { hasRestoreMark, markInProducerId } from "../../marks/marks.ts";
-import type { HeldRecords, SelectedTopic } from "../select/selection.ts";
+import type { RestoredEnds, SelectedTopic } from "../select/selection.ts";
 import type { FoundTopic, Survey } from "./survey.ts";
 
 /** Decides which records a standby already has, so that a run need not read their files. */
 
 /** An unfinished topic is read whole, because the run that turns its retention on warns of what that will delete. */
-export function heldRecords(topic: SelectedTopic, found: FoundTopic | undefined): HeldRecords {
+export function restoredEnds(topic: SelectedTopic, found: FoundTopic | undefined): RestoredEnds {
   return found === undefined || hasRestoreMark(found.overrides) ? new Map() : reachedPositions(topic, found);
 }
 
-function reachedPositions({ copy, restoreId }: SelectedTopic, found: FoundTopic | undefined): HeldRecords {
+function reachedPositions({ copy, restoreId }: SelectedTopic, found: FoundTopic | undefined): RestoredEnds {
   const positions = new Map<number, number>();
   for (const { partition, writer, end } of found?.used ?? []) {
     const stored = copy.partitions[partition];
@@ -23,11 +23,11 @@ function reachedPositions({ copy, restoreId }: SelectedTopic, found: FoundTopic 
 }
 
 /** Throws ERR_RESTORE if a partition now needs files that the run has not verified. */
-export function requireStillHeld(topics: readonly SelectedTopic[], survey: Pick<Survey, "topics">): void {
+export function requireRestoredEnds(topics: readonly SelectedTopic[], survey: Pick<Survey, "topics">): void {
   for (const topic of topics) {
     const reached = reachedPositions(topic, survey.topics.get(topic.name));
     for (const [partition, { unreadEnd }] of topic.partitions.entries()) {
-      const neededEnd = Math.max(unreadEnd, topic.history?.partitions[partition]?.unreadEnd ?? 0);
+      const neededEnd = Math.max(unreadEnd, topic.withoutSnapshots?.partitions[partition]?.unreadEnd ?? 0);
       if ((reached.get(partition) ?? 0) >= neededEnd) continue;
       throw new OperationalError(
         "ERR_RESTORE",
