@@ -51,8 +51,22 @@ export const BACKUP_MUTATIONS = [
   {
     name: "a snapshot takes lost records for compacted ones",
     file: "backup/prune/proof.ts",
-    find: "if (isReleased)",
+    find: "if (this.#released.has(index))",
     replace: "if (true)",
+    by: "backup-year",
+  },
+  {
+    name: "a later deletion undoes a release",
+    file: "backup/prune/take-snapshots.ts",
+    find: "if (isListed !== undefined)",
+    replace: "if (false)",
+    by: "backup-year",
+  },
+  {
+    name: "a release covers keys that no run has reported",
+    file: "backup/format/held-lists.ts",
+    find: "listed === offset",
+    replace: "listed >= offset",
     by: "backup-year",
   },
   {

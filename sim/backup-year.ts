@@ -7,6 +7,7 @@ import { isOperational, toError } from "../src/lib/error.ts";
 import { Prng } from "../src/lib/prng.ts";
 import { MemoryStorage } from "../test/support/simulated/memory-remote.ts";
 import { AgingCluster, BYTES_PER_DAY, DAY_MS, inZooKeeper } from "./backups/aging-cluster.ts";
+import { Deletions, USER_BYTES_PER_DAY } from "./backups/deletions.ts";
 import { Mishaps } from "./backups/mishaps.ts";
 import { drill, type BackedUp } from "./backups/site-drill.ts";
 import { partOf, type Fault } from "./fault-plan.ts";
@@ -25,6 +26,7 @@ export const YEAR_KINDS = [
   "configs",
   "lost-segments",
   "wrong-policy",
+  "missed-runs",
   "drill",
 ] as const;
 type YearKind = (typeof YEAR_KINDS)[number];
@@ -33,6 +35,8 @@ const YEAR_DAYS = 365;
 const KEEP_DAYS = 14;
 /** A drill's --until goes back by this many complete runs. Wrong clocks cannot use up `KEEP_DAYS` in so few. */
 const UNTIL_RUNS = 3;
+/** With a few failed runs, this is still less than the days for which `state` keeps a tombstone. */
+const MISSED_RUNS_MAX = 4;
 
 /** A fault's round is its day. */
 export function drawYear(seed: string): Fault<YearKind>[] {
@@ -58,32 +62,47 @@ async function run(seed: string, { print, onEvent, ...part }: RunOptions<YearKin
   await site.start();
   const source = new AgingCluster(site);
   await source.prepare();
+  const deletions = new Deletions(source);
+  await deletions.prepare();
   const storage = new MemoryStorage(operator);
   const mishaps = new Mishaps(source);
   const plan = new Map(partOf(drawYear(seed), part).map(({ round, kind }) => [round, kind]));
   const completed: BackedUp[] = [];
+  let nextRunDay = 1;
   for (let day = 1; day <= days; day++) {
     const kind = day === days ? "drill" : plan.get(day);
     if (kind === "configs") await source.changeConfigs();
     await source.liveOneDay();
+    await deletions.liveOneDay();
+    if (day < nextRunDay) {
+      await mishaps.correctPolicyIfDue();
+      continue;
+    }
+    await deletions.beforeRun();
     const wallMs = site.admin.client.host.clock.wallMs();
     const before = { wallMs, state: new Map(source.state), transfers: source.transfers.length };
     const notices: string[] = [];
     const failure = await runUnderLoad(source, storage, kind, notices);
-    const holds = notices.filter((line) => line.includes("--release"));
+    const holds = notices.filter((line) => line.includes("--release") && !line.endsWith("--topic users"));
     const falseAlarm = holds.find((line) => !mishaps.hasStruck || !line.endsWith("--topic accounts"));
     if (falseAlarm !== undefined)
       throw new Violation("nothing of a healthy topic is held", `on day ${day}: ${falseAlarm}`);
     const mayFail = kind === "power-loss" || kind === "full-disk" || kind === "cut-upload";
-    if (failure === undefined) completed.push(before);
-    else if (!mayFail) throw new Violation("a healthy run succeeds", `on day ${day}: ${failure}`);
-    if (kind === "drill") await drill(source, storage, before, completed.at(-1 - UNTIL_RUNS) ?? before);
+    if (failure === undefined) {
+      completed.push(before);
+      deletions.afterCompleteRun(notices);
+    } else if (!mayFail) throw new Violation("a healthy run succeeds", `on day ${day}: ${failure}`);
+    if (kind === "drill") await drill(source, deletions, storage, before, completed.at(-1 - UNTIL_RUNS) ?? before);
+    await deletions.releaseSometimes();
+    if (kind === "missed-runs")
+      nextRunDay = Math.min(days, day + 1 + world.prng(`pause ${day}`).between(1, MISSED_RUNS_MAX));
     if (kind === "lost-segments") await mishaps.loseSegments();
     if (kind === "wrong-policy") await mishaps.setWrongPolicy();
     await mishaps.correctPolicyIfDue();
 
-    // The history covers up to twice --keep, and more after failed runs. The rest is snapshots.
-    const bytesMax = 3 * KEEP_DAYS * BYTES_PER_DAY + 4 * source.diskBytes;
+    // The partitions' own files cover up to twice --keep, and more after failed runs. The rest is snapshots.
+    const bytesMax =
+      3 * KEEP_DAYS * (BYTES_PER_DAY + USER_BYTES_PER_DAY) + 4 * (source.diskBytes + deletions.heldBytesMax);
     const { usedBytes } = operator.disk.files;
     if (usedBytes > bytesMax)
       throw new Violation("a backup's size follows its source's", `${usedBytes} bytes on day ${day}`);
@@ -121,6 +140,7 @@ async function runUnderLoad(
   isOver = true;
   operator.powerLoss();
   clock.step(-errorMs);
+  disk.options.capacityBytes = Infinity;
   await world.settle(load);
   return failure;
 }

@@ -319,3 +319,11 @@ groups:
         annotations:
           summary: "The remote copy of the backup is overdue by {{ $value | humanizeDuration }}"
           runbook: docs/operate/alerts.md#odradekremotebackupoverdue
+      - alert: OdradekBackupRecordsHeld
+        expr: max by (cluster) (odradek_backup_held_topics{job=~"odradek.*"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backup keeps records of {{ $value }} topics that the cluster may have lost"
+          runbook: docs/operate/alerts.md#odradekbackuprecordsheld

@@ -135,6 +135,12 @@ export class AgingCluster {
     await this.#producer.commit();
   }
 
+  async writeOne(topic: string, key: string, value: string | null): Promise<void> {
+    await this.#producer.begin();
+    await this.#send(topic, key, value);
+    await this.#producer.commit();
+  }
+
   /** Runs transfers back to back. */
   async transferUntil(isOver: () => boolean): Promise<void> {
     for (let count = 0; !isOver(); count++) {

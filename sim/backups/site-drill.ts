@@ -10,6 +10,7 @@ import { kafkaClient } from "../kafka/transaction-clients.ts";
 import { BACKUP, OffsetsSite } from "../keep-offsets/site.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import { DAY_MS, FIRST_RETENTION_MS, GROUP, inZooKeeper, passTime, type AgingCluster } from "./aging-cluster.ts";
+import type { Deletions } from "./deletions.ts";
 
 /** What the cluster had when a complete run began. */
 export interface BackedUp {
@@ -20,14 +21,15 @@ export interface BackedUp {
 
 /** The source's disks count as two thirds full at their worst. */
 const DISK_RATIO = 1.5;
-/** What a restore reckons for the small files of six logs, and the slack of two snapshots. */
-const FIXED_BYTES = (6 * 32 + 2 * 64) * 1024;
+/** What a restore reckons for the small files of seven logs, and the slack of three snapshots. */
+const FIXED_BYTES = (7 * 32 + 3 * 64) * 1024;
 /** However few its records, a segment takes a block for them and one for its time index, in the source too. */
 const SEGMENT_BLOCKS_BYTES = 2 * 4096;
 
 /** Brings the remote copy back as the runbook does, onto disks of the source's size, and compares it with the source. */
 export async function drill(
   source: AgingCluster,
+  deletions: Deletions,
   remote: MemoryStorage,
   last: BackedUp,
   earlier: BackedUp,
@@ -37,7 +39,7 @@ export async function drill(
     const text = JSON.stringify({ found, expected }).replaceAll(/\.{3,}/g, "");
     throw new Violation(rule, `on day ${source.day}: ${text}`);
   };
-  const target = await restoreSite(source, remote);
+  const target = await restoreSite(source, remote, deletions.heldBytesMax);
   const { world, cluster, operator } = target;
   const valuesOf = async (topic: string): Promise<string[]> =>
     (await target.records(topic)).map(({ value }) => String(value));
@@ -46,6 +48,11 @@ export async function drill(
   check("transactions are whole", await valuesOf("credit"), debits);
   check("committed transfers return", debits, source.transfers.slice(0, Math.max(last.transfers, debits.length)));
   check("every key has its newest value", await stateOf(target, "state"), Object.fromEntries(last.state));
+  const users = await stateOf(target, "users");
+  const returned = [...deletions.released].filter((key) => key in users);
+  check("a released key stays deleted", returned, []);
+  const givenUp = [...deletions.live, ...deletions.unreleased].filter((key) => !(key in users));
+  check("a release covers only the reported keys", givenUp, []);
   const unexpired = async (site: OffsetsSite): Promise<string[]> =>
     (await site.records("events"))
       .filter(({ timestamp }) => timestamp > last.wallMs - (source.retentionDays - 0.5) * DAY_MS)
@@ -77,7 +84,7 @@ export async function drill(
   check("a backup keeps the keys that its source has lost", await missingAccounts("all", 0), []);
 }
 
-async function restoreSite(source: AgingCluster, { files }: MemoryStorage): Promise<OffsetsSite> {
+async function restoreSite(source: AgingCluster, { files }: MemoryStorage, heldBytes: number): Promise<OffsetsSite> {
   const target = new OffsetsSite(source.site.cluster.brokers.length, source.day);
   const { world, cluster, operator } = target;
   passTime(target, source.day * DAY_MS + Math.ceil(source.site.world.nowMs));
@@ -86,7 +93,7 @@ async function restoreSite(source: AgingCluster, { files }: MemoryStorage): Prom
   const remote = Object.assign(new MemoryStorage(operator), { files }).folder();
   await world.settle(downloadBackup(operator.start(), { ...BACKUP, remote }));
   const roomBytes = Math.ceil(DISK_RATIO * source.diskBytes) + source.segmentCount * SEGMENT_BLOCKS_BYTES + FIXED_BYTES;
-  for (const { disk } of cluster.brokers) disk.options.capacityBytes = disk.files.usedBytes + roomBytes;
+  for (const { disk } of cluster.brokers) disk.options.capacityBytes = disk.files.usedBytes + roomBytes + heldBytes;
   await target.restore({ skipDeleted: true });
   for (const { disk } of cluster.brokers) disk.options.capacityBytes = Infinity;
   await target.start();

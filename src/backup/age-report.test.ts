@@ -67,6 +67,7 @@ test("a backup is expected from the first run with --max-age until --stop-monito
     "odradek_backup_max_age_seconds 10",
     `odradek_backup_last_complete_timestamp_seconds{copy="local"} ${startedMs / 1000}`,
     `odradek_backup_deadline_timestamp_seconds{copy="local"} ${(startedMs + 10_000) / 1000}`,
+    "odradek_backup_held_topics 0",
   ]);
 
   await world.run({ forMs: 10_000 });
@@ -106,6 +107,50 @@ test("after a restore, backups of the empty cluster do not count, even if their 
   expect((await ages()).local.lastComplete).not.toBeNull();
 });
 
+test("status, the doctor and the metrics show a hold until the run after its release", async () => {
+  const { source, ask, ages, warnings, metrics } = await scene();
+  const pruning = `${SCHEDULED} --keep 1d`;
+  for (const policy of ["compact", "delete"]) {
+    await source.succeed(`topics alter t --set cleanup.policy=${policy}`);
+    await source.succeed(pruning);
+  }
+  expect(await ask(status)).toContain("held records in the backup: 1 topic (t)");
+  expect((await ages()).held).toEqual({ count: 1, topics: ["t"] });
+  expect(await warnings()).toEqual(["backup-records-held"]);
+  expect(await metrics()).toContain("odradek_backup_held_topics 1");
+  await source.succeed("backup /backup --release --topic t");
+  await source.succeed(pruning);
+  expect([(await ages()).held, await warnings()]).toEqual([undefined, []]);
+  expect(await metrics()).toContain("odradek_backup_held_topics 0");
+});
+
+test("the znode names few of many held topics, and a run that fails early keeps them", async () => {
+  const { source, put, run, ask } = await scene();
+  const heldTopics = Array.from({ length: 10_000 }, (_, index) => `t${index}`);
+  await run(reportBackups({ nowMs: 0, maxAgeMs: 1, hasRemote: false, heldTopics }));
+  put("/backup/backup.json", "damaged");
+  expect((await source.odradek(SCHEDULED)).code).not.toBe(0);
+  expect(await ask(status)).toContain("t8, t9 and 9990 more)");
+});
+
+test("the doctor warns if a compacted topic's tombstones may not last until the next run", async () => {
+  const { source, ask, warnings } = await scene();
+  await source.succeed(SCHEDULED);
+  const warningsWith = async (config: string) => {
+    await source.succeed(`topics alter t --set ${config}`);
+    return warnings();
+  };
+  expect(await warningsWith("delete.retention.ms=9000")).toEqual([]);
+  expect(await warningsWith("cleanup.policy=compact")).toEqual(["backup-misses-tombstones"]);
+  expect(await warningsWith(/delete\.retention\.ms=\d+/.exec(await ask(doctor))[0])).toEqual([]);
+  expect(await warningsWith("delete.retention.ms=0 --set min.compaction.lag.ms=10000")).toEqual([]);
+
+  // The internal topics are compacted too, but are not backed up.
+  await source.commit("g", "t", 1);
+  await source.succeed(`${SCHEDULED} --max-age 8d`);
+  expect(await warningsWith("cleanup.policy=delete")).toEqual([]);
+});
+
 test("an incomplete run does not advance the time", async () => {
   const { source, run } = await scene();
   await source.succeed(SCHEDULED);
@@ -125,7 +170,7 @@ test("a backup that never completes becomes overdue, however often it is tried",
     expect(await warnings()).toEqual(expected);
   }
   expect(await ask(status)).toContain("last complete backup: none yet, overdue");
-  expect(await metrics()).toEqual([expect.stringContaining("max_age"), expect.stringContaining("deadline")]);
+  expect(await metrics()).toEqual(["max_age", "deadline", "held"].map((part) => expect.stringContaining(part)));
 });
 
 test("a run that reaches no broker starts the expectation, but changes no existing one", async () => {

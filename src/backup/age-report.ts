@@ -45,6 +45,12 @@ export class AgeReport {
     return this.#write(inCluster(this.#clusterId, reportBackups(this.#report)));
   }
 
+  /** These topics have held records, and no others do. */
+  reportHolds(topics: readonly string[]): Promise<void> {
+    this.#report = { ...this.#report, heldTopics: [...new Set(topics)].toSorted() };
+    return this.#write(inCluster(this.#clusterId, reportBackups(this.#report)));
+  }
+
   async #write(step: Step<void>): Promise<void> {
     if (this.#zookeeper === undefined) {
       this.#failure = "it is kept in ZooKeeper. Add --zookeeper, or leave out --max-age if the cluster has none";

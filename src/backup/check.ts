@@ -104,11 +104,13 @@ export async function scanCopies(
 ): Promise<{ problems: FileProblem[]; hasTransactions: boolean }> {
   // No run can complete the copy of a topic that is gone, so that matters only to a restore of it.
   const matters = ({ retiredMs }: TopicCopy): boolean => retiredMs === undefined || visitorOf !== undefined;
-  const problems = [...manifest.problems, ...deferredOffsetsLine(copies.filter(matters))].map((problem): FileProblem => ({
-    kind: "incomplete",
-    file: `${root}/${MANIFEST}`,
-    problem,
-  }));
+  const problems = [...manifest.problems, ...deferredOffsetsLine(copies.filter(matters))].map(
+    (problem): FileProblem => ({
+      kind: "incomplete",
+      file: `${root}/${MANIFEST}`,
+      problem,
+    }),
+  );
   const partitions = copies.flatMap((topic) => topic.partitions.map((copy, index) => ({ topic, copy, index })));
   // A restore can do without the snapshots.
   const filesOf = (copy: PartitionCopy): RecordFile[] => (visitorOf === undefined ? allFilesOf(copy) : copy.files);

@@ -1,8 +1,9 @@
+import { assertNever } from "../lib/assert.ts";
 import { shellWord } from "../lib/text/shell-word.ts";
 import { counted, someOf } from "../lib/text/wording.ts";
 import type { Manifest, OffsetSpan, TopicCopy } from "./format/manifest.ts";
-import { isPrunable } from "./prune/expiry.ts";
-import { hasDoubtfulPolicy, heldCopies, heldLoss } from "./prune/holds.ts";
+import { decodeHolds, missingValuesOf, type Hold } from "./prune/holds.ts";
+import { hasReliableConfigs } from "./prune/plan.ts";
 
 /** What a manifest records about possible loss, in the words that a backup, a check and a restore share. */
 
@@ -11,46 +12,51 @@ export function possibleLosses({ reports = [] }: Manifest, copies: readonly Topi
     ...partitions.flatMap(({ missed }, index) => (missed === undefined ? [] : missedLine(name, index, missed))),
     ...(partitions.some(({ mayLackTombstones }) => mayLackTombstones === true) ? [tombstonesLine(name)] : []),
   ]);
-  return [...new Set([...reports.flatMap(({ warnings }) => warnings), ...ofTopics, ...copies.flatMap(lostLines)])];
+  const missing = copies.flatMap((copy) => missingValuesOf(copy).map((hold) => holdLine(copy, hold)));
+  return [...new Set([...reports.flatMap(({ warnings }) => warnings), ...ofTopics, ...missing])];
 }
 
-function lostLines({ name, partitions }: TopicCopy): string[] {
-  return partitions.flatMap((partition, index) => {
-    const lost = heldLoss(partition);
-    if (lost === undefined) return [];
-    const cause =
-      partition.mayLackTombstones === true ? "Their tombstones may have been missed" : "They may have been lost";
-    return (
-      `${name}-${index}: the source lacked ${counted(lost.offsets, "record")} at offsets ${lost.first} to ${lost.last} ` +
-      `that no later record or tombstone replaces. ${cause}, and the backup keeps them.`
-    );
+interface HeldCopy {
+  readonly copy: TopicCopy;
+  readonly holds: readonly Hold[];
+}
+
+/** The holds to report, of these topics or of all. A policy that a recovery has set is not the operator's mistake. */
+export function heldCopies(manifest: Manifest, topics: readonly string[] | undefined): HeldCopy[] {
+  return [...decodeHolds(manifest)].flatMap(([copy, all]) => {
+    const holds = all.filter(({ kind }) => kind !== "changed-policy" || hasReliableConfigs(copy));
+    return holds.length === 0 || topics?.includes(copy.name) === false ? [] : { copy, holds };
   });
 }
 
-/** What pruning holds back of these topics, or of all, and how to release it. */
-export function holdLines(manifest: Manifest, root: string, topics: readonly string[] | undefined): string[] {
-  const truncated = new Set(heldCopies(manifest));
-  const reasonsOf = (copy: TopicCopy): string[] => {
-    const { name, number } = copy;
-    if (truncated.has(copy))
-      return [`Copy ${number} of topic ${name} is not pruned, because it may have records that the cluster has lost.`];
-    if (copy.retiredMs !== undefined) return [];
-    if (!isPrunable(copy) || !hasDoubtfulPolicy(copy)) return lostLines(copy);
-    return [
-      `The cleanup.policy of the compacted topic ${name} has changed. ` +
-        "That may be a mistake, so the backup keeps what retention deletes.",
-    ];
-  };
-  return manifest.topics
-    .filter(({ name }) => topics?.includes(name) ?? true)
-    .flatMap((copy) => {
-      const reasons = reasonsOf(copy);
-      if (reasons.length === 0) return [];
-      const advice =
-        `To read these records, restore with --topic ${copy.name} --copy ${copy.number} --as NAME. To release their ` +
-        `space, run odradek backup ${shellWord(root)} --release --topic ${copy.name}`;
-      return [...reasons, advice];
-    });
+/** What is held, and how to release it. */
+export function holdLines({ copy, holds }: HeldCopy, root: string): string[] {
+  const advice =
+    `To read these records, restore with --topic ${copy.name} --copy ${copy.number} --as NAME. To release their ` +
+    `space, run odradek backup ${shellWord(root)} --release --topic ${copy.name}`;
+  return [...holds.map((hold) => holdLine(copy, hold)), advice];
+}
+
+function holdLine({ name, number }: TopicCopy, hold: Hold): string {
+  switch (hold.kind) {
+    case "truncated-copy":
+      return `Copy ${number} of topic ${name} is not pruned, because it may have records that the cluster has lost.`;
+    case "changed-policy":
+      return (
+        `The cleanup.policy of the compacted topic ${name} has changed. ` +
+        "That may be a mistake, so the backup keeps what retention deletes."
+      );
+    case "missing-values": {
+      const { offsets, first, last } = hold.span;
+      const cause = hold.mayLackTombstones ? "Their tombstones may have been missed" : "They may have been lost";
+      return (
+        `${name}-${hold.partition}: the source lacked ${counted(offsets, "record")} at offsets ${first} to ${last} ` +
+        `that no later record or tombstone replaces. ${cause}, and the backup keeps them.`
+      );
+    }
+    default:
+      return assertNever(hold);
+  }
 }
 
 export function missedLine(topic: string, partition: number, missed: OffsetSpan): string {

@@ -145,6 +145,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   BackupOverdue: overdue("local", "remote"),
   RemoteBackupOverdue: overdue("remote", "local"),
+  BackupRecordsHeld: aboveZero("odradek_backup_held_topics", 5),
 };
 
 /** Whether the alert fires, by minute. */

@@ -1,7 +1,11 @@
+import { isInternalTopic } from "../../kafka/protocol/internal-topics.ts";
+import type { HeldTopics } from "../../kafka/znodes/backup.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
-import { durationText } from "../../lib/text/wording.ts";
+import { minOf } from "../../lib/collections/lists.ts";
+import { counted, durationText, someOf } from "../../lib/text/wording.ts";
 import { warning, type Finding } from "../finding.ts";
-import type { CopyAge } from "../health/backup-age.ts";
+import { heldTopicsText, type CopyAge } from "../health/backup-age.ts";
+import type { TopicFacts } from "../health/facts.ts";
 import type { Facts } from "./facts.ts";
 
 const READ_OUTPUT =
@@ -16,7 +20,7 @@ export function expectsBackups({ cluster }: Facts): boolean {
 export function checkBackups({ cluster }: Facts): Finding[] {
   if (cluster?.isBackupZnodeMalformed === true) return [ageUnknown()];
   if (cluster?.backup === undefined) return [];
-  const { maxAgeMs, local, remote } = cluster.backup;
+  const { maxAgeMs, local, remote, held } = cluster.backup;
   const findings: Finding[] = [];
   if (local.overdue)
     findings.push(
@@ -32,7 +36,33 @@ export function checkBackups({ cluster }: Facts): Finding[] {
       : `The upload fails or is too slow. ${READ_OUTPUT} If you no longer want a remote copy, remove it from the scheduled backup.`;
     findings.push(warning("backup-remote-overdue", overdueText("remote copy of the backup", remote, maxAgeMs), fix));
   }
-  return findings;
+  if (held !== undefined) findings.push(recordsHeld(held));
+  return [...findings, ...checkTombstones(cluster.topics ?? [], maxAgeMs)];
+}
+
+function recordsHeld(held: HeldTopics): Finding {
+  return warning(
+    "backup-records-held",
+    `The backup keeps records that the cluster may have lost, of ${heldTopicsText(held)}.`,
+    `${READ_OUTPUT} It says how to restore or release the records. This warning ends with the run after a release.`,
+  );
+}
+
+/** The cluster does not know the schedule, only the longest time between two runs that raises no alarm. */
+function checkTombstones(topics: readonly TopicFacts[], maxAgeMs: number): Finding[] {
+  const keptMs = ({ tombstonesMs = Infinity }: TopicFacts): number => tombstonesMs;
+  const atRisk = topics.filter((topic) => keptMs(topic) < maxAgeMs && !isInternalTopic(topic.name));
+  if (atRisk.length === 0) return [];
+  return [
+    warning(
+      "backup-misses-tombstones",
+      `Backups may be ${durationText(maxAgeMs)} apart, but ${counted(atRisk.length, "compacted topic")} ` +
+        `(${someOf(atRisk.map(({ name }) => name))}) may remove a tombstone after as little as ` +
+        `${durationText(minOf(atRisk.map(keptMs)))}. If a backup misses one, a restore brings back the deleted key.`,
+      "Back up more often and lower --max-age (maxAge in a cluster file), or keep each topic's tombstones for longer " +
+        `with "odradek topics alter TOPIC --set delete.retention.ms=${maxAgeMs}".`,
+    ),
+  ];
 }
 
 function overdueText(what: string, { ageMs, expectedSince }: CopyAge, maxAgeMs: number): string {

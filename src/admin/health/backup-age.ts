@@ -1,5 +1,6 @@
-import { isOverdue, type BackupRecord, type CopyRecord } from "../../kafka/znodes/backup.ts";
-import { durationText } from "../../lib/text/wording.ts";
+import { isOverdue, type BackupRecord, type CopyRecord, type HeldTopics } from "../../kafka/znodes/backup.ts";
+import { printable } from "../../lib/text/printable.ts";
+import { counted, durationText } from "../../lib/text/wording.ts";
 
 /** How old the scheduled backups are. `status`, `doctor` and the console give this as JSON. */
 export interface BackupAges {
@@ -7,6 +8,8 @@ export interface BackupAges {
   readonly local: CopyAge;
   /** Null if no remote copy is expected. */
   readonly remote: CopyAge | null;
+  /** Missing if the backup has no held records. */
+  readonly held?: HeldTopics;
 }
 
 export interface CopyAge {
@@ -17,7 +20,7 @@ export interface CopyAge {
   readonly overdue: boolean;
 }
 
-export function backupAges({ maxAgeMs, local, remote }: BackupRecord, nowMs: number): BackupAges {
+export function backupAges({ maxAgeMs, local, remote, held }: BackupRecord, nowMs: number): BackupAges {
   const ageOf = (copy: CopyRecord): CopyAge => {
     const { expectedSinceMs, lastCompleteMs } = copy;
     const isComplete = lastCompleteMs !== undefined;
@@ -29,16 +32,22 @@ export function backupAges({ maxAgeMs, local, remote }: BackupRecord, nowMs: num
       overdue: isOverdue(copy, maxAgeMs, nowMs),
     };
   };
-  return { maxAgeMs, local: ageOf(local), remote: remote === undefined ? null : ageOf(remote) };
+  return { maxAgeMs, local: ageOf(local), remote: remote === undefined ? null : ageOf(remote), ...(held && { held }) };
 }
 
 /** For `status`, and for the head of the doctor's report. */
 export function backupAgeLines(ages: BackupAges | undefined): string[] {
   if (ages === undefined) return [];
-  const { maxAgeMs, local, remote } = ages;
+  const { maxAgeMs, local, remote, held } = ages;
   const lines = [`last complete backup: ${ageText(local, maxAgeMs)}`];
   if (remote !== null) lines.push(`remote copy: ${ageText(remote, maxAgeMs)}`);
+  if (held !== undefined) lines.push(`held records in the backup: ${heldTopicsText(held)}`);
   return lines;
+}
+
+export function heldTopicsText({ count, topics }: HeldTopics): string {
+  const more = count > topics.length ? ` and ${count - topics.length} more` : "";
+  return `${counted(count, "topic")} (${printable(topics.join(", "))}${more})`;
 }
 
 function ageText({ ageMs, overdue }: CopyAge, maxAgeMs: number): string {

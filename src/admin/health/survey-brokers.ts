@@ -63,6 +63,8 @@ const BROKER_KEYS = [
   SATURATION_CONFIG,
 ];
 
+const TOPIC_KEYS = ["min.insync.replicas", "cleanup.policy", "delete.retention.ms", ...SUSPENDABLE_KEYS];
+
 export interface ProbeOptions {
   /** Asks a silent broker once more, to tell a busy one from one that hangs. */
   readonly waitsForBusy?: boolean | undefined;
@@ -125,9 +127,7 @@ export class BrokerProbes {
     return this.#read({ part: "topics" }, at, async (client) => {
       const { topics } = await takeSnapshot(client);
       // A user who may not describe configs still gets the partitions, with an unknown minimum ISR.
-      const configs = thorough
-        ? await this.#topicConfigs(client, topics, ["min.insync.replicas", ...SUSPENDABLE_KEYS])
-        : undefined;
+      const configs = thorough ? await this.#topicConfigs(client, topics, TOPIC_KEYS) : undefined;
       const unserved = thorough
         ? await this.#noting({ part: "leaders" }, unservedPartitions(client, topics))
         : undefined;
@@ -137,6 +137,7 @@ export class BrokerProbes {
         partitions,
         unserved: unserved?.get(name) ?? [],
         isRetentionSuspended: isRetentionSuspended(ownTopicConfigs(configs?.[index]?.entries ?? [])),
+        tombstonesMs: tombstonesMsOf(configs?.[index]?.entries ?? []),
       }));
     });
   }
@@ -258,6 +259,13 @@ export class BrokerProbes {
       await client.close();
     }
   }
+}
+
+function tombstonesMsOf(configs: readonly DescribedConfig[]): number | undefined {
+  const valueOf = (key: string): string | undefined => configs.find(({ name }) => name === key)?.value ?? undefined;
+  const retention = valueOf("delete.retention.ms");
+  if (retention === undefined || valueOf("cleanup.policy")?.includes("compact") !== true) return undefined;
+  return Math.max(Number(retention), Number(valueOf("min.compaction.lag.ms") ?? 0));
 }
 
 export function replicationSettings(configs: readonly DescribedConfig[]): ReplicationSettings {

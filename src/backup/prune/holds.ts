@@ -1,17 +1,70 @@
+import { must } from "../../lib/assert.ts";
 import type { Manifest, OffsetSpan, PartitionCopy, TopicCopy } from "../format/manifest.ts";
 import { effectiveConfigs, hasCompaction, hasOwnConfigs } from "../topic-configs.ts";
 
-/** Decides, without I/O, what pruning holds back because the cluster may have lost it, until the operator releases it. */
+/**
+ * Records are held if pruning keeps them until the operator releases them, because the cluster may have lost them.
+ * This file decodes the holds from a manifest's fields, and begins and ends them there. It does no I/O.
+ */
 
-/** The records before this offset count as deleted on purpose. */
-export function deletedBefore({ heldFrom = Infinity, sourceStart = 0 }: PartitionCopy): number {
-  return Math.min(heldFrom, sourceStart);
+export type Hold =
+  /** The whole copy from before a truncation, of a topic that would have kept the lost records. */
+  | { readonly kind: "truncated-copy" }
+  /** What retention deletes from a topic that has lost `compact` or gained `delete`. Either change may be a mistake. */
+  | { readonly kind: "changed-policy" }
+  | MissingValues;
+
+/** The values that the last snapshot kept although the source lacked them, because nothing had replaced them. */
+export interface MissingValues {
+  readonly kind: "missing-values";
+  readonly partition: number;
+  readonly span: OffsetSpan;
+  readonly mayLackTombstones: boolean;
 }
 
-/** The records that the last snapshot kept although the source lacked them, unless it has deleted their offsets since. */
-export function heldLoss(partition: PartitionCopy): OffsetSpan | undefined {
-  const { lost } = partition;
-  return lost !== undefined && lost.last >= deletedBefore(partition) ? lost : undefined;
+/** Has an entry for every copy, in the manifest's order. */
+export function decodeHolds({ topics }: Manifest): Map<TopicCopy, Hold[]> {
+  const holds = new Map<TopicCopy, Hold[]>();
+  const latest = new Map<string, TopicCopy>();
+  for (const copy of topics) {
+    const earlier = latest.get(copy.name);
+    if (earlier !== undefined && hasLostItsEnd(earlier, copy)) holds.set(earlier, [{ kind: "truncated-copy" }]);
+    latest.set(copy.name, copy);
+    holds.set(copy, copy.retiredMs === undefined ? holdsOfCurrent(copy) : []);
+  }
+  return holds;
+}
+
+function holdsOfCurrent(copy: TopicCopy): Hold[] {
+  const missing = missingValuesOf(copy);
+  return hasDoubtfulPolicy(copy) ? [{ kind: "changed-policy" }, ...missing] : missing;
+}
+
+/** Leaves out those whose offsets the source has deleted since. */
+export function missingValuesOf({ partitions }: TopicCopy): MissingValues[] {
+  return partitions.flatMap((copy, partition) => {
+    const { lost: span, mayLackTombstones = false } = copy;
+    if (span === undefined || span.last < deletedBefore(copy)) return [];
+    return { kind: "missing-values", partition, span, mayLackTombstones };
+  });
+}
+
+/** The records before this offset count as deleted on purpose. */
+export function deletedBefore(partition: PartitionCopy, logStart: number = partition.sourceStart ?? 0): number {
+  return Math.min(partition.heldFrom ?? Infinity, logStart);
+}
+
+function hasLostItsEnd(copy: TopicCopy, successor: TopicCopy): boolean {
+  if (copy.released === true || copy.prunedMs !== undefined) return false;
+  const wasRecreated = copy.topicId !== null && successor.topicId !== null && copy.topicId !== successor.topicId;
+  const wasTruncated = copy.partitions.some((partition) => partition.wasTruncated === true);
+  return wasTruncated && !wasRecreated && keepsRecordsForEver(copy);
+}
+
+function keepsRecordsForEver(topic: TopicCopy): boolean {
+  const configs = effectiveConfigs(topic);
+  const hasNoRetention = ["retention.ms", "retention.bytes"].every((key) => Number(configs[key]) < 0);
+  return hasOwnConfigs(topic) && (hasNoRetention || doubtsLogStart(topic));
 }
 
 function isOnlyCompacted(topic: TopicCopy): boolean {
@@ -19,8 +72,7 @@ function isOnlyCompacted(topic: TopicCopy): boolean {
   return hasCompaction(configs) && configs["cleanup.policy"]?.includes("delete") !== true;
 }
 
-/** Whether retention applies to a topic that has lost `compact` or gained `delete`. Either change may be a mistake. */
-export function hasDoubtfulPolicy(topic: TopicCopy): boolean {
+function hasDoubtfulPolicy(topic: TopicCopy): boolean {
   if (isOnlyCompacted(topic) || topic.released === true) return false;
   const hasStoppedCompacting = topic.wasCompacted === true && !hasCompaction(effectiveConfigs(topic));
   return hasStoppedCompacting || topic.partitions.some(({ heldFrom }) => heldFrom !== undefined);
@@ -45,42 +97,53 @@ export function updateHolds(topic: TopicCopy, doubtedBefore: boolean): void {
     partition.heldFrom ??= hasJustStoppedDeleting ? (partition.sourceStart ?? 0) : 0;
 }
 
-/** The copies from before a truncation, of topics that would have kept the lost records. */
-export function heldCopies({ topics }: Manifest): TopicCopy[] {
-  const held: TopicCopy[] = [];
-  const latest = new Map<string, TopicCopy>();
-  for (const successor of topics) {
-    const copy = latest.get(successor.name);
-    latest.set(successor.name, successor);
-    if (copy === undefined || copy.released === true || copy.prunedMs !== undefined) continue;
-    const wasRecreated = copy.topicId !== null && successor.topicId !== null && copy.topicId !== successor.topicId;
-    const hasLostEnd = copy.partitions.some(({ wasTruncated }) => wasTruncated === true);
-    if (hasLostEnd && !wasRecreated && keepsRecordsForEver(copy)) held.push(copy);
+/** For a run that begins another copy of a topic, before it retires the earlier one. */
+export function passOnHolds(earlier: TopicCopy, copy: TopicCopy, topicId: string): void {
+  const hasSameId = earlier.topicId === topicId;
+  if (hasSameId) {
+    copy.wasCompacted = earlier.wasCompacted;
+    copy.released = earlier.released;
   }
-  return held;
+  // Without topic IDs, only a run that found the topic deleted can tell its recreation from a truncation.
+  const wasDeleted = earlier.retiredMs !== undefined && !hasSameId;
+  earlier.released = wasDeleted ? true : undefined;
 }
 
-function keepsRecordsForEver(topic: TopicCopy): boolean {
-  const configs = effectiveConfigs(topic);
-  const hasNoRetention = ["retention.ms", "retention.bytes"].every((key) => Number(configs[key]) < 0);
-  return hasOwnConfigs(topic) && (hasNoRetention || doubtsLogStart(topic));
+/** For a finished snapshot, which has left out the released values, and has kept those in `lost`. */
+export function holdMissingValues(partition: PartitionCopy, lost: OffsetSpan | undefined): void {
+  const { lossCheck, next } = partition;
+  const foundAt = lossCheck?.foundAt ?? next;
+  partition.lost = lost;
+  // Lost values may have been produced again once as many records have come. The intervals double while the loss lasts.
+  partition.lossCheck = lost && { foundAt, dueAt: next + Math.max(lost.offsets, next - foundAt) };
+  partition.released = undefined;
+}
+
+/** The missing values that are held, and those that are released and await the next snapshot. */
+export function missingSpans({ lost, released }: PartitionCopy): Record<"held" | "released", OffsetSpan | undefined> {
+  return { held: lost, released };
+}
+
+/** Whether a snapshot could leave out missing values, because they are released or may have been produced again. */
+export function maySettleMissingValues({ released, lossCheck, next }: PartitionCopy): boolean {
+  return released !== undefined || (lossCheck !== undefined && next >= lossCheck.dueAt);
 }
 
 /** Ends the holds that runs have reported for these topics. Returns the names of those that had any. */
 export function releaseHolds(manifest: Manifest, names: readonly string[]): string[] {
-  const truncated = heldCopies(manifest);
   const released = new Set<string>();
-  for (const topic of manifest.topics.filter(({ name, prunedMs }) => names.includes(name) && prunedMs === undefined)) {
-    if (truncated.includes(topic) || hasDoubtfulPolicy(topic)) {
-      for (const partition of topic.partitions) partition.heldFrom = undefined;
-      topic.released = true;
-      released.add(topic.name);
+  for (const [copy, holds] of decodeHolds(manifest)) {
+    if (!names.includes(copy.name) || holds.length === 0) continue;
+    if (holds.some(({ kind }) => kind !== "missing-values")) {
+      for (const partition of copy.partitions) partition.heldFrom = undefined;
+      copy.released = true;
     }
-    for (const partition of topic.partitions.filter((one) => heldLoss(one) !== undefined)) {
-      partition.released = partition.lost;
-      partition.lost = undefined;
-      released.add(topic.name);
+    for (const { partition, span } of missingValuesOf(copy)) {
+      const stored = must(copy.partitions[partition], "the partition's copy");
+      stored.released = span;
+      stored.lost = undefined;
     }
+    released.add(copy.name);
   }
   return [...released];
 }

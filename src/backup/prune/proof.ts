@@ -5,6 +5,7 @@ import { batchBaseOffset, batchLastOffset, batchRecordCount } from "../../kafka/
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import { assert } from "../../lib/assert.ts";
 import { BitSet } from "../../lib/collections/bit-set.ts";
+import type { OffsetFilter } from "../format/held-lists.ts";
 import type { OffsetSpan, RecordFile } from "../format/manifest.ts";
 import { DECOMPRESSED_BYTES_MAX, readBatchesOf, visitBatches } from "../format/record-files.ts";
 import { recordsIn } from "../format/snapshots.ts";
@@ -28,7 +29,7 @@ export interface StoredRange {
   /** The records from this offset on prove nothing. */
   readonly end?: number | undefined;
   /** The operator has given up the missing values at these offsets. */
-  readonly released?: OffsetSpan | undefined;
+  readonly isReleased?: OffsetFilter | undefined;
 }
 
 /** Is asked about each batch in order, and returns which of its records stay in any case. */
@@ -58,19 +59,24 @@ export class Proof {
   readonly dropped: BitSet;
   /** The missing values that nothing has replaced. */
   lost: OffsetSpan | undefined;
+  /** How many more such values there are, which are left out because they were released. */
+  givenUp = 0;
   readonly #host: Host;
   readonly #range: StoredRange;
   readonly #reader = new RecordReader();
   readonly #unsettled: BitSet;
+  readonly #released: BitSet;
+  readonly #lost: BitSet;
   readonly #records: number;
   #missing = 0;
-  #givenUp = 0;
 
   constructor(host: Host, range: StoredRange) {
     this.#host = host;
     this.#range = range;
     this.#records = recordsIn(range.files);
     this.dropped = new BitSet(this.#records);
+    this.#released = new BitSet(this.#records);
+    this.#lost = new BitSet(this.#records);
     this.#unsettled = new BitSet(this.#records);
   }
 
@@ -78,13 +84,8 @@ export class Proof {
     return this.dropped.size === this.#missing;
   }
 
-  /** Whether more values are missing at the released offsets than the operator was told of. */
-  get exceedsRelease(): boolean {
-    return this.#givenUp > (this.#range.released?.offsets ?? 0);
-  }
-
   async findMissing(survivors: Survivors): Promise<void> {
-    const { directory, files, start } = this.#range;
+    const { directory, files, start, isReleased } = this.#range;
     let firstIndex = 0;
     for await (const batch of readBatchesOf(this.#host, directory, files)) {
       const survives = await survivors(batchBaseOffset(batch, 0), batchLastOffset(batch, 0));
@@ -93,6 +94,7 @@ export class Proof {
         this.#missing++;
         this.dropped.add(index);
         if (record.offset < start) return;
+        if (isReleased?.(record.offset) === true) this.#released.add(index);
         if (record.keyLength < 0) this.#settleLost(record, index);
         else this.#unsettled.add(index);
       });
@@ -122,6 +124,13 @@ export class Proof {
     }
   }
 
+  /** Visits the offsets that `lost` counts, in order. Valid after `settle`. */
+  visitLost(visit: (offset: number) => void): Promise<void> {
+    return this.#visitAll(({ offset }, index) => {
+      if (this.#lost.has(index)) visit(offset);
+    });
+  }
+
   /** The mark is the number of records, added to the key's last index. */
   #markReplaced(keys: KeyMap, record: RecordReader): void {
     const entry = record.keyLength < 0 ? -1 : keys.get(record);
@@ -137,32 +146,35 @@ export class Proof {
     if (index < lastIndex) {
       // Without the key's last record, which may be a tombstone, this older value would count again.
       if (!this.dropped.has(index)) this.dropped.delete(lastIndex);
-    } else if (isReplacedInSource) this.dropped.delete(index);
+    } else if (isReplacedInSource && !this.#released.has(index)) this.dropped.delete(index);
     else if (isMissing) this.#settleLost(record, index);
   }
 
   #settleLost({ offset }: RecordReader, index: number): void {
-    const { released } = this.#range;
-    const isReleased = released !== undefined && offset >= released.first && offset <= released.last;
-    if (isReleased) {
-      this.#givenUp++;
+    if (this.#released.has(index)) {
+      this.givenUp++;
       return this.dropped.add(index);
     }
     this.dropped.delete(index);
+    this.#lost.add(index);
     const lost = (this.lost ??= { offsets: 0, first: offset, last: offset });
     lost.offsets++;
     lost.first = Math.min(lost.first, offset);
     lost.last = Math.max(lost.last, offset);
   }
 
-  async #visitKeyed(share: Share, visit: RecordVisitor): Promise<void> {
-    const { directory, files, end = Infinity } = this.#range;
-    const visitIfKeyed: RecordVisitor = (record, index) => {
+  #visitKeyed(share: Share, visit: RecordVisitor): Promise<void> {
+    const { end = Infinity } = this.#range;
+    return this.#visitAll((record, index) => {
       if (record.keyLength >= 0 && record.offset < end && isInShare(record, share)) visit(record, index);
-    };
+    });
+  }
+
+  async #visitAll(visit: RecordVisitor): Promise<void> {
+    const { directory, files } = this.#range;
     let firstIndex = 0;
     await visitBatches(this.#host, directory, files, (buffer, at, size) => {
-      firstIndex = this.#visitBatch(buffer, at, size, firstIndex, visitIfKeyed);
+      firstIndex = this.#visitBatch(buffer, at, size, firstIndex, visit);
     });
   }
 

@@ -7,8 +7,9 @@ import {
   partitionDirectory,
   recordFilePath,
   type RecordFile,
-  type TopicCopy,
+  type PartitionCopy,
 } from "../format/manifest.ts";
+import { heldListName, isHeldListName } from "../format/held-lists.ts";
 import { visitBatches } from "../format/record-files.ts";
 import { allFilesOf, fromSnapshot } from "../format/snapshots.ts";
 import { filesOf } from "../remote/layout.ts";
@@ -16,10 +17,11 @@ import type { Remote } from "../remote/remote.ts";
 import type { TopicConfigs } from "../save/configs.ts";
 import type { Store, Upkeep } from "../save/store.ts";
 import type { Transfer } from "../transfer.ts";
-import { dropExpired, mayHaveLostAll } from "./expiry.ts";
+import { dropExpired } from "./expiry.ts";
 import { dropDamagedSnapshot, reportFailure } from "./failures.ts";
-import { deletedBefore } from "./holds.ts";
+import { missingSpans } from "./holds.ts";
 import { mergeFiles } from "./merge-files.ts";
+import { prunableBefore, type PruningPlan } from "./plan.ts";
 import { proveSnapshot } from "./prove-snapshot.ts";
 import { matureSnapshot, snapshotsToKeep } from "./snapshot-rules.ts";
 import { takeSnapshots } from "./take-snapshots.ts";
@@ -32,18 +34,18 @@ export interface Pruned {
 interface CompleteRun extends Upkeep {
   readonly transfer: Transfer;
   readonly store: Store;
-  /** Those that may age in this run. */
-  readonly copies: readonly TopicCopy[];
+  readonly plan: PruningPlan;
   readonly configs: TopicConfigs;
   readonly copiedBytes: number;
 }
 
 /** Keeps the backup's size and its number of files in line with the source. Prunes first, because the rest needs space. */
 export async function shrink(run: CompleteRun): Promise<Pruned | undefined> {
-  const { transfer, store, copies, keepMs, remote } = run;
+  const { transfer, store, plan, keepMs, remote } = run;
+  const copies = plan.copies.map(({ copy }) => copy);
   const pruned = keepMs === undefined ? undefined : await prune(run, keepMs);
   const hasSnapshots =
-    keepMs !== undefined && (await takeSnapshots(transfer, store, copies, run.configs, run.beforeSnapshots));
+    keepMs !== undefined && (await takeSnapshots(transfer, store, plan, run.configs, run.beforeSnapshots));
   const hasMerged = remote !== undefined && (await mergeFiles(transfer, copies, run.copiedBytes));
   if (hasSnapshots || hasMerged) {
     await store.checkpoint();
@@ -54,15 +56,15 @@ export async function shrink(run: CompleteRun): Promise<Pruned | undefined> {
 
 /** Files are deleted after the manifest without them is on the disk. */
 async function prune(run: CompleteRun, keepMs: number): Promise<Pruned> {
-  const { transfer, store, copies } = run;
+  const { transfer, store, plan } = run;
   const { manifest } = store;
   const before = contentsOf(manifest);
   await proveSnapshots(run);
-  if (!mayHaveLostAll(manifest)) {
+  if (!plan.isPostponed) {
     await replaceWithSnapshots(run, keepMs);
-    dropExpired(manifest, copies, keepMs);
+    dropExpired(manifest, plan.copies, keepMs);
   }
-  for (const partition of copies.flatMap(({ partitions }) => partitions))
+  for (const partition of plan.copies.flatMap(({ copy }) => copy.partitions))
     partition.snapshots &&= snapshotsToKeep(partition, keepMs);
   const after = contentsOf(manifest);
   if (after.bytes !== before.bytes) await store.checkpoint();
@@ -71,13 +73,14 @@ async function prune(run: CompleteRun, keepMs: number): Promise<Pruned> {
 }
 
 /** A snapshot without proof is dropped, and taken again from the partition's own files. */
-async function proveSnapshots({ transfer, store, copies }: CompleteRun): Promise<void> {
+async function proveSnapshots({ transfer, store, plan }: CompleteRun): Promise<void> {
   let hasChanged = false;
-  for (const topic of copies.filter(({ retiredMs }) => retiredMs === undefined))
+  for (const prunable of plan.copies.filter(({ kind }) => kind === "obsolete-records")) {
+    const { copy: topic } = prunable;
     for (const [index, partition] of topic.partitions.entries())
       for (const snapshot of partition.snapshots?.filter(({ proven }) => proven !== true) ?? []) {
         const directory = partitionDirectory(store.root, topic, index);
-        const ownFiles = { directory, files: partition.files, start: deletedBefore(partition) };
+        const ownFiles = { directory, files: partition.files, start: prunableBefore(prunable, index) };
         const isProven = await proveSnapshot(transfer.host, ownFiles, snapshot)
           .catch(dropDamagedSnapshot(transfer, directory, partition))
           .catch(reportFailure(transfer, `check a snapshot of ${topic.name}-${index}`));
@@ -85,15 +88,16 @@ async function proveSnapshots({ transfer, store, copies }: CompleteRun): Promise
         if (isProven === false) partition.snapshots &&= partition.snapshots.filter((other) => other !== snapshot);
         hasChanged = true;
       }
+  }
   if (hasChanged) await store.checkpoint();
 }
 
 /** A partition gives up its first files only for a snapshot that is intact, and that the remote has too. */
-async function replaceWithSnapshots({ transfer, store, copies, remote }: CompleteRun, keepMs: number): Promise<void> {
+async function replaceWithSnapshots({ transfer, store, plan, remote }: CompleteRun, keepMs: number): Promise<void> {
   let unsent: Set<RecordFile | undefined> | undefined;
-  for (const topic of copies.filter(({ retiredMs }) => retiredMs === undefined))
+  for (const { kind, copy: topic } of plan.copies.filter(({ copy }) => copy.retiredMs === undefined))
     for (const [index, partition] of topic.partitions.entries()) {
-      const mature = matureSnapshot(partition, keepMs);
+      const mature = kind === "obsolete-records" ? matureSnapshot(partition, keepMs) : undefined;
       const directory = partitionDirectory(store.root, topic, index);
       let isReady = false;
       for (const snapshot of partition.snapshots ?? []) {
@@ -134,13 +138,16 @@ export async function deleteUnlistedFiles(
     if (!present.has(posix.basename(folder))) continue;
     if (topic.prunedMs !== undefined) await disk.removeDirectory(folder);
     for (const [index, partition] of topic.partitions.entries())
-      if (partition.files.length > 0)
-        await keepOnly(disk, partitionDirectory(root, topic, index), allFilesOf(partition));
+      if (partition.files.length > 0) await keepListed(disk, partitionDirectory(root, topic, index), partition);
   }
 }
 
-async function keepOnly(disk: Disk, directory: string, files: readonly RecordFile[]): Promise<void> {
-  const listed = new Set(files.map((file) => recordFilePath(directory, file)));
-  for (const { name } of (await disk.readDirectory(directory).catch(ignoreCodes("ENOENT"))) ?? [])
-    if (isRecordFileName(name) && !listed.has(`${directory}/${name}`)) await disk.remove(`${directory}/${name}`);
+async function keepListed(disk: Disk, directory: string, partition: PartitionCopy): Promise<void> {
+  const listed = new Set(allFilesOf(partition).map((file) => recordFilePath(directory, file)));
+  for (const span of Object.values(missingSpans(partition)))
+    if (span !== undefined) listed.add(`${directory}/${heldListName(span)}`);
+  for (const { name } of (await disk.readDirectory(directory).catch(ignoreCodes("ENOENT"))) ?? []) {
+    const isOurs = isRecordFileName(name) || isHeldListName(name);
+    if (isOurs && !listed.has(`${directory}/${name}`)) await disk.remove(`${directory}/${name}`);
+  }
 }

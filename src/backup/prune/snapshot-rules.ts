@@ -1,6 +1,7 @@
 import type { PartitionCopy, RecordFile, Snapshot } from "../format/manifest.ts";
 import { bytesIn, fromSnapshot, usableSnapshots } from "../format/snapshots.ts";
-import { isFileDeleted } from "./expiry.ts";
+import { endsBefore } from "./expiry.ts";
+import { deletedBefore, maySettleMissingValues } from "./holds.ts";
 
 /** Decides, without I/O, when a compacted partition gets a snapshot, and which snapshots it keeps. */
 
@@ -14,21 +15,13 @@ const SPACING_SHARE = 0.5;
 export function newestFiles(partition: PartitionCopy): RecordFile[] {
   const snapshot = partition.snapshots?.at(-1);
   const newest = snapshot === undefined ? partition : fromSnapshot(partition, snapshot);
-  return newest.files.filter((_, index) => !isFileDeleted(newest, index));
+  return newest.files.filter((_, index) => !endsBefore(newest, index, deletedBefore(partition)));
 }
 
 export function needsSnapshot(partition: PartitionCopy, sourceBytes: number): boolean {
-  const mayBeRepaired = partition.lossCheck !== undefined && partition.next >= partition.lossCheck.dueAt;
-  if (partition.released !== undefined || mayBeRepaired) return newestFiles(partition).length > 0;
+  if (maySettleMissingValues(partition)) return newestFiles(partition).length > 0;
   const expectedBytes = sourceBytes + (partition.surplusBytes ?? 0);
   return bytesIn(newestFiles(partition)) > SIZE_RATIO_MAX * expectedBytes + SLACK_BYTES;
-}
-
-/** Lost values may have been produced again once as many records have come. The intervals double while the loss lasts. */
-export function nextLossCheck({ lost, lossCheck, next }: PartitionCopy): PartitionCopy["lossCheck"] {
-  if (lost === undefined) return undefined;
-  const foundAt = lossCheck?.foundAt ?? next;
-  return { foundAt, dueAt: next + Math.max(lost.offsets, next - foundAt) };
 }
 
 /** The newest snapshot that lacks only records which the source has not had for `keepMs`. */

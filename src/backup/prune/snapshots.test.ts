@@ -218,17 +218,80 @@ test.each([
   expect(await values(target, "released")).toBe(left);
 });
 
-test("a release gives up no record that was lost after the report", async () => {
-  const { source, target, brokers, world, values, outlastKeep } = await withLostKeys("BCE");
+const HELD_LIST = "/b/topics/1-t/0/1-4-3.held";
+
+/** B, C and E are reported. `loseD` loses a key between them. */
+async function withReportedKeys() {
+  const clusters = await withLostKeys("BCE");
+  const { brokers, world, operator, outlastKeep } = clusters;
   expect(await outlastKeep()).toContain("lacked 3 records");
-  await brokers.stop(1);
-  loseSegments(brokers.node(1), "t-0", (index) => index === 1);
-  await brokers.start(1);
-  await world.run({ forMs: 2000 });
+  const lists = () => copyDisk(operator).flatMap(({ path }) => (path.includes(".held") ? path : []));
+  expect(lists()).toEqual([HELD_LIST]);
+  const loseD = async () => {
+    await brokers.stop(1);
+    loseSegments(brokers.node(1), "t-0", (index) => index === 1);
+    await brokers.start(1);
+    await world.run({ forMs: 2000 });
+  };
+  return { ...clusters, lists, loseD, removeList: () => world.settle(operator.host.disk.remove(HELD_LIST)) };
+}
+
+test.each([
+  ["", "A D F"],
+  ["B2", "A D F B2"],
+])("a release is final, and gives up no record that was lost after the report (%s)", async (rewritten, left) => {
+  const { source, target, values, outlastKeep, lists, loseD } = await withReportedKeys();
+  await loseD();
+  if (rewritten) await source.write("t", rewritten);
   await source.succeed(RELEASE);
-  expect(await outlastKeep()).toContain("lacked 4 records");
+  expect(await outlastKeep()).toContain("lacked 1 record at offsets 3 to 3");
+  expect(lists()).toEqual(["/b/topics/1-t/0/3-3-1.held"]);
   await target.succeed("restore /b");
-  expect(await values(target)).toBe("A B C D E F");
+  expect(await values(target)).toBe(left);
+});
+
+test("a run writes the list for a hold of 0.9.0, so that its release is final", async () => {
+  const { source, outlastKeep, loseD, removeList } = await withReportedKeys();
+  await removeList();
+  await source.succeed("backup /b --check");
+  await source.succeed(BACK_UP);
+  await loseD();
+  await source.succeed(RELEASE);
+  expect(await outlastKeep()).toContain("lacked 1 record ");
+});
+
+test("a release without a list takes effect if nothing more is missing", async () => {
+  const { source, outlastKeep, removeList } = await withReportedKeys();
+  await removeList();
+  await source.succeed(RELEASE);
+  expect(await outlastKeep()).toBe("");
+});
+
+test("a release with a damaged list gives up nothing if more is missing, and can be repeated", async () => {
+  const { source, operator, put, outlastKeep, lists, loseD } = await withReportedKeys();
+  // The last offset becomes that of D.
+  put(HELD_LIST, Buffer.from(operator.disk.peek(HELD_LIST)).fill(1, 4));
+  await loseD();
+  await source.succeed(RELEASE);
+  expect((await source.succeed(BACK_UP)).stderr).toMatch(/held again.*lacked 4 records/s);
+  await source.succeed(RELEASE);
+  expect([await outlastKeep(), lists()]).toEqual(["", []]);
+});
+
+test("a release survives a power loss at any point of the next run", async () => {
+  const { source, world, operator, loseD } = await withReportedKeys();
+  await loseD();
+  await source.succeed(RELEASE);
+  const disk = copyDisk(operator);
+  const run = { isOver: false };
+  for (let step = 1; !run.isOver; step += shortOrFull(11, 1)) {
+    restoreDisk(operator, disk);
+    const goal = operator.disk.calls + step;
+    void source.begin(BACK_UP).then(() => (run.isOver = true));
+    await world.run({ until: () => run.isOver || operator.disk.calls >= goal, withinMs: 60_000 });
+    operator.powerLoss();
+    expect((await source.succeed(BACK_UP)).stderr).toContain("lacked 1 record ");
+  }
 });
 
 test("the report ends once the lost keys have been produced again", async () => {

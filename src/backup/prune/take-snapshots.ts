@@ -12,7 +12,8 @@ import { grouped, maxOf, sumOf } from "../../lib/collections/lists.ts";
 import { errorCode } from "../../lib/error.ts";
 import { readBounds, type Bounds } from "../cluster-reads.ts";
 import { endPositionOf } from "../copies.ts";
-import { partitionDirectory, type PartitionCopy, type RecordFile, type TopicCopy } from "../format/manifest.ts";
+import { HeldListWriter, readHeldList, type OffsetFilter } from "../format/held-lists.ts";
+import { partitionDirectory, type PartitionCopy, type RecordFile } from "../format/manifest.ts";
 import { batchesIn, DECOMPRESSED_BYTES_MAX, readRecordFile } from "../format/record-files.ts";
 import { allFilesOf, bytesIn } from "../format/snapshots.ts";
 import { orFailure } from "../save/attempts.ts";
@@ -22,10 +23,11 @@ import type { SourcePartition } from "../save/copy-partition.ts";
 import type { Store, Upkeep } from "../save/store.ts";
 import { hasCompaction } from "../topic-configs.ts";
 import type { Transfer } from "../transfer.ts";
-import { isPrunable } from "./expiry.ts";
 import { dropDamagedSnapshot, reportFailure } from "./failures.ts";
+import { deletedBefore, holdMissingValues, missingSpans } from "./holds.ts";
+import type { PruningPlan } from "./plan.ts";
 import { newKeyMap, Proof } from "./proof.ts";
-import { needsSnapshot, newestFiles, nextLossCheck } from "./snapshot-rules.ts";
+import { needsSnapshot, newestFiles } from "./snapshot-rules.ts";
 import { changedMeanwhile, SurvivingOffsets } from "./surviving-offsets.ts";
 
 interface Compacted extends SourcePartition {
@@ -33,7 +35,7 @@ interface Compacted extends SourcePartition {
   readonly tombstonesMs: number;
 }
 
-type Oversized = Compacted & { readonly sourceBytes: number };
+type Due = Compacted & { readonly sourceBytes: number };
 
 interface SnapshotRun {
   readonly transfer: Transfer;
@@ -43,28 +45,28 @@ interface SnapshotRun {
   readonly turns: Slots;
 }
 
-/** Gives a snapshot to each compacted partition that has outgrown its source. Returns whether it wrote any file. */
+/** Gives a snapshot to each compacted partition that needs one. Returns whether it wrote any file. */
 export async function takeSnapshots(
   transfer: Transfer,
   store: Store,
-  copies: readonly TopicCopy[],
+  { copies }: PruningPlan,
   { settings }: TopicConfigs,
   before: Upkeep["beforeSnapshots"],
 ): Promise<boolean> {
-  const compacted = copies.flatMap((topic): Compacted[] => {
+  const compacted = copies.flatMap(({ kind, copy: topic }): Compacted[] => {
     const { effective = {} } = settings.get(topic.name) ?? {};
-    if (topic.retiredMs !== undefined || !isPrunable(topic) || !hasCompaction(effective)) return [];
+    if (kind !== "obsolete-records" || !hasCompaction(effective)) return [];
     const tombstonesMs = Number(effective["delete.retention.ms"]);
     return topic.partitions.map((copy, partition) => {
       const directory = partitionDirectory(store.root, topic, partition);
       return { topic: topic.name, partition, directory, copy, leaderEpoch: undefined, tombstonesMs };
     });
   });
-  const oversized = await findOversized(transfer, compacted);
-  if (oversized.length === 0) return false;
+  const due = await findDue(transfer, compacted);
+  if (due.length === 0) return false;
   await before?.();
   const run = { transfer, store, keys: newKeyMap(transfer.host), turns: new Slots(1) };
-  await transfer.inLanes(oversized, (source, channel) =>
+  await transfer.inLanes(due, (source, channel) =>
     takeSnapshot(run, source, channel)
       .catch(dropDamagedSnapshot(transfer, source.directory, source.copy))
       .catch(reportFailure(transfer, `take a snapshot of ${partitionName(source)}`)),
@@ -72,11 +74,15 @@ export async function takeSnapshots(
   return true;
 }
 
-async function findOversized(transfer: Transfer, partitions: readonly Compacted[]): Promise<Oversized[]> {
+async function findDue(transfer: Transfer, partitions: readonly Compacted[]): Promise<Due[]> {
   const { client } = transfer.admin;
-  const large = partitions.filter(({ copy }) => needsSnapshot(copy, 0));
-  const oversized: Oversized[] = [];
-  for (const [leader, led] of grouped(large, (source) => String(client.partition(source)?.leader ?? -1))) {
+  const unlisted = new Set<Compacted>();
+  for (const source of partitions) if (await lacksHeldList(transfer, source)) unlisted.add(source);
+  const isDue = (source: Compacted, bytes: number): boolean =>
+    unlisted.has(source) || needsSnapshot(source.copy, bytes);
+  const candidates = partitions.filter((source) => isDue(source, 0));
+  const due: Due[] = [];
+  for (const [leader, led] of grouped(candidates, (source) => String(client.partition(source)?.leader ?? -1))) {
     const replicas = await orFailure(replicasOn(client, Number(leader)));
     // For a user who may not see the sizes, all of the last snapshot counts as surplus, and so stands in for the size.
     const isHidden = errorCode(replicas) === "CLUSTER_AUTHORIZATION_FAILED";
@@ -85,52 +91,73 @@ async function findOversized(transfer: Transfer, partitions: readonly Compacted[
     const sizes = new Map(logs.map((log) => [partitionName(log), log.bytes]));
     for (const source of led) {
       const sourceBytes = isHidden ? 0 : sizes.get(partitionName(source));
-      if (sourceBytes !== undefined && needsSnapshot(source.copy, sourceBytes))
-        oversized.push({ ...source, sourceBytes });
+      if (sourceBytes !== undefined && isDue(source, sourceBytes)) due.push({ ...source, sourceBytes });
     }
   }
-  return oversized;
+  return due;
+}
+
+/** 0.9.0 wrote no lists, and a downloaded copy has none. */
+async function lacksHeldList({ host }: Transfer, { directory, copy }: Compacted): Promise<boolean> {
+  const { held } = missingSpans(copy);
+  if (held === undefined || newestFiles(copy).length === 0) return false;
+  return (await readHeldList(host.disk, directory, held)) === undefined;
 }
 
 /** The manifest names the snapshot only once it is complete. */
-async function takeSnapshot(run: SnapshotRun, source: Oversized, channel: string): Promise<void> {
+async function takeSnapshot(run: SnapshotRun, source: Due, channel: string): Promise<void> {
   const { transfer } = run;
   const { admin, options } = transfer;
   const { copy } = source;
-  const proof = await compareWithSource(run, source, channel);
-  if (proof.exceedsRelease) {
-    transfer.notice(
-      `${partitionName(source)} has lost more records than were released, so all of them are held again.`,
-    );
-    copy.released = undefined;
-    return takeSnapshot(run, source, channel);
-  }
+  const proof = await compareAfterRelease(run, source, channel);
   const savesNothing = proof.dropped.size === 0;
   const files = savesNothing ? newestFiles(copy) : await writeSurvivors(run, source, proof);
   const { end: sourceEnd } = await stableBounds(transfer, source);
   const continuity = await compareLastRecord(admin.client, source, { channel, retryTimeoutMs: options.timeoutMs });
   if (sourceEnd < copy.next || continuity === "different") throw changedMeanwhile();
+  await listHeldValues(transfer, source, proof);
 
   const { snapshots = [] } = copy;
   const proven = snapshots.every((earlier) => earlier.proven === true);
   const end = { offset: must(copy.last, "the last batch").offset + 1, position: endPositionOf(copy) };
   if (!savesNothing) copy.snapshots = [...snapshots, { files, end, sourceEnd, proven }];
-  copy.lost = proof.lost;
-  copy.lossCheck = nextLossCheck(copy);
-  copy.released = undefined;
+  holdMissingValues(copy, proof.lost);
   copy.surplusBytes = Math.max(0, bytesIn(files) - source.sourceBytes);
+}
+
+async function listHeldValues({ host }: Transfer, { directory }: Compacted, proof: Proof): Promise<void> {
+  if (proof.lost === undefined) return;
+  const list = new HeldListWriter();
+  await proof.visitLost((offset) => list.add(offset));
+  await list.write(host.disk, directory, proof.lost);
+}
+
+/** Gives up the values that a release has covered, and none that have gone missing since they were reported. */
+async function compareAfterRelease(run: SnapshotRun, source: Compacted, channel: string): Promise<Proof> {
+  const compare = (isReleased?: OffsetFilter): Promise<Proof> => compareWithSource(run, source, channel, isReleased);
+  const { released } = missingSpans(source.copy);
+  if (released === undefined) return compare();
+  const isListed = await readHeldList(run.transfer.host.disk, source.directory, released);
+  if (isListed !== undefined) return compare(isListed);
+  const bySpan = await compare((offset) => offset >= released.first && offset <= released.last);
+  if (bySpan.givenUp <= released.offsets) return bySpan;
+  run.transfer.notice(
+    `${partitionName(source)} lacks more records than were released, and the backup has no list that tells them ` +
+      "apart. So all of them are held again. This run writes such a list, which makes the next release final.",
+  );
+  return compare();
 }
 
 async function compareWithSource(
   { transfer, keys, turns }: SnapshotRun,
   source: Compacted,
   channel: string,
+  isReleased: OffsetFilter | undefined,
 ): Promise<Proof> {
   const { host } = transfer;
   const { directory, copy, tombstonesMs } = source;
   const { start } = await stableBounds(transfer, source);
-  const { heldFrom = start, released } = copy;
-  const proof = new Proof(host, { directory, files: newestFiles(copy), start: Math.min(start, heldFrom), released });
+  const proof = new Proof(host, { directory, files: newestFiles(copy), start: deletedBefore(copy, start), isReleased });
   const survivors = new SurvivingOffsets(transfer, source, start, channel);
   const startMs = host.clock.monotonicMs();
   await proof.findMissing(async (first, last) => {

@@ -14,8 +14,9 @@ import {
 } from "../format/manifest.ts";
 import { newestVersion } from "../format/metadata.ts";
 import { whatIsGone } from "../version-summaries.ts";
-import { fragmentLine, deferredOffsetsLine, holdLines, tombstonesLine } from "../losses.ts";
-import { ageFiles, copiesToAge } from "../prune/expiry.ts";
+import { fragmentLine, deferredOffsetsLine, heldCopies, holdLines, tombstonesLine } from "../losses.ts";
+import { ageFiles } from "../prune/expiry.ts";
+import { planPruning } from "../prune/plan.ts";
 import { shrink, type Pruned } from "../prune/prune.ts";
 import { currentFragments } from "../unfinished-restores.ts";
 import { NOT_ASKED, type Transactions } from "../transactions.ts";
@@ -74,17 +75,19 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
       brokers.map(({ id }) => id),
       options,
     );
-    const aging = copiesToAge(manifest, configs.settings.values(), options.topics);
+    const plan = planPruning(manifest, configs.settings.values(), options.topics);
     const isRunComplete = problems.length === 0 && isComplete(manifest);
     if (isRunComplete) {
       manifest.completeMs = oldestVisitMs(manifest, options);
-      ageFiles(aging, manifest.startedMs - previousMs, keepMs);
+      ageFiles(plan.copies, manifest.startedMs - previousMs, keepMs);
     }
     await store.checkpoint();
     if (isRunComplete) await options.ageReport?.complete("local", manifest.startedMs);
-    const run = { ...options, transfer, store, copies: aging, configs, copiedBytes: copied.bytes };
+    const run = { ...options, transfer, store, plan, configs, copiedBytes: copied.bytes };
     const pruned = isRunComplete ? await shrink(run) : undefined;
-    if (keepMs !== undefined) for (const line of holdLines(manifest, store.root, options.topics)) transfer.notice(line);
+    const held = keepMs === undefined ? [] : heldCopies(manifest, options.topics);
+    for (const line of held.flatMap((one) => holdLines(one, store.root))) transfer.notice(line);
+    await options.ageReport?.reportHolds(held.map(({ copy }) => copy.name));
     const hasTransactions = manifest.topics.some(({ partitions }) =>
       partitions.some((copy) => copy.hasTransactions === true),
     );

@@ -4,7 +4,7 @@ import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
-import { doubtsLogStart, updateHolds } from "../prune/holds.ts";
+import { doubtsLogStart, passOnHolds, updateHolds } from "../prune/holds.ts";
 import { effectiveConfigs, wasDescribed } from "../topic-configs.ts";
 import type { Transfer } from "../transfer.ts";
 import { readApart } from "./attempts.ts";
@@ -105,12 +105,8 @@ function beginCopy(transfer: Transfer, manifest: Manifest, topic: CutTopic, earl
   if (earlier.topicId === topic.id) {
     copy.configs = earlier.configs;
     copy.inherited = earlier.inherited;
-    copy.wasCompacted = earlier.wasCompacted;
-    copy.released = earlier.released;
   }
-  // Without topic IDs, only a run that found the topic deleted can tell its recreation from a truncation.
-  const wasDeleted = earlier.retiredMs !== undefined && earlier.topicId !== topic.id;
-  earlier.released = wasDeleted ? true : undefined;
+  passOnHolds(earlier, copy, topic.id);
   earlier.retiredMs ??= manifest.startedMs;
   if (earlier.prunedMs !== undefined) return copy;
   transfer.notice(

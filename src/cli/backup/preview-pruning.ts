@@ -1,9 +1,9 @@
 import { requireTopics } from "../../backup/check.ts";
 import { storedRecordsOf } from "../../backup/copies.ts";
-import { partitionDirectory, requireManifest, type Manifest, type TopicCopy } from "../../backup/format/manifest.ts";
+import { partitionDirectory, requireManifest, type Manifest } from "../../backup/format/manifest.ts";
 import { fromSnapshot } from "../../backup/format/snapshots.ts";
-import { ageFiles, copiesToAge, dropExpired } from "../../backup/prune/expiry.ts";
-import { deletedBefore } from "../../backup/prune/holds.ts";
+import { ageFiles, dropExpired } from "../../backup/prune/expiry.ts";
+import { planPruning, prunableBefore, type Prunable } from "../../backup/prune/plan.ts";
 import { proveSnapshot } from "../../backup/prune/prove-snapshot.ts";
 import { matureSnapshot } from "../../backup/prune/snapshot-rules.ts";
 import { ignoreOperational, UsageError } from "../../lib/error.ts";
@@ -16,16 +16,16 @@ import { conclude, withProgress } from "./transfer.ts";
 export async function previewPruning(path: string, options: BackupArguments, io: AdminIo): Promise<number> {
   const { keep: keepMs, topic: topics } = options;
   if (keepMs === undefined) throw new UsageError("--dry-run needs --keep: without it, a backup deletes no records");
-  const manifest = await withProgress(path, options, io, async (common) => {
+  const { manifest, copies } = await withProgress(path, options, io, async (common) => {
     const found = await requireManifest(io.host.disk, common.directory);
     requireTopics(found, common);
-    for (const copy of copiesToAge(found, [], topics)) await dropUnprovenSnapshots(io, common.directory, copy);
-    return found;
+    const plan = planPruning(found, [], topics);
+    for (const prunable of plan.copies) await dropUnprovenSnapshots(io, common.directory, prunable);
+    return { manifest: found, copies: plan.copies };
   });
-  const copies = copiesToAge(manifest, [], topics);
   ageFiles(copies, io.host.clock.wallMs() - manifest.startedMs, keepMs);
   const wouldPrune = copies
-    .map((copy) => ({ topic: copy.name, copy: copy.number, records: pruneInMemory(manifest, copy, keepMs) }))
+    .map((one) => ({ topic: one.copy.name, copy: one.copy.number, records: pruneInMemory(manifest, one, keepMs) }))
     .filter(({ records }) => records > 0);
   const lines = wouldPrune.map(
     ({ topic, copy, records }) => `Would prune up to ${counted(records, "record")} of ${topic}, copy ${copy}.`,
@@ -35,12 +35,14 @@ export async function previewPruning(path: string, options: BackupArguments, io:
 }
 
 /** A run would drop them too, like damaged ones. */
-async function dropUnprovenSnapshots({ host }: AdminIo, root: string, copy: TopicCopy): Promise<void> {
+async function dropUnprovenSnapshots({ host }: AdminIo, root: string, prunable: Prunable): Promise<void> {
+  const { kind, copy } = prunable;
+  if (kind !== "obsolete-records") return;
   for (const [index, partition] of copy.partitions.entries()) {
     const ownFiles = {
       directory: partitionDirectory(root, copy, index),
       files: partition.files,
-      start: deletedBefore(partition),
+      start: prunableBefore(prunable, index),
     };
     for (const snapshot of partition.snapshots ?? [])
       if ((await proveSnapshot(host, ownFiles, snapshot).catch(ignoreOperational)) !== true)
@@ -48,13 +50,14 @@ async function dropUnprovenSnapshots({ host }: AdminIo, root: string, copy: Topi
   }
 }
 
-function pruneInMemory(manifest: Manifest, copy: TopicCopy, keepMs: number): number {
+function pruneInMemory(manifest: Manifest, prunable: Prunable, keepMs: number): number {
+  const { kind, copy } = prunable;
   const before = storedRecordsOf(copy);
-  if (copy.retiredMs === undefined)
+  if (kind === "obsolete-records")
     copy.partitions = copy.partitions.map((partition) => {
       const snapshot = matureSnapshot(partition, keepMs);
       return snapshot === undefined ? partition : fromSnapshot(partition, snapshot);
     });
-  dropExpired(manifest, [copy], keepMs);
+  dropExpired(manifest, [prunable], keepMs);
   return before - storedRecordsOf(copy);
 }

@@ -62,5 +62,11 @@ export function backupFamilies(timers: Timers, zookeeper: ZooKeeperSession): Fam
       "When the backup's local or remote copy becomes overdue, in Unix seconds",
       deadlineOf,
     ),
+    single(
+      "gauge",
+      "odradek_backup_held_topics",
+      "Topics of which the scheduled backup keeps records that the cluster may have lost",
+      () => record && (record.held?.count ?? 0),
+    ),
   ];
 }

@@ -24,6 +24,15 @@ export interface BackupRecord {
   readonly remote: CopyRecord | undefined;
   /** When a restore filled the cluster. A run that began earlier did not see its records. */
   readonly restoredMs?: number | undefined;
+  /** Undefined if the backup has no held records. */
+  readonly held?: HeldTopics | undefined;
+}
+
+/** The topics of which pruning keeps records that the cluster may have lost. */
+export interface HeldTopics {
+  readonly count: number;
+  /** The first `HELD_NAMES_MAX` of them. */
+  readonly topics: readonly string[];
 }
 
 export interface CopyRecord {
@@ -38,7 +47,12 @@ export interface BackupReport {
   readonly hasRemote: boolean;
   /** When the complete run began that each copy now holds. A copy that is left out keeps its time. */
   readonly completeMs?: { readonly local?: number; readonly remote?: number };
+  /** If left out, the stored ones stay. */
+  readonly heldTopics?: readonly string[];
 }
+
+/** Every scrape of a broker reads the znode, so it stays small. */
+const HELD_NAMES_MAX = 10;
 
 /** Only a deploy, a restore and a backup run write the znode, so they rarely collide even once. */
 const WRITE_ATTEMPTS_MAX = 5;
@@ -122,16 +136,22 @@ function withReport(stored: BackupRecord | undefined, report: BackupReport): Bac
     local: updated("local"),
     remote: report.hasRemote ? updated("remote") : undefined,
     restoredMs,
+    held: report.heldTopics === undefined ? stored?.held : summarizeHeld(report.heldTopics),
   };
 }
 
-export function encodeBackupRecord({ maxAgeMs, local, remote, restoredMs }: BackupRecord): Buffer {
+function summarizeHeld(topics: readonly string[]): HeldTopics | undefined {
+  return topics.length === 0 ? undefined : { count: topics.length, topics: topics.slice(0, HELD_NAMES_MAX) };
+}
+
+export function encodeBackupRecord({ maxAgeMs, local, remote, restoredMs, held }: BackupRecord): Buffer {
   return encodeJson({
     version: 1,
     max_age_ms: maxAgeMs,
     local: encodeCopy(local),
     remote: remote === undefined ? null : encodeCopy(remote),
     ...(restoredMs !== undefined && { restored: new Date(restoredMs).toISOString() }),
+    ...(held !== undefined && { held: { ...held } }),
   });
 }
 
@@ -151,11 +171,16 @@ export function decodeBackupRecord(data: Buffer | null): BackupRecord | undefine
       local: decodeCopy(json.object("local")),
       remote: json.has("remote") ? decodeCopy(json.object("remote")) : undefined,
       restoredMs: json.has("restored") ? json.time("restored") : undefined,
+      held: json.has("held") ? decodeHeld(json.object("held")) : undefined,
     };
   } catch (error) {
     if (errorCode(error) === "ERR_ZNODE") return undefined;
     throw error;
   }
+}
+
+function decodeHeld(json: ZnodeObject): HeldTopics {
+  return { count: json.positiveLong("count"), topics: json.texts("topics").slice(0, HELD_NAMES_MAX) };
 }
 
 function decodeCopy(json: ZnodeObject): CopyRecord {

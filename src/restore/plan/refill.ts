@@ -2,7 +2,7 @@ import { partitionName } from "../../admin/partitions.ts";
 import { copyOptions } from "../../backup/copies.ts";
 import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
 import { possibleLosses } from "../../backup/losses.ts";
-import { heldLoss } from "../../backup/prune/holds.ts";
+import { missingValuesOf } from "../../backup/prune/holds.ts";
 import { hasCompaction, type Configs } from "../../backup/topic-configs.ts";
 import type { Findings } from "../../backup/transfer.ts";
 import { must } from "../../lib/assert.ts";
@@ -125,10 +125,10 @@ function conflictWithEarlierRun({ target, copy, overlap, first }: Loss, skipsDel
 /** A partition that has its last record may still have lost earlier ones. */
 function reportWithoutTruncation({ notices, problems }: Findings, live: LivePartition): void {
   for (const copy of live.intact) {
-    const stored = copy.partitions[live.partition];
-    const lost = stored && heldLoss(stored);
-    if (lost === undefined) continue;
-    if (stored?.mayLackTombstones === true)
+    const missing = missingValuesOf(copy).find(({ partition }) => partition === live.partition);
+    if (missing === undefined) continue;
+    const { span: lost, mayLackTombstones } = missing;
+    if (mayLackTombstones)
       return void notices.push(
         `${partitionName(live)} is left as it is. It lacks ${counted(lost.offsets, "record")} of the backup, ` +
           "whose tombstones may have expired between two runs.",

@@ -160,7 +160,11 @@ function selectTopic(
     way,
     partitions: groups.map(
       (ofOne, index) =>
-        new SelectedRecords(ofOne, untilMs, { ...copy.partitions[index], skipDeleted, restoredEnd: restoredEnds?.get(index) }),
+        new SelectedRecords(ofOne, untilMs, {
+          ...copy.partitions[index],
+          skipDeleted,
+          restoredEnd: restoredEnds?.get(index),
+        }),
     ),
   };
 }

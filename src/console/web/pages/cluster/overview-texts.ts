@@ -192,6 +192,8 @@ export const useOverviewText = messages({
       "under-replicated": "分区副本不足",
       "backup-overdue": "备份已逾期",
       "backup-remote-overdue": "备份的异地副本已逾期",
+      "backup-records-held": "备份保留着集群可能已丢失的消息",
+      "backup-misses-tombstones": "备份间隔过长，可能漏掉墓碑消息",
       "backup-age-unknown": "无法得知上次备份的时间",
       "certificate-expires": "证书即将过期",
       "certificate-expired": "证书已过期",
