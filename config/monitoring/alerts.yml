@@ -247,11 +247,12 @@ groups:
           runbook: docs/operate/alerts.md#odradekcompactionfailed
   - name: odradek-groups
     rules:
+      # A compact scrape omits a small lag, so a missing earlier sample counts as a smaller one.
       - alert: OdradekGroupFallingBehind
         expr: |
           max without (instance) (kafka_consumergroup_lag_sum{job=~"odradek.*"}) > 10000
-          and max without (instance) (kafka_consumergroup_lag_sum{job=~"odradek.*"})
-          > max without (instance) (kafka_consumergroup_lag_sum{job=~"odradek.*"} offset 10m)
+          unless max without (instance) (kafka_consumergroup_lag_sum{job=~"odradek.*"})
+          <= max without (instance) (kafka_consumergroup_lag_sum{job=~"odradek.*"} offset 10m)
         for: 15m
         labels:
           severity: warning

@@ -1,10 +1,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
+import { NOTABLE_LAG } from "../../src/kafka/broker/group-lag.ts";
 import { run, temporaryDirectory } from "../support/harness/processes.ts";
 import { MONITORING, prometheusProgram, shippedRules } from "../support/monitoring/prometheus.ts";
 
-/** Runs promtool's unit tests on the shipped rules. */
+/** Runs promtool's unit tests on the shipped rules, with full scrapes and with compact ones. */
 
 const promtool = prometheusProgram("promtool");
 const RULES = shippedRules();
@@ -119,14 +120,19 @@ const CASES: Readonly<Record<string, Case>> = {
   GroupFallingBehind: {
     minute: 25,
     // The group's coordinator moves in between.
-    fires: { [LAG_SUM]: "20000+100x14 stale", [LAG_SUM.replace("}", ',instance="b"}')]: "_x15 21500+100x15" },
-    quiet: [{ [LAG_SUM]: 20_000 }, { [LAG_SUM]: "90000-100x30" }, { [LAG_SUM]: "0+100x30" }],
+    fires: { [LAG_SUM]: "0x9 21000+100x4 stale", [LAG_SUM.replace("}", ',instance="b"}')]: "_x15 21500+100x15" },
+    quiet: [
+      { [LAG_SUM]: 20_000 },
+      { [LAG_SUM]: "90000-100x30" },
+      { [LAG_SUM]: "0+100x30" },
+      { [LAG_SUM]: "0x9 90000-100x20" },
+    ],
   },
   GroupStalled: {
-    minute: 15,
-    fires: { [LAG]: 500, [OFFSET]: 7, [MEMBERS]: 1 },
+    minute: 25,
+    fires: { [LAG]: "0x9 500x15", [OFFSET]: 7, [MEMBERS]: 1 },
     quiet: [
-      { [LAG]: 500, [OFFSET]: "7+1x20", [MEMBERS]: 1 },
+      { [LAG]: 500, [OFFSET]: "7+1x25", [MEMBERS]: 1 },
       { [LAG]: 500, [OFFSET]: 7, [MEMBERS]: 0 },
       // A transaction marker at the end of the partition.
       { [LAG]: 1, [OFFSET]: 7, [MEMBERS]: 1 },
@@ -151,8 +157,30 @@ const CASES: Readonly<Record<string, Case>> = {
 /** Whether the alert fires, by minute. */
 type Firing = Readonly<Record<number, boolean>>;
 
+type Mode = "full" | "compact";
+
+function samplesOf(values: string | number, minutes: number): string[] {
+  return (typeof values === "number" ? `${values}x${minutes}` : values).split(" ").flatMap((term) => {
+    const [, first, step = 0, count] = /^(_|[\d.]+)([+-]\d+)?x(\d+)$/.exec(term) ?? [];
+    if (count === undefined) return term;
+    if (first === "_") return Array(Number(count)).fill("_");
+    return Array.from({ length: Number(count) + 1 }, (_, minute) => String(Number(first) + minute * Number(step)));
+  });
+}
+
+/** The samples that a compact scrape keeps even if other series fill its rankings. */
+function compactSamples(series: Series, selector: string, minutes: number): string[] {
+  const samples = samplesOf(series[selector], minutes);
+  const whileAbove = (least: number, deciding = samples) =>
+    samples.map((sample, minute) => (Number(deciding[minute]) > least ? sample : "stale"));
+  if (selector.startsWith("odradek_share_group_")) return whileAbove(0);
+  if (selector.startsWith("kafka_consumergroup_lag")) return whileAbove(NOTABLE_LAG);
+  if (selector.startsWith("kafka_consumergroup_")) return whileAbove(NOTABLE_LAG, samplesOf(series[LAG], minutes));
+  return samples;
+}
+
 /** One of promtool's test groups. */
-function group(series: Series, firing: Firing): unknown {
+function group(mode: Mode, series: Series, firing: Firing): unknown {
   const length = Math.max(...Object.keys(firing).map(Number));
   return {
     interval: "1m",
@@ -162,7 +190,7 @@ function group(series: Series, firing: Firing): unknown {
       const labels = [own, ...target.filter((label) => !own.includes(label.replace(/".*/, "")))].filter(Boolean);
       return {
         series: `${name}{${labels.join(",")}}`,
-        values: typeof values === "number" ? `${values}x${length}` : values,
+        values: (mode === "compact" ? compactSamples(series, selector, length) : samplesOf(values, length)).join(" "),
       };
     }),
     promql_expr_test: Object.entries(firing).map(([minute, fires]) => ({
@@ -177,7 +205,7 @@ test("every rule has a case", () => {
   expect(Object.keys(CASES).map((name) => `Odradek${name}`)).toEqual(RULES.map(({ alert }) => alert));
 });
 
-describe.runIf(promtool !== undefined)("promtool", () => {
+describe.runIf(promtool !== undefined).each<Mode>(["full", "compact"])("promtool, with %s scrapes", (mode) => {
   const directory = temporaryDirectory();
   afterAll(() => directory.remove());
 
@@ -193,7 +221,7 @@ describe.runIf(promtool !== undefined)("promtool", () => {
   function passesTests(alert: string, ...timelines: readonly (readonly [Series, Firing])[]): Promise<void> {
     const [rulesFile, testsFile] = [join(directory.path, "rules.json"), join(directory.path, "tests.json")];
     const rules = RULES.filter((rule) => rule.alert === `Odradek${alert}`);
-    const tests = timelines.map(([series, firing]) => group(series, firing));
+    const tests = timelines.map(([series, firing]) => group(mode, series, firing));
     writeFileSync(rulesFile, JSON.stringify({ groups: [{ name: alert, rules }] }));
     writeFileSync(testsFile, JSON.stringify({ rule_files: [rulesFile], evaluation_interval: "1m", tests }));
     return passes("test", "rules", testsFile);
@@ -209,6 +237,9 @@ describe.runIf(promtool !== undefined)("promtool", () => {
       ...quiet.map((series) => [series, { [minute]: false }] as const),
     ),
   );
+
+  test("a steady lag never fires, although it has no earlier samples at first", () =>
+    passesTests("GroupFallingBehind", [{ [LAG_SUM]: 20_000 }, { 9: false, 15: false, 16: false }]));
 
   test("two controllers fire like none", () => passesTests("NoSingleController", [controllers(1, 1), { 2: true }]));
 

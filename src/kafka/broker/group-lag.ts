@@ -27,7 +27,7 @@ export interface GroupLagSources extends BacklogSources {
 /** The id is repeated in every series of its group, and clients choose it. */
 const GROUP_ID_CHARS_MAX = 512;
 /** A compact scrape keeps every series about a greater lag. No alert rule looks at a smaller one. */
-const NOTABLE_LAG = 100;
+export const NOTABLE_LAG = 100;
 
 interface Commit {
   readonly partition: PartitionMetadata;
