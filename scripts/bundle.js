@@ -62,7 +62,8 @@ async function bundleLibrary() {
 }
 
 async function bundleSeparateLibraries() {
-  const { metafile } = await build({ ...nodeOptions, alias: {}, entryPoints: separateLibraries });
+  const alias = { "node:util": "./scripts/util-fallback.cjs" };
+  const { metafile } = await build({ ...nodeOptions, alias, entryPoints: separateLibraries });
   return Object.keys(metafile.inputs);
 }
 

@@ -1,4 +1,5 @@
-import { crc32, inflateRawSync } from "node:zlib";
+import { inflateRawSync } from "node:zlib";
+import { crc32 } from "../../kafka/records/crc.ts";
 import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import { Codec } from "../../kafka/records/batch.ts";
 import { decompress, type Decompressed } from "../../kafka/records/compression.ts";

@@ -6,10 +6,14 @@ import { tlsVersions, type TlsCredentials, type TlsVersion } from "../../tls.ts"
 import { portabilityProblem, weakProblem, type ChainProblem } from "../../tls/chain-problems.ts";
 import { describeOwn, OwnStoreError } from "../../tls/remedies.ts";
 import { parseCertificates } from "../../tls/trust.ts";
+import { builtinModule } from "../../../lib/native-module.ts";
+import { anchorOptions } from "./tls-anchors.ts";
+
+let loadedTls: typeof NodeTls | undefined;
 
 /** Loaded on first use, so that a plaintext node does not pay for it at startup. */
 export function nodeTls(): typeof NodeTls {
-  return process.getBuiltinModule("node:tls");
+  return (loadedTls ??= builtinModule<typeof NodeTls>("node:tls"));
 }
 
 const contexts = new WeakMap<TlsCredentials, NodeTls.SecureContext>();
@@ -57,8 +61,7 @@ function createContext(credentials: TlsCredentials): NodeTls.SecureContext {
   try {
     return nodeTls().createSecureContext({
       ...(identity !== undefined && { key: identity.key.reveal(), cert: identity.chain.join("\n") }),
-      // As in Java, any certificate in the trust store is an anchor, even if it is not a root.
-      ...(trusted !== undefined && { ca: [...trusted], allowPartialTrustChain: true }),
+      ...(trusted !== undefined && anchorOptions(trusted)),
       ...(ciphers.length > 0 && { ciphers: ciphers.join(":") }),
       minVersion: "TLSv1.2",
       honorCipherOrder: true,

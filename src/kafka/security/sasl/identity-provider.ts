@@ -3,6 +3,7 @@ import type { Host } from "../../../host/host.ts";
 import type { HttpRequest } from "../../../host/http-client.ts";
 import { Backoff, sleep } from "../../../host/wait.ts";
 import { OperationalError, plainMessage, toError } from "../../../lib/error.ts";
+import { parseUrl } from "../../../lib/node-fallbacks.ts";
 
 const DOCUMENT_BYTES_MAX = 1024 * 1024;
 
@@ -21,7 +22,7 @@ export interface ProviderEndpoint {
 export type ProviderHost = Pick<Host, "clock" | "timers" | "disk" | "http">;
 
 export function isProviderUrl(text: string): boolean {
-  const url = URL.parse(text);
+  const url = parseUrl(text);
   if (url === null || url.username !== "" || url.password !== "") return false;
   return url.protocol === "file:" ? url.host === "" : /^https?:$/.test(url.protocol);
 }
