@@ -1,9 +1,11 @@
+import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { createAdaptorServer } from "@hono/node-server";
 import { skipLookupsAtExit } from "../host/real/process/exit.ts";
 import { realHost } from "../host/real/host.ts";
+import { HEADER_LIMITS, limitFirstHeaders } from "../host/real/http/request-limits.ts";
 import { OperationalError, relayed, toError } from "../lib/error.ts";
 import type { ConsoleSettings, Controls, FromConsole, ToConsole } from "./messages.ts";
 import { routes } from "./routes/index.ts";
@@ -75,7 +77,9 @@ function serve(
   );
   const server = createAdaptorServer({
     fetch: async (request, bindings) => (await opened).app.fetch(request, bindings),
-  });
+    serverOptions: HEADER_LIMITS,
+  }) as Server;
+  limitFirstHeaders(server);
   // Node.js starts to enforce its header and request timeouts at this event.
   server.emit("listening");
   return { accept: (socket) => server.emit("connection", socket), close: async () => (await opened).context.close() };

@@ -67,7 +67,7 @@ export interface TlsAcceptOptions {
   readonly timeoutMs: number;
   /** A client whose first bytes are not TLS is served in plaintext instead of being refused. */
   readonly allowsPlaintext?: boolean;
-  /** The response to the client's hello is expensive, and waits here. The time limit starts again afterwards. */
+  /** The response to the client's hello is expensive, and waits here. That wait does not count towards the time limit. */
   readonly queue?: HandshakeQueue;
 }
 

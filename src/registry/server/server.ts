@@ -3,6 +3,7 @@ import { createServer as createHttpsServer } from "node:https";
 import type { Socket } from "node:net";
 import { getRequestListener } from "@hono/node-server";
 import type { Host } from "../../host/host.ts";
+import { HEADER_LIMITS, limitFirstHeaders } from "../../host/real/http/request-limits.ts";
 import type { ClientTls } from "../../host/tls.ts";
 import { watchExpiry } from "../../host/tls/expiry-watch.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
@@ -20,10 +21,9 @@ import { routesOf } from "./routes.ts";
 const CONNECTIONS_MAX = 4096;
 /** Clients whose pools keep idle connections for a minute must not meet one that is being closed. */
 const TIMEOUTS = {
+  ...HEADER_LIMITS,
   keepAliveTimeout: 75_000,
-  headersTimeout: 10_000,
   requestTimeout: 30_000,
-  connectionsCheckingInterval: 2000,
   handshakeTimeout: 10_000,
 };
 
@@ -37,6 +37,7 @@ export async function openServer(host: Host, settings: RegistrySettings, work: S
   const { bootstrap, clientId, environment, topic } = settings;
   const own = settings.identity && (await followIdentity(host, settings.identity));
   const { server, renew } = own === undefined ? { server: createHttpServer(TIMEOUTS) } : createSecureServer(host, own);
+  limitFirstHeaders(server, own === undefined ? "connection" : "secureConnection");
   // Ends connections on which nothing moves, such as one whose client does not read its response.
   server.setTimeout(TIMEOUTS.keepAliveTimeout);
   const properties = new Map(settings.properties);

@@ -83,6 +83,8 @@ export class ClientConnection implements Expiring, Recipient {
   readonly #socket: Connection;
   readonly #listener: ConnectionListener;
   readonly #frameBytesMax: number;
+  /** On the monotonic clock. The check for idle connections may come a whole timeout later. */
+  readonly #connectByMs: number;
   readonly #output: OutputBudget;
   /** Its work is counted in requests. */
   readonly #account: Account;
@@ -134,6 +136,7 @@ export class ClientConnection implements Expiring, Recipient {
     this.#ids = [{ scheme: "ip", id: socket.remoteHost }];
     this.id = options.id;
     this.timeoutMs = options.timeoutMs;
+    this.#connectByMs = host.clock.monotonicMs() + options.timeoutMs;
     this.establishedMs = host.clock.wallMs();
   }
 
@@ -300,6 +303,7 @@ export class ClientConnection implements Expiring, Recipient {
     if (this.#phase === "closed" || this.#phase === "command") return;
     // Trickling bytes does not extend the time for the connect request.
     if (this.#phase === "session") this.#listener.active(this);
+    else if (this.#host.clock.monotonicMs() > this.#connectByMs) return this.destroy();
     const receivedBefore = this.stats.packetsReceived;
     const frames = this.#phase === "word" || this.#phase === "argument" ? this.#readFirstBytes(chunk) : chunk;
     if (frames === undefined) return;

@@ -318,7 +318,7 @@ test("a connect request with a wrong password does not disconnect the session's 
 
 test("trickling a connect request does not extend its timeout", async () => {
   const wire = await open();
-  for (const byte of [0, 0, 0, 45, 0, 0, 0]) {
+  for (const byte of [0, 0, 0, 45, 0]) {
     wire.raw(Buffer.from([byte]));
     await world.run({ forMs: 3000 });
   }

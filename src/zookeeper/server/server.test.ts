@@ -165,6 +165,17 @@ describe("the first packet", () => {
     ]);
   });
 
+  test("is not read any further once nio.sessionlessCnxnTimeout has passed", async () => {
+    const wire = await scene.open();
+    for (const byte of [0, 0, 0, 45]) {
+      await scene.pass(2600);
+      expect(wire.closed).toBe(false);
+      wire.raw(Buffer.of(byte));
+    }
+    await scene.pass(500);
+    expect(wire.closed).toBe(true);
+  });
+
   test("must arrive within nio.sessionlessCnxnTimeout", async () => {
     const wire = await scene.open();
     await scene.pass(9000);

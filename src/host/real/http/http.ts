@@ -7,6 +7,7 @@ import { toError } from "../../../lib/error.ts";
 import { hostHeaderCheck } from "../../../lib/network/host-header.ts";
 import { printable } from "../../../lib/text/printable.ts";
 import { hostOption } from "../net.ts";
+import { HEADER_LIMITS, limitFirstHeaders } from "./request-limits.ts";
 
 /** A response to GET. One chunk is written per event-loop turn. */
 export interface Page {
@@ -48,7 +49,7 @@ export async function serveHttp(options: HttpOptions): Promise<HttpServer> {
   const { createServer } = await import("node:http");
   let isKnownHost: ReturnType<typeof hostHeaderCheck> | undefined;
   const server = createServer(
-    { maxHeaderSize: HEADER_BYTES_MAX, headersTimeout: REQUEST_MS_MAX, requestTimeout: REQUEST_MS_MAX },
+    { ...HEADER_LIMITS, maxHeaderSize: HEADER_BYTES_MAX, requestTimeout: REQUEST_MS_MAX },
     (request, response) => {
       // Probes may send no Host header, but browsers always do.
       if (isKnownHost?.(request.headers.host ?? "localhost") === false)
@@ -59,6 +60,7 @@ export async function serveHttp(options: HttpOptions): Promise<HttpServer> {
       });
     },
   );
+  limitFirstHeaders(server);
   server.maxConnections = CONNECTIONS_MAX;
   if (idleTimeoutMs !== undefined) server.timeout = server.keepAliveTimeout = idleTimeoutMs;
   server.listen({ port, ...hostOption(host) });

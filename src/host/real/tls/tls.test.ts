@@ -320,6 +320,13 @@ const ANONYMOUS_CLIENT = `
     .on("close", () => parentPort.postMessage("closed without an alert"))
     .resume();`;
 
+test("the wait in the server's queue does not count towards the handshake's time limit", async () => {
+  const queue = { wait: (begin: () => void) => void setTimeout(begin, 2100) };
+  const { accepted, connect } = await dial(real, { timeoutMs: 2000, queue });
+  void connect();
+  expect(await accepted).toMatchObject({ isEncrypted: true });
+});
+
 test("a server that is busy until the client has replied still says why it refuses", async () => {
   const replied = new Int32Array(new SharedArrayBuffer(4));
   const queue = {

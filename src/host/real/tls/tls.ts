@@ -142,9 +142,17 @@ function handshake(
     let tls: TLSSocket | undefined;
     let isSettled = false;
     let timer: NodeJS.Timeout | undefined;
+    let leftMs = timeoutMs;
+    let startedMs = 0;
     const timeout: Steps["timeout"] = {
-      start: () => (timer = setTimeout(() => fail(handshakeTimeout(peer, timeoutMs)), timeoutMs)),
-      stop: () => clearTimeout(timer),
+      start: () => {
+        startedMs = performance.now();
+        timer = setTimeout(() => fail(handshakeTimeout(peer, timeoutMs)), Math.max(0, Math.ceil(leftMs)));
+      },
+      stop: () => {
+        clearTimeout(timer);
+        leftMs -= performance.now() - startedMs;
+      },
     };
     timeout.start();
     const settle = (): boolean => {
