@@ -1,10 +1,11 @@
 import { once } from "node:events";
 import { appendFileSync, readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { ZOOKEEPER_IDENTITY_FILE } from "../../src/node/security/client-files.ts";
 import { freePlace, up, type Place, type Running } from "../support/clusters/local-cluster.ts";
 import { freePort } from "../support/harness/processes.ts";
 
@@ -62,8 +63,10 @@ afterAll(async () => {
 
 async function open(server: string, usesTls: boolean): Promise<Socket> {
   const address = { host: "localhost", port: ports[server] };
-  const ca = readFileSync(started[0].cluster.ready.clientFiles.ca);
-  const socket = usesTls ? connectTls({ ...address, ca }) : connect(address);
+  const { ca } = started[0].cluster.ready.clientFiles;
+  const identity = readFileSync(join(dirname(ca), ZOOKEEPER_IDENTITY_FILE));
+  const credentials = { ca: readFileSync(ca), key: identity, cert: identity };
+  const socket = usesTls ? connectTls({ ...address, ...credentials }) : connect(address);
   await once(socket, usesTls ? "secureConnect" : "connect");
   return socket.on("error", () => undefined).resume();
 }
@@ -83,7 +86,7 @@ const CASES: readonly Case[] = [
   { server: "broker", step: "login", usesTls: true, late: FRAME, limitMs: 30_000 },
   { server: "member", step: "connect request", late: FRAME },
   { server: "secure member", step: "connect request", usesTls: true, late: FRAME },
-  { server: "secure member", step: "login", usesTls: true, early: ZOOKEEPER_CONNECT + FRAME },
+  { server: "secure member", step: "first request", usesTls: true, early: ZOOKEEPER_CONNECT + FRAME },
   ...["metrics", "AdminServer", "console", "registry", "secure registry"].flatMap((server) => {
     const usesTls = server === "secure registry";
     return [

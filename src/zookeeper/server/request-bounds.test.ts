@@ -324,3 +324,17 @@ test("trickling a connect request does not extend its timeout", async () => {
   }
   expect(wire.closed).toBe(true);
 });
+
+test("trickling a required login does not extend the session", async () => {
+  const wire = await open();
+  wire.connect({ timeOut: 6000 });
+  await until(() => wire.connected !== undefined);
+  const startMs = world.nowMs;
+  wire.raw(Buffer.of(0, 0, 1, 0));
+  while (!wire.closed) {
+    wire.raw(Buffer.of(0));
+    await world.run({ forMs: 500 });
+  }
+  expect(world.nowMs - startMs).toBeGreaterThan(5500);
+  expect(world.nowMs - startMs).toBeLessThan(10_000);
+});
