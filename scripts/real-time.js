@@ -4,7 +4,7 @@ import timers from "node:timers";
 import { runInNewContext, runInThisContext } from "node:vm";
 
 // Node's own modules keep the timers that they find when they load, and the library would load this one on first use.
-require("node:tls");
+void require("node:tls");
 
 // Jest fakes only the globals of its sandbox.
 const main = runInThisContext("globalThis");
