@@ -35,14 +35,14 @@ export const BACKUP_MUTATIONS = [
     by: "backup-year",
   },
   {
-    name: "a backup never gives up the history of a compacted topic",
+    name: "a backup never gives up the first files of a compacted topic",
     file: "backup/prune/snapshot-rules.ts",
     find: "ageMs >= keepMs",
     replace: "false",
     by: "backup-year",
   },
   {
-    name: "a snapshot replaces the history before --keep has passed",
+    name: "a snapshot replaces the first files before --keep has passed",
     file: "backup/prune/snapshot-rules.ts",
     find: "ageMs >= keepMs",
     replace: "true",
@@ -51,8 +51,22 @@ export const BACKUP_MUTATIONS = [
   {
     name: "a snapshot takes lost records for compacted ones",
     file: "backup/prune/proof.ts",
-    find: "if (isReleased)",
+    find: "if (this.#released.has(index))",
     replace: "if (true)",
+    by: "backup-year",
+  },
+  {
+    name: "a later deletion undoes a release",
+    file: "backup/prune/take-snapshots.ts",
+    find: "if (isListed !== undefined)",
+    replace: "if (false)",
+    by: "backup-year",
+  },
+  {
+    name: "a release covers keys that no run has reported",
+    file: "backup/format/held-lists.ts",
+    find: "listed === offset",
+    replace: "listed >= offset",
     by: "backup-year",
   },
   {

@@ -13,9 +13,10 @@ import {
   type TopicCopy,
 } from "../format/manifest.ts";
 import { newestVersion } from "../format/metadata.ts";
-import { whatIsGone } from "../history.ts";
-import { fragmentLine, heldGroupsLine, holdLines, tombstonesLine } from "../losses.ts";
-import { ageFiles, copiesToAge } from "../prune/expiry.ts";
+import { whatIsGone } from "../version-summaries.ts";
+import { fragmentLine, deferredOffsetsLine, heldCopies, holdLines, tombstonesLine } from "../losses.ts";
+import { ageFiles } from "../prune/expiry.ts";
+import { planPruning } from "../prune/plan.ts";
 import { shrink, type Pruned } from "../prune/prune.ts";
 import { currentFragments } from "../unfinished-restores.ts";
 import { NOT_ASKED, type Transactions } from "../transactions.ts";
@@ -74,17 +75,19 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
       brokers.map(({ id }) => id),
       options,
     );
-    const aging = copiesToAge(manifest, configs.settings.values(), options.topics);
+    const plan = planPruning(manifest, configs.settings.values(), options.topics);
     const isRunComplete = problems.length === 0 && isComplete(manifest);
     if (isRunComplete) {
       manifest.completeMs = oldestVisitMs(manifest, options);
-      ageFiles(aging, manifest.startedMs - previousMs, keepMs);
+      ageFiles(plan.copies, manifest.startedMs - previousMs, keepMs);
     }
     await store.checkpoint();
     if (isRunComplete) await options.ageReport?.complete("local", manifest.startedMs);
-    const run = { ...options, transfer, store, copies: aging, configs, copiedBytes: copied.bytes };
+    const run = { ...options, transfer, store, plan, configs, copiedBytes: copied.bytes };
     const pruned = isRunComplete ? await shrink(run) : undefined;
-    if (keepMs !== undefined) for (const line of holdLines(manifest, store.root, options.topics)) transfer.notice(line);
+    const held = keepMs === undefined ? [] : heldCopies(manifest, options.topics);
+    for (const line of held.flatMap((one) => holdLines(one, store.root))) transfer.notice(line);
+    await options.ageReport?.reportHolds(held.map(({ copy }) => copy.name));
     const hasTransactions = manifest.topics.some(({ partitions }) =>
       partitions.some((copy) => copy.hasTransactions === true),
     );
@@ -148,17 +151,17 @@ async function copyCluster(
   await warnOfHidden(transfer, manifest);
   const acceptOffsets = stageOffsets(transfer, manifest, copies, cut);
   const acceptZooKeeperGroups = stageZooKeeperGroups(copies, zookeeperGroups);
-  const heldBack = cut.heldBack.map(({ topic, partition }) => `${topic}-${partition}`);
-  if (heldBack.length > 0)
+  const blocked = cut.blocked.map(({ topic, partition }) => `${topic}-${partition}`);
+  if (blocked.length > 0)
     transfer.problems.push(
-      `Records behind an open transaction were not copied from ${someOf(heldBack)}. Wait longer with --timeout, or ` +
+      `Records behind an open transaction were not copied from ${someOf(blocked)}. Wait longer with --timeout, or ` +
         "find the transaction with odradek transactions list.",
     );
   addReport(transfer, manifest);
 
   const { copied, withGaps } = await copyRecords(transfer, store, work);
   const incomplete = copies.flatMap(incompleteLines);
-  if (isWhole && heldBack.length === 0 && incomplete.length === 0) {
+  if (isWhole && blocked.length === 0 && incomplete.length === 0) {
     acceptOffsets();
     acceptZooKeeperGroups();
     if (doubt === undefined) {
@@ -167,7 +170,7 @@ async function copyCluster(
     }
   }
   const fragments = currentFragments(manifest).filter((fragment) => copies.includes(fragment));
-  pushAll(transfer.problems, [...incomplete, ...heldGroupsLine(copies), ...fragments.map(fragmentLine)]);
+  pushAll(transfer.problems, [...incomplete, ...deferredOffsetsLine(copies), ...fragments.map(fragmentLine)]);
   return { copied, configs };
 }
 
