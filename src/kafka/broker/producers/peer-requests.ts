@@ -5,6 +5,7 @@ import { NegotiatedConnection } from "../../client/connection/api-negotiation.ts
 import type { BrokerEndpoint } from "../../client/connection/controller-link.ts";
 import { PeerLink } from "../../client/connection/peer-link.ts";
 import type { ClientSecurity } from "../../client/connection/security.ts";
+import { peerClientId, type PeerPurpose } from "../../protocol/peer-client-ids.ts";
 import { endpointOf } from "../metadata/endpoints.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
@@ -23,7 +24,7 @@ export interface Peers {
 
 export interface PeerProtocol<Item, Result> {
   /** Ends the client id. */
-  readonly name: string;
+  readonly name: PeerPurpose;
   /** Responses identify items by this key, so a request holds at most one item with each. */
   keyOf(item: Item): string | number;
   /** Whether a broker other than the intended one would give this result. A missing result counts as one. */
@@ -146,7 +147,7 @@ export class PeerRequests<Item, Result> {
     onHandshake: (abort: () => void) => void,
   ): Promise<NegotiatedConnection> {
     const { host, brokerId, requestTimeoutMs, security } = this.#peers;
-    const clientId = `broker-${brokerId}-${this.#protocol.name}`;
+    const clientId = peerClientId(brokerId, this.#protocol.name);
     return NegotiatedConnection.connect(host, {
       host: address,
       port,

@@ -1,13 +1,18 @@
 import { describe, expect, test } from "vitest";
+import { transactionalProducer } from "../../../../sim/kafka/transaction-clients.ts";
+import { readLetters } from "../../../../sim/queues/letters.ts";
 import { AclCluster } from "../../../../test/support/clusters/acl-cluster.ts";
+import { queueCommands } from "../../../../test/support/commands/queue-commands.ts";
 import { QuotaCluster } from "../../../../test/support/simulated/quota-cluster.ts";
 import type { Input } from "../../../codec/schema.ts";
+import { prepareMetrics } from "../../../lib/metrics.ts";
 import { BrokerConnection } from "../../client/connection/broker-connection.ts";
 import { ClusterAdmin } from "../../client/admin/cluster-admin.ts";
 import { Consumer } from "../../client/consumer/consumer.ts";
 import { clientSecurityOf } from "../../client/connection/security-properties.ts";
 import type { Api } from "../../protocol/api.ts";
 import { apis } from "../../protocol/apis.ts";
+import { DeadLetterConfig } from "../../protocol/dead-letters.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { buildBatch } from "../../records/build.ts";
 import { SOCKET_MS } from "../../security/quotas/client-quotas.ts";
@@ -216,6 +221,62 @@ describe("request_percentage", () => {
       expect(throttleTimeMs).toBeLessThanOrEqual(1000);
     });
     expect(seconds).toBeLessThan(0.5);
+  });
+});
+
+describe("the brokers' own requests", () => {
+  const LOW = {
+    producer_byte_rate: 1,
+    consumer_byte_rate: 1,
+    request_percentage: 1e-6,
+    controller_mutation_rate: 0.01,
+  };
+
+  test("are never throttled by a default quota", async () => {
+    const cluster = await QuotaCluster.started(3, [
+      `${DeadLetterConfig.autoCreate}=true`,
+      "default.replication.factor=3",
+      "num.partitions=1",
+    ]);
+    const { world } = cluster;
+    const high = Object.fromEntries(Object.keys(LOW).map((key) => [key, 1e9]));
+    for (const clientId of ["admin", "odradek", "console-share-consumer"]) await cluster.setQuota({ clientId }, high);
+    await cluster.setQuota({ clientId: null }, LOW);
+    const { output } = queueCommands(cluster);
+    await output("topics create jobs -p 3");
+    await output("groups reset workers --share --topic jobs --to-earliest --execute");
+    await output("groups reset readers --topic jobs --to-earliest --execute");
+    await output(`groups config workers --set ${DeadLetterConfig.topicName}=dlq.jobs`);
+    const producer = transactionalProducer(cluster.admin, "id", 60_000);
+    await world.settle(producer.init());
+    await world.settle(producer.begin());
+    for (const partition of [0, 1, 2])
+      await world.settle(producer.send({ topic: "jobs", partition, key: null, value: null }));
+    await world.settle(producer.commit());
+    await output("console-share-consumer --topic jobs --group workers --reject --max-messages 3");
+    await world.run({ forMs: 5000 });
+    expect(await world.settle(readLetters(cluster.admin, "dlq.jobs"))).toHaveLength(3);
+    // A scrape makes the coordinators ask the leaders for the groups' lag.
+    const families = cluster.ids.flatMap((id) => cluster.broker(id).families);
+    await world.settle(prepareMetrics(families));
+    const counters = families
+      .flatMap((family) => [...family.lines()])
+      .filter((line) => /^odradek_quota_throttled_requests_total.*<default>/.test(line));
+    expect(counters).toHaveLength(12);
+    expect(counters.filter((line) => Number(line.split(" ")[1]) > 0)).toEqual([]);
+  });
+
+  test("cannot be imitated with a client id alone", async () => {
+    const cluster = await AclCluster.secured(1, ["quota.producer.default=1"]);
+    const isThrottled = async (clientId: string) => {
+      const connection = await cluster.world.settle(cluster.connect(1, 60_000, { clientId }));
+      return (await cluster.world.settle(connection.send(apis.produce, 8, produceOf()))).throttleTimeMs > 0;
+    };
+    await cluster.grantOnly("Write Topic:t", "ClusterAction Cluster");
+    expect(await isThrottled("broker-1-dead-letters")).toBe(false);
+    expect([await isThrottled("broker-1-prices"), await isThrottled("1")]).toEqual([true, true]);
+    await cluster.grantOnly("Write Topic:t");
+    expect(await isThrottled("broker-1-dead-letters")).toBe(true);
   });
 });
 

@@ -7,6 +7,7 @@ import type { RequestMeter } from "../../network/request-meter.ts";
 import type { RequestMeters, RequestContext } from "../../network/request.ts";
 import type { Api } from "../../protocol/api.ts";
 import { apis } from "../../protocol/apis.ts";
+import { isControlClientId, isPeerClientId } from "../../protocol/peer-client-ids.ts";
 import { CLIENT_QUOTA_KEYS, type ClientQuotaKey, type QuotaEntity, type QuotaValues } from "../../protocol/quotas.ts";
 import { QuotaTable, type Account } from "./quota-table.ts";
 
@@ -71,7 +72,7 @@ export class ClientQuotas implements RequestMeters {
 
   meterOf(api: Api, request: unknown, context: RequestContext): RequestMeter | undefined {
     if (this.#isEmpty) return undefined;
-    if (isInterBroker(api, request, context.apiVersion) && isAuthorized(context, CLUSTER_ACTION)) return undefined;
+    if (isInterBroker(api, request, context) && isAuthorized(context, CLUSTER_ACTION)) return undefined;
     const accountOf = (key: ClientQuotaKey, applies: boolean): Account | undefined =>
       applies ? this.tables[key].accountOf(context.principal.name, context.clientId ?? "") : undefined;
     const isProduce = api.key === apis.produce.key;
@@ -88,8 +89,14 @@ export class ClientQuotas implements RequestMeters {
   }
 }
 
-function isInterBroker(api: Api, request: unknown, version: number): boolean {
+/** Brokers may log in as the same user as applications, so the principal alone does not tell. */
+function isInterBroker(api: Api, request: unknown, { apiVersion, clientId }: RequestContext): boolean {
+  if (isPeerClientId(clientId ?? "")) return true;
   switch (api.key) {
+    // Health checks. An application's id may be a number too, so such an id exempts nothing else.
+    case apis.apiVersions.key:
+    case apis.metadata.key:
+      return isControlClientId(clientId ?? "");
     case apis.leaderAndIsr.key:
     case apis.stopReplica.key:
     case apis.updateMetadata.key:
@@ -100,7 +107,7 @@ function isInterBroker(api: Api, request: unknown, version: number): boolean {
     case apis.writeShareGroupState.key:
       return true;
     case apis.addPartitionsToTxn.key:
-      return version >= VERIFICATION_FROM;
+      return apiVersion >= VERIFICATION_FROM;
     // Followers send their id and repairs a negative one; consumers send -1.
     case apis.fetch.key:
     case apis.listOffsets.key:
