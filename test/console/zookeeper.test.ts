@@ -53,6 +53,12 @@ test("names and data stay text, and binary data is shown in hex", async () => {
   await goTo("/config/users/ann");
   await page.getByText("Secrets are hidden.").waitFor();
   expect(await page.content()).not.toContain("hunter2");
+  const config = { "reporter.api.key": "hunter2", "log.retention.ms": "5" };
+  await client.create("/config/brokers/9", Buffer.from(JSON.stringify({ version: 1, config })));
+  await goTo("/config/brokers/9");
+  await page.getByText("reporter.api.key").first().waitFor();
+  expect(await page.content()).not.toContain("hunter2");
+  await screenshot(page, "zookeeper-hidden");
   await goTo("/missing");
   await page.getByText("znode /missing does not exist").waitFor();
 });

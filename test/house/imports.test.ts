@@ -137,6 +137,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "lib",
     "host",
     "kafka/protocol",
+    "kafka/config",
     "kafka/records",
     "kafka/client",
     "kafka/znodes",

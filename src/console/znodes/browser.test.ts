@@ -45,6 +45,19 @@ test("pages and filters children, numbers by value, and notices a new one", asyn
   expect(await names({ filter: "x" })).toEqual(["X999"]);
 });
 
+test.each([
+  ["/config/brokers/1", "listener.name.inner.max.connections"],
+  ["/config/brokers/<default>", "leader.replication.throttled.rate"],
+  ["/config/brokers/2", "log.retention.ms"],
+  ["/config/topics/plugged", "retention.ms"],
+])("hides in %s what DescribeConfigs hides, and shows %s", async (path, known) => {
+  const config = { "reporter.api.key": "Spool", "listener.name.inner.plugin": "Spool", [known]: "5" };
+  await create(path, JSON.stringify({ version: 1, config }));
+  const { content, facts, hasHiddenSecrets } = await read(path);
+  expect(JSON.stringify([content, facts])).not.toContain("Spool");
+  expect([hasHiddenSecrets, JSON.parse(content).config[known]]).toEqual([true, "5"]);
+});
+
 test("hides secrets, and shows binary data in hex", async () => {
   const config = {
     "SCRAM-SHA-256": "salt=c2FsdA,stored_key=a2V5",

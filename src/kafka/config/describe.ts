@@ -7,6 +7,7 @@ import { pushAll } from "../../lib/collections/lists.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { brokerSynonyms, effectiveProperties, isDynamic, isDynamicOnly, type BrokerLayers } from "./dynamic.ts";
 import { defaultNameOf } from "./group-config.ts";
+import { authorizerKeys } from "./keys/authorizer.ts";
 import { dynamicOnlyKeys } from "./keys/coordinator.ts";
 import { isBrokerKey, parseListenerKey } from "./listener-keys.ts";
 import { isTopicKey, topicKeys, type TopicConfig } from "./topic-config.ts";
@@ -117,7 +118,7 @@ export function describeTopic(
 ): ConfigEntry[] {
   const names = new Set([...DESCRIBED_TOPIC_KEYS, ...overrides.keys()]);
   return wanted(names, options).map((name) => {
-    const spec = isTopicKey(name) ? topicKeys[name] : undefined;
+    const spec = topicSpecOf(name);
     const text = overrides.get(name);
     const value = spec === undefined ? null : text === undefined ? inherited(defaults, name, spec) : shown(spec, text);
     const synonyms: ConfigSynonym[] = text === undefined ? [] : [{ name, value, source: ConfigSource.topic }];
@@ -158,7 +159,7 @@ function entry(
   synonyms: readonly ConfigSynonym[],
   facts: { readonly readOnly: boolean; readonly options: DescribeOptions },
 ): ConfigEntry {
-  const isSensitive = spec === undefined || spec.type === "password";
+  const isSensitive = mayBeSecret(spec);
   const configSource = synonyms[0]?.source ?? ConfigSource.default;
   return {
     name,
@@ -175,10 +176,26 @@ function entry(
   };
 }
 
+/** Whether DescribeConfigs hides the value. */
+export function isSensitiveConfig(resource: "broker" | "topic", name: string): boolean {
+  return mayBeSecret(resource === "broker" ? specOf(name) : topicSpecOf(name));
+}
+
+/** An unknown key may be a plug-in's password. */
+function mayBeSecret(spec: Pick<ConfigKey<unknown>, "type"> | undefined): boolean {
+  return spec === undefined || spec.type === "password";
+}
+
+function topicSpecOf(name: string): (typeof topicKeys)[keyof typeof topicKeys] | undefined {
+  return isTopicKey(name) ? topicKeys[name] : undefined;
+}
+
 /** Looks up a broker key, a dynamic-only key, or a key with a listener prefix. */
 function specOf(name: string): ConfigKey<unknown> | undefined {
   if (isBrokerKey(name)) return brokerKeys[name];
   if (isDynamicOnly(name)) return dynamicOnlyKeys[name];
+  // Apache hides it as an unknown key. It is no secret, and tools cannot interpret the ACLs without it.
+  if (name === "allow.everyone.if.no.acl.found") return authorizerKeys[name];
   const listener = parseListenerKey(name);
   return listener === undefined ? undefined : brokerKeys[listener.key];
 }
