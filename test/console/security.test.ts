@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { Page } from "playwright-core";
 import { expect, onTestFinished, test } from "vitest";
 import { aclsThroughBrokers } from "../../src/admin/acls.ts";
+import { deletePartitionRecords } from "../../src/admin/partitions.ts";
 import { createUser } from "../../src/admin/users.ts";
 import { parseBootstrap } from "../../src/cli/connection/bootstrap.ts";
 import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
@@ -258,4 +259,36 @@ test("shows 10,000 ACLs in a few rows at a time, and searches them", async () =>
   await page.keyboard.type("app-9999");
   await page.getByText(/^1 ACL\./).waitFor();
   expect(page.url()).toContain("q=app-9999");
+});
+
+test("a retry refuses a forged dead letter, and asks before it queues an unverified copy", async () => {
+  const odradek = async (line: string, input = "") => {
+    const result = await run(process.execPath, [ODRADEK, ...line.split(" "), "--dir", c.directory], { input });
+    expect(result).toMatchObject({ code: 0 });
+    return result.stdout;
+  };
+  await odradek("topics create wages -p 1");
+  await odradek("topics create dlq.audit -p 1 --config errors.deadletterqueue.group.enable=true");
+  await odradek("groups reset audit --share --topic wages --to-earliest --execute");
+  await odradek("groups config audit --set errors.deadletterqueue.topic.name=dlq.audit");
+  await odradek("acls add --principal audit --producer --topic dlq.audit");
+  await odradek("produce wages", "expired\nkept\n");
+  await deletePartitionRecords(c.admin.client, [{ topic: "wages", partition: 0, offset: 1 }], 15_000);
+  for (const [offset, copy] of ["expired", "made up"].entries()) {
+    const origin = ["topic:wages", "partition:0", `offset:${offset}`, "group:audit"];
+    await odradek(`produce dlq.audit ${origin.map((one) => `--header=__dlq.errors.${one}`).join(" ")}`, copy);
+  }
+
+  const page = await signIn(await c.open("/groups?id=audit"));
+  await page.getByRole("button", { name: "Run failed jobs again" }).click();
+  for (const text of ["Jobs to queue: 0", "User:audit may write dlq.audit but not wages", "may be forged"])
+    await page.getByText(text).waitFor();
+  await screenshot(page, "retry-postponed");
+  await page.getByLabel("Queue unverified copies too").check();
+  await page.getByText("unverified", { exact: true }).waitFor();
+  await expectAccessible(page);
+  await screenshot(page, "retry-unverified");
+  await page.getByRole("button", { name: "Queue these jobs" }).click();
+  await page.getByText("Jobs queued again: 1").waitFor();
+  expect(await odradek("consume wages --to-end")).toBe("kept\nexpired\n");
 });

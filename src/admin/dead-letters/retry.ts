@@ -1,11 +1,8 @@
 import { createHash } from "node:crypto";
-import { brokerError } from "../../kafka/client/kafka-client.ts";
 import type { Producer } from "../../kafka/client/producer/producer.ts";
 import { DeadLetterConfig } from "../../kafka/protocol/dead-letters.ts";
-import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { Codec } from "../../kafka/records/batch.ts";
-import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import type { Admin } from "../admin.ts";
@@ -16,8 +13,10 @@ import { comparePartitions, partitionName } from "../partitions.ts";
 import { placeText, recordsAt, type FoundRecord, type RecordPlace } from "../records-at.ts";
 import { isShareGroup } from "../share-groups.ts";
 import { partitionsIn } from "../transactions.ts";
+import { checkForgeryRisk, type ForgeryRisk } from "./forgery-risk.ts";
+import { lookUpFrom, notReturned, rangeOf } from "./lookups.ts";
 import { originOf, type Origin } from "./origin.ts";
-import { jobOf } from "./originals.ts";
+import { jobOf, type Job } from "./originals.ts";
 import { moveCommand, readProgress, saveProgress, type Progress } from "./progress.ts";
 import { deadLetterTopicName, isCompacted } from "./topic.ts";
 
@@ -33,20 +32,24 @@ export type RetryOutcome =
 export type RetryNotice =
   /** No progress is recorded for this dead-letter topic. */
   | { readonly kind: "firstRun"; readonly topic: string }
-  | { readonly kind: "deletedLetters"; readonly before: RecordPlace };
+  | { readonly kind: "deletedLetters"; readonly before: RecordPlace }
+  /** Only for a topic that has unverified copies. */
+  | ForgeryRisk;
 
 export interface RetryRequest {
   readonly group: string;
   /** Otherwise nothing is written. */
   readonly execute: boolean;
+  /** Queues unverified copies even if their dead-letter topic has untrusted writers. */
+  readonly allowUnverified: boolean;
   readonly timeoutMs: number;
-  readonly onJob: (job: RecordPlace, outcome: RetryOutcome) => void;
+  readonly onJob: (job: RecordPlace, outcome: RetryOutcome, letter: RecordPlace) => void;
   readonly onNotice: (notice: RetryNotice) => void;
 }
 
 export interface RetryCounts {
   jobs: number;
-  /** Those of the `jobs` whose original is gone, so that the letter's copy is used. */
+  /** Those of the `jobs` whose original is gone, so that the letter's unverified copy is used. */
   withoutHeaders: number;
   /** With the postponed ones. */
   skipped: number;
@@ -85,8 +88,9 @@ class RetryRun {
   readonly #admin: Admin;
   readonly #producer: Producer;
   readonly #request: RetryRequest;
-  /** By topic. */
+  /** Both are by topic. */
   readonly #isCompacted = new Map<string, boolean>();
+  readonly #risks = new Map<string, ForgeryRisk | undefined>();
   readonly #counts: RetryCounts = { jobs: 0, withoutHeaders: 0, skipped: 0 };
   readonly #seen = new Set<string>();
   /** The partitions that the group reads. A forged letter must not lead to a write anywhere else. */
@@ -104,7 +108,7 @@ class RetryRun {
     const stored = await readProgress(this.#admin, group);
     // All ends are fixed first, because a job that fails again adds a letter.
     const partitions = await partitionsIn(this.#admin, { topic });
-    const ranges = await Promise.all(partitions.map(async (at) => ({ at, ...(await this.#rangeOf(at)) })));
+    const ranges = await Promise.all(partitions.map(async (at) => ({ at, ...(await rangeOf(this.#admin, at)) })));
     const shortened = ranges.filter(({ at, end }) => (stored.get(partitionName(at))?.offset ?? 0) > end);
     if (shortened.length > 0) throw pastTheEnd(group, shortened);
     if (ranges.some(({ at, start, end }) => start < end && !stored.has(partitionName(at))))
@@ -136,7 +140,7 @@ class RetryRun {
         if (outcome.kind === "postponed") postponed.add(record.offset);
         this.#counts["reason" in outcome ? "skipped" : "jobs"]++;
         if (outcome.kind === "copy") this.#counts.withoutHeaders++;
-        this.#request.onJob(origin, outcome);
+        this.#request.onJob(origin, outcome, record);
       });
       progress.offset = Math.max(progress.offset, Math.min(next, end));
       await this.#save(at, progress);
@@ -165,13 +169,15 @@ class RetryRun {
     }
     while (left[0] !== undefined) {
       const first = left[0].origin;
-      const fetched = await recordsAt(this.#admin.client, first);
-      const next = fetched.next > first.offset ? fetched.next : await this.#endOfAbsence(first);
-      const originals = new Map(fetched.records.map((record) => [record.offset, record]));
+      const { next, at } = await lookUpFrom(this.#admin, first);
       const covered = left.filter(({ origin }) => comparePartitions(origin, first) === 0 && origin.offset < next);
+      const jobs = covered.map((letter) => ({ letter, job: jobOf(letter.record, at(letter.origin.offset)) }));
+      const copy = jobs.find(({ job }) => job.kind === "copy");
+      const postponesCopies = copy !== undefined && !(await this.#mayQueueCopy(copy.letter));
       await Promise.all(
-        covered.map(async (letter) => {
-          const outcome = await this.#retryJob(letter, originals.get(letter.origin.offset));
+        jobs.map(async ({ letter, job }) => {
+          const outcome =
+            job.kind === "copy" && postponesCopies ? postponedCopy(letter) : await this.#retryJob(letter.origin, job);
           if (outcome !== undefined) report(letter, outcome);
         }),
       );
@@ -188,17 +194,17 @@ class RetryRun {
     return compacts ? "its topic is compacted, so it could replace a newer value of its key" : undefined;
   }
 
-  /** A new leader may return nothing for a record that it has, so an empty fetch does not prove that it is gone. */
-  async #endOfAbsence(place: RecordPlace): Promise<number> {
-    const { start, end } = await this.#rangeOf(place);
-    if (place.offset < start) return start;
-    if (place.offset >= end) return Infinity;
-    throw notReturned(place);
+  async #mayQueueCopy({ record, origin: { topic } }: Letter): Promise<boolean> {
+    if (!this.#risks.has(topic)) {
+      const risk = await checkForgeryRisk(this.#admin, { topic, deadLetterTopic: record.topic });
+      this.#risks.set(topic, risk);
+      if (risk !== undefined) this.#request.onNotice(risk);
+    }
+    return this.#request.allowUnverified || this.#risks.get(topic)?.kind !== "untrustedWriters";
   }
 
   /** Resolves with undefined for a repeated letter. */
-  async #retryJob({ record, origin }: Letter, found: FoundRecord | undefined): Promise<RetryOutcome | undefined> {
-    const job = jobOf(record, found);
+  async #retryJob(origin: Origin, job: Job): Promise<RetryOutcome | undefined> {
     if (job.kind === "skipped") return job;
     const { key, value, headers } = job.content;
     // A recreated topic has had several jobs at one offset.
@@ -220,15 +226,6 @@ class RetryRun {
     return { kind: job.kind };
   }
 
-  async #rangeOf({ topic, partition }: TopicPartition): Promise<{ start: number; end: number }> {
-    const offsetAt = async (at: "earliest" | "latest"): Promise<number> => {
-      const { code, offset } = must((await this.#admin.cluster.offsets([{ topic, partition }], at))[0], "the offset");
-      if (code !== ErrorCode.NONE) throw brokerError(`failed to read ${topic}-${partition}`, code);
-      return offset;
-    };
-    return { start: await offsetAt("earliest"), end: await offsetAt("latest") };
-  }
-
   async #save(at: TopicPartition, progress: Progress): Promise<void> {
     if (this.#request.execute) await saveProgress(this.#admin, this.#request.group, at, progress);
   }
@@ -243,9 +240,6 @@ function pastTheEnd(group: string, shortened: readonly { at: TopicPartition; end
   );
 }
 
-function notReturned(place: RecordPlace): OperationalError {
-  return new OperationalError(
-    "OFFSET_OUT_OF_RANGE",
-    `the leader did not return ${placeText(place)}: wait for any open transaction there to end, and run the command again`,
-  );
+function postponedCopy({ record }: Letter): RetryOutcome {
+  return { kind: "postponed", reason: `its record is gone, and the copy at ${placeText(record)} is unverified` };
 }

@@ -4,7 +4,9 @@ import { transactionalProducer } from "../../../../sim/kafka/transaction-clients
 import { expect, test } from "vitest";
 import { queueCommands } from "../../../../test/support/commands/queue-commands.ts";
 import { packageRoot } from "../../../../test/support/harness/package-root.ts";
+import { aclOf } from "../../../../test/support/requests/authorization-table.ts";
 import { SimulatedBrokers } from "../../../../test/support/simulated/simulated-brokers.ts";
+import { aclsThroughBrokers } from "../../../admin/acls.ts";
 import { deletePartitionRecords } from "../../../admin/partitions.ts";
 import { GroupAdmin } from "../../../kafka/client/admin/group-admin.ts";
 
@@ -120,7 +122,7 @@ test("a job whose record is gone comes from its copy, or is reported", async () 
   await deleteBefore(2);
   expect(await run(RETRY)).toEqual({
     code: 1,
-    stdout: expect.stringMatching(/offset 0 of mails-0 is gone.*queued 2 jobs/s),
+    stdout: expect.stringMatching(/offset 0 of mails-0 is gone.*unverified.*queued 2 jobs/s),
     stderr: expect.stringContaining("skipped the job at offset 1 of mails-0"),
   });
   expect(await take()).toEqual([{ ...JOBS[0], headers: [] }, JOBS[2]]);
@@ -136,7 +138,7 @@ test("repeated, foreign and malformed letters queue nothing, and an outdated one
     letter({}),
     ...ignored,
     letter({ topic: "payments" }, "x"),
-    letter({ offset: 2 }, "older"),
+    { ...letter({ offset: 2 }, "older"), timestamp: 1000 },
   ]);
   expect(await run(RETRY)).toMatchObject({
     code: 1,
@@ -218,11 +220,12 @@ test("no job is queued that could replace a newer value, or whose transaction wa
 
 test("the jobs that a recreated topic has had at one offset are told apart", async () => {
   const { run, produce, take } = await setUp();
+  const copies = [letter({}, "first"), letter({}, "second"), letter({ offset: 99 }, "past the new end")];
+  await produce("dlq.mails", [...copies, { ...letter({}), timestamp: 1000 }]);
   await produce("mails", [{ value: "finished" }]);
   await take();
-  await produce("dlq.mails", [letter({}, "first"), letter({}, "second"), { ...letter({}), timestamp: 1000 }]);
   expect((await run(RETRY)).stderr).toContain("newer than the dead letter");
-  expect((await take()).map(({ value }) => value)).toEqual(["first", "second"]);
+  expect((await take()).map(({ value }) => value)).toEqual(["first", "second", "past the new end"]);
 });
 
 test("a compacted dead-letter topic gets a warning, and loses only the letters without a key", async () => {
@@ -230,4 +233,77 @@ test("a compacted dead-letter topic gets a warning, and loses only the letters w
   await output("topics alter dlq.mails --set cleanup.policy=compact");
   await fail([JOBS[0], JOBS[2], JOBS[1]]);
   expect((await run("groups describe mailers")).stderr).toMatch(/dropped 3 jobs.* 2 dead letters.*it is compacted/s);
+});
+
+test.each([RETRY, `${RETRY} --allow-unverified`])(
+  "%s refuses the letters that the log contradicts",
+  async (command) => {
+    const { run, output, produce, fail, take } = await setUp();
+    await fail(JOBS.slice(0, 1));
+    await produce("dlq.mails", [letter({}, "made up"), letter({ offset: 999 }, "made up")]);
+    expect(await run(command)).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/another key or value.* 1 of dlq.mails-0.*\n.*not reached.* 2 of dlq.mails-0/),
+    });
+    expect(await take()).toEqual(JOBS.slice(0, 1));
+    expect(await output(command)).toBe("queued 0 jobs again\n");
+  },
+);
+
+/** Two jobs have failed, and the record of the first is gone. */
+async function withAcls() {
+  const queue = await setUp(
+    "authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
+    "allow.everyone.if.no.acl.found=true",
+  );
+  const { brokers } = queue;
+  const grant = (user, ...grants) =>
+    brokers.world.settle(
+      aclsThroughBrokers(brokers.client()).add(grants.map((one) => aclOf(one, `User:${user}`, "*"))),
+    );
+  await grant("ANONYMOUS", "All Topic mails", "All Topic dlq.mails");
+  await queue.fail(JOBS.slice(0, 2));
+  await queue.deleteBefore(1);
+  return { ...queue, grant };
+}
+
+test("an unverified copy waits for an option only if the ACLs let someone forge it", async () => {
+  const { run, output, take, grant } = await withAcls();
+  await grant("shop", "Write Topic dlq.mails", "Write Topic mails");
+  expect(await output("groups retry mailers")).toMatch(/unverified.*would queue 2 jobs/s);
+  await grant("audit", "Write Topic dlq.mails");
+  expect(await run(RETRY)).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/warning: User:audit may write dlq.mails but not mails.*--allow-unverified/),
+  });
+  expect(await take()).toEqual([JOBS[1]]);
+  expect(await output(`${RETRY} --allow-unverified`)).toContain("(unverified)\nqueued 1 job");
+  expect(await take()).toEqual([{ ...JOBS[0], headers: [] }]);
+});
+
+test("a dead-letter topic that is open for lack of ACLs is a risk too", async () => {
+  const { brokers, run } = await withAcls();
+  await brokers.world.settle(aclsThroughBrokers(brokers.client()).remove([{ name: "dlq.mails" }]));
+  expect(await run(RETRY)).toMatchObject({ code: 1, stderr: expect.stringContaining("User:* may write dlq.mails") });
+});
+
+test("a backdated letter does not get past the check of the ACLs", async () => {
+  const { run, produce, take, grant } = await withAcls();
+  await grant("audit", "Write Topic dlq.mails");
+  await produce(
+    "dlq.mails",
+    [0, 1, 999].map((offset) => ({ ...letter({ offset }, "made up"), timestamp: 1000 })),
+  );
+  expect(JSON.parse((await run(`${RETRY} --json`)).stdout)).toMatchObject({ jobs: 1, skipped: 4 });
+  expect(await take()).toEqual([JOBS[1]]);
+});
+
+test("a user who may not read the ACLs is warned, and can still queue copies", async () => {
+  const { run, grant } = await withAcls();
+  await grant("ANONYMOUS", "ClusterAction Cluster");
+  expect(await run(RETRY)).toEqual({
+    code: 0,
+    stdout: expect.stringContaining("queued 2 jobs"),
+    stderr: expect.stringMatching(/warning: .* who may write dlq.mails: failed to list ACLs/),
+  });
 });

@@ -1,6 +1,8 @@
 import { retryDeadLetters, type RetryNotice, type RetryOutcome } from "../../../admin/dead-letters/retry.ts";
 import { placeText, type RecordPlace } from "../../../admin/records-at.ts";
-import { counted } from "../../../lib/text/wording.ts";
+import { assertNever } from "../../../lib/assert.ts";
+import { printable } from "../../../lib/text/printable.ts";
+import { counted, someOf } from "../../../lib/text/wording.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { withCluster, type ClusterOptions } from "../cluster-command.ts";
@@ -8,11 +10,12 @@ import { isConfirmed, type DryRunOptions } from "../../options/dry-run.ts";
 
 export interface RetryJobsOptions extends ClusterOptions, DryRunOptions {
   readonly execute?: boolean;
+  readonly allowUnverified?: boolean;
 }
 
 /** Exits with 1 if a job was skipped. */
 export async function retryJobs(group: string, options: RetryJobsOptions, io: AdminIo): Promise<number> {
-  const { json = false, timeout: timeoutMs } = options;
+  const { json = false, allowUnverified = false, timeout: timeoutMs } = options;
   const execute = isConfirmed(options);
   const verb = execute ? "queued" : "would queue";
   const onJob = (job: RecordPlace, outcome: RetryOutcome): void => {
@@ -23,11 +26,13 @@ export async function retryJobs(group: string, options: RetryJobsOptions, io: Ad
       );
     else if (!json)
       io.out(
-        placeText(job) + (outcome.kind === "copy" ? " is gone: using the dead letter's copy, without headers" : ""),
+        placeText(job) +
+          (outcome.kind === "copy" ? " is gone: using the dead letter's copy, without headers (unverified)" : ""),
       );
   };
+  const onNotice = (notice: RetryNotice): void => io.err(noticeText(notice, allowUnverified));
   const { jobs, withoutHeaders, skipped } = await withCluster(options, io, (admin) =>
-    retryDeadLetters(admin, { group, execute, timeoutMs, onJob, onNotice: (notice) => io.err(noticeText(notice)) }),
+    retryDeadLetters(admin, { group, execute, allowUnverified, timeoutMs, onJob, onNotice }),
   );
   if (json) io.out(JSON.stringify({ group, executed: execute, jobs, withoutHeaders, skipped }));
   else io.out(`${verb} ${counted(jobs, "job")} again`);
@@ -35,8 +40,21 @@ export async function retryJobs(group: string, options: RetryJobsOptions, io: Ad
   return skipped > 0 ? ExitCode.failed : ExitCode.ok;
 }
 
-function noticeText(notice: RetryNotice): string {
-  return notice.kind === "firstRun"
-    ? `no earlier retry is recorded, so this one begins with the oldest dead letters in ${notice.topic}`
-    : `dead letters before ${placeText(notice.before)} were deleted without a retry`;
+function noticeText(notice: RetryNotice, allowUnverified: boolean): string {
+  switch (notice.kind) {
+    case "firstRun":
+      return `no earlier retry is recorded, so this one begins with the oldest dead letters in ${notice.topic}`;
+    case "deletedLetters":
+      return `dead letters before ${placeText(notice.before)} were deleted without a retry`;
+    case "untrustedWriters":
+      return (
+        `warning: ${printable(someOf(notice.principals))} may write ${notice.deadLetterTopic} but not ${notice.topic}, ` +
+        "and could have forged the unverified copies" +
+        (allowUnverified ? "" : ". Read those dead letters, and add --allow-unverified if they are real")
+      );
+    case "unknownWriters":
+      return `warning: unverified copies are used for ${notice.topic} without knowing who may write ${notice.deadLetterTopic}: ${notice.reason}`;
+    default:
+      return assertNever(notice);
+  }
 }

@@ -17,6 +17,7 @@ const paged = z.object({
   offset: z.int().min(0).optional(),
   limit: z.int().min(1).max(10_000).optional(),
 });
+const retry = named.extend({ allowUnverified: z.boolean().optional() });
 const reset = named.extend({
   topic: topicName.optional(),
   partition: partitionNumber.optional(),
@@ -101,14 +102,14 @@ export const groupRoutes = {
   "GET /group/retry": route({
     changes: false,
     summary: "Counts a share group's failed jobs that a retry would queue or skip, and lists the first 100 of each.",
-    input: named,
-    handle: ({ group }, context) => previewRetry(context, group),
+    input: retry,
+    handle: (choice, context) => previewRetry(context, choice),
   }),
   "POST /group/retry": route({
     changes: true,
     summary: "Queues a share group's failed jobs again, as `odradek groups retry` does. Check `skipped` in the result.",
-    input: named,
-    handle: ({ group }, context) => executeRetry(context, group),
+    input: retry,
+    handle: (choice, context) => executeRetry(context, choice),
   }),
   "POST /group/delete": route({
     changes: true,

@@ -1,8 +1,23 @@
 import { useState, type ReactNode } from "react";
+import type { RetryNotice } from "../../../../admin/dead-letters/retry.ts";
 import type { RecordPlace } from "../../../../admin/records-at.ts";
 import type { RetryReport } from "../../../views/job-retries.ts";
-import { Button, Dialog, Link, Loaded, Loading, messages, Notice, toast, useApi, useFormat } from "../../ui/index.ts";
+import {
+  Badge,
+  Button,
+  Checkbox,
+  Dialog,
+  Link,
+  Loaded,
+  Loading,
+  messages,
+  Notice,
+  toast,
+  useApi,
+  useFormat,
+} from "../../ui/index.ts";
 import { call } from "./forms.tsx";
+import { visible } from "./payload.ts";
 import { recordPath } from "./parts.tsx";
 
 const useRetryText = messages({
@@ -12,7 +27,14 @@ const useRetryText = messages({
     due: (count: string) => `Jobs to queue: ${count}`,
     queued: (count: string) => `Jobs queued again: ${count}`,
     skipped: (count: string) => `Jobs that cannot be queued: ${count}`,
-    withoutHeaders: (count: string) => `Jobs that lose their headers, because the original record is gone: ${count}`,
+    withoutHeaders: (count: string) => `Unverified copies, without headers, of records that are gone: ${count}`,
+    unverified: "unverified",
+    letter: "dead letter",
+    allowUnverified: "Queue unverified copies too",
+    untrustedWriters: (principals: string, letters: string, topic: string) =>
+      `${principals} may write ${letters} but not ${topic}, and could have forged the unverified copies. Read their dead letters first.`,
+    unknownWriters: (letters: string, topic: string) =>
+      `Unverified copies are used for ${topic} without knowing who may write ${letters}:`,
     job: (partition: string, offset: number) => `${partition}, offset ${offset}`,
     more: (count: string) => `and ${count} more`,
     firstRun: (topic: string) =>
@@ -27,7 +49,13 @@ const useRetryText = messages({
     due: (count) => `待入队的任务：${count}`,
     queued: (count) => `已重新入队的任务：${count}`,
     skipped: (count) => `无法入队的任务：${count}`,
-    withoutHeaders: (count) => `因原始记录已不存在而丢失消息头的任务：${count}`,
+    withoutHeaders: (count) => `原始记录已不存在、改用未经验证的副本（不含消息头）的任务：${count}`,
+    unverified: "未经验证",
+    letter: "死信",
+    allowUnverified: "将未经验证的副本也入队",
+    untrustedWriters: (principals, letters, topic) =>
+      `${principals} 可以写入 ${letters}，但无权写入 ${topic}，因此未经验证的副本可能是伪造的。请先查看相应的死信。`,
+    unknownWriters: (letters, topic) => `无法确定谁可以写入 ${letters}，未经验证的副本仍会写入 ${topic}：`,
     job: (partition, offset) => `${partition}，偏移量 ${offset}`,
     more: (count) => `另有 ${count} 个`,
     firstRun: (topic) => `没有以往的重试记录，因此本次从 ${topic} 中最早的死信开始。`,
@@ -40,19 +68,25 @@ const useRetryText = messages({
 export function RetryJobs({ group }: { readonly group: string }): ReactNode {
   const [t, { number }] = [useRetryText(), useFormat()];
   const [isAsking, setAsking] = useState(false);
+  const [allowUnverified, setAllowUnverified] = useState(false);
   const [incomplete, setIncomplete] = useState<RetryReport>();
   const settings = useApi("GET /group/settings", { group });
-  const preview = useApi("GET /group/retry", { group }, { enabled: isAsking });
+  const preview = useApi("GET /group/retry", { group, allowUnverified }, { enabled: isAsking, keepPrevious: true });
   if (!settings.data?.deadLetterTopic) return null;
   const hasLetters = preview.isSuccess && !preview.isFetching && preview.data.listed.length > 0;
+  const hasUntrustedWriters = preview.data?.notices.some(({ kind }) => kind === "untrustedWriters") === true;
+  const ask = (): void => {
+    setAllowUnverified(false);
+    setAsking(true);
+  };
   const run = async (): Promise<void> => {
-    const report = await call("POST /group/retry", { group });
+    const report = await call("POST /group/retry", { group, allowUnverified });
     if (report.skipped > 0) setIncomplete(report);
     else toast(t.queued(number(report.jobs)));
   };
   return (
     <>
-      <Button changes onClick={() => setAsking(true)}>
+      <Button changes onClick={ask}>
         {t.title}
       </Button>
       {isAsking && (
@@ -65,6 +99,9 @@ export function RetryJobs({ group }: { readonly group: string }): ReactNode {
             <Loading />
           ) : (
             <Loaded query={preview}>{(report) => <Report report={report} heading={t.due} />}</Loaded>
+          )}
+          {(hasUntrustedWriters || allowUnverified) && (
+            <Checkbox label={t.allowUnverified} value={allowUnverified} onChange={setAllowUnverified} />
           )}
           <Notice tone="warn">{t.warning}</Notice>
         </Dialog>
@@ -86,6 +123,18 @@ interface ReportProps {
 function Report({ report: { jobs, skipped, withoutHeaders, listed, notices }, heading }: ReportProps): ReactNode {
   const [t, { number }] = [useRetryText(), useFormat()];
   const placeText = ({ topic, partition, offset }: RecordPlace): string => t.job(`${topic}-${partition}`, offset);
+  const noticeText = (notice: RetryNotice): string => {
+    switch (notice.kind) {
+      case "firstRun":
+        return t.firstRun(notice.topic);
+      case "deletedLetters":
+        return t.deleted(placeText(notice.before));
+      case "untrustedWriters":
+        return t.untrustedWriters(visible(notice.principals.join(", ")), notice.deadLetterTopic, notice.topic);
+      case "unknownWriters":
+        return `${t.unknownWriters(notice.deadLetterTopic, notice.topic)} ${notice.reason}`;
+    }
+  };
   const unlisted = jobs + skipped - listed.length;
   return (
     <>
@@ -95,15 +144,21 @@ function Report({ report: { jobs, skipped, withoutHeaders, listed, notices }, he
       <ul className="data-jobs">
         {listed.map((job, index) => (
           <li key={index}>
-            <Link href={recordPath(job)}>{placeText(job)}</Link>
+            <Link href={recordPath(job)}>{placeText(job)}</Link> (<Link href={recordPath(job.letter)}>{t.letter}</Link>)
+            {job.isUnverified && (
+              <>
+                {" "}
+                <Badge tone="warn">{t.unverified}</Badge>
+              </>
+            )}
             {job.reason !== undefined && `: ${job.reason}`}
           </li>
         ))}
         {unlisted > 0 && <li>{t.more(number(unlisted))}</li>}
       </ul>
       {notices.map((notice, index) => (
-        <Notice key={index}>
-          {notice.kind === "firstRun" ? t.firstRun(notice.topic) : t.deleted(placeText(notice.before))}
+        <Notice key={index} {...("deadLetterTopic" in notice && { tone: "warn" })}>
+          {noticeText(notice)}
         </Notice>
       ))}
     </>
