@@ -125,6 +125,7 @@ export const SUITES = [
     isolated: [
       "src/cluster/**/*.test.ts",
       "src/cli/{deploy/sudo-password,io/output,server/process,odradek/{servers/init,subject}}.test.ts",
+      "src/cli/records/formats.property.test.ts",
     ],
     vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%" },
   },

@@ -241,6 +241,17 @@ test("a single object is read only with its own schema, and bare data may start 
   expect(bare.json).toBe('{"n":-98,"s":"long enough"}');
 });
 
+const LONG_NAME = "n".repeat(20_000);
+
+test.each([
+  ["field names", record({ [LONG_NAME]: "boolean" })],
+  ["symbols", { type: "enum", name: "E", symbols: [LONG_NAME] }],
+  ["type names", [{ ...record({}), name: LONG_NAME }, record({})]],
+])("a small container cannot fill the memory with %s", async (_, schema) => {
+  const container = avroContainer(schema, [[400_000, Buffer.alloc(400_000)]], "deflate");
+  expect((await read(await avro("int"), container)).problem).toContain("names in the record's JSON exceed 64 MiB");
+});
+
 test("a container that avsc wrote is read with its own schema", async () => {
   const encoder = new avsc.streams.BlockEncoder(record({ n: "int" }), { codec: "deflate", blockSize: 8 });
   const values = Array.from({ length: 20 }, (_, n) => ({ n }));

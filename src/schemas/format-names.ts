@@ -15,5 +15,13 @@ export function isAvroFile(name: string): boolean {
   return /\.avsc$/i.test(name);
 }
 
+/** What surrounds the data of an .avsc file. If several fit a record and the user names none, the first of them is shown. */
+export const AVRO_FRAMINGS = ["registry", "single-object", "plain", "container"] as const;
+export type AvroFraming = (typeof AVRO_FRAMINGS)[number];
+
+export function avroFramingNamed(name: string | undefined): AvroFraming | undefined {
+  return AVRO_FRAMINGS.find((framing) => framing === name);
+}
+
 export const PARTS = ["key", "value"] as const;
 export type Part = (typeof PARTS)[number];

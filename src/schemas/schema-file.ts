@@ -1,6 +1,6 @@
 import { errorCode, toError } from "../lib/error.ts";
 import { neededAvroFiles, type TextFile } from "./avro-files.ts";
-import { isAvroFile } from "./format-names.ts";
+import { isAvroFile, type AvroFraming } from "./format-names.ts";
 import { resolveReferences } from "./references.ts";
 import { invalidSchema, type SchemaReference, type SchemaSource } from "./types.ts";
 import type { SchemaWorker } from "./worker.ts";
@@ -19,6 +19,7 @@ interface GivenFile {
   readonly name: string;
   readonly text: string;
   readonly message: string | undefined;
+  readonly framing?: AvroFraming | undefined;
   /** Undefined if there is no such file. */
   readonly readImport: (path: string) => string | undefined | Promise<string | undefined>;
   /** The other .avsc files beside it. */
@@ -38,14 +39,21 @@ export async function openSchemaFile(file: GivenFile, worker: SchemaWorker): Pro
 }
 
 async function sourceOf(
-  { name, text, message, readImport, readOthers }: GivenFile,
+  { name, text, message, framing, readImport, readOthers }: GivenFile,
   worker: SchemaWorker,
 ): Promise<SchemaSource> {
   if (isAvroFile(name)) {
     if (message !== undefined) throw invalidSchema("", "only a .proto file has messages to choose from");
-    return { type: "AVRO", text, dependencies: await neededAvroFiles(text, readOthers, worker), isLocal: true };
+    return {
+      type: "AVRO",
+      text,
+      dependencies: await neededAvroFiles(text, readOthers, worker),
+      isLocal: true,
+      framing,
+    };
   }
   if (!/\.proto$/i.test(name)) throw invalidSchema("", "expected a .proto or .avsc file");
+  if (framing !== undefined) throw invalidSchema("", "only an .avsc file has framings to choose from");
   const importsOf = async (proto: string): Promise<SchemaReference[]> =>
     (await worker.imports(proto)).map((path) => ({ name: path, subject: path, version: 1 }));
   const dependencies = await resolveReferences("PROTOBUF", await importsOf(text), async ({ name: path }) => {

@@ -1,4 +1,5 @@
 import { OperationalError } from "../lib/error.ts";
+import type { AvroFraming } from "./format-names.ts";
 
 export const SCHEMA_TYPES = ["AVRO", "PROTOBUF", "JSON"] as const;
 export type SchemaType = (typeof SCHEMA_TYPES)[number];
@@ -30,6 +31,8 @@ export const SCHEMA_LIMITS = {
   values: 1_000_000,
   /** Of the data in one Avro container, after decompression. */
   containerBytes: 4 * 1024 ** 2,
+  /** Of the names in one Avro record's JSON. The data does not hold them, so its size does not bound them. */
+  nameBytes: 64 * 1024 ** 2,
   /** In one message. */
   protobufFields: 3000,
   reasons: 50,
@@ -63,6 +66,8 @@ export interface SchemaSource {
   readonly skipsMapEntries?: boolean;
   /** It is a user's file. Data is then written without Confluent's prefix, and read with or without it. */
   readonly isLocal?: boolean;
+  /** The only framing in which the data of a user's Avro file is read. */
+  readonly framing?: AvroFraming | undefined;
 }
 
 /**
@@ -112,6 +117,8 @@ export interface Caveats {
   nonUtf8Fields?: string[];
   /** How the data is stored, if encoding it in the same format would store it differently. */
   framing?: "single-object" | "container" | "uuid16" | "gb18030";
+  /** Set if the data fits several Avro framings. The JSON is that of the first, and may be wrong. */
+  possibleFramings?: AvroFraming[];
   /** Why a value is not shown as its schema's author meant. */
   schemaFlaw?: string;
 }

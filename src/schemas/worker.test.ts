@@ -1,4 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
+import { avroContainer } from "../../test/support/schemas/avro-container.ts";
 import { boundedThread } from "../host/real/threads.ts";
 import { SchemaWorker } from "./worker.ts";
 
@@ -30,4 +31,21 @@ test("a chain of references that is too long for the stack is an invalid schema"
   const links = Array.from({ length: 20_000 }, (_, at) => [at, { $ref: `#/$defs/${at + 1}` }]);
   const text = JSON.stringify({ $defs: Object.fromEntries([...links, [links.length, {}]]) });
   await expect(worker.parse({ type: "JSON", text, dependencies: [] })).rejects.toMatchObject({ code: "ERR_SCHEMA" });
+});
+
+test("a record that exceeds the thread's memory costs only itself", async () => {
+  const worker = new SchemaWorker(boundedThread, { timeMs: 60_000, heapMb: 48 });
+  onTestFinished(() => worker.close());
+  const source = { type: "AVRO", text: '"int"', dependencies: [], isLocal: true } as const;
+  const costly = avroContainer({ type: "array", items: "int" }, [
+    [490_000, Buffer.alloc(3 * 490_000, "020200", "hex")],
+  ]);
+  expect(await worker.decode(source, [Buffer.of(2), costly, Buffer.of(4)])).toEqual([
+    { value: "1" },
+    { problem: "the record is too complex: the work needs more than 48 MiB of memory" },
+    { value: "2" },
+  ]);
+  await expect(worker.decode({ ...source, text: '"lung"' }, [Buffer.of(2)])).rejects.toMatchObject({
+    code: "ERR_SCHEMA",
+  });
 });

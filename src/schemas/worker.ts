@@ -71,13 +71,24 @@ export class SchemaWorker {
     return this.#run("avroNames", { text });
   }
 
-  decode(
+  /** A record that ends its job, such as by exceeding a limit, gets a problem, and the others are still decoded. */
+  async decode(
     source: SchemaSource,
     payloads: readonly Buffer[],
     message?: string,
     needsTypes = true,
   ): Promise<DecodeResult[]> {
-    return this.#run("decode", { source, payloads, message, needsTypes });
+    const input = { source, message, needsTypes };
+    const attempt = (some: readonly Buffer[]): Promise<DecodeResult[] | { problem: string }> =>
+      this.#run("decode", { ...input, payloads: some }, "the record").catch(asProblem);
+    const together = await attempt(payloads);
+    if (Array.isArray(together)) return together;
+    // This rejects if the schema or the thread is at fault, which would fail each record in turn.
+    await this.#run("decode", { ...input, payloads: [] });
+    if (payloads.length === 1) return [together];
+    const results: (DecodeResult | DecodeResult[])[] = [];
+    for (const payload of payloads) results.push(await attempt([payload]));
+    return results.flat();
   }
 
   encode(source: SchemaSource, lines: readonly string[], message?: string): Promise<Converted<Uint8Array>[]> {
@@ -91,6 +102,7 @@ export class SchemaWorker {
   async #run<Job extends keyof SchemaJobs>(
     job: Job,
     input: Parameters<SchemaJobs[Job]>[0],
+    subject = "the schema",
   ): Promise<ReturnType<SchemaJobs[Job]>> {
     if (this.#waiting >= WAITING_MAX)
       throw new OperationalError("ERR_SCHEMA_BUSY", `${WAITING_MAX} schema operations are waiting. Try again later`);
@@ -101,9 +113,15 @@ export class SchemaWorker {
       return output.value;
     } catch (error) {
       if (errorCode(error) !== "ERR_THREAD_LIMIT") throw error;
-      throw invalidSchema("", `the schema is too complex: ${toError(error).message}`);
+      throw invalidSchema("", `${subject} is too complex: ${toError(error).message}`);
     } finally {
       this.#waiting--;
     }
   }
+}
+
+function asProblem(error: unknown): { problem: string } {
+  const code = errorCode(error);
+  if (code !== "ERR_SCHEMA" && code !== "ERR_THREAD") throw error;
+  return { problem: toError(error).message };
 }

@@ -312,6 +312,31 @@ test("an Avro schema may span files, and a compressed container is read and copi
   await expectExactCopy("tours");
 });
 
+test("Avro that fits two framings is marked as a guess until one is chosen", async () => {
+  const file = join(app.directory, "result.avsc");
+  const fields = Object.entries({ code: "int", retries: "int", id: "string" }).map(([name, type]) => ({ name, type }));
+  writeFileSync(file, JSON.stringify({ type: "record", name: "Result", fields }));
+  await odradek("topics create results --partitions 1");
+  await odradek(
+    "produce results --value-format result.avsc",
+    JSON.stringify({ code: 0, retries: 0, id: "00d76".padEnd(32, "0") }),
+  );
+  page = await app.open("/records?topic=results&record=0-0");
+  await page.getByLabel("Read values as").selectOption("Schema file…");
+  await page.getByLabel("Schema files").setInputFiles(file);
+  await confirm("Use this schema");
+  await text("fits the framings Registry and Plain").waitFor();
+  await text(/^guess$/).waitFor();
+  await expectAccessible(page);
+  await screenshot(page, "two-framings");
+  await expectExactCopy("results");
+  await page.getByLabel("Framing of values").selectOption("Plain");
+  await text('{"code":0,"retries":0').waitFor();
+  await page.reload();
+  await text('{"code":0,"retries":0').waitFor();
+  expect(await page.getByText("guess").count()).toBe(0);
+});
+
 test.each([
   ["spring", "kafka_dlt-original-", binary("00000003"), binary("000000000000bc55"), "kafka_dlt-exception-stacktrace"],
   ["connect", "__connect.errors.", "3", "48213", "__connect.errors.exception.stacktrace"],

@@ -6,7 +6,13 @@ import { errorCode, ignoreOperational, toError, UsageError } from "../../lib/err
 import { sizeText } from "../../lib/text/wording.ts";
 import type { TextFile } from "../../schemas/avro-files.ts";
 import type { DataFormat, Formats } from "../../schemas/data-formats.ts";
-import { isAvroFile, isPlainFormat, PLAIN_FORMATS } from "../../schemas/format-names.ts";
+import {
+  AVRO_FRAMINGS,
+  avroFramingNamed,
+  isAvroFile,
+  isPlainFormat,
+  PLAIN_FORMATS,
+} from "../../schemas/format-names.ts";
 import { openSchemaFile } from "../../schemas/schema-file.ts";
 import { SchemaWorker } from "../../schemas/worker.ts";
 import { readUserText, type UserFile } from "../options/user-file.ts";
@@ -16,7 +22,7 @@ export interface FormatOptions {
   readonly valueFormat?: string;
 }
 
-const CHOICES = `${PLAIN_FORMATS.join(", ")}, FILE.avsc or FILE.proto[:MESSAGE]`;
+const CHOICES = `${PLAIN_FORMATS.join(", ")}, FILE.avsc[:FRAMING] or FILE.proto[:MESSAGE]`;
 const ALIASES = new Map([
   ["int", "integer"],
   ["string", "text"],
@@ -43,8 +49,12 @@ async function formatOf(option: string, given: string | undefined, disk: Disk): 
   if (given === undefined) return undefined;
   const name = ALIASES.get(given.toLowerCase()) ?? given.toLowerCase();
   if (isPlainFormat(name)) return name;
-  const [, path, message] = /^(.+\.(?:proto|avsc))(?::([\w.]+))?$/is.exec(given) ?? [];
+  const [, path, suffix] = /^(.+\.(?:proto|avsc))(?::([\w.-]+))?$/is.exec(given) ?? [];
   if (path === undefined) throw new UsageError(`${option} ${given}: expected ${CHOICES}`);
+  const [framingName, message] = isAvroFile(path) ? [suffix, undefined] : [undefined, suffix];
+  const framing = avroFramingNamed(framingName?.toLowerCase());
+  if (framingName !== undefined && framing === undefined)
+    throw new UsageError(`${option} ${given}: the framing must be one of ${AVRO_FRAMINGS.join(", ")}`);
 
   /** An import is relative to the root of a source tree, which is the file's directory or one above it. */
   const readImport = async (imported: string): Promise<string | undefined> => {
@@ -57,7 +67,7 @@ async function formatOf(option: string, given: string | undefined, disk: Disk): 
   const text = await readUserText(disk, { option, path });
   try {
     return await openSchemaFile(
-      { name: basename(path), text, message, readImport, readOthers },
+      { name: basename(path), text, message, framing, readImport, readOthers },
       new SchemaWorker(boundedThread),
     );
   } catch (error) {

@@ -26,8 +26,8 @@ export function jsonPart(bytes: Buffer | null, decoder: Pick<Decoder, "get"> | u
       ? { format: decoded.format }
       : { [typeof decoded.schemaId === "string" ? "schemaGuid" : "schemaId"]: decoded.schemaId };
   if ("json" in decoded) {
-    const { unknownFields, nonUtf8Fields, framing, json } = decoded;
-    const described = JSON.stringify({ ...named, unknownFields, nonUtf8Fields, framing });
+    const { unknownFields, nonUtf8Fields, framing, possibleFramings, json } = decoded;
+    const described = JSON.stringify({ ...named, unknownFields, nonUtf8Fields, framing, possibleFramings });
     return printable(`${described.slice(0, -1)},"json":${json}}`);
   }
   return printable(JSON.stringify({ base64: bytes?.toString("base64"), ...named, error: decoded.problem }));
@@ -80,7 +80,9 @@ export function parseJsonLine(
       throw fail(`the ${name} did not fit its format. To copy its bytes, use consume --raw, and no format here`);
     if (decoded === undefined) return bytesOf(part, `the ${name}`, fail);
     if (encoded[name] && isObject(part)) {
-      const { format, unknownFields, nonUtf8Fields, framing } = part;
+      const { format, unknownFields, nonUtf8Fields, framing, possibleFramings } = part;
+      if (possibleFramings !== undefined)
+        onLoss?.(name, "certainty about its content, since it fitted several Avro framings");
       if (unknownFields !== undefined) onLoss?.(name, "the fields that its schema lacked");
       if (nonUtf8Fields !== undefined) onLoss?.(name, "the bytes of its strings that were not UTF-8");
       if (framing === "single-object" || framing === "container") onLoss?.(name, `its ${framing} framing`);

@@ -59,7 +59,10 @@ export function withFormatWarnings(decoder: Decoder, parts: readonly Part[], err
         for (const part of parts) {
           const decoded = decoder.get(record[part]);
           if (decoded === undefined) continue;
-          for (const [kind, doubt] of [doubtAbout(decoded, record[part], part), ...caveatsOf(decoded)].entries()) {
+          for (const [kind, doubt] of [
+            doubtAbout(decoded, record[part], part),
+            ...caveatsOf(decoded, part),
+          ].entries()) {
             if (doubt === undefined || warned.has(`${record.topic}-${part} ${kind}`)) continue;
             warned.add(`${record.topic}-${part} ${kind}`);
             err(`warning: a ${part} of ${record.topic} ${doubt}`);
@@ -80,9 +83,9 @@ function doubtAbout(decoded: Decoded, bytes: Buffer | null, part: Part): string 
 }
 
 /** Each kind has its own index. */
-function caveatsOf(decoded: Decoded): (string | undefined)[] {
+function caveatsOf(decoded: Decoded, part: Part): (string | undefined)[] {
   if ("problem" in decoded) return [];
-  const { unknownFields, nonUtf8Fields, schemaFlaw, framing } = decoded;
+  const { unknownFields, nonUtf8Fields, schemaFlaw, framing, possibleFramings } = decoded;
   const advice = "format" in decoded ? "If it is another message, name that as FILE.proto:MESSAGE. " : "";
   return [
     unknownFields &&
@@ -92,5 +95,8 @@ function caveatsOf(decoded: Decoded): (string | undefined)[] {
       `has strings that are not UTF-8, and are printed with U+FFFD: ${nonUtf8Fields.join(", ")}. Only a copy with --raw keeps their bytes`,
     schemaFlaw && `has a mistake in its schema at ${schemaFlaw}`,
     framing === "uuid16" ? "is a UUID of 16 bytes. To write such UUIDs, use the format uuid16" : undefined,
+    possibleFramings &&
+      `fits the Avro framings ${possibleFramings.join(" and ")}, and is read as the first, which may be wrong. ` +
+        `Name the right one with --${part}-format ${possibleFramings.map((one) => `FILE.avsc:${one}`).join(" or ")}`,
   ];
 }

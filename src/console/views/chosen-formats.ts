@@ -3,7 +3,7 @@ import { posix } from "node:path";
 import { must } from "../../lib/assert.ts";
 import { outermostAvroFiles, type TextFile } from "../../schemas/avro-files.ts";
 import { decoderFor, type DataFormat } from "../../schemas/data-formats.ts";
-import { isAvroFile, isPlainFormat } from "../../schemas/format-names.ts";
+import { isAvroFile, isPlainFormat, type AvroFraming } from "../../schemas/format-names.ts";
 import type { Decoder } from "../../schemas/record-decoder.ts";
 import { openSchemaFile, type SchemaFile } from "../../schemas/schema-file.ts";
 import type { ConsoleContext } from "../server/context.ts";
@@ -30,6 +30,7 @@ export async function keepSchemaFiles(
   context: ConsoleContext,
   files: readonly TextFile[],
   message: string | undefined,
+  framing: AvroFraming | undefined,
 ): Promise<{ format: string; name: string; example: string }> {
   const worker = context.shared(schemaWorker);
   const find = (path: string): TextFile | undefined => files.find(({ name }) => name === posix.basename(path));
@@ -47,13 +48,14 @@ export async function keepSchemaFiles(
   const given = {
     ...root,
     message: isAvro ? undefined : message,
+    framing,
     readImport: (path: string) => find(path)?.text,
     readOthers: () => files.filter((other) => other !== root),
   };
   const file = await openSchemaFile(given, worker);
 
   const format = `file:${createHash("sha256")
-    .update(JSON.stringify([files, message]))
+    .update(JSON.stringify(framing === undefined ? [files, message] : [files, message, framing]))
     .digest("hex")}`;
   const kept = context.shared(schemaFiles);
   kept.delete(format);

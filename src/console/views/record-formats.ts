@@ -138,7 +138,7 @@ function decodedView(decoded: Decoded, bytesMax: number): Pick<Payload, "schema"
   const cut = (text: string): Payload => textPayload(Buffer.from(text), bytesMax);
   const readable = withDates(decoded);
   const display = decoded.text ?? (readable && printable(readable));
-  const { unknownFields, nonUtf8Fields, framing, schemaFlaw } = decoded;
+  const { unknownFields, nonUtf8Fields, framing, possibleFramings, schemaFlaw } = decoded;
   const content: Content = {
     json: cut(printable(decoded.json)),
     ...(display !== undefined && { display: cut(display) }),
@@ -146,6 +146,7 @@ function decodedView(decoded: Decoded, bytesMax: number): Pick<Payload, "schema"
     ...(unknownFields && { unknownFields }),
     ...(nonUtf8Fields && { nonUtf8Fields }),
     ...(framing && { framing }),
+    ...(possibleFramings && { possibleFramings }),
     ...(schemaFlaw !== undefined && { schemaFlaw }),
   };
   if ("format" in decoded) return { format: { name: decoded.format, ...content } };

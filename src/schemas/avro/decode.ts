@@ -1,4 +1,4 @@
-import { counted } from "../../lib/text/wording.ts";
+import { counted, sizeText } from "../../lib/text/wording.ts";
 import { DECIMAL_DIGITS_MAX, decimalText, shortestFloat } from "../decimal.ts";
 import { jsonNumber, type Json } from "../exact-json.ts";
 import { invalidData, SCHEMA_LIMITS, type DecodeOptions } from "../types.ts";
@@ -21,6 +21,7 @@ export function decodeAvro(root: AvroType, payload: Buffer, options: Options): J
   let logicalTypes: Record<string, string> | undefined;
   let schemaFlaw: string | undefined;
   let values = 0;
+  let nameBytes = 0;
   const fail = (problem: string): Error => invalidData(path.map((step) => `/${step}`).join(""), problem);
   const reader = new AvroReader(payload, fail);
 
@@ -29,6 +30,15 @@ export function decodeAvro(root: AvroType, payload: Buffer, options: Options): J
     const choice = choices[Number(index)];
     if (choice === undefined) throw fail(`there is no ${what} number ${index}`);
     return choice;
+  }
+
+  function countName(name: string): string {
+    nameBytes += name.length;
+    if (nameBytes <= SCHEMA_LIMITS.nameBytes) return name;
+    throw invalidData(
+      "",
+      `the names in the record's JSON exceed ${sizeText(SCHEMA_LIMITS.nameBytes)}. Save its bytes, and read them with Avro's tools`,
+    );
   }
 
   function child(step: string, type: AvroType): Json {
@@ -43,7 +53,7 @@ export function decodeAvro(root: AvroType, payload: Buffer, options: Options): J
   function readField(field: AvroField): Json {
     const flaw = fieldFlaw(field);
     if (flaw !== undefined) schemaFlaw ??= `/${[...path, field.name].join("/")}: ${flaw}`;
-    return child(field.name, field.type);
+    return child(countName(field.name), field.type);
   }
 
   function readAt(step: string, type: AvroType): Json {
@@ -90,7 +100,7 @@ export function decodeAvro(root: AvroType, payload: Buffer, options: Options): J
       case "fixed":
         return binary(type, reader.take(type.size));
       case "enum":
-        return choose(type.symbols, "symbol");
+        return countName(choose(type.symbols, "symbol"));
       case "array":
         return reader.blocks((index) => child(String(index), type.element));
       case "map":
@@ -105,7 +115,7 @@ export function decodeAvro(root: AvroType, payload: Buffer, options: Options): J
       case "union": {
         const branch = choose(type.branches, "union branch");
         return branch.kind !== "null" && isTagged(type)
-          ? { [typeName(branch)]: readAt(typeName(branch), branch) }
+          ? { [countName(typeName(branch))]: readAt(typeName(branch), branch) }
           : read(branch);
       }
     }

@@ -1,4 +1,5 @@
 import { parseJson, printJson } from "../exact-json.ts";
+import type { AvroFraming } from "../format-names.ts";
 import {
   inDependency,
   invalidData,
@@ -25,9 +26,11 @@ export class AvroSchema implements ParsedSchema {
   readonly #referenced: ReadonlySet<NamedType>;
   readonly #isAmbiguous: boolean;
   readonly #isLocal: boolean;
+  readonly #framing: AvroFraming | undefined;
 
-  constructor({ text, dependencies, isLocal = false }: SchemaSource, strictness: Strictness) {
+  constructor({ text, dependencies, isLocal = false, framing }: SchemaSource, strictness: Strictness) {
     this.#isLocal = isLocal;
+    this.#framing = framing;
     const names = new Map<string, NamedType>();
     for (const dependency of isLocal ? [] : dependencies)
       inDependency(dependency, () => linkSchema(readSchema(dependency.text), names));
@@ -64,7 +67,11 @@ export class AvroSchema implements ParsedSchema {
   }
 
   decode(payload: Buffer, options: DecodeOptions = {}): string {
-    return printJson((this.#isLocal ? decodeFramed : decodeAvro)(this.#root, payload, options));
+    return printJson(
+      this.#isLocal
+        ? decodeFramed(this.#root, payload, this.#framing, options)
+        : decodeAvro(this.#root, payload, options),
+    );
   }
 
   example(): string {
@@ -72,6 +79,11 @@ export class AvroSchema implements ParsedSchema {
   }
 
   encode(json: string): Buffer {
+    if (this.#framing !== undefined && this.#framing !== "plain")
+      throw invalidData(
+        "",
+        `the framing ${this.#framing} can only be read. Write plain Avro, or use a subject of the registry`,
+      );
     return encodeAvro(this.#root, parseJson(json, invalidData));
   }
 }

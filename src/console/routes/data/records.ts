@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { z } from "zod";
 import { parseFilters } from "../../../admin/record-filter.ts";
-import { isPlainFormat, PLAIN_FORMATS } from "../../../schemas/format-names.ts";
+import { AVRO_FRAMINGS, isPlainFormat, PLAIN_FORMATS } from "../../../schemas/format-names.ts";
 import { SCHEMA_LIMITS } from "../../../schemas/types.ts";
 import type { ConsoleContext } from "../../server/context.ts";
 import { download, route, stream } from "../../server/route.ts";
@@ -160,8 +160,9 @@ export const recordRoutes = {
         .max(SCHEMA_LIMITS.dependencies)
         .readonly(),
       message: z.string().max(1000).optional(),
+      framing: z.enum(AVRO_FRAMINGS).optional(),
     }),
-    handle: ({ files, message }, context) => keepSchemaFiles(context, files, message),
+    handle: ({ files, message, framing }, context) => keepSchemaFiles(context, files, message, framing),
   }),
   "POST /topics/:topic/records": route({
     changes: true,

@@ -1,5 +1,7 @@
 import { useState, type ReactNode } from "react";
 import {
+  AVRO_FRAMINGS,
+  avroFramingNamed,
   isAvroFile,
   isPlainFormat,
   PLAIN_FORMATS,
@@ -20,6 +22,8 @@ export interface ChosenFormat {
   readonly format: string | undefined;
   readonly file: OutputOf<"POST /schema-files/check"> | undefined;
   readonly usesFile: boolean;
+  /** The choice, if it is an Avro schema. */
+  readonly avro: SchemaFiles | undefined;
   readonly isLoading: boolean;
   readonly error: Error | null;
   readonly choose: (choice: Choice) => void;
@@ -30,7 +34,7 @@ const FILES_BYTES_MAX = 1 << 20;
 function storedChoice(key: string): Choice {
   const stored = withStorage((storage): unknown => JSON.parse(storage.getItem(key) ?? "null"));
   if (typeof stored === "string") return isPlainFormat(stored) ? stored : undefined;
-  return stored instanceof Object ? (stored as SchemaFiles) : undefined;
+  return stored instanceof Object && "files" in stored ? (stored as SchemaFiles) : undefined;
 }
 
 /** The browser remembers the choice, with the text of its schema files, and sends those again at each visit. */
@@ -50,10 +54,16 @@ export function useChosenFormat(topic: string, part: Part): ChosenFormat {
     if (isStored !== true) toast(t.notRemembered);
   };
   const { data: file, isLoading, error } = upload;
-  return { format: usesFile ? file?.format : choice, file, usesFile, isLoading, error, choose };
+  const avro = usesFile && choice.files.some(({ name }) => isAvroFile(name)) ? choice : undefined;
+  return { format: usesFile ? file?.format : choice, file, usesFile, avro, isLoading, error, choose };
 }
 
-export function FormatSelect({ part, chosen }: { readonly part: Part; readonly chosen: ChosenFormat }): ReactNode {
+interface SelectProps {
+  readonly part: Part;
+  readonly chosen: ChosenFormat;
+}
+
+export function FormatSelect({ part, chosen }: SelectProps): ReactNode {
   const t = useFormatText();
   const [isAsking, setAsking] = useState(false);
   const select = (value: string): void => {
@@ -76,10 +86,31 @@ export function FormatSelect({ part, chosen }: { readonly part: Part; readonly c
           <option value="ask">{t.chooseFile}</option>
         </Select>
       </Field>
+      <FramingSelect part={part} chosen={chosen} />
       {isAsking && (
         <SchemaFileDialog title={t.readPartAs[part]} onChosen={chosen.choose} onClose={() => setAsking(false)} />
       )}
     </>
+  );
+}
+
+function FramingSelect({ part, chosen: { avro, choose } }: SelectProps): ReactNode {
+  const t = useFormatText();
+  if (avro === undefined) return null;
+  return (
+    <Field label={t.framingOf[part]}>
+      <Select
+        value={avro.framing ?? "auto"}
+        onChange={(event) => choose({ ...avro, framing: avroFramingNamed(event.target.value) })}
+      >
+        <option value="auto">{t.names.auto}</option>
+        {AVRO_FRAMINGS.map((name) => (
+          <option key={name} value={name}>
+            {t.framingNames[name]}
+          </option>
+        ))}
+      </Select>
+    </Field>
   );
 }
 

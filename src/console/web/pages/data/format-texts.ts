@@ -35,6 +35,10 @@ export const useFormatText = messages({
     nonUtf8Fields: (fields: string) =>
       `These strings are not UTF-8, so some of their bytes are shown as U+FFFD: ${fields}. A copy is edited as hex, which keeps them.`,
     schemaFlaw: "The schema has a mistake:",
+    framingOf: { key: "Framing of keys", value: "Framing of values" },
+    framingNames: { registry: "Registry", "single-object": "Single object", plain: "Plain", container: "Container" },
+    possibleFramings: (names: string[]) =>
+      `This is a guess: the data fits the framings ${names.join(" and ")}, and is read as the first. Choose the right one above the list.`,
     framings: {
       "single-object": "Stored in Avro's single-object encoding.",
       container: "Stored as an Avro container, and read with the schema in it.",
@@ -72,6 +76,10 @@ export const useFormatText = messages({
     nonUtf8Fields: (fields) =>
       `以下字符串不是 UTF-8，因此部分字节显示为 U+FFFD：${fields}。副本以十六进制编辑，因此会保留这些字节。`,
     schemaFlaw: "Schema 有误：",
+    framingOf: { key: "键的封装方式", value: "值的封装方式" },
+    framingNames: { registry: "带 Schema ID", "single-object": "单对象", plain: "无封装", container: "容器" },
+    possibleFramings: (names) =>
+      `这是推测的结果：数据同时符合“${names.join("”和“")}”两种封装方式，目前按前者读取。请在列表上方选择正确的封装方式。`,
     framings: {
       "single-object": "以 Avro 单对象编码存储。",
       container: "以 Avro 容器存储，并按其中的 Schema 读取。",

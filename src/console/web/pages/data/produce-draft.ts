@@ -52,9 +52,11 @@ function partDraft(record: RecordView, part: Part): PartDraft {
   const content = contentOf(payload);
   const hasIdInHeader = record.headers.some(({ name }) => name === `__${part}_schema_id`);
   if (content === undefined || content.isGuess || content.shown.truncated || hasIdInHeader) return rawDraft(payload);
-  const { name, shown, message, unknownFields, nonUtf8Fields, framing } = content;
+  const { name, shown, message, unknownFields, nonUtf8Fields, framing, possibleFramings } = content;
   if (framing === "uuid16") return { format: framing, text: shown.data };
-  const wouldLoseBytes = [unknownFields, nonUtf8Fields, framing].some((caveat) => caveat !== undefined);
+  const wouldLoseBytes = [unknownFields, nonUtf8Fields, framing, possibleFramings].some(
+    (caveat) => caveat !== undefined,
+  );
   if (wouldLoseBytes) return hexDraft(payload);
   if (isPlainFormat(name)) return isEditable(shown) ? { format: name, text: shown.data } : hexDraft(payload);
   if (payload.schema !== undefined)

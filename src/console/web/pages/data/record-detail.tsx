@@ -128,10 +128,13 @@ function HeaderValue({ name, value, number }: HeaderView): ReactNode {
 
 function CaveatNotices({ payload }: { readonly payload: Payload }): ReactNode {
   const words = useFormatText();
-  const { unknownFields, nonUtf8Fields, framing, schemaFlaw } = contentOf(payload) ?? {};
+  const { unknownFields, nonUtf8Fields, framing, possibleFramings, schemaFlaw } = contentOf(payload) ?? {};
   return (
     <>
       {framing && <p className="muted small">{words.framings[framing]}</p>}
+      {possibleFramings && (
+        <Notice tone="warn">{words.possibleFramings(possibleFramings.map((one) => words.framingNames[one]))}</Notice>
+      )}
       {unknownFields && <Notice tone="warn">{words.unknownFields(unknownFields.join(", "))}</Notice>}
       {nonUtf8Fields && <Notice tone="warn">{words.nonUtf8Fields(nonUtf8Fields.join(", "))}</Notice>}
       {schemaFlaw !== undefined && (

@@ -295,6 +295,7 @@ export function Inline({ payload }: { readonly payload: Payload | null }): React
         <span className={classes("data-tag", content.isGuess && "data-guess")}>
           {content.isGuess ? words.guess : content.name}
         </span>
+        {content.possibleFramings && <span className="data-tag data-guess">{words.guess}</span>}
         {content.unknownFields && <span className="data-tag data-guess">{words.partial}</span>}
         <Inline payload={content.shown} />
       </>
