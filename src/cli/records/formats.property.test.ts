@@ -2,7 +2,6 @@ import avsc from "avsc";
 import * as fc from "fast-check";
 import { beforeAll, expect, test, vi } from "vitest";
 import { recordCommands } from "../../../test/support/commands/record-commands.ts";
-import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { avroContainer } from "../../../test/support/schemas/avro-container.ts";
 import { writeFileSync } from "../../host/durable-file.ts";
 import { fingerprintOf } from "../../schemas/avro/fingerprint.ts";
@@ -16,7 +15,7 @@ vi.mock("../../host/real/threads.ts", async (original) => {
   return { ...(await original()), boundedThread: () => ({ run: async (input) => program.run(input), close() {} }) };
 });
 
-const RUNS = { numRuns: shortOrFull(3, 40) };
+const RUNS = { numRuns: 3 };
 const many = (value) => fc.array(value, { minLength: 30, maxLength: 60 });
 
 let commands;

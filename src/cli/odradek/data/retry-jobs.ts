@@ -53,7 +53,10 @@ function noticeText(notice: RetryNotice, allowUnverified: boolean): string {
         (allowUnverified ? "" : ". Read those dead letters, and add --allow-unverified if they are real")
       );
     case "unknownWriters":
-      return `warning: unverified copies are used for ${notice.topic} without knowing who may write ${notice.deadLetterTopic}: ${notice.reason}`;
+      return (
+        `warning: unverified copies are used for ${notice.topic} ` +
+        `without knowing who may write ${notice.deadLetterTopic}: ${notice.reason}`
+      );
     default:
       return assertNever(notice);
   }
