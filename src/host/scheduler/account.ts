@@ -1,5 +1,6 @@
 import { Pace } from "./pace.ts";
-import { Share, type RunQueues } from "./run-queue.ts";
+import type { RunQueues } from "./run-queues.ts";
+import { Share } from "./sliced-queue.ts";
 import { WORK_KINDS, type SlicedKind } from "./work-kinds.ts";
 
 /** Each request counts as at least this long. */

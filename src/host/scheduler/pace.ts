@@ -1,6 +1,8 @@
 import { toError } from "../../lib/error.ts";
 import type { Steps } from "../../lib/async/steps.ts";
-import type { Job, RunQueues, Share } from "./run-queue.ts";
+import type { Job } from "./round-robin-queue.ts";
+import type { RunQueues } from "./run-queues.ts";
+import type { Share } from "./sliced-queue.ts";
 import { WORK_KINDS, type PacedKind } from "./work-kinds.ts";
 
 /** The work that a request may do in one turn of the event loop, in items. */

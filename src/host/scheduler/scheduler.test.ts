@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { GIVE_WAY_MS, Share } from "./run-queue.ts";
+import { GIVE_WAY_MS, Share } from "./sliced-queue.ts";
 import { Scheduler } from "./scheduler.ts";
 import { SLICE_MS, WORK_KINDS } from "./work-kinds.ts";
 
@@ -158,7 +158,7 @@ test("the slice grows if other work makes the turns long", () => {
 test("a slice takes only one producer while batches wait for their validation", () => {
   const loop = new Loop();
   const { records } = loop.scheduler.queues();
-  records.charge(WORK_KINDS.records.limit);
+  records.charge(WORK_KINDS.records.msPerTurn);
   records.wait(() => loop.served.push("batch"));
   loop.requests(3, { ms: 0 });
   expect(loop.turns(2)).toEqual([

@@ -1,7 +1,12 @@
+import { assertNever } from "../../lib/assert.ts";
 import type { Clock, Timers } from "../clock.ts";
 import { Account } from "./account.ts";
+import { ChargedQueue } from "./charged-queue.ts";
+import { NextTurnQueue } from "./next-turn-queue.ts";
 import { Pace } from "./pace.ts";
-import { RunQueue, type Loop, type RunQueues } from "./run-queue.ts";
+import { RoundRobinQueue } from "./round-robin-queue.ts";
+import type { RunQueues } from "./run-queues.ts";
+import { SlicedQueue, type Loop } from "./sliced-queue.ts";
 import { WORK_KINDS, type Policy, type ServerKind, type WorkKind } from "./work-kinds.ts";
 
 const POLICIES: Readonly<Record<WorkKind, Policy>> = WORK_KINDS;
@@ -13,7 +18,7 @@ const KINDS = Object.keys(POLICIES) as readonly WorkKind[];
  */
 export class Scheduler {
   readonly #loop: Loop;
-  readonly #shared: Partial<Record<WorkKind, RunQueue>> = {};
+  readonly #shared: Partial<Record<WorkKind, RunQueues[WorkKind]>> = {};
   readonly #byListener = new Map<string, RunQueues>();
 
   constructor(clock: Clock, timers: Timers) {
@@ -42,7 +47,7 @@ export class Scheduler {
 
   /** Call for each new connection. Node accepts one in each turn, so the server's bulk work gives way. */
   accepted(server: ServerKind): void {
-    for (const kind of KINDS) if (POLICIES[kind].givesWayTo === server) this.queues()[kind].giveWay();
+    for (const queue of Object.values(this.queues())) if (queue instanceof SlicedQueue) queue.accepted(server);
   }
 
   /** `isAllowed` must return false while other work advances by one step in each turn. */
@@ -50,9 +55,27 @@ export class Scheduler {
     this.#loop.allowsLongSlice = isAllowed;
   }
 
-  #queueFor(kind: WorkKind): RunQueue {
+  #queueFor<Kind extends WorkKind>(kind: Kind): RunQueues[Kind] {
     const policy = POLICIES[kind];
-    const create = (): RunQueue => new RunQueue(this.#loop, policy, policy.feeds && this.#queueFor(policy.feeds));
-    return policy.isPerListener === true ? create() : (this.#shared[kind] ??= create());
+    const queue = policy.isPerListener === true ? this.#create(policy) : (this.#shared[kind] ??= this.#create(policy));
+    return queue as RunQueues[Kind];
+  }
+
+  #create(policy: Policy): RunQueues[WorkKind] {
+    const { clock, timers } = this.#loop;
+    switch (policy.discipline) {
+      case "sliced":
+        return new SlicedQueue(this.#loop, policy, policy.feeds && this.#queueFor(policy.feeds));
+      case "charged":
+        return new ChargedQueue(timers, policy.msPerTurn);
+      case "roundRobin":
+        return new RoundRobinQueue(clock, timers, policy.clientsPerTurn);
+      case "nextTurn":
+        return new NextTurnQueue(timers);
+      case "selfPaced":
+        return undefined;
+      default:
+        return assertNever(policy);
+    }
   }
 }

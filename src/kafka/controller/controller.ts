@@ -1,6 +1,7 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
+import { WORK_KINDS } from "../../host/scheduler/work-kinds.ts";
 import { nextTurn } from "../../host/wait.ts";
 import { assertNever, must } from "../../lib/assert.ts";
 import { TaskGroup } from "../../lib/async/task-group.ts";
@@ -29,9 +30,6 @@ import type {
 import type { BrokerLinks, ZooKeeperPort } from "./ports.ts";
 import { ControllerState, SessionLostError, type ControllerConfig } from "./state.ts";
 import { eventOfWatch, takeEvent } from "./watches.ts";
-
-/** After this much work, others get a turn at the next pause. Shorter slices would slow a busy broker's failover. */
-const SLICE_MS = 30;
 
 export interface ControllerOptions {
   readonly host: Pick<Host, "clock" | "timers" | "log" | "fail">;
@@ -297,7 +295,7 @@ export class Controller {
   }
 
   #isSliceOver(): boolean {
-    return this.#options.host.clock.monotonicMs() - this.#sliceStartMs > SLICE_MS;
+    return this.#options.host.clock.monotonicMs() - this.#sliceStartMs > WORK_KINDS.controller.msEach;
   }
 
   async #pause(): Promise<void> {

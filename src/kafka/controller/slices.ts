@@ -1,3 +1,4 @@
+import { WORK_KINDS } from "../../host/scheduler/work-kinds.ts";
 import { must } from "../../lib/assert.ts";
 import { batchesOf } from "../../lib/collections/lists.ts";
 import { sendAll, type Step, type ZkReply, type ZkRequest } from "../znodes/requests.ts";
@@ -7,8 +8,6 @@ import { sendAll, type Step, type ZkReply, type ZkRequest } from "../znodes/requ
  * requests lets the driver serve clients. No other event runs meanwhile, so it is as safe as a wait for ZooKeeper.
  */
 
-/** The partitions or replicas between two pauses. The driver goes on at once while it has time left. */
-const SLICE_ITEMS = 250;
 /** The most reads or writes that wait for ZooKeeper at a time. Fewer would add round trips to every failover. */
 export const PIPELINED_ZNODES_MAX = 2000;
 
@@ -17,7 +16,7 @@ export class Slices {
   readonly #itemsEach: number;
   #left: number;
 
-  constructor(itemsEach = SLICE_ITEMS) {
+  constructor(itemsEach: number = WORK_KINDS.controller.itemsEach) {
     this.#itemsEach = itemsEach;
     this.#left = itemsEach;
   }

@@ -1,6 +1,7 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer, Timers } from "../../host/clock.ts";
 import type { Logger } from "../../host/log.ts";
+import { WORK_KINDS } from "../../host/scheduler/work-kinds.ts";
 import { nextTurn } from "../../host/wait.ts";
 import type { TaskGroup } from "../../lib/async/task-group.ts";
 import { partitionName } from "../log/files/names.ts";
@@ -15,7 +16,6 @@ type TopicData = Input<typeof alterIsrRequest>["topics"][number];
 /** Batches proposals into one request, and limits the retry rate when the controller rejects them. */
 const LINGER_MS = 50;
 const VERSION = 0;
-const RESULTS_PER_TURN = 1000;
 
 export interface IsrUpdatesOptions {
   readonly timers: Timers;
@@ -108,7 +108,7 @@ export class IsrUpdates implements IsrPort {
     }
     const results = resultsOf(response);
     for (const [index, { subject, proposal }] of items.entries()) {
-      if (index > 0 && index % RESULTS_PER_TURN === 0) await nextTurn(timers);
+      if (index > 0 && index % WORK_KINDS.isrResults.itemsEach === 0) await nextTurn(timers);
       if (this.#pending.get(subject) !== proposal) continue;
       const result = results.get(partitionName(subject.topic, subject.partition));
       if (result === undefined) {

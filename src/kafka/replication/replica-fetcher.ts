@@ -3,6 +3,7 @@ import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import { scaledTo } from "../../host/memory.ts";
+import { WORK_KINDS } from "../../host/scheduler/work-kinds.ts";
 import { nextTurn, Sleeper } from "../../host/wait.ts";
 import { AssertionFailure, assertNever } from "../../lib/assert.ts";
 import { isOperational, toError } from "../../lib/error.ts";
@@ -38,7 +39,7 @@ const UNREACHABLE_GRACE_MS = 1000;
 const REMOVALS_AT_ONCE = { min: 32, max: 256 } as const;
 /** A partition whose removal has ended joins the next fetch, so the current one must not wait for long. */
 const FETCH_WAIT_MS_DURING_REMOVALS = 50;
-const APPENDS_PER_TURN = 2000;
+const APPENDS_PER_TURN = WORK_KINDS.followerAppends.itemsEach;
 
 type FetchedData = ReturnType<FetcherCore["fetched"]>;
 

@@ -2,6 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
+import { WORK_KINDS } from "../../host/scheduler/work-kinds.ts";
 import { nextTurn } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, isOperational, settled, toError } from "../../lib/error.ts";
@@ -43,7 +44,7 @@ const NO_EPOCH = -1;
  * Logs are created and deleted concurrently so that they share disk waits; the limit keeps the event loop responsive.
  */
 const LOGS_AT_ONCE = 100;
-const ROLES_PER_TURN = 1000;
+const ROLES_PER_TURN = WORK_KINDS.roleChanges.itemsEach;
 
 export interface ReplicaManagerOptions {
   readonly host: Host;

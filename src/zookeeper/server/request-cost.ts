@@ -1,3 +1,4 @@
+import { WORK_KINDS } from "../../host/scheduler/work-kinds.ts";
 import { OpCode } from "../protocol/op-codes.ts";
 import { pathRecord } from "../protocol/records.ts";
 import { STATS_NAME } from "../tree/quota.ts";
@@ -5,8 +6,7 @@ import type { DataTree } from "../tree/tree.ts";
 
 /** Estimates the work of requests, in units of copying one byte. */
 
-/** What one connection may have waiting for a commit, all of which is served in one turn of the event loop. */
-export const TURN_COST = 4 * 1024 * 1024;
+export const TURN_COST = WORK_KINDS.awaitingCommit.costEach;
 /** What is read from one connection in a turn. It is less, because many connections may be busy in the same turn. */
 export const READ_COST = TURN_COST / 32;
 

@@ -2,6 +2,7 @@ import type { Clock } from "../../host/clock.ts";
 import type { Disk, File } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import { long, juteRecord } from "../../codec/jute.ts";
+import { WORK_KINDS } from "../../host/scheduler/work-kinds.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import type { Zxid } from "../protocol/ids.ts";
@@ -27,8 +28,6 @@ const COMPLETE_BYTES_MIN = 10;
 const CHUNK_BYTES = 256 * 1024;
 /** Bytes serialized between two clock checks. */
 const STEP_BYTES = 16 * 1024;
-/** How long serialization may block the event loop at a time. */
-const SLICE_MS = 4;
 /** Only this many of the newest snapshots are tried. */
 const CANDIDATES_MAX = 100;
 
@@ -141,7 +140,7 @@ async function writeAll(host: Host, file: File, writer: TreeWriter, wanted: () =
 /** Serializes for one time slice, or about one chunk if that comes first. Returns undefined at the end. */
 export function nextSlice(clock: Clock, writer: TreeWriter): Buffer[] | undefined {
   const slice: Buffer[] = [];
-  const until = clock.monotonicMs() + SLICE_MS;
+  const until = clock.monotonicMs() + WORK_KINDS.snapshot.msEach;
   let bytes = 0;
   do {
     const chunks = writer.next(STEP_BYTES);

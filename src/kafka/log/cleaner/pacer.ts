@@ -1,9 +1,7 @@
 import type { Host } from "../../../host/host.ts";
 import { RateLimiter } from "../../../host/rate-limiter.ts";
+import { WORK_KINDS } from "../../../host/scheduler/work-kinds.ts";
 import { nextTurn, sleep } from "../../../host/wait.ts";
-
-/** The cleaner lets the event loop run after this long. One more step, such as a job of RecordWork, may come on top. */
-const SLICE_MS = 3;
 
 /** Limits the cleaner's share of the event loop and of the disk. */
 export class Pacer {
@@ -23,7 +21,7 @@ export class Pacer {
   }
 
   get mustPause(): boolean {
-    return this.#host.clock.monotonicMs() - this.#resumedMs >= SLICE_MS;
+    return this.#host.clock.monotonicMs() - this.#resumedMs >= WORK_KINDS.compaction.msEach;
   }
 
   /** Resolves in the event loop's next turn. */

@@ -1,3 +1,4 @@
+import { WORK_KINDS } from "../../../host/scheduler/work-kinds.ts";
 import { nextTurn } from "../../../host/wait.ts";
 import {
   belowOffset,
@@ -9,8 +10,7 @@ import {
 } from "../retention.ts";
 import type { LogState } from "../log-state.ts";
 
-/** Each segment takes three renames, during which the broker does nothing else. */
-const SEGMENTS_PER_TURN = 100;
+const SEGMENTS_PER_TURN = WORK_KINDS.segmentDeletions.itemsEach;
 
 export async function deleteOldSegments(log: LogState): Promise<number> {
   const rules =

@@ -1,5 +1,5 @@
 import type { Host } from "../../../host/host.ts";
-import { Share } from "../../../host/scheduler/run-queue.ts";
+import type { ChargedQueue } from "../../../host/scheduler/charged-queue.ts";
 import { AssertionFailure } from "../../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
 import { Slots } from "../../../lib/async/slots.ts";
@@ -26,13 +26,12 @@ export class RecordWorkError extends OperationalError {}
 export class RecordWork {
   readonly #host: Pick<Host, "clock" | "threads">;
   readonly #threads = THREAD_BYTES_MAX.map((bytesMax) => ({ bytesMax, slots: new Slots(1) }));
-  /** All jobs are one client of the scheduler, so they keep their order. */
-  readonly #share: Share;
+  readonly #queue: ChargedQueue;
   #closed = false;
 
   constructor(host: Pick<Host, "clock" | "scheduler" | "threads">) {
     this.#host = host;
-    this.#share = new Share(host.scheduler.queues().records);
+    this.#queue = host.scheduler.queues().records;
   }
 
   /**
@@ -43,16 +42,15 @@ export class RecordWork {
     const job = jobs[name];
     const loopBytesMax = job.isSlow(input) ? LOOP_SLOW_BYTES_MAX : LOOP_BYTES_MAX;
     if (job.inputBytes(input) > loopBytesMax) return this.#runOnThread(name, input);
-    const { queue } = this.#share;
-    if (queue.admits(this.#share)) return this.#runOnLoop(name, input, loopBytesMax);
+    if (this.#queue.admits()) return this.#runOnLoop(name, input, loopBytesMax);
     return new Promise((resolve, reject) => {
-      queue.wait(() => {
+      this.#queue.wait(() => {
         try {
           resolve(this.#runOnLoop(name, input, loopBytesMax));
         } catch (error) {
           reject(toError(error));
         }
-      }, this.#share);
+      });
     });
   }
 
@@ -75,7 +73,7 @@ export class RecordWork {
     } catch (error) {
       throw failure(error);
     } finally {
-      this.#share.queue.charge(Math.max(JOB_MS_MIN, clock.monotonicMs() - startedMs));
+      this.#queue.charge(Math.max(JOB_MS_MIN, clock.monotonicMs() - startedMs));
     }
   }
 
