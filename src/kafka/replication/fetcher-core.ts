@@ -1,6 +1,6 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { LogFields } from "../../host/log.ts";
-import { must } from "../../lib/assert.ts";
+import { assert, must } from "../../lib/assert.ts";
 import { partitionName } from "../log/files/names.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import type { fetchRequest, fetchResponse } from "../protocol/messages/fetch.ts";
@@ -137,6 +137,8 @@ function sameParams(a: FetchParams, b: FetchParams): boolean {
  * ListOffsets for all out-of-range partitions, backs off once rather than twice after a failed fetch, and retries
  * sooner when the leader has not yet learned of its leadership, so a new topic is in sync without a one-second delay.
  * Source: AbstractFetcherThread.scala, ReplicaFetcherThread.scala.
+ *
+ * It asserts only its own bookkeeping. A leader may send any offset, and a damaged log may end at any.
  */
 export class FetcherCore {
   /** Log messages, drained by the driver. */
@@ -364,6 +366,7 @@ export class FetcherCore {
   truncated(truncation: Truncation, outcome: "done" | "failed"): void {
     const { followed, complete, endOffset } = truncation;
     if (!this.isCurrent(followed)) return;
+    assert(followed.phase !== "fetching", "a follower fetched during its truncation");
     if (outcome === "failed") {
       this.#fail(followed, "failed to truncate the log");
       return;
@@ -378,6 +381,7 @@ export class FetcherCore {
 
   restarted(followed: Followed, outcome: "done" | "failed"): void {
     if (!this.isCurrent(followed)) return;
+    assert(followed.phase === "behind", "a follower's log was reset although it was not behind its leader's");
     if (outcome === "failed") {
       this.#fail(followed, "failed to reset the log to a new start offset");
       return;
@@ -404,6 +408,7 @@ export class FetcherCore {
 
   /** Source: AbstractFetcherThread.getOffsetTruncationState. */
   #truncateBy(followed: Followed, { leaderEpoch, endOffset }: EpochResult): void {
+    assert(this.#truncating.has(followed), "a follower got an epoch's end offset that it did not wait for");
     const { log } = followed.replica;
     if (endOffset === UNDEFINED) {
       this.#log("warn", "Leader returned no end offset for the follower's latest epoch", followed, {
@@ -457,6 +462,7 @@ export class FetcherCore {
 
   /** Source: AbstractFetcherThread.fetchOffsetAndTruncate. */
   #handleOutOfRange(followed: Followed, { offset }: OffsetResult): void {
+    assert(this.#outOfRange.has(followed), "a follower got its leader's offset although it was not out of range");
     const end = followed.replica.log.endOffset;
     if (followed.phase === "outOfRange") {
       if (offset < end) this.#truncateTo(followed, offset, true);
@@ -498,9 +504,11 @@ export class FetcherCore {
       const name = names[at] as string;
       const result = results[at] as FetchResult;
       const followed = this.#byName.get(name);
-      // An unchanged assignment still has the state it was requested with: only steps change it, and this step is still
-      // in progress.
-      if (followed === undefined || this.#session.requested(name)?.followed !== followed) continue;
+      const requested = this.#session.requested(name);
+      if (followed === undefined || requested?.followed !== followed) continue;
+      // Only steps change an assignment's state, and this step is still in progress.
+      assert(this.#isFetched(followed), "a partition stopped fetching during its fetch");
+      assert(requested.offset === followed.offset, "a partition's fetch offset changed during its fetch");
       if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
         this.#log("warn", "Fetch offset out of range", followed, { offset: followed.offset });
         this.#enter(followed, "outOfRange");
@@ -618,6 +626,8 @@ export class FetcherCore {
   }
 
   #want(followed: Followed): void {
+    // The fetch offset acknowledges all earlier records, so they must match the leader's.
+    assert(!this.#truncating.has(followed), "a follower fetches before it has truncated its log");
     this.#session.set(followed.name, {
       followed,
       offset: followed.offset,

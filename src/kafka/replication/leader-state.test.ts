@@ -1,3 +1,4 @@
+import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { toLeaderEpoch } from "../protocol/ids.ts";
@@ -325,5 +326,30 @@ describe("an ISR change", () => {
     expect(state.expansions(5, 2000, LAG)).toEqual({ leaderEpoch: 5, isr: [1, 2, 3], zkVersion: 8 });
     expect(state.maximalIsrSize).toBe(3);
     expect(state.expansions(5, 2000, LAG)).toBeUndefined();
+  });
+});
+
+describe("assertions", () => {
+  test("stop a leader that evicts itself, or whose log shrinks", () => {
+    expect(() => leader([1, 2, 3]).eviction([1], 1)).toThrow("no follower");
+    expect(() => new Session(leader([1, 2], { endOffset: 5 }), 2).fetch(0, 4, 0)).toThrow("went back");
+  });
+
+  test("accept any ISR from the controller, and any offset from a follower", () => {
+    const broker = fc.integer({ min: 1, max: 4 });
+    const fetches = fc.array(fc.tuple(broker, fc.integer({ min: -2, max: 9 }), fc.option(fc.array(broker))));
+    const property = fc.property(fc.array(broker), fetches, (first, steps) => {
+      const state = leader(first);
+      for (const [at, [id, offset, isr]] of steps.entries()) {
+        const nowMs = at * LAG;
+        new Session(state, id).fetch(offset, 5, nowMs);
+        const proposal = state.loss(id, 3) ?? state.expansion(id, 3) ?? state.shrink(5, nowMs, LAG) ?? state.pending;
+        if (proposal !== undefined && isr !== null)
+          state.decided(proposal, { kind: "state", leaderEpoch: 5, isr, zkVersion: 8 + at });
+        state.expansions(3, nowMs, LAG);
+        expect(state.highWatermark(5, nowMs, LAG)).toBeLessThanOrEqual(5);
+      }
+    });
+    fc.assert(property);
   });
 });

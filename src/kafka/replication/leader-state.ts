@@ -1,3 +1,4 @@
+import { assert } from "../../lib/assert.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { LeaderEpoch } from "../protocol/ids.ts";
 import type { FollowerStatus } from "./leader-status.ts";
@@ -63,6 +64,8 @@ const FINAL = new Set<ErrorCode>([
  * high watermark and the pending ISR change. Only one change is pending at a time. Until it is decided, the leader uses
  * the maximal ISR: it includes replicas being added as well as replicas being removed.
  * Source: kafka/cluster/Partition.scala.
+ *
+ * It asserts only what this broker decides. A controller may send any ISR, and a follower any offset.
  */
 export class LeaderState {
   readonly epoch: LeaderEpoch;
@@ -151,6 +154,7 @@ export class LeaderState {
   fetched(broker: number, { fetchOffset, logStartOffset, leaderEndOffset, clock, nowMs }: FollowerFetchState): boolean {
     const follower = this.#followers.get(broker);
     if (follower === undefined) return false;
+    assert(leaderEndOffset >= follower.leaderEndThen, "a leader's end offset went back within its epoch");
     follower.caughtUpMs = caughtUpOf(follower);
     if (fetchOffset >= leaderEndOffset) follower.caughtUpMs = nowMs;
     else if (fetchOffset >= follower.leaderEndThen)
@@ -250,7 +254,7 @@ export class LeaderState {
       !this.#isr.includes(broker)
     )
       return undefined;
-    return (this.#pending = this.#proposal(this.#isr.filter((one) => one !== broker)));
+    return this.#propose(this.#isr.filter((one) => one !== broker));
   }
 
   followers(nowMs: number): FollowerStatus[] {
@@ -268,7 +272,7 @@ export class LeaderState {
     const isr = this.#isr.filter((broker) => !brokers.includes(broker));
     if (this.#pending !== undefined || isr.length === this.#isr.length || isr.length < sizeMin) return undefined;
     for (const broker of brokers) this.disregard(broker);
-    return (this.#pending = this.#proposal(isr));
+    return this.#propose(isr);
   }
 
   /** Forgets that the follower has been caught up. Outside the ISR, the high watermark then does not wait for it. */
@@ -294,7 +298,7 @@ export class LeaderState {
     const isr = timely.length > 1 ? timely : within(Math.max(lagMsMax, lastMsMin));
     if (isr.length === this.#isr.length) return undefined;
     // They can still be elected until the change is committed, so they stay in the maximal ISR.
-    return (this.#pending = this.#proposal(isr));
+    return this.#propose(isr);
   }
 
   /**
@@ -327,11 +331,22 @@ export class LeaderState {
   #expand(brokers: readonly number[]): IsrProposal {
     const isr = [...this.#isr, ...brokers];
     this.#maximalIsr = new Set(isr);
-    return (this.#pending = this.#proposal(isr));
+    return this.#propose(isr);
   }
 
-  #proposal(isr: readonly number[]): IsrProposal {
-    return { leaderEpoch: this.epoch, isr, zkVersion: this.#zkVersion };
+  #propose(isr: readonly number[]): IsrProposal {
+    const added = isr.filter((broker) => !this.#isr.includes(broker));
+    const removed = this.#isr.filter((broker) => !isr.includes(broker));
+    const changed = [...added, ...removed];
+    assert(this.#pending === undefined, "an ISR change was proposed while another is pending");
+    assert(changed.length > 0, "an ISR change changes nothing");
+    assert(added.length === 0 || removed.length === 0, "an ISR change both adds and removes replicas");
+    for (const broker of changed)
+      assert(this.isFollower(broker), "an ISR change concerns a broker that is no follower");
+    for (const broker of [...this.#isr, ...added])
+      assert(this.#maximalIsr.has(broker), "the maximal ISR lacks a replica that may be elected");
+    this.#pending = { leaderEpoch: this.epoch, isr, zkVersion: this.#zkVersion };
+    return this.#pending;
   }
 }
 
