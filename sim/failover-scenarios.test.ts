@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { IS_FULL } from "../test/support/harness/iterations.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { paths } from "../src/kafka/znodes/paths.ts";
-import { removeSilentBroker, sendProbe } from "../src/kafka/znodes/probes.ts";
+import { removeSilentBroker, sendLivenessProbe } from "../src/kafka/znodes/probes.ts";
 import { exists, remove, sendOne, ZkCode } from "../src/kafka/znodes/requests.ts";
 import { ZooKeeperSession } from "../src/kafka/znodes/zookeeper-session.ts";
 import { must } from "../src/lib/assert.ts";
@@ -46,7 +46,10 @@ async function delayedRemoval(s: Scenario, id: number) {
   const broker = { id, epoch: must(await statOf(paths.broker(id)), "registration").czxid };
   s.world.net.partition([s.cluster.node(id)], s.cluster.brokers);
   s.kill(id);
-  const step = removeSilentBroker(broker, must(await s.world.settle(zookeeper.run(sendProbe(broker, 9))), "probe"));
+  const step = removeSilentBroker(
+    broker,
+    must(await s.world.settle(zookeeper.run(sendLivenessProbe(broker, 9))), "probe"),
+  );
   let next = step.next();
   while (next.done !== true && next.value[0]?.op !== "multi")
     next = step.next(await s.world.settle(zookeeper.request(next.value)));

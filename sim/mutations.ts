@@ -166,7 +166,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "fast failover treats a timeout as a refused connection",
-    file: "kafka/broker/lifecycle/peer-watch.ts",
+    file: "kafka/broker/health/peers/crash-detector.ts",
     find: 'errorCode(error) === "ECONNREFUSED"',
     replace: "true",
     by: { file: "failover-scenarios", title: "a broker whose connections time out" },

@@ -6,14 +6,14 @@ export const OUTAGE_MUTATIONS = [
   {
     name: "a woken leader acknowledges its backlog",
     file: "kafka/replication/partition.ts",
-    find: "doubt?.isInDoubt(this.#leadershipStamp) !== true",
+    find: 'verdict === "acknowledge"',
     replace: "true",
     by: { file: "pause-scenarios", title: "a replaced leader that wakes without ZooKeeper" },
   },
   {
     name: "a woken leader gets its partitions back without notice",
     file: "kafka/broker/startup/failover.ts",
-    find: "context.pauses.beginDoubt()",
+    find: "context.leadership.onElectionNotice()",
     replace: "undefined",
     by: { file: "pause-scenarios", title: "no acks=1 record is lost when the woken broker" },
   },
@@ -40,7 +40,7 @@ export const OUTAGE_MUTATIONS = [
   },
   {
     name: "demotion leaves clients with the replaced leader",
-    file: "kafka/broker/health/replacement-watch.ts",
+    file: "kafka/broker/health/leadership/succession.ts",
     find: "metadata.learn(elsewhere, controllerId);",
     replace: "",
     by: "outages",

@@ -88,7 +88,7 @@ export type ControllerEvent =
   | { readonly kind: "logDirEvent" }
   | { readonly kind: "preferredElection" }
   | { readonly kind: "rebalance" }
-  /** The leaders of these partitions have had time to notice their probes. */
+  /** The leaders of these partitions have had time to read their election notices. */
   | { readonly kind: "moveLeadersBack"; readonly partitions: readonly TopicPartition[] }
   /** /admin/reassign_partitions has changed, or one of its entries may have finished. */
   | { readonly kind: "reassignmentZnode" }

@@ -4,7 +4,7 @@ import { pushAll } from "../../lib/collections/lists.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { decodePreferredElection } from "../znodes/notifications.ts";
 import { paths } from "../znodes/paths.ts";
-import { sendProbe } from "../znodes/probes.ts";
+import { sendElectionNotice } from "../znodes/probes.ts";
 import { sendAll, exists, expectCode, getData, ZkCode, type Step } from "../znodes/requests.ts";
 import { isBeingReassigned } from "../znodes/topic.ts";
 import type { ControllerContext, ControllerPartition } from "./context.ts";
@@ -18,7 +18,7 @@ import { fencedRemove } from "./zookeeper.ts";
  * Source: KafkaController.scala (processReplicaLeaderElection, checkAndTriggerAutoLeaderRebalance).
  */
 
-/** Lets a leader notice its probe, and its followers copy what it had acknowledged before. */
+/** Lets a leader read its election notice, and its followers copy what it had acknowledged before. */
 const NOTICE_MS = 500;
 
 /** Handles the creation of /admin/preferred_replica_election, and watches that path. */
@@ -52,22 +52,22 @@ export function* onRebalance(state: ControllerState): Step<void> {
   const partitions = rebalanceCandidates(context, config.leaderImbalancePerBrokerPercentage);
   context.latelyDemoted = new Set(context.faults.demoted);
   const chosen = partitions.map(({ topic, index }) => ({ topic, partition: index }));
-  if (yield* probeLeaders(state, partitions))
+  if (yield* notifyLeaders(state, partitions))
     effects.push({ kind: "startTimer", delayMs: NOTICE_MS, event: { kind: "moveLeadersBack", partitions: chosen } });
   else yield* moveLeadersBack(state, chosen);
 }
 
-/** A broker that is probed lets its acks=1 writes wait for the followers. Returns false if no leader takes probes. */
-function* probeLeaders(
+/** Returns false if no leader takes election notices. */
+function* notifyLeaders(
   { config, context }: ControllerState,
   partitions: readonly ControllerPartition[],
 ): Step<boolean> {
-  let hasProbed = false;
+  let hasNotified = false;
   for (const id of new Set(partitions.map(({ leadership }) => leadership?.leader ?? -1))) {
     const epoch = context.brokers.get(id)?.epoch;
-    if (epoch !== undefined && (yield* sendProbe({ id, epoch }, config.brokerId)) !== undefined) hasProbed = true;
+    if (epoch !== undefined && (yield* sendElectionNotice({ id, epoch }, config.brokerId))) hasNotified = true;
   }
-  return hasProbed;
+  return hasNotified;
 }
 
 /** Elects the preferred replicas of those `chosen` partitions that are still eligible. */

@@ -22,7 +22,7 @@ import type {
   IsrPort,
   IsrProposal,
   IsrSubject,
-  LeadershipDoubt,
+  LeadershipPort,
   PartitionChange,
 } from "./ports.ts";
 import { WriteProgress } from "./write-progress.ts";
@@ -60,11 +60,14 @@ export interface PartitionOptions {
   readonly lagMsMax: number;
   readonly isr: IsrPort;
   readonly demotions?: Demotions | undefined;
-  readonly doubt?: LeadershipDoubt | undefined;
+  readonly leadership?: LeadershipPort | undefined;
   readonly traffic?: BrokerTraffic;
 }
 
-/** `stopped`: not started yet, or shut down. Requests then fail with `error`. */
+/**
+ * `stopped`: not started yet, or shut down. Requests then fail with `error`. A leadership ends only in `become` or `stop`;
+ * docs/internals/failover.md lists the causes.
+ */
 type Role =
   | { readonly kind: "stopped"; readonly error: ErrorCode }
   | { readonly kind: "leader"; readonly state: LeaderState }
@@ -218,7 +221,7 @@ export class Partition implements FollowedReplica, IsrSubject {
       });
       if (!this.isLeader) this.writes = new WriteProgress();
       this.#role = { kind: "leader", state };
-      this.#leadershipStamp = this.#options.doubt?.stamp() ?? 0;
+      this.#leadershipStamp = this.#options.leadership?.stamp() ?? 0;
       this.#advance();
       this.dropLostFollowers();
     } else {
@@ -337,10 +340,12 @@ export class Partition implements FollowedReplica, IsrSubject {
    * its followers have the records, until it learns of its successor, or until the doubt is over.
    */
   confirmLeadership(requiredOffset: number): Promise<ErrorCode> | undefined {
-    const { doubt } = this.#options;
-    if (doubt?.isInDoubt(this.#leadershipStamp) !== true) return undefined;
+    const { leadership } = this.#options;
+    if (leadership === undefined) return undefined;
+    const verdict = leadership.verdict({ kind: "leaderOnly", stamp: this.#leadershipStamp });
+    if (verdict === "acknowledge") return undefined;
     return new Promise((resolve) => {
-      const stopWaiting = doubt.whenOver(() => {
+      const stopWaiting = leadership.whenSure(() => {
         cancel();
         resolve(ErrorCode.NONE);
       });

@@ -106,11 +106,19 @@ export interface ControllerSender {
   ): Promise<Decoded<A["response"]>>;
 }
 
-/** The time after a pause of this broker in which it may have been replaced as leader without knowing it. */
-export interface LeadershipDoubt {
-  /** Call when a leadership begins. One that the controller has granted since the pause is not in doubt. */
+export type Write =
+  /** acks=1, in the leadership that has this `stamp`. It is judged once it is written, and is never refused. */
+  | { readonly kind: "leaderOnly"; readonly stamp: number }
+  /** acks=all, to a partition with in-sync followers. It is judged before it is appended. */
+  | { readonly kind: "replicated" };
+
+export type WriteVerdict = "acknowledge" | "waitForFollowers" | "refuse";
+
+/** Says what to do with a write, since this broker may have been replaced as leader without knowing it. */
+export interface LeadershipPort {
+  /** Call when a leadership begins. One that the controller has granted since a doubt began is not in doubt. */
   stamp(): number;
-  isInDoubt(stamp: number): boolean;
-  /** Returns a function that cancels the call. */
-  whenOver(callback: () => void): () => void;
+  verdict(write: Write): WriteVerdict;
+  /** Calls back when the present doubt ends. Returns a function that cancels the call. */
+  whenSure(callback: () => void): () => void;
 }

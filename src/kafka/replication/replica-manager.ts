@@ -23,7 +23,7 @@ import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FollowerSessions } from "./follower-sessions.ts";
 import { LostLogs } from "./lost-logs.ts";
 import { Partition, type Demotions, type Leadership } from "./partition.ts";
-import type { Followers, IsrPort, LeadershipDoubt } from "./ports.ts";
+import type { Followers, IsrPort, LeadershipPort } from "./ports.ts";
 import type { RepairCluster, RepairConfig } from "./repair/context.ts";
 import { Repairs } from "./repair/repairs.ts";
 import type { ReplicaThrottle } from "./throttle.ts";
@@ -57,7 +57,7 @@ export interface ReplicaManagerOptions {
   readonly lagMsMax: number;
   readonly isr: IsrPort;
   readonly demotions?: Demotions;
-  readonly doubt?: LeadershipDoubt;
+  readonly leadership?: LeadershipPort;
   readonly followers: Followers;
   readonly cluster: RepairCluster;
   readonly repairs: RepairConfig;
@@ -433,7 +433,7 @@ export class ReplicaManager {
       lagMsMax,
       isr,
       demotions: this.#options.demotions,
-      doubt: this.#options.doubt,
+      leadership: this.#options.leadership,
       traffic,
     });
     this.#partitions.set(log.name, partition);

@@ -22,7 +22,8 @@ import {
 
 /**
  * The probe znodes of fast failover (docs/internals/failover.md). A broker that takes part owns one ephemeral znode for
- * its current registration. Another broker writes to it to ask whether the owner is alive, and the owner clears it.
+ * its current registration. Another broker writes to it, and the owner clears it. The write is a liveness probe or an
+ * election notice. Both look the same, so the owner answers each, and expects an election after each.
  */
 
 /** One registration of a broker. */
@@ -69,9 +70,19 @@ export function* readBrokersWith(kind: "probe" | "health"): Step<ProbedBroker[]>
 
 /**
  * Asks whether the broker is alive. Returns the version that its probe znode keeps until it answers, or undefined if
- * the znode is gone. An unanswered probe is shared, because a second write would look like an answer to the first.
+ * the znode is gone.
  */
-export function* sendProbe(broker: Incarnation, from: number): Step<number | undefined> {
+export function sendLivenessProbe(broker: Incarnation, from: number): Step<number | undefined> {
+  return writeProbe(broker, from);
+}
+
+/** Makes the broker's acks=1 writes wait for the followers for a while. Returns false if it has no probe znode. */
+export function* sendElectionNotice(broker: Incarnation, from: number): Step<boolean> {
+  return (yield* writeProbe(broker, from)) !== undefined;
+}
+
+/** An unanswered write is shared, because a second one would look like an answer to the first. */
+function* writeProbe(broker: Incarnation, from: number): Step<number | undefined> {
   for (;;) {
     const read = getData(probePath(broker));
     const { data, stat } = expectCode(read, yield* sendOne(read), ZkCode.NO_NODE);

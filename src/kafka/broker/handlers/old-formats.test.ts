@@ -53,7 +53,7 @@ class Fixture {
         ...shared,
         inSyncMin: () => 1,
         verifier: {} as PartitionVerifier,
-        membership: { isIsolated: false },
+        leadership: { verdict: () => "waitForFollowers" },
       }),
       fetchRoute({
         ...shared,

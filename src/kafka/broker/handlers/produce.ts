@@ -31,6 +31,7 @@ import {
 } from "../../records/batch.ts";
 import { checkProduceFormat, RECORD_ERRORS_MAX, type Validated } from "../../records/validate.ts";
 import type { Partition } from "../../replication/partition.ts";
+import type { LeadershipPort } from "../../replication/ports.ts";
 import {
   failedProduce,
   produceTo,
@@ -53,7 +54,7 @@ export interface ProduceServices {
   readonly producerLimit: StateLimit;
   readonly parallel: ParallelValidation;
   readonly verifier: Pick<PartitionVerifier, "verify" | "keepsOrder">;
-  readonly membership: { readonly isIsolated: boolean };
+  readonly leadership: Pick<LeadershipPort, "verdict">;
 }
 
 type PartitionResponse = Input<typeof produceResponse>["responses"][number]["partitionResponses"][number];
@@ -95,8 +96,9 @@ export function produceRoute(services: ProduceServices): Route {
     produce,
     produceRequirement,
     (request, context) => {
+      const refusesReplicated = services.leadership.verdict({ kind: "replicated" }) === "refuse";
       // After an error, the client might ask this broker for the leader again. After a disconnect it asks another.
-      if (services.membership.isIsolated && needsFollowers(request, services)) return closeConnection;
+      if (refusesReplicated && needsFollowers(request, services)) return closeConnection;
       const { connectionId } = context;
       for (const { partitionData } of request.topicData) context.pace.countWork(partitionData.length);
       const appends = new Appends(services, request, context);

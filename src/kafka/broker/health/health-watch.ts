@@ -3,7 +3,7 @@ import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { assertNever } from "../../../lib/assert.ts";
-import { formatAddress, type Address } from "../../../lib/network/address.ts";
+import type { Address } from "../../../lib/network/address.ts";
 import type { TaskGroup } from "../../../lib/async/task-group.ts";
 import type { PeerLink } from "../../client/connection/peer-link.ts";
 import { brokersWithFaults, describeFaults, type Faults } from "../../znodes/demotion-policy.ts";
@@ -19,7 +19,8 @@ import { brokerOfPath, incarnationOfPath, paths } from "../../znodes/paths.ts";
 import type { Incarnation, ProbedBroker } from "../../znodes/probes.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { HealthCore, type HealthEffect, type HealthInput } from "./health-core.ts";
-import { Pinger } from "./pinger.ts";
+import type { PeerTable } from "./peers/peer-table.ts";
+import { Pinger } from "./peers/pinger.ts";
 import type { StepFailures } from "./step-failures.ts";
 import type { HealthTiming } from "./timing.ts";
 
@@ -30,7 +31,7 @@ export interface HealthWatchOptions {
   readonly zookeeper: ZooKeeperSession;
   readonly tasks: TaskGroup;
   readonly failures: StepFailures;
-  readonly interBrokerListener: string;
+  readonly peers: PeerTable;
   readonly timing: HealthTiming;
   readonly pings: boolean;
   open(address: Address): PeerLink;
@@ -50,8 +51,6 @@ type ReadState = "current" | "reading" | "overtaken" | "due";
 /** The driver of `HealthCore`: pings the other brokers, and reads and writes the reports. See docs/internals/failover.md. */
 export class HealthWatch {
   readonly #options: HealthWatchOptions;
-  /** By broker epoch and address. */
-  readonly #peers = new Map<string, { readonly broker: Incarnation; readonly pinger: Pinger }>();
   readonly #core: HealthCore;
   readonly #settled: Alarm;
   readonly #condition: Condition;
@@ -85,11 +84,11 @@ export class HealthWatch {
   tick(elapsedMs: number, disks: Pick<Observations, "disk" | "full">): void {
     const unreachable: Incarnation[] = [];
     const reaches: Incarnation[] = [];
-    for (const { broker, pinger } of this.#peers.values()) {
-      pinger.tick(elapsedMs);
-      const { state } = pinger;
-      if (state === "silent") unreachable.push(broker);
-      else if (state === "steady") reaches.push(broker);
+    for (const { peer, detectors } of this.#options.peers.rows) {
+      detectors.pinger?.tick(elapsedMs);
+      const state = detectors.pinger?.state;
+      if (state === "silent") unreachable.push(peer);
+      else if (state === "steady") reaches.push(peer);
     }
     const observed = { ...disks, unreachable, reaches: this.#options.pings ? reaches : undefined };
     this.#step({ kind: "observed", observed });
@@ -102,7 +101,7 @@ export class HealthWatch {
     this.#leave();
     this.#settled.set(undefined);
     this.#condition.close();
-    this.#pingOnly([]);
+    this.#options.peers.closeAll("pinger");
   }
 
   #leave(): void {
@@ -166,20 +165,9 @@ export class HealthWatch {
   }
 
   #pingOnly(brokers: readonly ProbedBroker[]): void {
-    const { host, brokerId, interBrokerListener, tasks, timing } = this.#options;
-    const gone = new Map(this.#peers);
-    for (const broker of brokers) {
-      const endpoint = broker.endpoints.find(({ listenerName }) => listenerName === interBrokerListener);
-      if (broker.id === brokerId || endpoint === undefined) continue;
-      const key = `${broker.epoch}@${formatAddress(endpoint)}`;
-      if (gone.delete(key)) continue;
-      const pinger = new Pinger(this.#options.open(endpoint), { clock: host.clock, tasks, timing });
-      this.#peers.set(key, { broker, pinger });
-    }
-    for (const [key, { pinger }] of gone) {
-      pinger.close();
-      this.#peers.delete(key);
-    }
+    const { host, peers, tasks, timing } = this.#options;
+    const options = { clock: host.clock, tasks, timing };
+    peers.watchOnly("pinger", brokers, ({ address }) => new Pinger(this.#options.open(address), options));
   }
 
   #log(faults: Faults): void {

@@ -12,6 +12,8 @@ export interface HealthTiming {
   readonly settleMs: number;
   /** How long it may take until a leader that its followers cannot reach is replaced. */
   readonly handOverMs: number;
+  /** How long a broker without a ZooKeeper session must hear from no other broker before it refuses writes. */
+  readonly isolatedMs: number;
   /** After two ticks that are this far apart, the broker may have been replaced. */
   readonly pauseMs: number;
   readonly disk: DiskWatchLimits;
@@ -29,6 +31,7 @@ export function healthTiming(sessionTimeoutMs: number): HealthTiming {
     lateMs: silentMs / 2,
     settleMs,
     handOverMs: 1.5 * timeoutMs,
+    isolatedMs: (2 * silentMs) / 3,
     pauseMs: timeoutMs / 2,
     disk: { slowMs: timeoutMs / 3, stalledMs, holdMs: 2 * timeoutMs },
   };

@@ -5,7 +5,7 @@ import type { BrokerEndpoint } from "../../client/connection/controller-link.ts"
 import type { Link } from "../../client/connection/peer-link.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { controlledShutdown } from "../../protocol/messages/controlled-shutdown.ts";
-import { ping } from "../health/pinger.ts";
+import { ping } from "../health/peers/pinger.ts";
 import { IdleLimit } from "./idle-limit.ts";
 
 /** The version that inter.broker.protocol.version 2.7 uses. */

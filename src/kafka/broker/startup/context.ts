@@ -10,7 +10,7 @@ import type { Authorizer } from "../../network/authorizer.ts";
 import type { AclStore } from "../../security/acl/acl-store.ts";
 import type { Faults } from "../../znodes/demotion-policy.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
-import type { PauseWatch } from "../health/pause-watch.ts";
+import type { LeadershipGuard } from "../health/leadership/leadership-guard.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 import type { BrokerSasl } from "../security/listener-sasl.ts";
@@ -48,7 +48,7 @@ export interface StartupContext {
   /** Each phase adds the kinds of state that it keeps for clients. */
   readonly statePool: StatePool;
   readonly saturation: SaturationWatch;
-  readonly pauses: PauseWatch;
+  readonly leadership: LeadershipGuard;
   readonly membership: Readonly<Membership>;
 }
 
@@ -64,6 +64,4 @@ export interface Membership {
   /** The faults that have lasted long enough to act on, and all that are reported. */
   faults: Faults;
   reportedFaults: Faults;
-  /** Whether the broker reaches neither ZooKeeper nor another broker. */
-  isIsolated: boolean;
 }

@@ -1,9 +1,10 @@
-import { FastFailover } from "../lifecycle/fast-failover.ts";
+import { FastFailover } from "../health/peers/fast-failover.ts";
+import type { PeerTable } from "../health/peers/peer-table.ts";
 import type { StartupContext } from "./context.ts";
 import { openControlLink } from "./links.ts";
 
 /** Undefined if odradek.fast.failover.enable is false. */
-export function createFastFailover(context: StartupContext): FastFailover | undefined {
+export function createFastFailover(context: StartupContext, peers: PeerTable): FastFailover | undefined {
   const { host, log, brokerId, zookeeper, config } = context;
   if (!config.fastFailoverEnable) return undefined;
   return new FastFailover({
@@ -12,8 +13,8 @@ export function createFastFailover(context: StartupContext): FastFailover | unde
     brokerId,
     zookeeper,
     tasks: context.zookeeperTasks,
-    interBrokerListener: config.interBrokerListenerName,
-    open: (endpoint) => openControlLink(context, () => endpoint),
-    onProbed: () => context.pauses.beginDoubt(),
+    peers,
+    open: (address) => openControlLink(context, () => address),
+    onElectionNotice: () => context.leadership.onElectionNotice(),
   });
 }

@@ -13,17 +13,18 @@ import { isEmpty, NO_PARTITIONS, partitionSetOf, type PartitionSet } from "../..
 import { DirectIsrWriter } from "../health/direct-isr-writer.ts";
 import { FullBroker, type FullBrokerView } from "../health/full-broker.ts";
 import { HealthWatch } from "../health/health-watch.ts";
-import { ReplacementWatch } from "../health/replacement-watch.ts";
+import { Succession } from "../health/leadership/succession.ts";
+import type { PeerTable } from "../health/peers/peer-table.ts";
 import { StepFailures } from "../health/step-failures.ts";
 import { healthTiming } from "../health/timing.ts";
 import type { ListenerSet } from "../lifecycle/listener-set.ts";
-import { removeRegistration } from "../lifecycle/registration.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import { openControlLink } from "./links.ts";
 import type { Replication } from "./replication.ts";
 
 export interface HealthInputs {
   readonly membership: Membership;
+  readonly peers: PeerTable;
   readonly replication: Replication;
   readonly listeners: Pick<ListenerSet, "bound">;
   readonly logs: Pick<LogManager, "directories">;
@@ -38,8 +39,8 @@ export interface Health {
 
 /** Watches for the faults that end no ZooKeeper session. Without odradek.fast.failover.enable, only for a full disk. */
 export function createHealth(context: StartupContext, inputs: HealthInputs): Health {
-  const { host, log, brokerId, config, metadata, zookeeper, zookeeperTasks } = context;
-  const { membership, replication, listeners, diskWatch } = inputs;
+  const { host, log, brokerId, config, metadata, leadership, zookeeperTasks } = context;
+  const { membership, peers, replication, listeners, diskWatch } = inputs;
   const { replicas, leaders, inSyncMin } = replication;
   const timing = healthTiming(config.zookeeperSessionTimeoutMs);
   const failures = new StepFailures(host, log);
@@ -51,7 +52,7 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
     interBrokerListener: config.interBrokerListenerName,
     open: (address: Address) => openControlLink(context, () => address, { timeoutMs: timing.silentMs }),
   };
-  const replacement = new ReplacementWatch({
+  const succession = new Succession({
     ...shared,
     replicas,
     fetchWaitMs: config.replicaFetchWaitMaxMs,
@@ -75,13 +76,14 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
   };
   const health = new HealthWatch({
     ...shared,
+    peers,
     pings: config.fastFailoverEnable,
     kept: (faults) => keptPartitions(replication, brokerId, faults),
     onFaults: (faults, reported) => {
       membership.faults = faults;
       membership.reportedFaults = reported;
       membership.controller?.setFaults(faults);
-      replacement.followZooKeeper(mayMissElections(faults, brokerId));
+      succession.followZooKeeper(mayMissElections(faults, brokerId));
       evict();
     },
   });
@@ -95,7 +97,7 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
   });
   const registerAgain = (): void => {
     log.warn("The disk is full; registering again, so that the controller moves its roles");
-    zookeeperTasks.run(() => zookeeper.run(removeRegistration(brokerId, zookeeper.sessionId)).catch(failures.report));
+    succession.registerAgain();
   };
   let tickedMs = host.clock.monotonicMs();
   const tick = (): void => {
@@ -108,12 +110,11 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
     const disk = pace === "ok" && !isEmpty(full) ? "full" : pace;
     health.tick(elapsedMs, { disk, full });
     const isFull = membership.reportedFaults.full.includes(brokerId);
-    if (config.fastFailoverEnable) replacement.tick(elapsedMs, disk);
+    if (config.fastFailoverEnable) succession.tick(disk);
+    leadership.tick(elapsedMs);
     if (fullBroker.tick(elapsedMs, isFull ? view() : undefined)) registerAgain();
     evict();
     context.saturation.tick(nowMs);
-    context.pauses.tick();
-    membership.isIsolated = replacement.isIsolated;
     ticks.set(nowMs + timing.tickMs);
   };
   const ticks = new Alarm(host, tick);
@@ -121,15 +122,15 @@ export function createHealth(context: StartupContext, inputs: HealthInputs): Hea
     join: (sessionId, epoch) => {
       if (isClosed) return;
       health.join(sessionId, epoch);
-      replacement.join(sessionId);
+      leadership.join(sessionId, succession);
       tick();
     },
     close: () => {
       isClosed = true;
       ticks.set(undefined);
       health.close();
-      replacement.close();
-      context.pauses.close();
+      succession.close();
+      leadership.close();
       failures.close();
     },
   };

@@ -79,7 +79,7 @@ export function createReplication(
     logs: storage.logs,
     lagMsMax: config.replicaLagTimeMaxMs,
     isr,
-    doubt: context.pauses,
+    leadership: context.leadership,
     demotions: {
       inSyncMin,
       followersToDrop: (partition) => leaders.followersToDrop(partition, membership.faults, membership.reportedFaults),

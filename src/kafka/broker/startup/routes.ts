@@ -226,7 +226,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       producerLimit: services.logs.producers.limit,
       parallel: new ParallelValidation(host),
       verifier,
-      membership: context.membership,
+      leadership: context.leadership,
     }),
     fetchRoute(
       {

@@ -21,7 +21,8 @@ import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { NO_FAULTS } from "../../znodes/demotion-policy.ts";
 import { backupFamilies } from "../backup-metrics.ts";
-import { PauseWatch } from "../health/pause-watch.ts";
+import { LeadershipGuard } from "../health/leadership/leadership-guard.ts";
+import { PeerTable } from "../health/peers/peer-table.ts";
 import { healthTiming } from "../health/timing.ts";
 import { Advertiser } from "../lifecycle/advertiser.ts";
 import type { ListenerSet } from "../lifecycle/listener-set.ts";
@@ -115,7 +116,6 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     controller: undefined,
     faults: NO_FAULTS,
     reportedFaults: NO_FAULTS,
-    isIsolated: false,
   };
   const configs = await loadConfigs(brokerId, options, zookeeper, log, host.random);
   const statePool = new StatePool(host);
@@ -135,9 +135,10 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     membership,
     statePool,
     saturation: new SaturationWatch(options.host.cpuTimes),
-    pauses: new PauseWatch({
+    leadership: new LeadershipGuard({
       trustsRoles: options.hooks?.trustsRoles,
-      clock: host.clock,
+      asksPeers: configs.config.fastFailoverEnable,
+      host,
       log,
       brokerId,
       zookeeper,
@@ -200,8 +201,9 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     tasks: connection.tasks,
     registerAgain: (sessionId) => membership.controller?.enqueue({ kind: "newSession", sessionId }),
   });
-  const fastFailover = createFastFailover(context);
-  const health = createHealth(context, { membership, replication, listeners, logs, diskWatch });
+  const peers = new PeerTable(brokerId, context.config.interBrokerListenerName);
+  const fastFailover = createFastFailover(context, peers);
+  const health = createHealth(context, { membership, peers, replication, listeners, logs, diskWatch });
   const onRegistered = (sessionId: bigint, epoch: number): void => {
     registrationWatch.watch(sessionId, epoch);
     fastFailover?.join(epoch);

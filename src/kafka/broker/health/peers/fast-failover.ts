@@ -1,23 +1,23 @@
-import type { Host } from "../../../host/host.ts";
-import type { Logger } from "../../../host/log.ts";
-import { formatAddress } from "../../../lib/network/address.ts";
-import { isOperational, toError } from "../../../lib/error.ts";
-import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import type { PeerLink } from "../../client/connection/peer-link.ts";
-import type { Endpoint } from "../../protocol/endpoint.ts";
-import { brokerOfPath, paths } from "../../znodes/paths.ts";
+import type { Host } from "../../../../host/host.ts";
+import type { Logger } from "../../../../host/log.ts";
+import { formatAddress, type Address } from "../../../../lib/network/address.ts";
+import { isOperational, toError } from "../../../../lib/error.ts";
+import type { TaskGroup } from "../../../../lib/async/task-group.ts";
+import type { PeerLink } from "../../../client/connection/peer-link.ts";
+import { brokerOfPath, paths } from "../../../znodes/paths.ts";
 import {
   answerProbe,
   createProbe,
   readBrokersWith,
   removeProbe,
   removeSilentBroker,
-  sendProbe,
+  sendLivenessProbe,
   type Incarnation,
-} from "../../znodes/probes.ts";
-import type { Step } from "../../znodes/requests.ts";
-import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
-import { PeerWatch } from "./peer-watch.ts";
+} from "../../../znodes/probes.ts";
+import type { Step } from "../../../znodes/requests.ts";
+import { isOutage, type ZooKeeperSession } from "../../../znodes/zookeeper-session.ts";
+import { CrashDetector } from "./crash-detector.ts";
+import type { Peer, PeerTable } from "./peer-table.ts";
 
 export interface FastFailoverOptions {
   readonly host: Pick<Host, "clock" | "timers" | "fail">;
@@ -25,10 +25,10 @@ export interface FastFailoverOptions {
   readonly brokerId: number;
   readonly zookeeper: ZooKeeperSession;
   readonly tasks: TaskGroup;
-  readonly interBrokerListener: string;
-  open(endpoint: Endpoint): PeerLink;
+  readonly peers: PeerTable;
+  open(address: Address): PeerLink;
   /** Another broker may be about to take leaderships from this one. */
-  onProbed(): void;
+  onElectionNotice(): void;
 }
 
 /**
@@ -37,8 +37,6 @@ export interface FastFailoverOptions {
  */
 export class FastFailover {
   readonly #options: FastFailoverOptions;
-  /** By broker epoch and address. */
-  readonly #peers = new Map<string, PeerWatch>();
   readonly #unlisten: () => void;
   #self: Incarnation | undefined;
   #isClosed = false;
@@ -78,11 +76,12 @@ export class FastFailover {
     this.#isClosed = true;
     this.#unlisten();
     this.#leave();
-    for (const peer of this.#peers.values()) peer.close();
+    this.#options.peers.closeAll("crashDetector");
   }
 
   async #answer(self: Incarnation): Promise<void> {
-    if ((await this.#run(answerProbe(self))) === true) this.#options.onProbed();
+    // A liveness probe looks like an election notice, and may lead to elections too.
+    if ((await this.#run(answerProbe(self))) === true) this.#options.onElectionNotice();
   }
 
   #leave(): void {
@@ -92,33 +91,22 @@ export class FastFailover {
   }
 
   async #watchPeers(): Promise<void> {
-    const { brokerId, interBrokerListener } = this.#options;
     const brokers = await this.#run(readBrokersWith("probe"));
     if (brokers === undefined || this.#isClosed) return;
-    const gone = new Map(this.#peers);
-    for (const broker of brokers) {
-      const endpoint = broker.endpoints.find(({ listenerName }) => listenerName === interBrokerListener);
-      if (broker.id === brokerId || endpoint === undefined) continue;
-      const key = `${broker.epoch}@${formatAddress(endpoint)}`;
-      if (!gone.delete(key)) this.#peers.set(key, this.#watchPeer(broker, endpoint));
-    }
-    for (const [key, peer] of gone) {
-      peer.close();
-      this.#peers.delete(key);
-    }
+    this.#options.peers.watchOnly("crashDetector", brokers, (peer) => this.#detectCrash(peer));
   }
 
-  #watchPeer(broker: Incarnation, endpoint: Endpoint): PeerWatch {
+  #detectCrash(peer: Peer): CrashDetector {
     const { host, log, brokerId } = this.#options;
-    return new PeerWatch({
+    return new CrashDetector({
       host,
-      link: this.#options.open(endpoint),
-      probe: () => this.#run(sendProbe(broker, brokerId)),
+      link: this.#options.open(peer.address),
+      probe: () => this.#run(sendLivenessProbe(peer, brokerId)),
       remove: async (probeVersion) => {
-        if ((await this.#run(removeSilentBroker(broker, probeVersion))) !== true) return;
+        if ((await this.#run(removeSilentBroker(peer, probeVersion))) !== true) return;
         log.warn("Removed the registration of a dead broker", {
-          broker: broker.id,
-          reason: `${formatAddress(endpoint)} refuses connections, and the broker did not answer a probe`,
+          broker: peer.id,
+          reason: `${formatAddress(peer.address)} refuses connections, and the broker did not answer a probe`,
         });
       },
     });

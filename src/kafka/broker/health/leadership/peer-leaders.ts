@@ -1,10 +1,10 @@
-import { Backoff } from "../../../host/wait.ts";
-import type { Address } from "../../../lib/network/address.ts";
-import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import { responseOf, type PeerLink } from "../../client/connection/peer-link.ts";
-import { metadata as metadataApi } from "../../protocol/messages/metadata.ts";
-import { addressOf } from "../metadata/endpoints.ts";
-import type { LeaderNews, MetadataCache } from "../metadata/metadata-cache.ts";
+import { Backoff } from "../../../../host/wait.ts";
+import type { Address } from "../../../../lib/network/address.ts";
+import type { TaskGroup } from "../../../../lib/async/task-group.ts";
+import { responseOf, type PeerLink } from "../../../client/connection/peer-link.ts";
+import { metadata as metadataApi } from "../../../protocol/messages/metadata.ts";
+import { addressOf } from "../../metadata/endpoints.ts";
+import type { LeaderNews, MetadataCache } from "../../metadata/metadata-cache.ts";
 
 /** The newest that Kafka 2.7.1 serves. */
 const VERSION = 9;

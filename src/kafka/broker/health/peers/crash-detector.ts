@@ -1,10 +1,10 @@
-import type { Host } from "../../../host/host.ts";
-import { PeerTimeout } from "../../../host/peer-timeout.ts";
-import { Backoff, Sleeper } from "../../../host/wait.ts";
-import { errorCode, isOperational, toError } from "../../../lib/error.ts";
-import type { PeerLink } from "../../client/connection/peer-link.ts";
+import type { Host } from "../../../../host/host.ts";
+import { PeerTimeout } from "../../../../host/peer-timeout.ts";
+import { Backoff, Sleeper } from "../../../../host/wait.ts";
+import { errorCode, isOperational, toError } from "../../../../lib/error.ts";
+import type { PeerLink } from "../../../client/connection/peer-link.ts";
 
-/** How long a broker has to answer a probe. */
+/** How long a broker has to answer a liveness probe. */
 const ANSWER_MS_MAX = 300;
 /** Bounds of the time from one connection attempt to the next. It doubles until a connection outlasts the maximum. */
 const RETRY_MS_FIRST = 20;
@@ -12,7 +12,7 @@ const RETRY_MS_MAX = 5000;
 /** A dying process may reset an attempt before its port closes. After more failures, a refusal has another cause. */
 const FAILURES_MAX = 2;
 
-export interface PeerWatchOptions {
+export interface CrashDetectorOptions {
   readonly host: Pick<Host, "clock" | "timers" | "fail">;
   readonly link: PeerLink;
   /** Resolves with the version of the unanswered probe, or with undefined if none could be sent. */
@@ -21,10 +21,13 @@ export interface PeerWatchOptions {
   remove(probeVersion: number): Promise<void>;
 }
 
+/** How an attempt to hold a connection has ended. Only a "closed" one was established. */
+type Outcome = "closed" | "refused" | "failed";
+
 /** What follows from the end of a connection that was established. */
 interface Suspicion {
   /** Later attempts that were neither established nor refused. */
-  failures: number;
+  readonly failures: number;
   probeVersion: number | undefined;
 }
 
@@ -33,13 +36,13 @@ interface Suspicion {
  * dead if it then refuses a connection, ignores a probe, and refuses again. A timeout proves nothing, and nor do
  * refusals alone: a firewall may cause them for good, and sooner or later a live broker would be too busy to answer.
  */
-export class PeerWatch {
-  readonly #options: PeerWatchOptions;
+export class CrashDetector {
+  readonly #options: CrashDetectorOptions;
   readonly #sleeper: Sleeper;
   #probeTimeout: PeerTimeout | undefined;
   #isClosed = false;
 
-  constructor(options: PeerWatchOptions) {
+  constructor(options: CrashDetectorOptions) {
     this.#options = options;
     this.#sleeper = new Sleeper(options.host.timers);
     // Not awaited at shutdown, which must not wait for ZooKeeper.
@@ -62,11 +65,12 @@ export class PeerWatch {
       const beganMs = clock.monotonicMs();
       const outcome = await this.#holdConnection();
       if (this.#isClosed) return;
-      if (outcome === "closed") suspicion = { failures: 0, probeVersion: undefined };
-      else if (suspicion !== undefined && outcome === "failed") {
-        if (++suspicion.failures > FAILURES_MAX) suspicion = undefined;
-      } else if (suspicion?.probeVersion !== undefined) await this.#options.remove(suspicion.probeVersion);
-      else if (suspicion !== undefined && (await this.#probe(suspicion))) continue;
+      suspicion = suspicionAfter(outcome, suspicion);
+      if (outcome === "refused" && suspicion !== undefined) {
+        // The first refusal causes the probe, and the next one the removal.
+        if (suspicion.probeVersion !== undefined) await this.#options.remove(suspicion.probeVersion);
+        else if (await this.#probe(suspicion)) continue;
+      }
       const tookMs = clock.monotonicMs() - beganMs;
       if (tookMs > RETRY_MS_MAX) {
         backoff.reset();
@@ -89,7 +93,7 @@ export class PeerWatch {
   }
 
   /** Resolves when the connection has failed or closed. */
-  async #holdConnection(): Promise<"refused" | "failed" | "closed"> {
+  async #holdConnection(): Promise<Outcome> {
     try {
       await (await this.#options.link.connection()).whenClosed();
       return "closed";
@@ -98,4 +102,10 @@ export class PeerWatch {
       return errorCode(error) === "ECONNREFUSED" ? "refused" : "failed";
     }
   }
+}
+
+function suspicionAfter(outcome: Outcome, before: Suspicion | undefined): Suspicion | undefined {
+  if (outcome === "closed") return { failures: 0, probeVersion: undefined };
+  if (outcome === "refused" || before === undefined) return before;
+  return before.failures < FAILURES_MAX ? { ...before, failures: before.failures + 1 } : undefined;
 }

@@ -1,13 +1,13 @@
-import { must } from "../../../lib/assert.ts";
-import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import type { TopicPartition } from "../../protocol/topic-partition.ts";
-import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import { paths } from "../../znodes/paths.ts";
-import { getData, sendAfterSync } from "../../znodes/requests.ts";
-import { decodePartitionState, decodeTopic, isBeingReassigned, type LeaderAndIsr } from "../../znodes/topic.ts";
-import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
-import type { LeaderNews, MetadataCache } from "../metadata/metadata-cache.ts";
-import type { StepFailures } from "./step-failures.ts";
+import { must } from "../../../../lib/assert.ts";
+import type { TaskGroup } from "../../../../lib/async/task-group.ts";
+import type { TopicPartition } from "../../../protocol/topic-partition.ts";
+import type { ReplicaManager } from "../../../replication/replica-manager.ts";
+import { paths } from "../../../znodes/paths.ts";
+import { getData, sendAfterSync } from "../../../znodes/requests.ts";
+import { decodePartitionState, decodeTopic, isBeingReassigned, type LeaderAndIsr } from "../../../znodes/topic.ts";
+import type { ZooKeeperSession } from "../../../znodes/zookeeper-session.ts";
+import type { LeaderNews, MetadataCache } from "../../metadata/metadata-cache.ts";
+import type { StepFailures } from "../step-failures.ts";
 
 const READS_AT_ONCE = 1000;
 

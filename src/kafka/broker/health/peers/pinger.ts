@@ -1,8 +1,8 @@
-import type { Clock } from "../../../host/clock.ts";
-import type { TaskGroup } from "../../../lib/async/task-group.ts";
-import { responseOf, type Link } from "../../client/connection/peer-link.ts";
-import { apiVersions } from "../../protocol/messages/api-versions.ts";
-import type { HealthTiming } from "./timing.ts";
+import type { Clock } from "../../../../host/clock.ts";
+import type { TaskGroup } from "../../../../lib/async/task-group.ts";
+import { responseOf, type Link } from "../../../client/connection/peer-link.ts";
+import { apiVersions } from "../../../protocol/messages/api-versions.ts";
+import type { HealthTiming } from "../timing.ts";
 
 const PING = { clientSoftwareName: "", clientSoftwareVersion: "" };
 
