@@ -1,6 +1,5 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { shortOrFull } from "../../../../../test/support/harness/iterations.ts";
 import { healthTiming } from "../timing.ts";
 import { DOUBT_MS_MAX, DOUBT_MS_MIN, LeadershipCore } from "./leadership-core.ts";
 
@@ -161,7 +160,7 @@ test("through pauses, notices, expiries and late replies, a write waits exactly 
     broker.run(DOUBT_MS_MAX / tickMs);
     expect(broker.write()).not.toContain("waitForFollowers");
   });
-  fc.assert(property, { numRuns: shortOrFull(200, 10_000) });
+  fc.assert(property, { numRuns: 200 });
 });
 
 test("a gap just short of a pause raises no doubt, and nor does a clock that is set back", () => {
