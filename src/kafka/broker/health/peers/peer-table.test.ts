@@ -44,3 +44,11 @@ test("a peer has one row, until its last detector is closed", () => {
   table.closeAll("crashDetector");
   expect([events, ids()]).toEqual([["close crashDetector 2"], []]);
 });
+
+test("rows are in the order in which their pingers started", () => {
+  const { watchOnly, ids } = setUp();
+  watchOnly("crashDetector", broker(2), broker(3));
+  watchOnly("pinger", broker(3));
+  watchOnly("pinger", broker(2), broker(3));
+  expect(ids()).toEqual([3, 2]);
+});

@@ -36,6 +36,7 @@ export class PeerTable {
     this.#interBrokerListener = interBrokerListener;
   }
 
+  /** In the order in which their pingers started, which is also their order in this broker's health report. */
   get rows(): Iterable<Row> {
     return this.#rows.values();
   }
@@ -49,6 +50,8 @@ export class PeerTable {
     const unlisted = new Set(this.#rows.values());
     for (const peer of this.#peersAmong(brokers)) {
       const row: Row = this.#rows.get(keyOf(peer)) ?? { peer, detectors: {} };
+      // A new pinger moves its row to the end.
+      if (kind === "pinger" && row.detectors.pinger === undefined) this.#rows.delete(keyOf(peer));
       this.#rows.set(keyOf(peer), row);
       row.detectors[kind] ??= start(peer);
       unlisted.delete(row);
