@@ -2,6 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
+import { WORK_KINDS } from "../../host/scheduler/work-kinds.ts";
 import { nextTurn } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, isOperational, settled, toError } from "../../lib/error.ts";
@@ -22,7 +23,7 @@ import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FollowerSessions } from "./follower-sessions.ts";
 import { LostLogs } from "./lost-logs.ts";
 import { Partition, type Demotions, type Leadership } from "./partition.ts";
-import type { Followers, IsrPort, LeadershipDoubt } from "./ports.ts";
+import type { Followers, IsrPort, LeadershipPort } from "./ports.ts";
 import type { RepairCluster, RepairConfig } from "./repair/context.ts";
 import { Repairs } from "./repair/repairs.ts";
 import type { ReplicaThrottle } from "./throttle.ts";
@@ -43,7 +44,7 @@ const NO_EPOCH = -1;
  * Logs are created and deleted concurrently so that they share disk waits; the limit keeps the event loop responsive.
  */
 const LOGS_AT_ONCE = 100;
-const ROLES_PER_TURN = 1000;
+const ROLES_PER_TURN = WORK_KINDS.roleChanges.itemsEach;
 
 export interface ReplicaManagerOptions {
   readonly host: Host;
@@ -56,7 +57,7 @@ export interface ReplicaManagerOptions {
   readonly lagMsMax: number;
   readonly isr: IsrPort;
   readonly demotions?: Demotions;
-  readonly doubt?: LeadershipDoubt;
+  readonly leadership?: LeadershipPort;
   readonly followers: Followers;
   readonly cluster: RepairCluster;
   readonly repairs: RepairConfig;
@@ -432,7 +433,7 @@ export class ReplicaManager {
       lagMsMax,
       isr,
       demotions: this.#options.demotions,
-      doubt: this.#options.doubt,
+      leadership: this.#options.leadership,
       traffic,
     });
     this.#partitions.set(log.name, partition);
