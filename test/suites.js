@@ -209,7 +209,7 @@ export const SUITES = [
     releaseFiles: [
       "test/interop/{client-{matrix,formats},{consumer-protocol,share,registry,zookeeper-ensemble}-clients}.test.ts",
       "test/interop/{streams,sasl,tls,acls,quotas}.test.ts",
-      "test/interop/{exchanged-directories,share-storage,mixed-cluster,zookeeper-ensemble}.test.ts",
+      "test/interop/{exchanged-directories,share-storage,mixed-{cluster,failover},transactions-smoke,zookeeper-ensemble}.test.ts",
     ],
     // Half of their time is spent waiting for sessions to expire.
     vitest: { maxWorkers: 2, testTimeout: 300_000 },
@@ -257,7 +257,7 @@ export const SUITES = [
     name: "servers",
     about: "the guide and odradek deploy on bare servers, from upgrades to the way to Kafka 4",
     files: ["test/servers/**/*.test.ts"],
-    releaseFiles: ["test/servers/{guide,deploy-upgrade}.test.ts"],
+    releaseFiles: ["test/servers/{guide,deploy-{upgrade,adopt,engine},disaster}.test.ts"],
     // It saturates the machine.
     release: ["suite_as_root servers test/servers/peak-load.test.ts"],
     vitest: { testTimeout: 900_000, hookTimeout: 600_000 },

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { serverTarball } from "../support/deploy/server-tarball.ts";
+import { IS_FULL } from "../support/harness/iterations.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
@@ -52,7 +53,7 @@ describe.runIf(missing === undefined)("a cluster that was set up by hand", () =>
     await site.expectClientProgress();
   });
 
-  test("gets Apache's programs back on a node where the other engine does not start", async () => {
+  test.runIf(IS_FULL)("gets Apache's programs back on a node where the other engine does not start", async () => {
     const site = deployment();
     const revert = site.edit((file) =>
       Object.assign(file, { engine: "odradek", tarball: undefined, environment: FATAL_ENVIRONMENT }),

@@ -3,6 +3,7 @@ import { dirname, join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import { RCLONE_ENVIRONMENT, startS3 } from "../support/clusters/s3-server.ts";
+import { IS_FULL, shortOrFull } from "../support/harness/iterations.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { eventually, ServerProcess } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
@@ -19,7 +20,8 @@ const blocksOf = (title: string): string[] =>
   Array.from(section(title).matchAll(/```\w+\n(.*?)\n *```/gs), ([, code]) => code!);
 const [BACKUP_SECTION = "", DEPLOY = ""] = blocksOf("Schedule backups");
 const [RESCUE = "", CHECK = ""] = blocksOf("Bring the cluster back");
-const KEPT_FILES = section("What you must keep").match(/(?<=^\| `)[^`]+/gm)!;
+/** The short form's cluster is secure from its start, so it needs no servers.json. */
+const KEPT_FILES = section("What you must keep").match(/(?<=^\| `)[^`]+/gm)!.filter((name) => IS_FULL || !name.endsWith("/servers.json"));
 /** The only departure from the page, whose timer is hourly. */
 const QUICK_SCHEDULE = { schedule: "*:*:0/20", maxAge: "3h" };
 
@@ -30,7 +32,7 @@ const SHOP = "shop";
 const KCAT = `kcat -F ${SHOP}/kafka.properties`;
 const PYTHON = "/usr/bin/python3";
 /** A cluster that is secured while it runs serves TLS on the port after the one in cluster.yaml. */
-const BOOTSTRAP = ADDRESSES.map((address) => `${address}:9093`).join();
+const BOOTSTRAP = ADDRESSES.map((address) => `${address}:${shortOrFull(9092, 9093)}`).join();
 const JOBS = ["ledger-1", "ledger-2", "ledger-3"];
 const SLOW_MS = 120_000;
 
@@ -123,12 +125,17 @@ describe.runIf(missing === undefined)("the drill of disaster.md", () => {
   let processed: string[][];
   let lostBackup: { folder: string; files: string[] };
 
-  test("a running cluster is secured", async () => {
+  test("a cluster is deployed", async () => {
     const site = deployment();
     site.env = { ...site.env, ...RCLONE_ENVIRONMENT };
     await site.init();
     site.edit((file) => (file.settings = { "log.cleaner.backoff.ms": 500 }));
-    await site.deploy();
+    if (!IS_FULL) site.edit((file) => Object.assign(file, { security: true, registry: true }));
+    expect(await site.deploy()).toMatchObject({ ok: true, changed: true });
+  });
+
+  test.runIf(IS_FULL)("it is secured while it runs", async () => {
+    const site = deployment();
     site.edit((file) => (file.security = true));
     await site.deploy();
     site.edit((file) => (file.registry = true));
