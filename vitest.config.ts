@@ -2,7 +2,7 @@ import { defineConfig } from "vitest/config";
 import { LogReporter } from "./test/runner/log-reporter.ts";
 import { LongestFirst } from "./test/runner/longest-first.ts";
 import { ownNetworkPool } from "./test/runner/own-network-pool.ts";
-import { ONLY_AS_RELEASED, projectsOf, SUITES } from "./test/suites.js";
+import { isQueued, projectsOf, queuedPart, SUITES } from "./test/suites.js";
 
 // Tests, and the commands that they start, must never reach the cluster of the developer's profile.
 process.env["ODRADEK_PROFILE"] = "none";
@@ -13,19 +13,19 @@ const experimental = { fsModuleCache: true };
 /** Tests of real servers wait for part of their time. Three of them at once saturate two cores. */
 const RELEASE_WORKERS = 2;
 
-/** One suite after another. */
+/** The suites of `npm test` together, and then one suite after another. */
 function allProjects() {
-  return SUITES.flatMap((suite) => {
-    const groupOrder = 1 + SUITES.findIndex(({ name }) => name === (suite.beside ?? suite.name));
+  return SUITES.flatMap((suite, index) => {
+    const groupOrder = suite.files?.quick === undefined ? 1 + index : 1;
     return projectsOf(suite).map((project) => ({ ...project, sequence: { groupOrder } }));
   });
 }
 
 /** With `--mode release`: the files that .ci/release runs on real processes, in one queue. */
 function releaseProjects() {
-  return SUITES.flatMap((suite) => projectsOf({ ...suite, files: suite.releaseFiles })).map((project) => ({
+  const projects = SUITES.filter(isQueued).map(queuedPart).flatMap(projectsOf);
+  return projects.map((project) => ({
     ...project,
-    exclude: ONLY_AS_RELEASED,
     pool: ownNetworkPool,
     maxWorkers: RELEASE_WORKERS,
     maxConcurrency: 1,

@@ -1,16 +1,15 @@
 // Prints one round of commands for .ci/soak, in random order. Each has its seed, and so repeats its run.
 //   seeds   each world of the simulation, some fuzzers and property tests, and a deliberate bug that needs a lucky seed
 //   tests   each test file that .ci/release leaves out or shortens
-import { execFileSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { relative } from "node:path";
 import process from "node:process";
 import { MUTATIONS } from "../dist/sim/mutations.js";
 import { WORLDS } from "../dist/sim/worlds.js";
 import { Prng } from "../dist/src/lib/prng.js";
 import { shellWord } from "../dist/src/lib/text/shell-word.js";
-import { SUITES, WINDOWS_WORLDS } from "../test/suites.js";
+import { testFiles } from "../test/runner/test-files.js";
+import { isQueued, WINDOWS_WORLDS } from "../test/suites.js";
 
 const SEEDED_FILES_PER_ROUND = 10;
 
@@ -19,13 +18,11 @@ const random = new Prng(newSeed());
 // Without --bail, vitest reports a failure only at the file's end, which may come after the soak's.
 const runFile = ({ path }) => `ODRADEK_TEST_FULL=1 ODRADEK_TEST_SEED=${newSeed()} npm run suite -- ${path} --bail=1`;
 
-function testFiles(...options) {
-  const args = ["node_modules/vitest/vitest.mjs", "list", "--filesOnly", ...options, "--json"];
-  return JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" })).map(({ file, projectName }) => {
-    const source = readFileSync(file, "utf8");
+function describedFiles() {
+  return testFiles().map((file) => {
+    const source = readFileSync(file.path, "utf8");
     return {
-      path: relative(".", file),
-      suite: SUITES.find(({ name }) => projectName.startsWith(name)),
+      ...file,
       isSeeded: /"fast-check"|harness\/seed\.ts"/.test(source),
       hasFullForm: source.includes('harness/iterations.ts"'),
     };
@@ -34,7 +31,7 @@ function testFiles(...options) {
 
 function seeds() {
   const worlds = [...WORLDS.keys(), ...WINDOWS_WORLDS.map((world) => `${world} --windows`)];
-  const seeded = testFiles().filter(({ isSeeded, path }) => isSeeded && !path.startsWith("test/"));
+  const seeded = describedFiles().filter(({ isSeeded, path }) => isSeeded && !path.startsWith("test/"));
   const mutation = random.pick(MUTATIONS.filter(({ by }) => typeof by === "string"));
   return [
     ...worlds.map((world) => `node dist/sim/main.js --world ${world} --seed ${newSeed()}`),
@@ -44,10 +41,10 @@ function seeds() {
 }
 
 function tests() {
-  const inRelease = new Set(testFiles("--mode", "release").map(({ path }) => path));
-  const isLeftOut = ({ suite, path }) => suite.releaseFiles !== undefined && !inRelease.has(path);
+  const inRelease = new Set(testFiles(["--mode=release"]).map(({ path }) => path));
+  const isLeftOut = ({ suite, path }) => isQueued(suite) && !inRelease.has(path);
   const drawsRealFaults = ({ isSeeded, path }) => isSeeded && path.startsWith("test/");
-  return testFiles()
+  return describedFiles()
     .filter((file) => isLeftOut(file) || file.hasFullForm || drawsRealFaults(file))
     .map(runFile);
 }

@@ -1,9 +1,10 @@
 // Prints test/suites.js for the shell scripts and the workflows.
 //   FIELD [NAME...]    the values of that field in those stages, or in all, one a line
+//   TIER [NAME...]     their commands for that tier
 //   --list             each stage with what it tests and needs
 //   --jobs OCCASION    a workflow's matrix for a change, a release or the night
 import process from "node:process";
-import { SUITES } from "../test/suites.js";
+import { patternsOf, SUITES, TIERS } from "../test/suites.js";
 
 const [what, ...names] = process.argv.slice(2);
 const stages = SUITES.filter(({ name, minutes }) => minutes && (names.length === 0 || names.includes(name)));
@@ -27,6 +28,8 @@ function lines() {
       const needs = [root && "root or sudo", conda && "micromamba"].filter(Boolean);
       return `${name.padEnd(12)}${about}${needs.map((need) => `; needs ${need}`).join("")}`;
     });
+  if (Object.hasOwn(TIERS, what)) return stages.flatMap(({ commands }) => commands?.[what] ?? []);
+  if (what === "files") return stages.flatMap(({ files = {} }) => patternsOf(files));
   return new Set(stages.flatMap((stage) => stage[what] ?? []));
 }
 

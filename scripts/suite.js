@@ -1,27 +1,73 @@
-// Builds if needed, and runs the suites that are named. The other arguments go to vitest.
+// Runs the suites and files that are named, after a build if one is needed, or prints which check runs them.
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import process from "node:process";
-import { SUITES } from "../test/suites.js";
+import { testFiles } from "../test/runner/test-files.js";
+import { SUITES, TIERS } from "../test/suites.js";
 
 const suites = SUITES.filter(({ files }) => files !== undefined);
-const USAGE = `Usage: npm run suite -- [NAME...] [PATH...] [OPTIONS OF VITEST]
+const columns = (...cells) =>
+  cells
+    .map((cell) => cell.padEnd(13))
+    .join("")
+    .trimEnd();
+const describeTiers = (tiers) => tiers.map((tier) => columns(tier, `runs in ${TIERS[tier]}`)).join("\n");
+const USAGE = `Usage: npm run suite -- [--which] [--tier=TIER] [NAME...] [PATH...] [OPTIONS OF VITEST]
 
-${suites.map(({ name, about, root }) => `${name.padEnd(12)}${about}${root ? "; needs root" : ""}`).join("\n")}`;
+--which      print each file's tier and suite, and run nothing
+--tier=TIER  select only the files of that tier
 
-const args = process.argv.slice(2);
-const firstOther = args.findIndex((arg) => !/^\w+$/.test(arg));
-const names = firstOther === -1 ? args : args.slice(0, firstOther);
-const unknown = names.find((name) => !suites.some((suite) => suite.name === name));
+Suites:
+${suites.map(({ name, about, root }) => columns(name, `${about}${root ? "; needs root" : ""}`)).join("\n")}
 
-if (unknown !== undefined) {
-  console.error(`There is no suite named "${unknown}".\n${USAGE}`);
-  process.exitCode = 2;
-} else if (args.length === 0 || args[0] === "--list" || args[0] === "--help") {
-  console.log(USAGE);
-} else {
+Tiers:
+${describeTiers(Object.keys(TIERS))}`;
+
+function refuse(problem) {
+  console.error(`${problem}\n${USAGE}`);
+  return 2;
+}
+
+/** Splits the arguments before the first one that does not match. */
+function splitAfter(pattern, args) {
+  const end = args.findIndex((arg) => !pattern.test(arg));
+  return end === -1 ? [args, []] : [args.slice(0, end), args.slice(end)];
+}
+
+function runVitest(args) {
   const options = { cwd: join(import.meta.dirname, ".."), stdio: "inherit" };
   const node = (...command) => spawnSync(process.execPath, command, options).status ?? 1;
-  const selection = [...names.map((name) => `--project=${name}*`), ...args.slice(names.length)];
-  process.exitCode = node("scripts/build-if-needed.js") || node("node_modules/vitest/vitest.mjs", "run", ...selection);
+  return node("scripts/build-if-needed.js") || node("node_modules/vitest/vitest.mjs", "run", ...args);
 }
+
+function printTiers(files) {
+  const rows = files.map(({ tier, suite, path }) => columns(tier, suite.name, path)).toSorted();
+  const tiers = Object.keys(TIERS).filter((tier) => files.some((file) => file.tier === tier));
+  console.log(`${columns("TIER", "SUITE", "FILE")}\n${rows.join("\n")}\n\n${describeTiers(tiers)}`);
+  return 0;
+}
+
+function main(args) {
+  if (args.length === 0 || args[0] === "--list" || args[0] === "--help") {
+    console.log(USAGE);
+    return 0;
+  }
+  const onlyPrints = args.includes("--which");
+  const tierOption = args.find((arg) => /^--tier(=|$)/.test(arg));
+  const tier = tierOption?.slice("--tier=".length);
+  if (tier !== undefined && !Object.hasOwn(TIERS, tier)) return refuse(`"${tierOption}" names no tier.`);
+
+  const others = args.filter((arg) => arg !== "--which" && arg !== tierOption);
+  const [names, forVitest] = splitAfter(/^\w+$/, others);
+  const unknown = names.find((name) => !suites.some((suite) => suite.name === name));
+  if (unknown !== undefined) return refuse(`There is no suite named "${unknown}".`);
+  const projects = names.map((name) => `--project=${name}*`);
+  if (!onlyPrints && tier === undefined) return runVitest([...projects, ...forVitest]);
+
+  const [paths, options] = splitAfter(/^[^-]/, forVitest);
+  const files = testFiles([...projects, ...paths]).filter((file) => tier === undefined || file.tier === tier);
+  if (files.length === 0) return refuse(`No test file matches: ${args.join(" ")}`);
+  return onlyPrints ? printTiers(files) : runVitest([...projects, ...files.map(({ path }) => path), ...options]);
+}
+
+process.exitCode = main(process.argv.slice(2));

@@ -1,47 +1,55 @@
 // The one list of suites. vitest.config.ts, npm run suite, the scripts in .ci and the workflows read it.
 
+/** Every test file has one tier, which says what runs it. `npm run suite -- --which` prints them. */
+export const TIERS = {
+  quick: "npm test, .ci/run, .ci/release and .ci/full",
+  gate: ".ci/run, .ci/release and .ci/full",
+  release: ".ci/release and .ci/full",
+  // For slow black-box tests, whose two versions would take too long.
+  promised: ".ci/full, while .ci/release runs the newest release's version of the file",
+  full: ".ci/full",
+};
+
+export const isWildcard = (pattern) => pattern.includes("*");
+/** The patterns of all tiers. */
+export const patternsOf = (files) => Object.values(files).flat();
+
 /** Tests that repeat a run for every seed, disk operation or bit, or are otherwise too slow for `npm test`. */
-const EXHAUSTIVE_IN_GATE = [
-  "src/backup/{faults,metadata,prune/{proof,prune},remote/remote}.test.ts",
-  "src/kafka/share/share-window.test.ts",
-  "src/cli/{odradek/health/verify,deploy/move-replicas}.test.ts",
-  "src/deploy/plan/member-change.test.ts",
-  "src/host/sim/power-loss.test.ts",
-  "src/kafka/broker/{fuzz,outage,repair-{faults,cost}}.test.ts",
-  "src/kafka/log/{cleaner/{cleaner,cleaner.property,crash},recovery/{corruption,recovery},manager/log-manager}.test.ts",
-  "src/kafka/{replication/fetcher-core,coordinators/group/group-core}.property.test.ts",
-  "src/zookeeper/quorum/election/{simulation,election.property}.test.ts",
-  "src/zookeeper/{store/store,quorum/zab/zab,server/fuzz,tree/operations}.test.ts",
-];
-/** Slow tests of limits, of reports, of rare procedures and of combinations of options. */
-const EXHAUSTIVE_IN_RELEASE = [
-  "src/admin/{rebalance/plan,doctor/check-memory,health/{hung-servers,agreement}}.test.ts",
-  "src/backup/{limits,age-report,prune/snapshots}.test.ts",
-  "src/cli/odradek/{failures,waits,maintenance/{rebalance,rebalance-faults}}.test.ts",
-  "src/cli/{kafka/perf-tests,records/{selection,share-consume}}.test.ts",
-  "src/console/monitor/monitor.test.ts",
-  "src/restore/{repeat,advice}.test.ts",
-  "src/deploy/{security/stages,kraft/kraft,engine/full-stop}.test.ts",
-  "src/kafka/broker/{request-bounds,producer-memory,coordinator-memory,state-growth,state-limits,limits}.test.ts",
-  "src/kafka/broker/{many-topics,share-fetch/share-memory}.test.ts",
-  "src/schemas/{readable,worker,protobuf/indexes}.test.ts",
-  "src/zookeeper/server/{request-bounds,state-growth}.test.ts",
-];
-const EXHAUSTIVE = [...EXHAUSTIVE_IN_GATE, ...EXHAUSTIVE_IN_RELEASE];
+const EXHAUSTIVE = {
+  gate: [
+    "src/backup/{faults,metadata,prune/{proof,prune},remote/remote}.test.ts",
+    "src/kafka/share/share-window.test.ts",
+    "src/cli/{odradek/health/verify,deploy/move-replicas}.test.ts",
+    "src/deploy/plan/member-change.test.ts",
+    "src/host/sim/power-loss.test.ts",
+    "src/kafka/broker/{fuzz,outage,repair-{faults,cost}}.test.ts",
+    "src/kafka/log/{cleaner/{cleaner,cleaner.property,crash},recovery/{corruption,recovery},manager/log-manager}.test.ts",
+    "src/kafka/{replication/fetcher-core,coordinators/group/group-core}.property.test.ts",
+    "src/zookeeper/quorum/election/{simulation,election.property}.test.ts",
+    "src/zookeeper/{store/store,quorum/zab/zab,server/fuzz,tree/operations}.test.ts",
+  ],
+  // Slow tests of limits, of reports, of rare procedures and of combinations of options.
+  release: [
+    "src/admin/{rebalance/plan,doctor/check-memory,health/{hung-servers,agreement}}.test.ts",
+    "src/backup/{limits,age-report,prune/snapshots}.test.ts",
+    "src/cli/odradek/{failures,waits,maintenance/{rebalance,rebalance-faults}}.test.ts",
+    "src/cli/{kafka/perf-tests,records/{selection,share-consume}}.test.ts",
+    "src/console/monitor/monitor.test.ts",
+    "src/restore/{repeat,advice}.test.ts",
+    "src/deploy/{security/stages,kraft/kraft,engine/full-stop}.test.ts",
+    "src/kafka/broker/{request-bounds,producer-memory,coordinator-memory,state-growth,state-limits,limits}.test.ts",
+    "src/kafka/broker/{many-topics,share-fetch/share-memory}.test.ts",
+    "src/schemas/{readable,worker,protobuf/indexes}.test.ts",
+    "src/zookeeper/server/{request-bounds,state-growth}.test.ts",
+  ],
+};
 /** Most of their tests start a broker or a cluster. */
 const INTEGRATION = [
   "src/{admin,backup,cli,cluster,console,deploy,node,recover,registry,restore}/**/*.test.ts",
   "src/kafka/{broker,log/recovery}/**/*.test.ts",
 ];
-/** Each runs the first seeds of a world. */
-const WORLD_TESTS = "sim/{nodes,cluster,groups,queues,backups,ensemble}.test.ts";
-/** It repeats other scenarios with the file rules of Windows. */
-const WINDOWS_SCENARIOS = "sim/windows-scenarios.test.ts";
-const LONG_SCENARIOS = [
-  "sim/{operator,recover,moves,registry,address,full-disk,groups,outage,keep-offsets}-scenarios.test.ts",
-  "sim/{admin,consumer-group,share-group,wide}-scenarios.test.ts",
-  "sim/{hostile-requests,large-topics,missing-files-repair,zookeeper-outages,zookeeper-read-only}.test.ts",
-];
+/** It saturates the machine, so it runs alone. */
+const PEAK_LOAD = "test/servers/peak-load.test.ts";
 
 /** kcat, Apache's servers and the Java client, which Maven fetches and a JDK runs from source. */
 const PEERS = ["kcat", "zookeeper", "python3-confluent-kafka", "maven", "default-jdk-headless", "unzip", "procps"];
@@ -66,42 +74,22 @@ export const WINDOWS_WORLDS = ["nodes", "operators", "backups"];
 const FIXED_SEED = "test/runner/fixed-seed.ts";
 const LINTERS = ["actionlint", "shellcheck .ci/{common,steps,run,release,soak,full} test/runner/own-network"];
 
-/** Slow black-box tests that .ci/release runs only once, in the newest release's version. */
-export const ONLY_AS_RELEASED = [
-  "test/console/record-formats.test.ts",
-  "test/console/topics-records-groups-transactions.test.ts",
-  "test/containers/chart-backup.test.ts",
-  "test/install/examples.test.ts",
-];
-
-/** .ci/release starts these first. */
-export const LONGEST_IN_RELEASE = [
-  "test/promise/releases.test.ts",
-  "test/twins/twins.test.ts",
-  "test/interop/client-matrix.test.ts",
-];
-
 /**
- * about         what it tests
- * files         its test files, less those in `except`; a test file is in exactly one suite
- * isolated      if given, only these files get a process each, and the others share their workers, which halves their time
- * vitest        options for its files; by default they run one at a time
- * beside        the suite whose queue its files join, instead of running after it
- * minutes       the time limit of its job in the workflows; a suite without one is a part of .ci/run, not a stage
- * root          whether .ci/full runs its files as root
- * packages      what it needs from Debian; `conda` names environments from conda-forge, and `setup` functions of .ci/common
- * gate          the commands that are its part of .ci/run
- * sweeps        more commands of .ci/run, which use the time that its other steps leave idle
- * releaseFiles  its files in the queue of .ci/release, where several run at once
- * release       its other commands in .ci/release. The simulation's run beside that queue, and the others after it
- * full          the commands that .ci/full runs after its files
+ * about     what it tests
+ * files     its test files by tier, less those in `except`. A file that no tier names has the tier with the wildcard
+ * isolated  if given, only these files get a process each, and the others share their workers, which halves their time
+ * vitest    options for its files; by default they run one at a time
+ * minutes   the time limit of its job in the workflows; a suite without one is a part of .ci/run, not a stage
+ * root      whether .ci/full runs its files as root
+ * packages  what it needs from Debian; `conda` names environments from conda-forge, and `setup` functions of .ci/common
+ * commands  its steps in .ci/run (gate), in .ci/release apart from the queue, and in .ci/full after its files
  */
 export const SUITES = [
   {
     name: "unit",
     about: "cores and their drivers on the simulated host, house rules, and recorded bytes",
-    files: ["{src,bench,test/house,test/golden}/**/*.test.ts"],
-    except: [...INTEGRATION, ...EXHAUSTIVE],
+    files: { quick: ["{src,bench,test/house,test/golden}/**/*.test.ts"] },
+    except: [...INTEGRATION, ...patternsOf(EXHAUSTIVE)],
     // They use this machine or replace modules.
     isolated: [
       "src/host/{real,tls}/**/*.test.ts",
@@ -113,15 +101,14 @@ export const SUITES = [
   {
     name: "e2e",
     about: "the built programs, with real sockets and npm's clients",
-    files: ["test/e2e/**/*.test.ts"],
+    files: { quick: ["test/e2e/**/*.test.ts"] },
     vitest: { maxWorkers: "100%" },
-    beside: "unit",
   },
   {
     name: "integration",
     about: "whole brokers, commands, backups and deploy, mostly on the simulated host",
-    files: INTEGRATION,
-    except: EXHAUSTIVE,
+    files: { gate: INTEGRATION },
+    except: patternsOf(EXHAUSTIVE),
     isolated: [
       "src/cluster/**/*.test.ts",
       "src/cli/{deploy/sudo-password,io/output,server/process,odradek/{servers/init,subject}}.test.ts",
@@ -134,8 +121,7 @@ export const SUITES = [
     minutes: 30,
     packages: [...PEERS, "git", "lz4"],
     setup: ["find_chromium", "find_node24"],
-    gate: ["suite integration"],
-    full: [".ci/run"],
+    commands: { gate: ["suite integration --tier=gate"], full: [".ci/run"] },
   },
   {
     name: "exhaustive",
@@ -144,43 +130,55 @@ export const SUITES = [
     isolated: ["src/deploy/plan/member-change.test.ts", "src/cli/kafka/perf-tests.test.ts"],
     vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%" },
     minutes: 45,
-    gate: [`suite exhaustive ${EXHAUSTIVE_IN_GATE.join(" ")}`],
-    release: [`suite exhaustive ${EXHAUSTIVE_IN_RELEASE.join(" ")}`],
+    commands: { gate: ["suite exhaustive --tier=gate"], release: ["suite exhaustive --tier=release"] },
   },
   {
     name: "simulation",
     about: "scripted incidents, random faults and deliberate bugs in the simulation",
-    files: ["sim/**/*.test.ts"],
-    isolated: [WINDOWS_SCENARIOS],
+    files: {
+      gate: ["sim/**/*.test.ts"],
+      release: [
+        "sim/{cluster,ensemble}.test.ts",
+        "sim/{operator,recover,moves,registry,address,full-disk,groups,outage,keep-offsets}-scenarios.test.ts",
+        "sim/{admin,consumer-group,share-group,wide}-scenarios.test.ts",
+        "sim/{hostile-requests,large-topics,missing-files-repair,zookeeper-outages,zookeeper-read-only}.test.ts",
+      ],
+      full: ["sim/{nodes,groups,queues,backups,windows-scenarios}.test.ts"],
+    },
+    isolated: ["sim/windows-scenarios.test.ts"],
     vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%", testTimeout: 600_000 },
     minutes: 300,
-    gate: [`suite_except sim ${WORLD_TESTS} ${WINDOWS_SCENARIOS} ${LONG_SCENARIOS.join(" ")}`],
-    release: [
-      // At the lowest priority, a test can take many times its usual time.
-      `suite simulation sim/{cluster,ensemble}.test.ts ${LONG_SCENARIOS.join(" ")} --testTimeout=3600000`,
-      ...["nodes", "groups", "queues", "backups"].map((world) => `${SWEEP} --world ${world} --seed 2..3`),
-      ...["operators", "outages", "recoveries", "twins"].map((world) => `${SWEEP} --world ${world} --sweep 4`),
-      `${SWEEP} --windows`,
-      "node dist/sim/main.js --mutations --scripted",
-    ],
-    sweeps: ["node dist/sim/main.js --seed 1"],
-    full: [
-      `${SWEEP} --seed 2..120`,
-      `${SWEEP} --world operators --sweep 60`,
-      ...WINDOWS_WORLDS.map((world) => `${SWEEP} --windows --world ${world} --sweep 20`),
-      `${SWEEP} --world queues --sweep 200`,
-      `${SWEEP} --world backup-year --sweep 4`,
-      `${SWEEP} --world recoveries --sweep 100`,
-      `${SWEEP} --world outages --sweep 200`,
-      `${SWEEP} --world twins --sweep 100`,
-      "node dist/sim/main.js --mutations",
-    ],
+    commands: {
+      gate: ["suite simulation --tier=gate"],
+      release: [
+        // At the lowest priority, a test can take many times its usual time.
+        "suite simulation --tier=release --testTimeout=3600000",
+        ...["nodes", "groups", "queues", "backups"].map((world) => `${SWEEP} --world ${world} --seed 2..3`),
+        ...["operators", "outages", "recoveries", "twins"].map((world) => `${SWEEP} --world ${world} --sweep 4`),
+        `${SWEEP} --windows`,
+        "node dist/sim/main.js --mutations --scripted",
+      ],
+      full: [
+        `${SWEEP} --seed 2..120`,
+        `${SWEEP} --world operators --sweep 60`,
+        ...WINDOWS_WORLDS.map((world) => `${SWEEP} --windows --world ${world} --sweep 20`),
+        `${SWEEP} --world queues --sweep 200`,
+        `${SWEEP} --world backup-year --sweep 4`,
+        `${SWEEP} --world recoveries --sweep 100`,
+        `${SWEEP} --world outages --sweep 200`,
+        `${SWEEP} --world twins --sweep 100`,
+        "node dist/sim/main.js --mutations",
+      ],
+    },
   },
   {
     name: "system",
     about: "odradek up, full disks, directories of earlier releases, the console in Chromium, and Prometheus",
-    files: ["test/{system,console,monitoring}/**/*.test.ts"],
-    releaseFiles: ["test/{system,console,monitoring}/**/*.test.ts"],
+    files: {
+      gate: ["test/console/smoke.test.ts", "test/system/{guide,released-{format,secure,repairs}}.test.ts"],
+      release: ["test/{system,console,monitoring}/**/*.test.ts"],
+      promised: ["test/console/{record-formats,topics-records-groups-transactions}.test.ts"],
+    },
     minutes: 90,
     root: true,
     packages: [
@@ -197,47 +195,54 @@ export const SUITES = [
     ],
     conda: ["seaweedfs seaweedfs"],
     setup: ["find_chromium", "unpack_prometheus"],
-    gate: [
-      "suite system test/console/smoke.test.ts test/system/{guide,released-{format,secure,repairs}}.test.ts",
-      "suite system test/system/released-site.test.ts --testNamePattern='opens with'",
-    ],
+    commands: {
+      gate: [
+        "suite system --tier=gate",
+        "suite system test/system/released-site.test.ts --testNamePattern='opens with'",
+      ],
+    },
   },
   {
     name: "interop",
     about: "other clients, and Apache's servers and tools beside ours and on our directories",
-    files: ["test/interop/**/*.test.ts"],
-    releaseFiles: [
-      "test/interop/{client-{matrix,formats},{consumer-protocol,share,registry,zookeeper-ensemble}-clients}.test.ts",
-      "test/interop/{streams,sasl,tls,acls,quotas}.test.ts",
-      "test/interop/{exchanged-directories,share-storage,mixed-{cluster,failover},transactions-smoke,zookeeper-ensemble}.test.ts",
-    ],
+    files: {
+      gate: ["test/interop/{kafka-protocol,mixed-smoke}.test.ts"],
+      release: [
+        "test/interop/{client-{matrix,formats},{consumer-protocol,share,registry,zookeeper-ensemble}-clients}.test.ts",
+        "test/interop/{streams,sasl,tls,acls,quotas}.test.ts",
+        "test/interop/{exchanged-directories,share-storage,zookeeper-ensemble}.test.ts",
+        "test/interop/{mixed-{cluster,failover},transactions-smoke}.test.ts",
+      ],
+      full: ["test/interop/**/*.test.ts"],
+    },
     // Half of their time is spent waiting for sessions to expire.
     vitest: { maxWorkers: 2, testTimeout: 300_000 },
     minutes: 150,
     packages: [...PEERS, ...OTHER_CLIENTS, "git", "curl"],
     conda: ["go go-nocgo"],
     setup: ["find_node24", "find_chromium"],
-    gate: ["suite interop test/interop/{kafka-protocol,mixed-smoke}.test.ts"],
+    commands: { gate: ["suite interop --tier=gate"] },
   },
   {
     name: "install",
     about:
       "the package, a git URL, test runners, the server tarballs, the wheels, the examples, and the workflows' files",
-    files: ["test/install/**/*.test.ts"],
-    releaseFiles: ["test/install/{install,tarball,wheel,tooling}.test.ts"],
+    files: {
+      release: ["test/install/{install,tarball,wheel,tooling}.test.ts"],
+      promised: ["test/install/examples.test.ts"],
+      full: ["test/install/**/*.test.ts"],
+    },
     vitest: { testTimeout: 300_000, hookTimeout: 300_000 },
     minutes: 60,
     packages: [...PEERS, "git", "xz-utils", "python3-pip", "python3-venv", ...ARM64_EMULATOR],
     // The example needs Go 1.21, which Debian 12 lacks.
     conda: ["go go-nocgo", "linters actionlint shellcheck"],
-    release: LINTERS,
-    full: LINTERS,
+    commands: { release: LINTERS, full: LINTERS },
   },
   {
     name: "platforms",
     about: "the packed package under Wine, with musl and on emulated arm64",
-    files: ["test/platforms/**/*.test.ts"],
-    releaseFiles: ["test/platforms/**/*.test.ts"],
+    files: { release: ["test/platforms/**/*.test.ts"] },
     vitest: { testTimeout: 1_800_000 },
     minutes: 60,
     root: true,
@@ -246,8 +251,7 @@ export const SUITES = [
   {
     name: "nemesis",
     about: "real processes under faults, and the same histories on our brokers and on Apache's",
-    files: ["test/{nemesis,twins}/**/*.test.ts"],
-    releaseFiles: ["test/{nemesis,twins}/**/*.test.ts"],
+    files: { release: ["test/{nemesis,twins}/**/*.test.ts"] },
     vitest: { testTimeout: 600_000, maxConcurrency: 2 },
     minutes: 120,
     root: true,
@@ -256,10 +260,10 @@ export const SUITES = [
   {
     name: "servers",
     about: "the guide and odradek deploy on bare servers, from upgrades to the way to Kafka 4",
-    files: ["test/servers/**/*.test.ts"],
-    releaseFiles: ["test/servers/{guide,deploy-{upgrade,adopt,engine},disaster}.test.ts"],
-    // It saturates the machine.
-    release: ["suite_as_root servers test/servers/peak-load.test.ts"],
+    files: {
+      release: ["test/servers/{guide,deploy-{upgrade,adopt,engine},disaster}.test.ts", PEAK_LOAD],
+      full: ["test/servers/**/*.test.ts"],
+    },
     vitest: { testTimeout: 900_000, hookTimeout: 600_000 },
     minutes: 240,
     root: true,
@@ -276,12 +280,12 @@ export const SUITES = [
     ],
     conda: ["seaweedfs seaweedfs"],
     setup: ["find_node24"],
+    commands: { release: [`suite_as_root servers ${PEAK_LOAD}`] },
   },
   {
     name: "containers",
     about: "the image under Docker and Podman, compose files, Testcontainers, and the Helm chart",
-    files: ["test/containers/**/*.test.ts"],
-    releaseFiles: ["test/containers/**/*.test.ts"],
+    files: { release: ["test/containers/**/*.test.ts"], promised: ["test/containers/chart-backup.test.ts"] },
     vitest: { testTimeout: 180_000, hookTimeout: 600_000 },
     minutes: 90,
     root: true,
@@ -292,8 +296,7 @@ export const SUITES = [
   {
     name: "promise",
     about: "the black-box tests of earlier releases, unchanged, on today's build",
-    files: ["test/promise/**/*.test.ts"],
-    releaseFiles: ["test/promise/**/*.test.ts"],
+    files: { release: ["test/promise/**/*.test.ts"] },
     // Each test runs a whole file, and may build the image first.
     vitest: { testTimeout: 3_600_000 },
     minutes: 180,
@@ -312,18 +315,20 @@ export const SUITES = [
     minutes: 60,
     packages: ["git"],
     setup: ["find_node24"],
-    gate: ["on_node24 suite unit src/kafka/records/decoders.test.ts", "on_node24 suite e2e test/e2e/kafkajs.test.ts"],
-    release: [
-      "on_node24 suite unit src/host/{real,tls} src/kafka/{records,network}",
-      "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
-      "compare_hashes 1 nodes outages",
-    ],
-    full: [
-      "on_node24 suite unit integration src/{host,lib,codec,cli,node,cluster} src/kafka/{records,protocol,client}",
-      "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
-      "on_node24 suite install test/install/{tooling,install}.test.ts",
-      "compare_hashes 5 nodes cluster groups ensemble operators outages twins",
-    ],
+    commands: {
+      gate: ["on_node24 suite unit src/kafka/records/decoders.test.ts", "on_node24 suite e2e test/e2e/kafkajs.test.ts"],
+      release: [
+        "on_node24 suite unit src/host/{real,tls} src/kafka/{records,network}",
+        "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
+        "compare_hashes 1 nodes outages",
+      ],
+      full: [
+        "on_node24 suite unit integration src/{host,lib,codec,cli,node,cluster} src/kafka/{records,protocol,client}",
+        "on_node24 suite e2e test/e2e/{start-cluster,bundle}.test.ts",
+        "on_node24 suite install test/install/{tooling,install}.test.ts",
+        "compare_hashes 5 nodes cluster groups ensemble operators outages twins",
+      ],
+    },
   },
 ];
 
@@ -331,10 +336,29 @@ export const SUITES = [
 export function projectsOf({ name, files, except = [], isolated, vitest }) {
   if (files === undefined) return [];
   // Longer than the 30 s that a single wait may take, so that a failure names the condition that was awaited.
-  const project = { name, include: files, exclude: except, testTimeout: 60_000, hookTimeout: 90_000, maxWorkers: 1 };
+  const project = {
+    name,
+    include: patternsOf(files),
+    exclude: except,
+    testTimeout: 60_000,
+    hookTimeout: 90_000,
+    maxWorkers: 1,
+  };
   if (isolated === undefined) return [{ ...project, ...vitest }];
   return [
     { ...project, ...vitest, exclude: [...except, ...isolated], isolate: false, restoreMocks: true },
     { ...project, ...vitest, name: `${name}-isolated`, include: isolated },
   ];
+}
+
+/** Whether the suite has a part in the queue of .ci/release, which is for tests of real processes. */
+export function isQueued({ files }) {
+  return files?.release?.every((pattern) => pattern.startsWith("test/")) ?? false;
+}
+
+/** That part of a suite. */
+export function queuedPart(suite) {
+  const { release, promised = [], full = [] } = suite.files;
+  const namedAsFull = full.filter((pattern) => !isWildcard(pattern));
+  return { ...suite, files: { release }, except: [...promised, ...namedAsFull, PEAK_LOAD] };
 }

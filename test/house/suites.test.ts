@@ -1,28 +1,24 @@
-import { execFileSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 import process from "node:process";
 import { expect, test } from "vitest";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { isBlackBoxTest } from "../promise/selection.ts";
 import { RELEASES } from "../releases.ts";
-import { LONGEST_IN_RELEASE, ONLY_AS_RELEASED, SUITES } from "../suites.js";
+import { LONGEST_IN_RELEASE } from "../runner/longest-first.ts";
+import { namedPaths, testFiles, tierOf } from "../runner/test-files.js";
+import { isQueued, isWildcard, SUITES, TIERS } from "../suites.js";
 
-/** Expands `a/{b,c}` as the shell does. */
-function expand(pattern: string): string[] {
-  const [braces, names] = /\{([^{}]*)\}/.exec(pattern) ?? [];
-  return braces === undefined ? [pattern] : names.split(",").flatMap((name) => expand(pattern.replace(braces, name)));
-}
-
-function listFiles(...options: string[]): { path: string; project: string }[] {
-  const args = ["node_modules/vitest/vitest.mjs", "list", "--filesOnly", ...options, "--json"];
-  const files = JSON.parse(execFileSync(process.execPath, args, { cwd: packageRoot, encoding: "utf8" }));
-  return files.map(({ file, projectName }) => ({ path: relative(packageRoot, file), project: projectName }));
-}
-
-const listed = listFiles();
+const listed = testFiles();
+const queued = testFiles(["--mode=release"]);
 const stages = SUITES.filter(({ minutes }) => minutes !== undefined);
-const onlyInGate = listed.filter(({ project }) => !stages.some(({ name }) => project.startsWith(name)));
+const onlyInGate = listed.filter(({ suite }) => !stages.includes(suite));
+const pathsIn = (...tiers: string[]) => listed.filter(({ tier }) => tiers.includes(tier)).map(({ path }) => path);
+
+function runSuite(...args: string[]) {
+  return spawnSync(process.execPath, ["scripts/suite.js", ...args], { cwd: packageRoot, encoding: "utf8" });
+}
 
 test("every test file is in exactly one suite", () => {
   const files = ["src", "sim", "bench", "test", "scripts"]
@@ -31,31 +27,84 @@ test("every test file is in exactly one suite", () => {
   expect(listed.map(({ path }) => path).toSorted()).toEqual(files.toSorted());
 });
 
+test.each(SUITES.filter(({ files }) => files !== undefined))("each file of $name has exactly one tier", ({ files }) => {
+  expect(Object.keys(TIERS)).toEqual(expect.arrayContaining(Object.keys(files)));
+  const named = Object.values(files).flatMap(namedPaths);
+  expect(named).toEqual([...new Set(named)]);
+  expect(Object.values(files).filter((patterns) => patterns.some(isWildcard)).length).toBeLessThanOrEqual(1);
+});
+
+test.each([
+  ["unit", "src/lib", "quick"],
+  ["integration", "src/backup", "gate"],
+  ["simulation", "sim", "gate"],
+  ["system", "test/console", "release"],
+  ["servers", "test/servers", "full"],
+])("a new file of %s in %s has the tier %s", (name, folder, tier) => {
+  const suite = SUITES.find((one) => one.name === name);
+  expect(tierOf(suite, `${folder}/new.test.ts`)).toBe(tier);
+});
+
+test("npm test runs the quick tier, and no other", () => {
+  const { scripts } = JSON.parse(readFileSync(join(packageRoot, "package.json"), "utf8"));
+  const run = listed.filter(({ suite }) => scripts.test.split(" ").includes(suite.name));
+  expect(run.map(({ path }) => path)).toEqual(pathsIn("quick"));
+});
+
+test.each(["gate", "release"])("every file of the tier %s is run by that check", (tier) => {
+  const steps = stages.flatMap(({ commands }) => commands?.[tier] ?? []);
+  const hasStep = ({ suite, path }) =>
+    steps.some((step) => step.startsWith(`suite ${suite.name} --tier=${tier}`) || step.endsWith(` ${path}`));
+  const run = new Set([...listed.filter(hasStep), ...(tier === "release" ? queued : [])].map(({ path }) => path));
+  expect(pathsIn(tier).filter((path) => !run.has(path))).toEqual([]);
+});
+
+test("the release check's queue has no file of a later tier", () => {
+  expect(queued.filter(({ tier }) => tier === "promised" || tier === "full")).toEqual([]);
+});
+
+test("--which prints a file's tier and what runs it, and --tier selects by it", () => {
+  const { status, stdout } = runSuite("--which", "--tier=gate", "test/interop/mixed-smoke", "test/servers/guide");
+  expect([status, ...stdout.split("\n")]).toEqual([
+    0,
+    "TIER         SUITE        FILE",
+    "gate         interop      test/interop/mixed-smoke.test.ts",
+    "",
+    "gate         runs in .ci/run, .ci/release and .ci/full",
+    "",
+  ]);
+});
+
+test.each([
+  ["--tier=nightly", '"--tier=nightly" names no tier'],
+  ["--which e2e --tier=full", "No test file matches"],
+])("npm run suite refuses %s", (args, message) => {
+  expect(runSuite(...args.split(" "))).toMatchObject({ status: 2, stderr: expect.stringContaining(message) });
+});
+
 test("a file with a full form is in a stage, where .ci/full runs that form", () => {
   const hasFullForm = ({ path }) => /harness\/iterations\.ts";$/m.test(readFileSync(join(packageRoot, path), "utf8"));
   expect(onlyInGate.filter(hasFullForm)).toEqual([]);
 });
 
 test("the release check has a part of every stage, and each stored format", () => {
-  const without = stages.filter(({ release, releaseFiles }) => release === undefined && releaseFiles === undefined);
+  const without = stages.filter((stage) => stage.commands?.release === undefined && !isQueued(stage));
   expect(without.map(({ name }) => name)).toEqual(["run"]);
   const formats = RELEASES.flatMap(({ fixtures, upgrades }) => [...Object.values(fixtures), ...upgrades]);
   const required = [
     ...formats.map((path) => join("test", path)),
     ...LONGEST_IN_RELEASE,
     // A released test is left out if today's has the same code, so today's must run.
-    ...listed.map(({ path }) => path).filter((path) => isBlackBoxTest(path) && !ONLY_AS_RELEASED.includes(path)),
+    ...listed.map(({ path }) => path).filter((path) => isBlackBoxTest(path) && !pathsIn("promised").includes(path)),
   ];
-  const run = new Set([...onlyInGate, ...listFiles("--mode", "release")].map(({ path }) => path));
+  const run = new Set(pathsIn("quick", "gate", "release"));
   expect(required.filter((path) => !run.has(path))).toEqual([]);
 });
 
 // vitest ignores a path that matches nothing, so a renamed file would silently leave .ci/run.
 test("every file that the list of suites names exists", () => {
-  const paths = JSON.stringify(SUITES.map((suite) => ({ ...suite, about: "" })))
-    .match(/(?<=["' ])(src|sim|test)\/[^"' ]+/g)
-    .filter((pattern) => !pattern.includes("*"))
-    .flatMap(expand);
+  const text = JSON.stringify(SUITES.map((suite) => ({ ...suite, about: "" })));
+  const paths = namedPaths(text.match(/(?<=["' ])(src|sim|test)\/[^"' ]+/g));
   expect(paths).toContain("src/kafka/log/recovery/recovery.test.ts");
   expect(paths.filter((path) => !existsSync(join(packageRoot, path)))).toEqual([]);
 });

@@ -1,5 +1,10 @@
 import { BaseSequencer, type TestSpecification } from "vitest/node";
-import { LONGEST_IN_RELEASE } from "../suites.js";
+
+export const LONGEST_IN_RELEASE = [
+  "test/promise/releases.test.ts",
+  "test/twins/twins.test.ts",
+  "test/interop/client-matrix.test.ts",
+];
 
 function rankOf({ moduleId }: TestSpecification): number {
   const rank = LONGEST_IN_RELEASE.findIndex((path) => moduleId.endsWith(path));
