@@ -1,5 +1,6 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { runBackups } from "./backups.ts";
+import { FaultInjector } from "./fault-plan.ts";
 
 const endings = new Set<string>();
 let seedsThatPruned = 0;
@@ -17,4 +18,10 @@ test.each(Array.from({ length: 12 }, (_, index) => String(index + 1)))(
 test("the runs end in every way, and several seeds prune", () => {
   expect(seedsThatPruned).toBeGreaterThan(2);
   expect([...endings].toSorted()).toEqual(["complete", "failed", "incomplete", "interrupted"]);
+});
+
+test("a run without faults fails", async () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(FaultInjector.prototype, "schedule").mockReturnValue();
+  await expect(runBackups("2")).rejects.toThrow("it had no faults");
 });

@@ -3,6 +3,7 @@ import { GROUP_METADATA_TOPIC } from "../src/kafka/protocol/internal-topics.ts";
 import { checkRestores } from "./backups/check-restores.ts";
 import { BackupOperator } from "./backups/operator.ts";
 import { partOf, planEndMs } from "./fault-plan.ts";
+import { checkFloors } from "./floors.ts";
 import { BrokerFaultInjector, type FaultKind } from "./kafka/faults.ts";
 import { drawGroups } from "./kafka/group-draw.ts";
 import { GROUP_AMBUSHES } from "./kafka/groups-work.ts";
@@ -79,6 +80,8 @@ async function run(seed: string, { print, onEvent, ...part }: RunOptions<FaultKi
   await operator.complete();
 
   const restores = await checkRestores(seed, work.history, operator.runs);
+  const done = { restores, "records to back up": operator.runs.at(-1)?.records.length ?? 0 };
+  checkFloors({ plan, injected: faults.injected, work: done }, part);
   const runs = operator.runs.map(({ ending }) => ending);
   const prunedRecords = operator.runs.reduce((sum, { pruned }) => sum + (pruned?.records ?? 0), 0);
   return { hash: world.hash, events: world.events, endedMs: world.nowMs, runs, restores, prunedRecords };

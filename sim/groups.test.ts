@@ -1,6 +1,8 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { errorName } from "../src/kafka/protocol/error-codes.ts";
 import { runGroups, type Outcome } from "./groups.ts";
+import { FaultInjector } from "./fault-plan.ts";
+import { IdempotentProducer } from "./kafka/producers.ts";
 import { GROUP_COVERAGE_POINTS } from "./kafka/group-coverage.ts";
 
 const SEEDS = Array.from({ length: 20 }, (_, i) => String(i + 1));
@@ -21,7 +23,7 @@ test.each(SEEDS)(
   async (seed) => {
     const outcome = await runGroups(seed);
     if (seed === SEEDS[0]) expect(await runGroups(seed), "a second run").toEqual(outcome);
-    // A run without faults or without commits proves nothing.
+    // These seeds must do much more than the world's floors ask of every seed.
     expect(Object.values(outcome.faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThanOrEqual(2);
     expect(outcome.incidents).toBeGreaterThan(5);
     expect(outcome.commits).toBeGreaterThan(50);
@@ -53,4 +55,11 @@ test("the seeds differ, and together cover the rare branches", () => {
       sum(({ consumerProtocol }) => consumerProtocol?.refused[kind] ?? 0),
       `refused commits of ${kind} members`,
     ).toBeGreaterThan(SEEDS.length / 4);
+});
+
+test("a run without faults and records fails", async () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(FaultInjector.prototype, "schedule").mockReturnValue();
+  vi.spyOn(IdempotentProducer.prototype, "start").mockReturnValue();
+  await expect(runGroups("2")).rejects.toThrow("it had no records read, no faults");
 });

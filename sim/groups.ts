@@ -8,6 +8,7 @@ import { drawGroups } from "./kafka/group-draw.ts";
 import { GROUP_AMBUSHES, GROUP_TOPICS, GroupsWork, type GroupsOutcome } from "./kafka/groups-work.ts";
 import { Harness } from "./kafka/harness.ts";
 import { partOf, planEndMs } from "./fault-plan.ts";
+import { checkFloors } from "./floors.ts";
 
 /**
  * The `groups` world: three brokers on ZooKeeper, with groups of both protocols whose members join, leave and commit while
@@ -69,8 +70,16 @@ async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcom
   await convergence.stopAll();
   harness.lastCopies.check();
   convergence.checkLogs(znodes, starts);
+  const outcome = work.check();
+  const done = {
+    "records read": outcome.read,
+    "offset commits": outcome.commits,
+    "checked offsets": outcome.offsets.checked,
+    "comparisons of a coordinator with its log": outcome.comparisons,
+  };
+  checkFloors({ plan, injected: injector.injected, work: done }, options);
   return {
-    ...work.check(),
+    ...outcome,
     hash: world.hash,
     events: world.events,
     endedMs: world.nowMs,

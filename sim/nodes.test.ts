@@ -1,5 +1,6 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { runNodes, type Outcome } from "./nodes.ts";
+import { FaultInjector } from "./fault-plan.ts";
 
 const SEEDS = Array.from({ length: 6 }, (_, i) => String(i + 1));
 
@@ -10,7 +11,7 @@ test.each(SEEDS)(
   async (seed) => {
     const outcome = await runNodes(seed);
     if (seed === SEEDS[0]) expect(await runNodes(seed), "a second run").toEqual(outcome);
-    // A run without faults or without load proves nothing.
+    // These seeds must do much more than the world's floors ask of every seed.
     expect(Object.values(outcome.faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThanOrEqual(2);
     expect(outcome.records.acknowledged).toBeGreaterThan(100);
     expect(outcome.groups.commits).toBeGreaterThan(20);
@@ -38,4 +39,11 @@ test("the seeds differ, and keep their clusters busy", () => {
   expect(outcomes.some(({ moves }) => moves.completed > 0)).toBe(true);
   expect(outcomes.some(({ moves }) => moves.cancelled > 0)).toBe(true);
   expect(new Set(outcomes.map(({ hash }) => hash)).size).toBe(SEEDS.length);
+});
+
+test("a run without faults fails", async () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(FaultInjector.prototype, "schedule").mockReturnValue();
+  // This seed has no maintenance and replaces no node, which would count as faults.
+  await expect(runNodes("3")).rejects.toThrow("it had no faults");
 });

@@ -28,7 +28,8 @@ import {
   type NodesDraw,
   type NodesFault,
 } from "./nodes-draw.ts";
-import { partOf, planEndMs } from "./fault-plan.ts";
+import { partOf, planEndMs, type PlanPart } from "./fault-plan.ts";
+import { checkFloors } from "./floors.ts";
 import { ClientTap } from "./zookeeper/client-tap.ts";
 import { staleMsMax } from "./zookeeper/draw.ts";
 import { MemberFaultInjector, type FaultContext as MemberFaultContext } from "./zookeeper/faults.ts";
@@ -72,6 +73,7 @@ class Run {
   readonly #draw: NodesDraw;
   readonly #rounds: readonly (readonly NodesFault[])[];
   readonly #minutes: number;
+  readonly #part: PlanPart;
   readonly #harness: Harness;
   readonly #records: RecordsWork;
   readonly #keyed: KeyedWork;
@@ -84,6 +86,7 @@ class Run {
 
   constructor(seed: string, drawn: NodesDraw, options: RunOptions<FaultKind>) {
     this.#draw = drawn;
+    this.#part = options;
     this.#minutes = options.minutes ?? 0;
     const rounds = drawRounds(seed, this.#minutes);
     const plan = partOf(rounds.flat(), options);
@@ -148,7 +151,22 @@ class Run {
     await checkEveryReplica(this.#harness);
     // The final checks read the files, and the cleaner may have begun to swap some meanwhile.
     await convergence.quiet();
-    return this.#finalChecks(rounds);
+    const outcome = await this.#finalChecks(rounds);
+    this.#checkFloors(outcome);
+    return outcome;
+  }
+
+  #checkFloors({ rounds, records, groups, transactions, znodes }: Outcome): void {
+    const work = {
+      "acknowledged records": records.acknowledged,
+      "records read": records.read,
+      "offset commits": groups.commits,
+      "committed transactions": transactions.committed,
+      "aborted transactions": transactions.aborted,
+      cleanings: transactions.cleanings,
+      "ZooKeeper requests": znodes.operations,
+    };
+    checkFloors({ plan: this.#rounds.slice(0, rounds).flat(), injected: this.#injected, work }, this.#part);
   }
 
   async #endWorkloads(): Promise<void> {

@@ -1,5 +1,7 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { runQueues } from "./queues.ts";
+import { FaultInjector } from "./fault-plan.ts";
+import { QueueProducers } from "./queues/producers.ts";
 
 const INCIDENTS = ["stall", "renew", "forget", "disconnect", "close", "die"];
 const TOPIC_EVENTS = ["aborted", "deleted records", "recreated"];
@@ -20,4 +22,11 @@ test("a few seeds reach every incident and every outcome of an acknowledgement",
 
 test("a seed repeats exactly", async () => {
   expect(await runQueues("7")).toEqual(await runQueues("7"));
+});
+
+test("a run without faults and records fails", async () => {
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(FaultInjector.prototype, "schedule").mockReturnValue();
+  vi.spyOn(QueueProducers.prototype, "start").mockReturnValue();
+  await expect(runQueues("2")).rejects.toThrow("it had no deliveries, no accepted records, no faults");
 });

@@ -2,6 +2,7 @@ import { withTripwires } from "../src/host/sim/tripwires.ts";
 import { GROUP_METADATA_TOPIC } from "../src/kafka/protocol/internal-topics.ts";
 import { must } from "../src/lib/assert.ts";
 import { partOf, planEndMs } from "./fault-plan.ts";
+import { checkFloors } from "./floors.ts";
 import { BrokerFaultInjector, type FaultKind } from "./kafka/faults.ts";
 import { Harness, known } from "./kafka/harness.ts";
 import { Coordinators } from "./queues/coordinator.ts";
@@ -55,5 +56,7 @@ async function run(seed: string, { print, onEvent, ...part }: RunOptions<FaultKi
   harness.stopMetadataRefresh();
   await world.settle(harness.checkerClient.close());
   await convergence.stopAll();
+  const done = { deliveries: work.counts["delivered"] ?? 0, "accepted records": work.counts["accept NONE"] ?? 0 };
+  checkFloors({ plan: drawn.plan, injected: faults.injected, work: done }, part);
   return { hash: world.hash, events: world.events, endedMs: world.nowMs, counts: work.counts };
 }
