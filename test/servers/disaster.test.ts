@@ -21,7 +21,9 @@ const blocksOf = (title: string): string[] =>
 const [BACKUP_SECTION = "", DEPLOY = ""] = blocksOf("Schedule backups");
 const [RESCUE = "", CHECK = ""] = blocksOf("Bring the cluster back");
 /** The short form's cluster is secure from its start, so it needs no servers.json. */
-const KEPT_FILES = section("What you must keep").match(/(?<=^\| `)[^`]+/gm)!.filter((name) => IS_FULL || !name.endsWith("/servers.json"));
+const KEPT_FILES = section("What you must keep")
+  .match(/(?<=^\| `)[^`]+/gm)!
+  .filter((name) => IS_FULL || !name.endsWith("/servers.json"));
 /** The only departure from the page, whose timer is hourly. */
 const QUICK_SCHEDULE = { schedule: "*:*:0/20", maxAge: "3h" };
 
