@@ -19,7 +19,7 @@ const EXHAUSTIVE = {
   gate: [
     "src/backup/{faults,metadata,prune/{proof,prune},remote/remote}.test.ts",
     "src/kafka/share/share-window.test.ts",
-    "src/cli/{odradek/health/verify,deploy/move-replicas}.test.ts",
+    "src/cli/{odradek/health/verify,deploy/{move-replicas,server-histories}}.test.ts",
     "src/deploy/plan/member-change.test.ts",
     "src/host/sim/power-loss.test.ts",
     "src/kafka/broker/{fuzz,outage,repair-{faults,cost}}.test.ts",

@@ -149,7 +149,7 @@ test("partitions without meta.properties count as data", () => {
 test.each([
   [["name-on-loopback"], "1=a 2=b 3=c", "127.0.1.1", ""],
   [["(name-on-loopback)"], "1=a", "127.0.1.1", ""],
-  [["name-of-other-server"], "1=a 2=b 3=c", "192.0.2.9", ""],
+  [["address-not-local"], "1=a 2=b 3=c", "192.0.2.9", ""],
   [[], "1=a 2=b 3=c", "192.0.2.1", ""],
   [
     [],
@@ -161,6 +161,12 @@ test.each([
 ])("a server's own name is reported with %j (%s, %s)", (expected, hosts, address, more) => {
   const facts = { a: { ...resolving("a", address), ownAddresses: ["192.0.2.1"] } };
   expect(look(hosts, { running: undefined, facts }, more).codes).toEqual(expected);
+});
+
+test("a server is not stopped for a new name that does not resolve on it", () => {
+  const running = specOf("1=a");
+  const facts = { d: { ...serverFacts(running, "a", running.nodes[0]), ownAddresses: ["a"] } };
+  expect(look("1=d", { running, facts }).codes).toContain("address-not-local");
 });
 
 test("a plan says that it restarts nodes that run without a quorum, and warns of the outage", () => {

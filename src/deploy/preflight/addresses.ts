@@ -3,7 +3,7 @@ import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { isLoopback } from "../../lib/network/address.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { controllersOf, membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
-import { formerAddresses } from "../identity/addresses.ts";
+import { formerAddresses, hasMoved } from "../identity/addresses.ts";
 import { haveAllMoved, identify } from "../identity/identify.ts";
 import { emptyDirectories } from "../identity/stored-data.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
@@ -21,28 +21,35 @@ export function checkNames(spec: ClusterSpec, survey: Survey, server: Server): F
   const visit = survey.servers.find((one) => one.facts === facts);
   const isWorking =
     visit !== undefined && identify(survey, visit).kind === "member" && isRunning(survey.cluster, visit, "kafka");
+  const binds = bindsAddress(spec, server);
   const names = spec.nodes
-    .filter((other) => other !== node || bindsAddress(spec, server))
+    .filter((other) => other !== node || binds)
     .map(({ address }) => address)
     .filter((name) => isIP(name) === 0 && !isLoopback(name));
-  return names.flatMap((name) => {
+  const onLoopback = names.flatMap((name) => {
     const [address = name] = addressesOf(facts, name);
-    if (isLoopback(address)) {
-      const effect = name === node.address ? "no other machine can reach the node" : "it can't reach that node";
-      return (isWorking || spec.nodes.length === 1 ? warning : problem)(
-        "name-on-loopback",
-        `${name} resolves to the loopback address ${address} on this server, so ${effect}.`,
-        `In its /etc/hosts, give the line "${address} ${name}" the address of ${name} in the network.`,
-      );
-    }
-    const isElsewhere = name === node.address && isIP(address) !== 0 && isOwnHost(facts, name) === false;
-    if (!isElsewhere) return [];
-    return problem(
-      "name-of-other-server",
-      `${name} resolves to ${address} on this server, which is not one of its addresses.`,
-      "Correct the name in DNS, or in /etc/hosts on every server.",
+    if (!isLoopback(address)) return [];
+    const effect = name === node.address ? "no other machine can reach the node" : "it can't reach that node";
+    return (isWorking || spec.nodes.length === 1 ? warning : problem)(
+      "name-on-loopback",
+      `${name} resolves to the loopback address ${address} on this server, so ${effect}.`,
+      `In its /etc/hosts, give the line "${address} ${name}" the address of ${name} in the network.`,
     );
   });
+  return [...onLoopback, ...(binds && visit !== undefined ? checkOwnAddress(spec, server, hasMoved(visit)) : [])];
+}
+
+/** On a clone, the name may still lead to the original. A moved server is stopped first, so a roll-back would not start it. */
+function checkOwnAddress({ file }: ClusterSpec, { node: { address }, facts }: Server, isMoved: boolean): Finding[] {
+  const [resolved] = facts.addressesByName?.get(address) ?? [];
+  if (isOwnHost(facts, address) !== false || (resolved === undefined && !isMoved)) return [];
+  return [
+    problem(
+      "address-not-local",
+      `${address}${resolved === undefined ? "" : `, which resolves to ${resolved} there,`} is not one of the server's addresses.`,
+      `Correct it in ${file}. For a name, check DNS and /etc/hosts on every server.`,
+    ),
+  ];
 }
 
 function bindsAddress(spec: ClusterSpec, { node }: Server): boolean {
