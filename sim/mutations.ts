@@ -53,6 +53,7 @@ export interface Scenario {
     | "failover-scenarios"
     | "full-disk-scenarios"
     | "hand-over-scenarios"
+    | "scrubber-scenarios"
     | "pause-scenarios"
     | "recover"
     | "recover-scenarios"
@@ -274,6 +275,13 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "await log.lowerCheckpoints(offset);",
     replace: "",
     by: { file: "damage-scenarios", title: "a follower that is killed just after" },
+  },
+  {
+    name: "the scrubber takes the index entry of a roll for damage",
+    file: "kafka/log/indexes/entry-cursor.ts",
+    find: "this.#slot === this.#count",
+    replace: "this.#slot === this.#table.count",
+    by: { file: "scrubber-scenarios", title: "a segment that is rolled during" },
   },
   {
     name: "a damaged replica serves without a repair",

@@ -7,6 +7,8 @@ export class EntryCursor<Entry> {
   /** The slot of the first entry in `#ahead`. */
   #start = 0;
   #slot = 0;
+  /** The table's size at the last `readAhead`. */
+  #count = 0;
 
   constructor(table: EntryTable<Entry>) {
     this.#table = table;
@@ -17,8 +19,9 @@ export class EntryCursor<Entry> {
     return this.#ahead[this.#slot - this.#start];
   }
 
+  /** Ignores entries added since `readAhead`. A roll adds one to the time index, although the segment does not grow. */
   get isAtEnd(): boolean {
-    return this.#slot === this.#table.count;
+    return this.#slot === this.#count;
   }
 
   advance(): void {
@@ -36,5 +39,6 @@ export class EntryCursor<Entry> {
       this.#ahead = this.#ahead.slice(this.#slot - this.#start).concat(more);
       this.#start = this.#slot;
     }
+    this.#count = this.#table.count;
   }
 }
