@@ -66,10 +66,25 @@ export function belowOffset(segments: SegmentList, startOffset: number): Retenti
 }
 
 /**
+ * The offsets of the snapshots that may be removed. One inside a segment only shortens a truncation, which rarely goes
+ * far below the high watermark, so two are kept there.
+ */
+export function unneededSnapshots(
+  { segments, highWatermark }: RetentionView,
+  offsets: readonly number[],
+  recoveryPoint: number,
+): Set<number> {
+  const oldestAtBase = oldestSnapshotNeeded(segments, recoveryPoint);
+  const oldestInside = offsets.filter((offset) => offset <= highWatermark).at(-2) ?? 0;
+  const isInside = (offset: number): boolean => segments.floor(offset)?.baseOffset !== offset;
+  return new Set(offsets.filter((offset) => offset < oldestAtBase || (offset < oldestInside && isInside(offset))));
+}
+
+/**
  * Snapshots below this offset are not needed: recovery never starts that far back, and truncation rarely does.
  * Source: Log.minSnapshotsOffsetToRetain.
  */
-export function oldestSnapshotNeeded(segments: SegmentList, recoveryPoint: number): number {
+function oldestSnapshotNeeded(segments: SegmentList, recoveryPoint: number): number {
   const before = (offset: number): number =>
     segments.all.findLast((segment) => segment.baseOffset < offset)?.baseOffset ?? offset;
   return Math.min(before(recoveryPoint), before(segments.active.baseOffset));

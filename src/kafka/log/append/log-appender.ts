@@ -153,6 +153,7 @@ export class LogAppender {
       if (completed?.aborted === true) segment.addAbortedTxn(completed);
     }
     this.producers.endOffset = this.offset;
+    this.snapshots.takeIfDue(this.producers, size);
   }
 
   /**

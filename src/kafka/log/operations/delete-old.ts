@@ -2,8 +2,8 @@ import { nextTurn } from "../../../host/wait.ts";
 import {
   belowOffset,
   deletableSegments,
-  oldestSnapshotNeeded,
   retentionRules,
+  unneededSnapshots,
   type RetentionRule,
   type RetentionView,
 } from "../retention.ts";
@@ -54,6 +54,7 @@ async function deleteBy(log: LogState, rule: RetentionRule): Promise<number> {
 }
 
 export async function pruneSnapshots(log: LogState): Promise<void> {
-  const oldest = oldestSnapshotNeeded(log.appender.segments, log.appender.flusher.recoveryPoint);
-  await log.access.guarded(() => log.appender.snapshots.prune((offset) => offset < oldest));
+  const { snapshots, flusher } = log.appender;
+  const unneeded = unneededSnapshots(retentionView(log), snapshots.offsets, flusher.recoveryPoint);
+  await log.access.guarded(() => snapshots.prune((offset) => unneeded.has(offset)));
 }

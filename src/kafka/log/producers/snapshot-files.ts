@@ -1,8 +1,15 @@
 import { readFileEagerly, type Disk } from "../../../host/disk.ts";
 import { writeFileSync } from "../../../host/durable-file.ts";
+import { errorCode } from "../../../lib/error.ts";
 import { segmentFileName } from "../files/names.ts";
+import type { StoredProducer } from "./producer-entry.ts";
 import { decodeSnapshot, encodeSnapshot } from "./producer-snapshot.ts";
 import type { ProducerState } from "./producer-state.ts";
+
+/** A truncation replays the batches since the last snapshot, while writes with acks=all wait for it. */
+export const SNAPSHOT_INTERVAL_BYTES = 8 * 1024 * 1024;
+/** Many producers make the interval longer, so that snapshots stay below 3% of what is written. */
+const INTERVAL_BYTES_PER_PRODUCER = 8 * 1024;
 
 /** The `.snapshot` files of a log. Source: kafka.log.ProducerStateManager. */
 export class SnapshotFiles {
@@ -12,6 +19,7 @@ export class SnapshotFiles {
   #offsets: number[];
   /** No snapshot is taken at or below this offset. */
   #lastSnapshotOffset = 0;
+  #bytesSinceSnapshot = 0;
 
   constructor(disk: Disk, directory: { readonly path: string }, offsets: Iterable<number>) {
     this.#disk = disk;
@@ -26,12 +34,20 @@ export class SnapshotFiles {
   /** Writes a snapshot at the state's end offset, unless one was already taken. Returns the path if it wrote a file. */
   take(state: ProducerState): string | undefined {
     const offset = state.endOffset;
+    this.#bytesSinceSnapshot = 0;
     if (offset <= this.#lastSnapshotOffset) return undefined;
     const path = this.#path(offset);
     writeFileSync(this.#disk, path, encodeSnapshot(state.producers));
     this.#lastSnapshotOffset = offset;
     this.#offsets = [...this.#offsets.filter((one) => one !== offset), offset].toSorted((a, b) => a - b);
     return path;
+  }
+
+  /** Call after each batch that `state` has learned from. */
+  takeIfDue(state: ProducerState, batchBytes: number): void {
+    this.#bytesSinceSnapshot += batchBytes;
+    const intervalBytes = Math.max(SNAPSHOT_INTERVAL_BYTES, state.producers.size * INTERVAL_BYTES_PER_PRODUCER);
+    if (this.#bytesSinceSnapshot >= intervalBytes) this.take(state);
   }
 
   /**
@@ -41,7 +57,7 @@ export class SnapshotFiles {
   async load(state: ProducerState, logStart: number, upTo: number): Promise<void> {
     for (const offset of this.#offsets.toReversed()) {
       if (offset > upTo || offset <= logStart) continue;
-      const entries = decodeSnapshot(await readFileEagerly(this.#disk, this.#path(offset)));
+      const entries = await this.#read(offset);
       if (entries !== undefined) {
         state.reset(offset, entries);
         this.#lastSnapshotOffset = offset;
@@ -51,6 +67,16 @@ export class SnapshotFiles {
     }
     state.reset(logStart);
     this.#lastSnapshotOffset = logStart;
+  }
+
+  /** Undefined if it is corrupt, or has just been pruned. */
+  async #read(offset: number): Promise<Iterable<StoredProducer> | undefined> {
+    try {
+      return decodeSnapshot(await readFileEagerly(this.#disk, this.#path(offset)));
+    } catch (error) {
+      if (errorCode(error) === "ENOENT") return undefined;
+      throw error;
+    }
   }
 
   /** Removes the snapshots whose offset satisfies `unwanted`. */

@@ -8,7 +8,7 @@ import type { RecoveryWork } from "./inspect-log.ts";
 import { judgeUndecided } from "./judge-gaps.ts";
 import { tornWritesFrom, type LoadPlan } from "./load-plan.ts";
 import type { LoadingLog } from "./loading-log.ts";
-import { recoverSegment, type RecoveredSegment } from "./recover-segment.ts";
+import { recoverSegment, type RecoveredSegment, type SegmentRecovery } from "./recover-segment.ts";
 
 /** Reads a log's batches to rebuild what is derived from them: the indexes, leader epochs and producer snapshots. */
 
@@ -60,7 +60,7 @@ export async function recoverFrom(log: LoadingLog, plan: LoadPlan, from: number)
   for (const segment of segments.from(from)) {
     producers.endOffset = Math.max(producers.endOffset, segment.baseOffset);
     snapshots.take(producers);
-    await rebuild(log, plan, segment, { producers, epochs });
+    await rebuild(log, plan, segment, { producers, epochs, snapshots });
     if (!plan.settlesDamage) continue;
     const { undecided, newSegmentAt } = judgeUndecidedAfter(log, segment, producers);
     if (newSegmentAt !== undefined) log.createSegment(newSegmentAt);
@@ -69,12 +69,12 @@ export async function recoverFrom(log: LoadingLog, plan: LoadPlan, from: number)
   snapshots.take(producers);
 }
 
-/** `producers` and `epochs` learn from the segment's batches. */
+/** `derived` learns from the segment's batches. */
 async function rebuild(
   log: LoadingLog,
   plan: LoadPlan,
   segment: Segment,
-  { producers, epochs }: { producers: ProducerState; epochs: LeaderEpochs | undefined },
+  derived: Pick<SegmentRecovery, "producers" | "epochs" | "snapshots">,
 ): Promise<void> {
   const { recoveries, recoveryPoint, clean, pace } = log.options;
   const { directory, sideFiles } = log.found;
@@ -83,8 +83,7 @@ async function rebuild(
   const recover = (): Promise<RecoveredSegment> =>
     recoverSegment(log.context, segment, {
       directory: directory.path,
-      producers,
-      epochs,
+      ...derived,
       nextBase,
       flushedOffset: tornWritesFrom({ clean, recoveryPoint, damage: sideFiles.state.damage }, { isLast }),
       knownOffset: log.knownOffset,

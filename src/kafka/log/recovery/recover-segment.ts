@@ -17,6 +17,7 @@ import { segmentFileName } from "../files/names.ts";
 import { fitsSegment } from "../indexes/offset-index.ts";
 import type { LogContext } from "../log-context.ts";
 import type { ProducerState } from "../producers/producer-state.ts";
+import type { SnapshotFiles } from "../producers/snapshot-files.ts";
 import { scanBatches, type ScanOptions } from "../segments/scan.ts";
 import type { Segment } from "../segments/segment.ts";
 import { hasZeroSector, measureCorruptBytes } from "./corrupt-bytes.ts";
@@ -28,6 +29,8 @@ export interface SegmentRecovery {
   /** These two learn from the batches. */
   readonly producers: ProducerState;
   readonly epochs: LeaderEpochs | undefined;
+  /** Set if `producers` is the log's whole state, so that snapshots may be taken of it. */
+  readonly snapshots?: SnapshotFiles;
   readonly nextBase: number | undefined;
   /** An incomplete write is possible from this offset on. */
   readonly flushedOffset: number;
@@ -54,7 +57,7 @@ export async function recoverSegment(
   segment: Segment,
   recovery: SegmentRecovery,
 ): Promise<RecoveredSegment> {
-  const { directory, producers, epochs, nextBase = Infinity, checksHeaders, pace } = recovery;
+  const { directory, producers, epochs, snapshots, nextBase = Infinity, checksHeaders, pace } = recovery;
   const { sizeBytes, baseOffset } = segment;
   const abortsName = segmentFileName(baseOffset, "txnindex");
   const abortsBytes = segment.txns.table.sizeBytes;
@@ -96,6 +99,7 @@ export async function recoverSegment(
     if (epoch > (epochs?.latestEpoch ?? -1)) epochs?.assign(epoch, first);
     const completed = batchProducerId(buffer, at) > NO_PRODUCER_ID ? producers.apply(buffer, at, size) : undefined;
     if (completed?.aborted === true) segment.addAbortedTxn(completed);
+    snapshots?.takeIfDue(producers, size);
     return false;
   };
   segment.startRecovery({ overwritesIndexes: recovery.isRepeatedAfterCrash });

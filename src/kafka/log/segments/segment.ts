@@ -301,22 +301,16 @@ export class Segment implements Cached {
     return this.use(async (file) => {
       const offsets = await this.offsetIndex.planCut(offset);
       let times = await this.timeIndex.planCut(offset);
-      // The last entry that stays gives the segment its greatest timestamp.
-      const start = times.last && (await this.checkedPositionBefore(times.last));
-      if (start === undefined) times = await this.timeIndex.planCut(-Infinity);
       const txns = await this.txns.planCut(offset);
-      let max = times.last ?? { timestamp: NO_TIMESTAMP, offset: this.baseOffset };
-      await scanBatches(
-        file,
-        start ?? 0,
-        position,
-        { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES },
-        (buffer, at) => {
-          const timestamp = batchMaxTimestamp(buffer, at);
-          if (timestamp > max.timestamp) max = { timestamp, offset: batchLastOffset(buffer, at) };
-        },
-      );
-      return { position, max, offsets, times, txns };
+      // The last time entry that stays covers the batches up to the last offset entry, however long ago it was added.
+      const isCovered =
+        times.last === undefined
+          ? this.maxTimestamp === NO_TIMESTAMP
+          : (await this.checkedPositionBefore(times.last)) !== undefined;
+      if (!isCovered) times = await this.timeIndex.planCut(-Infinity);
+      const start = isCovered ? await this.checkedPositionFor(offset - 1) : 0;
+      const known = times.last ?? { timestamp: NO_TIMESTAMP, offset: this.baseOffset };
+      return { position, max: await scanMaxTimestamp(file, start, position, known), offsets, times, txns };
     });
   }
 
@@ -450,6 +444,11 @@ export class Segment implements Cached {
       );
       return found;
     });
+  }
+
+  /** Like `locate`, for a caller that would not notice a wrong index entry. */
+  async locateChecked(offset: number): Promise<BatchLocation | undefined> {
+    return this.locate(offset, await this.checkedPositionFor(offset));
   }
 
   /** Records that the first `bytes` bytes of `.log` are written. A sync that started earlier does not cover them. */
@@ -684,4 +683,14 @@ export class Segment implements Cached {
     this.unsynced = false;
     await this.#closeFiles();
   }
+}
+
+/** The greatest timestamp of `known` and the batches in file[start, end). */
+async function scanMaxTimestamp(file: File, start: number, end: number, known: TimeEntry): Promise<TimeEntry> {
+  let max = known;
+  await scanBatches(file, start, end, { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES }, (buffer, at) => {
+    const timestamp = batchMaxTimestamp(buffer, at);
+    if (timestamp > max.timestamp) max = { timestamp, offset: batchLastOffset(buffer, at) };
+  });
+  return max;
 }
