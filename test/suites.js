@@ -9,6 +9,7 @@ const EXHAUSTIVE_IN_GATE = [
   "src/host/sim/power-loss.test.ts",
   "src/kafka/broker/{fuzz,outage,repair-{faults,cost}}.test.ts",
   "src/kafka/log/{cleaner/{cleaner,cleaner.property,crash},recovery/{corruption,recovery},manager/log-manager}.test.ts",
+  "src/kafka/log/recovery/zeroed-indexes.test.ts",
   "src/kafka/{replication/fetcher-core,coordinators/group/group-core}.property.test.ts",
   "src/zookeeper/quorum/election/{simulation,election.property}.test.ts",
   "src/zookeeper/{store/store,quorum/zab/zab,server/fuzz,tree/operations}.test.ts",

@@ -12,9 +12,10 @@ export interface EntryFormat<Entry> {
   readonly entryBytes: number;
   /**
    * If this is set, each block that is read is verified: by this function if it has never been in memory, and otherwise
-   * by the checksum that it had then.
+   * by the checksum that it had then. The function also gets the entry on each side of the block, because zeros that
+   * reach only a part of the block's first or last entry can leave that one plausible.
    */
-  readonly isPlausible?: (block: Buffer) => boolean;
+  readonly isPlausible?: (entries: Buffer) => boolean;
   decode(bytes: Buffer, at: number): Entry;
 }
 
@@ -139,6 +140,14 @@ export class EntryTable<Entry> {
     return this.#at(this.count - 1);
   }
 
+  /** The last entry's bytes, in two parts if it crosses a page of the file. */
+  get lastEntryByPage(): Buffer[] {
+    if (this.count === 0) return [];
+    const entry = this.tail.subarray(this.lastAt, this.lastAt + this.#entryBytes);
+    const split = PAGE_BYTES - ((this.sizeBytes - this.#entryBytes) % PAGE_BYTES);
+    return split < entry.length ? [entry.subarray(0, split), entry.subarray(split)] : [entry];
+  }
+
   /** The slot must be in the tail. */
   entry(slot: number): Entry {
     return this.#format.decode(this.tail, this.#at(slot));
@@ -207,18 +216,22 @@ export class EntryTable<Entry> {
   async #read(block: number, usesCache = true): Promise<Buffer> {
     const file = must(this.#file, "the file of an index");
     const owner = this.#owner;
-    const bytes = await file.read(block * this.#blockBytes, this.#blockBytes);
+    const position = block * this.#blockBytes;
+    const marginBytes = this.#format.isPlausible === undefined ? 0 : this.#entryBytes;
+    const at = Math.min(marginBytes, position);
+    const withMargins = await file.read(position - at, at + this.#blockBytes + marginBytes);
+    const bytes = withMargins.subarray(at, at + this.#blockBytes);
     if (owner !== this.#owner) return bytes;
-    if (!this.#isIntact(block, bytes)) throw new DamagedIndex(file.path());
+    if (!this.#isIntact(block, bytes, withMargins)) throw new DamagedIndex(file.path());
     if (usesCache) file.cache.add(owner, block, bytes);
     return bytes;
   }
 
-  #isIntact(block: number, bytes: Buffer): boolean {
+  #isIntact(block: number, bytes: Buffer, withMargins: Buffer): boolean {
     const { isPlausible } = this.#format;
     if (isPlausible === undefined) return true;
     const checksum = crc32c(bytes, 0, bytes.length);
-    if (this.#checksums[block] === undefined && isPlausible(bytes)) this.#checksums[block] = checksum;
+    if (this.#checksums[block] === undefined && isPlausible(withMargins)) this.#checksums[block] = checksum;
     return this.#checksums[block] === checksum;
   }
 

@@ -106,9 +106,9 @@ export class OffsetIndex {
     return { offset, position, batchBase: isKnown ? this.baseOffset + base : undefined };
   }
 
-  /** Plans to drop the entries at and above `offset`. */
+  /** Plans to drop the entries at and above `offset`. Zeroed ones must not lead the search past them. */
   planCut(offset: number): Promise<Cut<OffsetEntry>> {
-    return this.table.planCut((entry) => entry.offset < offset);
+    return this.table.planCut((entry) => entry.position > 0 && entry.offset < offset);
   }
 
   truncateTo(cut: Cut<OffsetEntry>): void {

@@ -1,6 +1,7 @@
 import { assert } from "../../../lib/assert.ts";
 import { readLong, writeLong, type Long } from "../../../lib/bytes/long.ts";
 import { NO_TIMESTAMP } from "../../records/batch.ts";
+import { isZeroed } from "../files/zeros.ts";
 import { countWhere, EntryTable, readLastBlock, type Cut, type Stored } from "./entry-table.ts";
 import type { IndexFile } from "./index-file.ts";
 import { fitsSegment } from "./offset-index.ts";
@@ -23,6 +24,8 @@ export class TimeIndex {
   readonly table: EntryTable<TimeEntry>;
   /** Whether the loaded file had bytes after its last entry, which means that it was never trimmed. */
   readonly untrimmed: boolean;
+  /** Whether zeros may have taken the loaded file's last entry, which has the segment's greatest timestamp. */
+  readonly isEndInDoubt: boolean;
 
   /** `loaded` may end in the zeros of a file that was not trimmed. */
   constructor(baseOffset: number, maxBytes: number, loaded: Buffer, stored?: Stored) {
@@ -35,6 +38,7 @@ export class TimeIndex {
     const format = { entryBytes: ENTRY_BYTES, decode };
     this.table = new EntryTable(format, loaded.subarray(0, countEntries(loaded) * ENTRY_BYTES), stored);
     this.untrimmed = this.table.sizeBytes !== (stored?.fileBytes ?? loaded.length);
+    this.isEndInDoubt = this.untrimmed || this.table.lastEntryByPage.some(isZeroed);
   }
 
   static async open(baseOffset: number, maxBytes: number, file: IndexFile): Promise<TimeIndex> {

@@ -1,5 +1,6 @@
 import { assert } from "../../../lib/assert.ts";
 import { readInt64, writeInt64 } from "../../../lib/bytes/int64.ts";
+import { isZeroed } from "../files/zeros.ts";
 import { EntryTable, readLastBlock, type Cut, type EntryFormat } from "./entry-table.ts";
 import type { IndexFile } from "./index-file.ts";
 
@@ -36,6 +37,7 @@ export class TxnIndex {
   readonly table: EntryTable<AbortedTxn>;
   #hasOtherVersion = false;
   #lowestLoadedOffset = Infinity;
+  #isLoadedPlausible = true;
 
   /** `loaded` starts at the entry `firstSlot` of the file. */
   constructor(loaded: Buffer, file?: IndexFile, firstSlot = 0) {
@@ -46,10 +48,15 @@ export class TxnIndex {
   /** Reads only the last block. The others are checked when they are first read. */
   static async open(file: IndexFile): Promise<TxnIndex> {
     const { bytes, stored } = await readLastBlock(file, ENTRY_BYTES, () => true);
-    return new TxnIndex(bytes, file, stored.firstSlot);
+    const { firstSlot = 0 } = stored;
+    const index = new TxnIndex(bytes, file, firstSlot);
+    // Zeros that end inside the block's first entry show only in the one before.
+    if (firstSlot > 0) index.#inspect(await file.read((firstSlot - 1) * ENTRY_BYTES, 2 * ENTRY_BYTES));
+    return index;
   }
 
   #inspect(bytes: Buffer): void {
+    this.#isLoadedPlausible &&= isPlausible(bytes);
     for (let at = 0; at + ENTRY_BYTES <= bytes.length; at += ENTRY_BYTES) {
       if (bytes.readInt16BE(at) !== VERSION) this.#hasOtherVersion = true;
       const lastOffset = readInt64(bytes, at + 18);
@@ -62,7 +69,13 @@ export class TxnIndex {
     if (this.#hasOtherVersion) return "an entry has a version other than 0";
     if (this.#lowestLoadedOffset < baseOffset)
       return `an aborted transaction ends at ${this.#lowestLoadedOffset}, before the segment`;
-    return undefined;
+    return this.#isLoadedPlausible ? undefined : "an entry is zeroed or out of order";
+  }
+
+  /** The file's last page may hold only the end of an entry, and then no whole entry shows the zeros. */
+  get isEndInDoubt(): boolean {
+    const [, end] = this.table.lastEntryByPage;
+    return end !== undefined && isZeroed(end);
   }
 
   append(txn: AbortedTxn): void {
@@ -112,11 +125,13 @@ export class TxnIndex {
   }
 }
 
-function isPlausible(block: Buffer): boolean {
-  for (let at = 0, previous = -1; at < block.length; at += ENTRY_BYTES) {
-    const { firstOffset, lastOffset } = FORMAT.decode(block, at);
+function isPlausible(entries: Buffer): boolean {
+  for (let at = 0, previous = -1; at + ENTRY_BYTES <= entries.length; at += ENTRY_BYTES) {
+    const { firstOffset, lastOffset, lastStableOffset } = FORMAT.decode(entries, at);
     const isInOrder = firstOffset <= lastOffset && previous < lastOffset;
-    if (block.readInt16BE(at) !== VERSION || !isInOrder) return false;
+    // A real marker at offset 0 leaves no transaction open.
+    const isBlank = lastOffset === 0 && lastStableOffset === 0;
+    if (entries.readInt16BE(at) !== VERSION || !isInOrder || isBlank) return false;
     previous = lastOffset;
   }
   return true;

@@ -2,6 +2,7 @@ import type { File } from "../../../host/disk.ts";
 import { BATCH_PREFIX_BYTES, batchBaseOffset, declaredBatchSize, isBatchChecksumValid } from "../../records/batch.ts";
 import { scanBatches } from "../segments/scan.ts";
 import type { OffsetRange } from "../files/damage.ts";
+import { isZeroed } from "../files/zeros.ts";
 
 const WINDOW_BYTES = 1024 * 1024;
 const SECTOR_BYTES = 512;
@@ -31,7 +32,7 @@ export async function measureCorruptBytes(
 ): Promise<CorruptBytes> {
   const header = Buffer.alloc(BATCH_PREFIX_BYTES);
   const headerBytes = await file.read(header, start);
-  const lacksHeader = headerBytes < header.length || header.every((byte) => byte === 0);
+  const lacksHeader = headerBytes < header.length || isZeroed(header);
   if (lacksHeader) return { end: await findBatch(file, start + 1, fileBytes, offsets), kind: "partial" };
   const baseOffset = batchBaseOffset(header, 0);
   const inPlace = baseOffset === offsets.from;
@@ -56,7 +57,7 @@ export async function hasZeroSector(file: File, start: number, end: number): Pro
   const bytes = Buffer.alloc(Math.min(end - start, 2 * WINDOW_BYTES));
   await file.read(bytes, start);
   for (let at = 0, to = SECTOR_BYTES - (start % SECTOR_BYTES); to <= bytes.length; at = to, to += SECTOR_BYTES)
-    if (to - at >= ZEROS_MIN && bytes.subarray(at, to).every((byte) => byte === 0)) return true;
+    if (to - at >= ZEROS_MIN && isZeroed(bytes.subarray(at, to))) return true;
   return false;
 }
 

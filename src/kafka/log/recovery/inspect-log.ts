@@ -66,6 +66,7 @@ async function findBadIndexes(
     else if (!names.has(`${baseOffset}.timeindex`)) problem = "the time index is missing";
     else if (recovers.kind === "within" && isInRanges(baseOffset, recovers.ranges)) problem = "it was repaired";
     else if (lackingAborts.has(baseOffset)) problem = "the transaction index is missing or has shrunk";
+    else if (segment.txns.isEndInDoubt) problem = "the last page of the transaction index has only zeros";
     else if (doubtful.has(baseOffset) && (await log.inspectEnd(segment)) === undefined)
       problem = "the segment ends early";
     if (problem !== undefined) problems.set(segment, problem);

@@ -30,8 +30,8 @@ interface Pair<Offsets, Times = Offsets> {
 
 /** A segment's offset and time index, which are loaded, written and released together. */
 export class SegmentIndexes {
-  /** One of the files was missing when it was opened. */
-  isMissing = false;
+  /** One of the files was missing when it was opened, or the time index has lost its end. */
+  isIncomplete = false;
 
   readonly #options: Options;
   readonly #pathOf: (kind: SegmentFileKind) => string;
@@ -110,7 +110,7 @@ export class SegmentIndexes {
   async #emptyAfter(thrown: unknown): Promise<Pair<OffsetIndex, TimeIndex>> {
     if (errorCode(thrown) !== "ENOENT" || (await this.#options.disk.stat(this.#pathOf("log"))) === undefined)
       throw thrown;
-    this.isMissing = true;
+    this.isIncomplete = true;
     return this.#parse(Buffer.alloc(0), Buffer.alloc(0));
   }
 
@@ -125,13 +125,13 @@ export class SegmentIndexes {
 
   /** Takes the contents with which the files have been replaced. */
   replaceWith(offsets: Buffer, times: Buffer): void {
-    this.isMissing = false;
+    this.isIncomplete = false;
     this.#loaded = this.#parse(offsets, times);
   }
 
   /** Starts with no entries, and opens the files. */
   clear(mode: OpenMode): void {
-    this.#loaded = this.#parse(Buffer.alloc(0), Buffer.alloc(0));
+    this.replaceWith(Buffer.alloc(0), Buffer.alloc(0));
     this.#writesWholePages = mode === "write";
     this.open(mode);
   }

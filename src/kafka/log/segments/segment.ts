@@ -99,6 +99,8 @@ export class Segment implements Cached {
   /** -1 if no record has a timestamp. Undefined until the time index is loaded. */
   #maxTimestamp: Long | undefined;
   #offsetOfMaxTimestamp = 0;
+  /** Those two come from a time index that may have lost its end. */
+  #isMaxInDoubt = false;
   #preallocated = false;
   #users = 0;
   #whenUnused: (() => void)[] = [];
@@ -138,8 +140,7 @@ export class Segment implements Cached {
     }
     disk.removeSync(this.#path("txnindex"));
     this.#indexes.clear("truncate");
-    this.#maxTimestamp = NO_TIMESTAMP;
-    this.#offsetOfMaxTimestamp = this.baseOffset;
+    this.#setMax({ timestamp: NO_TIMESTAMP, offset: this.baseOffset });
     this.activate();
   }
 
@@ -155,9 +156,9 @@ export class Segment implements Cached {
     return this.#indexes.memoryBytes;
   }
 
-  /** Whether its offset or time index was missing when it was opened. */
+  /** Whether its offset or time index is known to be incomplete. */
   get lacksIndex(): boolean {
-    return this.#indexes.isMissing;
+    return this.#indexes.isIncomplete;
   }
 
   /** The open `.log` file. */
@@ -236,8 +237,24 @@ export class Segment implements Cached {
 
   #adoptMaxTimestamp(times: TimeIndex): void {
     if (this.#maxTimestamp !== undefined) return;
-    this.#maxTimestamp = times.lastTimestamp;
-    this.#offsetOfMaxTimestamp = times.lastOffset;
+    this.#setMax({ timestamp: times.lastTimestamp, offset: times.lastOffset });
+    this.#isMaxInDoubt = this.sizeBytes > 0 && (times.isEndInDoubt || this.lacksIndex);
+  }
+
+  #setMax({ timestamp, offset }: TimeEntry): void {
+    this.#maxTimestamp = timestamp;
+    this.#offsetOfMaxTimestamp = offset;
+    this.#isMaxInDoubt = false;
+  }
+
+  /** With a timestamp that is too low, retention would delete the segment early, and a search by time would skip it. */
+  async #verifyMaxTimestamp(): Promise<void> {
+    const indexed = { timestamp: this.maxTimestamp, offset: this.#offsetOfMaxTimestamp };
+    const max = await this.useFile((file) => scanMaxTimestamp(file, 0, this.writtenBytes, indexed));
+    // A truncation or a rebuild may have settled it meanwhile.
+    if (!this.#isMaxInDoubt) return;
+    if (max.timestamp > indexed.timestamp) this.#indexes.isIncomplete = true;
+    this.#setMax(max);
   }
 
   /**
@@ -254,6 +271,7 @@ export class Segment implements Cached {
       this.#adoptMaxTimestamp(this.timeIndex);
     }
     this.#log ??= disk.openSync(this.#path("log"), "write");
+    if (this.#isMaxInDoubt) await this.#verifyMaxTimestamp();
     const start = this.offsetIndex.lastPosition;
     if (start > 0) await this.loadFirstTimestamp({ ...FIRST_HEADER_SCAN, syncReads: 1 });
     let next = this.baseOffset;
@@ -268,7 +286,7 @@ export class Segment implements Cached {
     if (this.#indexes.isOpen || this.offsetIndex.untrimmed || this.timeIndex.untrimmed) this.activate();
     const isEntryInSegment =
       Math.max(this.offsetIndex.lastOffset, this.timeIndex.lastOffset) <= Math.max(this.baseOffset, next - 1);
-    return { endOffset: next, isIndexed: isEntryInSegment && !hasLaterTimestamp };
+    return { endOffset: next, isIndexed: isEntryInSegment && !hasLaterTimestamp && !this.lacksIndex };
   }
 
   /** Loads `firstTimestamp` from the file. A segment that this process did not write needs this before any append. */
@@ -281,9 +299,10 @@ export class Segment implements Cached {
     });
   }
 
-  /** Like `maxTimestamp`, but reads the end of the time index if necessary. */
+  /** Like `maxTimestamp`, but reads the end of the time index if necessary, and the batches if that is in doubt. */
   async loadMaxTimestamp(): Promise<Long> {
     if (this.#maxTimestamp === undefined) this.#adoptMaxTimestamp(await this.#hold(() => this.#indexes.readTimes()));
+    if (this.#isMaxInDoubt) await this.#verifyMaxTimestamp();
     return this.maxTimestamp;
   }
 
@@ -303,15 +322,20 @@ export class Segment implements Cached {
       let times = await this.timeIndex.planCut(offset);
       const txns = await this.txns.planCut(offset);
       // The last time entry that stays covers the batches up to the last offset entry, however long ago it was added.
-      const isCovered =
-        times.last === undefined
-          ? this.maxTimestamp === NO_TIMESTAMP
-          : (await this.checkedPositionBefore(times.last)) !== undefined;
+      const isCovered = await this.#isTrusted(times.last);
       if (!isCovered) times = await this.timeIndex.planCut(-Infinity);
       const start = isCovered ? await this.checkedPositionFor(offset - 1) : 0;
       const known = times.last ?? { timestamp: NO_TIMESTAMP, offset: this.baseOffset };
       return { position, max: await scanMaxTimestamp(file, start, position, known), offsets, times, txns };
     });
+  }
+
+  /** Whether a search of the time index has rightly ended at this entry, or before the first. */
+  async #isTrusted(entry: TimeEntry | undefined): Promise<boolean> {
+    const max = await this.loadMaxTimestamp();
+    const hasLostEnd = !this.#active && this.timeIndex.lastTimestamp < max;
+    if (hasLostEnd || this.lacksIndex) return false;
+    return entry === undefined ? max === NO_TIMESTAMP : (await this.checkedPositionBefore(entry)) !== undefined;
   }
 
   async modifiedMs(): Promise<number> {
@@ -560,8 +584,7 @@ export class Segment implements Cached {
     this.#indexes.clear(overwritesIndexes ? "write" : "truncate");
     this.sizeBytes = 0;
     this.writtenBytes = 0;
-    this.#maxTimestamp = NO_TIMESTAMP;
-    this.#offsetOfMaxTimestamp = this.baseOffset;
+    this.#setMax({ timestamp: NO_TIMESTAMP, offset: this.baseOffset });
     this.#bytesSinceEntry = 0;
     this.#txnFile?.closeSync();
     this.#txnFile = undefined;
@@ -594,8 +617,7 @@ export class Segment implements Cached {
       this.#createdMs = wallMs;
       this.firstTimestamp = NO_TIMESTAMP;
     }
-    this.#maxTimestamp = max.timestamp;
-    this.#offsetOfMaxTimestamp = max.offset;
+    this.#setMax(max);
     if (this.#hasTxnFile) this.#openTxnFile().truncateSync(this.txns.table.sizeBytes);
     this.activate();
   }

@@ -1,0 +1,3 @@
+export function isZeroed(bytes: Buffer): boolean {
+  return bytes.every((byte) => byte === 0);
+}
