@@ -64,6 +64,14 @@ export async function measureTogether(
       );
       if (servers === undefined) continue;
       clusters.set(row, servers);
+      const { prepare } = row;
+      if (prepare !== undefined)
+        joining.push(
+          servers
+            .roles()
+            .then((roles) => prepare(servers, roles))
+            .catch(failed(row)),
+        );
       if (hasApplications(engine, row))
         joining.push(startApplications(row, servers, processes).then((all) => applications.set(row, all), failed(row)));
     }

@@ -4,10 +4,13 @@ import { FAULTS, type Fault } from "../../test/support/outages/faults.ts";
 import { SERVERS, type Roles, type ThreeServers } from "../../test/support/outages/three-servers.ts";
 import { eventually } from "../../test/support/harness/processes.ts";
 import { drive } from "../drivers/run.ts";
+import { fillSegment, killWithFollowerAhead } from "./full-segment.ts";
 
 export interface Row {
   readonly id: string;
   readonly title: string;
+  /** Writes data before the probes start. Such a row has no applications. */
+  readonly prepare?: (servers: ThreeServers, roles: Roles) => Promise<void>;
   /** Resolves when the fault is in place, which starts the clock. */
   readonly inject?: Fault["inject"];
   readonly hitsController?: boolean;
@@ -18,7 +21,8 @@ export interface Row {
 }
 
 /** Applications on every cluster of cold JVMs would overload the machine, so of Apache's sides only KRaft has them. */
-export function hasApplications(engine: Engine, { id, inject }: Row): boolean {
+export function hasApplications(engine: Engine, { id, inject, prepare }: Row): boolean {
+  if (prepare !== undefined) return false;
   const isOurs = engine === "odradek" || engine === "guide";
   return isOurs ? inject !== undefined : engine === "kraft" && (id === "power" || id === "power-controller");
 }
@@ -26,8 +30,17 @@ export function hasApplications(engine: Engine, { id, inject }: Row): boolean {
 /** Of 1 KB each, which leaves room on the disks. */
 const LOAD_RECORDS_MAX = 5_000_000;
 
+export const FULL_SEGMENT: Row = {
+  id: "full-segment",
+  title: "loses its broker's process, and a follower truncates a full segment",
+  aloneSeconds: 40,
+  prepare: fillSegment,
+  inject: killWithFollowerAhead,
+};
+
 export const ROWS: readonly Row[] = [
   ...Object.entries(FAULTS).map(([id, fault]) => ({ id, ...fault })),
+  FULL_SEGMENT,
   {
     id: "load",
     title: "Produce at full speed",

@@ -13,7 +13,7 @@ import { choices, integer } from "../flags.ts";
 import { aboutThisRun } from "../saved-run.ts";
 import { measureTogether } from "./measure.ts";
 import { groupsOf, ROWS } from "./rows.ts";
-import { incomplete, tables, writeDocs, type Results } from "./tables.ts";
+import { tables, writeDocs, type Results } from "./tables.ts";
 
 const SAVED = join(packageRoot, ".cache/bench/outage-rounds.json");
 /** Longer than librdkafka's default timeout of 60 s. */
@@ -67,11 +67,7 @@ async function main(signal: AbortSignal): Promise<number> {
       }
     }
   if (rounds > 0) console.log(`\n${tables(results, engines)}\nThe run took ${Math.round(process.uptime())} s.`);
-  if (values.docs) {
-    const lacking = incomplete(saved);
-    if (lacking.length > 0) throw new Error(`The docs are unchanged. First measure: ${lacking.join(", ")}`);
-    writeDocs(saved);
-  }
+  if (values.docs) writeDocs(saved, ids);
   return code;
 }
 

@@ -16,8 +16,14 @@ export async function readBack(
   { client, signal }: ThreeServers,
   topic: string,
   written: () => Iterable<string>,
+  firstOffsets?: ReadonlyMap<number, number>,
 ): Promise<ReadBack> {
-  const wanted = PARTITIONS.map((partition) => ({ topic, partition, offset: 0, bytesMax: READ_BYTES_MAX }));
+  const wanted = PARTITIONS.map((partition) => ({
+    topic,
+    partition,
+    offset: firstOffsets?.get(partition) ?? 0,
+    bytesMax: READ_BYTES_MAX,
+  }));
   const deadline = performance.now() + READ_MS_MAX;
   for (;;) {
     const missing = new Set(written());

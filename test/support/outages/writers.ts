@@ -26,6 +26,8 @@ export interface Probe {
 export class Writers {
   readonly #servers: ThreeServers;
   readonly #acknowledged = new Set<string>();
+  /** By partition, the lowest acknowledged offset. Others may have written much before it. */
+  readonly #firstOffsets = new Map<number, number>();
   #requests = 0;
   #stopped = false;
 
@@ -64,24 +66,16 @@ export class Writers {
   /** Stops writing, and looks for every acknowledged record in the topic. */
   readBack(): Promise<ReadBack> {
     this.#stopped = true;
-    return readBack(this.#servers, TOPIC, () => this.#acknowledged);
+    return readBack(this.#servers, TOPIC, () => this.#acknowledged, this.#firstOffsets);
   }
 
   async #writeSteadily(partition: number): Promise<void> {
-    const { client, signal } = this.#servers;
-    const options = { channel: `writer ${partition}`, versions: { first: PRODUCE_VERSION, last: PRODUCE_VERSION } };
+    const { signal } = this.#servers;
     await sleep((STEADY_PAUSE_MS * partition) / PARTITIONS.length);
     while (!this.#stopped && !signal.aborted) {
-      await this.#write([partition], async (request) => {
-        const sent = await client.sendToLeader(
-          { topic: TOPIC, partition },
-          produce,
-          () => request,
-          ({ responses }) => responses[0]?.partitionResponses[0]?.errorCode ?? -1,
-          options,
-        );
-        return sent.response;
-      });
+      await this.#write([partition], (request) =>
+        sendToLeader(this.#servers, partition, request, `writer ${partition}`),
+      );
       await sleep(STEADY_PAUSE_MS);
     }
   }
@@ -97,10 +91,28 @@ export class Writers {
     const response = await send({ transactionalId: null, acks: -1, timeoutMs: 30_000, topicData }).catch(
       ignoreOperational,
     );
-    const written =
-      response?.responses[0]?.partitionResponses.filter(({ errorCode }) => errorCode === 0).map(({ index }) => index) ??
-      [];
-    for (const partition of written) this.#acknowledged.add(`${partition} ${value}`);
-    return written;
+    const written = response?.responses[0]?.partitionResponses.filter(({ errorCode }) => errorCode === 0) ?? [];
+    for (const { index, baseOffset } of written) {
+      this.#acknowledged.add(`${index} ${value}`);
+      this.#firstOffsets.set(index, Math.min(baseOffset, this.#firstOffsets.get(index) ?? Infinity));
+    }
+    return written.map(({ index }) => index);
   }
+}
+
+/** Sends a request for one partition of TOPIC. Each channel has a lasting connection of its own. */
+export async function sendToLeader(
+  { client }: ThreeServers,
+  partition: number,
+  request: Input<typeof produce.request>,
+  channel: string,
+): Promise<Decoded<typeof produce.response>> {
+  const sent = await client.sendToLeader(
+    { topic: TOPIC, partition },
+    produce,
+    () => request,
+    ({ responses }) => responses[0]?.partitionResponses[0]?.errorCode ?? -1,
+    { channel, versions: { first: PRODUCE_VERSION, last: PRODUCE_VERSION } },
+  );
+  return sent.response;
 }
