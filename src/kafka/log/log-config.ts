@@ -36,6 +36,7 @@ export interface LogConfig {
   readonly minCleanableDirtyRatio: number;
   readonly deleteRetentionMs: number;
   readonly uncleanLeaderElectionEnable: boolean;
+  readonly minInsyncReplicas: number;
 }
 
 /** The defaults of Kafka 2.7.1 (kafka.server.Defaults). */
@@ -66,6 +67,7 @@ export const defaultLogConfig: LogConfig = {
   minCleanableDirtyRatio: 0.5,
   deleteRetentionMs: 24 * 3600_000,
   uncleanLeaderElectionEnable: false,
+  minInsyncReplicas: 1,
 };
 
 export function produceRules(config: LogConfig, origin: ProduceRules["origin"]): ProduceRules {

@@ -83,7 +83,7 @@ export const ownKeys = {
     min: 1024,
     doc:
       "Most that all repairs together read per second, " +
-      "from the disks and from other replicas, while their partitions have a working leader",
+      "from the disks and from other replicas, while their partitions have a working leader and their minimum ISR",
   }),
   "odradek.scrubber.enable": boolean(true, {
     doc: "Whether the broker verifies all its log segments in the background, and repairs the damage that it finds",

@@ -41,7 +41,7 @@ export interface RepairServices {
 /** Shared by a broker's repairs and comparisons. */
 export interface RepairContext extends RepairServices {
   readonly counts: { losses: number; bytes: number };
-  /** For work that reads a log: `background` while the partition is available, `urgent` while it is not. */
+  /** For work that reads a log: `background` while the partition takes all writes, `urgent` otherwise. */
   readonly turns: Readonly<Record<"background" | "urgent" | "probes", Slots>>;
   readonly limiter: RateLimiter;
   /** The pause between two attempts. It grows with the number of repairs. */

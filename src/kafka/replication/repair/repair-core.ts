@@ -33,7 +33,7 @@ export type RepairState =
   /** Reads the log and the other replicas, stages what it copies, and may truncate the log at a hole (steps.ts). */
   | { readonly kind: "working"; readonly work: Work }
   /** Closes the log, changes its files, and loads it again (log/recovery/repair-log.ts). */
-  | { readonly kind: "applying"; readonly change: LogRepair }
+  | { readonly kind: "applying"; readonly change: LogRepair; readonly work?: Work }
   /** The damage is gone. Removes the operator's consent to a loss, so that it does not cover a later one. */
   | { readonly kind: "finishing" }
   /** The log is fit for use, and the replica waits for LeaderAndIsr. */
@@ -46,6 +46,8 @@ export interface Situation {
   readonly damage: Damage | undefined;
   /** Undefined until the controller has sent the partition's metadata. */
   readonly assignment: Leadership | undefined;
+  /** min.insync.replicas */
+  readonly inSyncMin: number;
 }
 
 export interface ProbeResult {
@@ -111,8 +113,8 @@ export type RepairTask =
   /** With `leaderSuffices`, the other replicas are asked only if the leader does not work. */
   | { readonly kind: "probe"; readonly assignment: Leadership; readonly leaderSuffices: boolean }
   | { readonly kind: "checkRoom"; readonly bytes: number }
-  | { readonly kind: "work"; readonly work: Work; readonly damage: Damage; readonly isThrottled: boolean }
-  | { readonly kind: "apply"; readonly change: LogRepair; readonly isThrottled: boolean }
+  | { readonly kind: "work"; readonly work: Work; readonly damage: Damage }
+  | { readonly kind: "apply"; readonly change: LogRepair }
   | { readonly kind: "finish" }
   | { readonly kind: "sleep"; readonly wait: Wait; readonly cause: RepairCause | undefined };
 
@@ -177,6 +179,13 @@ export class RepairCore {
     return this.#requested.some((change) => change.kind === "check" && change.from === offset);
   }
 
+  /** A task is throttled only while its partition takes all writes without this replica, which can change at any time. */
+  isThrottled({ assignment, inSyncMin }: Situation): boolean {
+    const work = "work" in this.#state ? this.#state.work : undefined;
+    if (work === undefined || !hasOtherLeader(work) || assignment === undefined) return false;
+    return assignment.isr.length >= Math.min(inSyncMin, assignment.replicas.length);
+  }
+
   step(input: RepairInput, now: Situation): { effects: RepairEffect[]; task: RepairTask | undefined } {
     this.#effects = [];
     const task = this.#handle(input, now);
@@ -239,7 +248,7 @@ export class RepairCore {
     const change = this.#requested.shift();
     if (change !== undefined) {
       this.#state = { kind: "applying", change };
-      return { kind: "apply", change, isThrottled: false };
+      return { kind: "apply", change };
     }
     const { damage, assignment } = now;
     if (damage === undefined) {
@@ -364,13 +373,13 @@ export class RepairCore {
 
   #work(work: Work, damage: Damage): RepairTask {
     this.#state = { kind: "working", work };
-    return { kind: "work", work, damage, isThrottled: hasOtherLeader(work) };
+    return { kind: "work", work, damage };
   }
 
   #onWorked(result: WorkResult, now: Situation): RepairTask | undefined {
     if (this.#state.kind === "closed") {
       // A change that is fully staged is still applied, unless the log manager has let go of the log.
-      return isChange(result) ? { kind: "apply", change: result, isThrottled: false } : undefined;
+      return isChange(result) ? { kind: "apply", change: result } : undefined;
     }
     assert(this.#state.kind === "working", "a repair got the result of work that it did not start");
     const { work } = this.#state;
@@ -381,8 +390,8 @@ export class RepairCore {
     }
     if (result.kind === "wait") return this.#onSetback(work, result, now);
     if (removesSegments(result)) assert(work.kind === "copy", "only a copy from the leader may replace segments");
-    this.#state = { kind: "applying", change: result };
-    return { kind: "apply", change: result, isThrottled: hasOtherLeader(work) };
+    this.#state = { kind: "applying", change: result, work };
+    return { kind: "apply", change: result };
   }
 
   #onSetback(work: Work, wait: Wait, now: Situation): RepairTask {
@@ -438,7 +447,7 @@ export function isChange(result: WorkResult): result is LogRepair {
   return !["repaired", "abandoned", "wait"].includes(result.kind);
 }
 
-/** Whether the work relies on another replica that leads. The partition is available then, so there is no hurry. */
+/** Whether the work relies on another replica that leads. */
 function hasOtherLeader(work: Work): boolean {
   if (work.kind === "fill") return !work.leads;
   return work.kind === "copy";

@@ -23,8 +23,11 @@ import {
   type RepairInput,
   type RepairTask,
   type RequestedChange,
+  type Situation,
+  type WorkResult,
 } from "./repair-core.ts";
 import { RepairSteps } from "./steps.ts";
+import { runInTurn } from "./turns.ts";
 
 /** A repair that needs no operator ends sooner. */
 const GRACE_MS = 2000;
@@ -39,7 +42,7 @@ export class Repair {
   readonly #steps: RepairSteps;
   readonly #sleeper: Sleeper;
   readonly #waiting: Condition;
-  readonly #progress = { bytes: 0, loggedMs: 0, isThrottled: false };
+  readonly #progress = { bytes: 0, loggedMs: 0 };
 
   constructor(context: RepairContext, log: PartitionLog, ledEpoch: number) {
     const { host, logger, brokerId } = context;
@@ -111,10 +114,18 @@ export class Repair {
     return new Peer(broker, () => (this.#isClosed ? undefined : this.#context.cluster.linkTo(broker)), this.log, pace);
   }
 
-  #step(input: RepairInput): RepairTask | undefined {
-    const { topic, partition, damage } = this.log;
+  get #situation(): Situation {
+    const { topic, partition, damage, config } = this.log;
     const assignment = this.#context.cluster.assignmentOf(topic, partition);
-    const { effects, task } = this.#core.step(input, { nowMs: this.#nowMs, damage, assignment });
+    return { nowMs: this.#nowMs, damage, assignment, inSyncMin: config.minInsyncReplicas };
+  }
+
+  get #isThrottled(): boolean {
+    return this.#core.isThrottled(this.#situation);
+  }
+
+  #step(input: RepairInput): RepairTask | undefined {
+    const { effects, task } = this.#core.step(input, this.#situation);
     for (const effect of effects) this.#perform(effect);
     return task;
   }
@@ -141,9 +152,9 @@ export class Repair {
           hasRoom: await hasRoom(host.disk, this.log.directory, task.bytes),
         });
       case "work":
-        return this.#work(task.work, task.damage, task.isThrottled);
+        return this.#work(task.work, task.damage);
       case "apply":
-        return this.#apply(task.change, task.isThrottled);
+        return this.#apply(task.change);
       case "finish":
         await this.log.guarded(() => host.disk.remove(this.#acceptLossPath));
         return this.#tell({ kind: "finished" });
@@ -220,16 +231,11 @@ export class Repair {
     return states.filter((state) => state !== undefined);
   }
 
-  async #work(work: Work, damage: Damage, isThrottled: boolean): Promise<void> {
-    const { turns } = this.#context;
+  async #work(work: Work, damage: Damage): Promise<void> {
     const { log } = this;
-    this.#progress.isThrottled = isThrottled;
     this.#progress.loggedMs = this.#nowMs;
     this.#waiting.end("Replica is no longer waiting", { partition: log.name });
-    const readingTurns = isThrottled ? turns.background : turns.urgent;
-    // Sound files need little reading, so they do not queue behind long repairs.
-    const queue = damage.isCorrupt ? readingTurns : turns.probes;
-    const outcome = await queue.run(async () => {
+    const outcome = await this.#inTurn(damage, async () => {
       const done = this.#isClosed ? undefined : await log.guarded(() => this.#steps.run(log, damage, work));
       const result = done ?? ({ kind: "abandoned" } as const);
       if (!log.isOpen) this.close();
@@ -240,8 +246,13 @@ export class Repair {
     if (!isChange(outcome)) await this.#advance({ kind: "worked", result: outcome });
   }
 
-  async #apply(change: LogRepair, isThrottled: boolean): Promise<void> {
-    this.#progress.isThrottled = isThrottled;
+  #inTurn(damage: Damage, task: () => Promise<WorkResult>): Promise<WorkResult> {
+    // Sound files need little reading, so they do not queue behind long repairs.
+    if (!damage.isCorrupt) return this.#context.turns.probes.run(task);
+    return runInTurn(this.#context, () => this.#isThrottled, task);
+  }
+
+  async #apply(change: LogRepair): Promise<void> {
     this.#steps.applying(change, this.log, { isCompacted: this.#context.logs.isCompacted(this.log) });
     const loaded = await this.#context.logs.repair(this.log, change, (bytes) => this.#pace(bytes));
     if (loaded === undefined || this.#isClosed) return this.close();
@@ -270,7 +281,7 @@ export class Repair {
       const { name: partition, sizeBytes: logBytes } = this.log;
       this.#context.logger.info("Repair in progress", { partition, bytesRead: progress.bytes, logBytes });
     }
-    if (progress.isThrottled) await this.#context.limiter.take(bytes, this.#sleeper);
+    if (this.#isThrottled) await this.#context.limiter.take(bytes, this.#sleeper);
   }
 }
 

@@ -29,7 +29,7 @@ const WORK_RESULTS: Readonly<Record<string, WorkResult>> = {
  * 1, 2 and 3, epochs are 5, logs end at offset 100, and odradek.recovery.wait.ms is 30000. Ranges include both ends.
  *
  * These describe the world, and print nothing:
- *   begin [end=] [led-epoch=] [recovery-wait=] [compacted] [unclean]    a new repair, with all peers silent
+ *   begin [end=] [led-epoch=] [recovery-wait=] [compacted] [unclean] [min-isr=]    a new repair, with all peers silent
  *   damage none | [corrupt] [unflushed] [salvaged] [holes=40-49,90-end] [maybe-markers | maybe-empty] [known=]
  *   partition leader= isr= [epoch=] [replicas=] [adding=]
  *   peer ID silent | [end=] [last-epoch=] [damaged]
@@ -118,11 +118,15 @@ export class RepairScript {
 
   #step(input: RepairInput): string[] {
     try {
-      const now = { nowMs: this.#nowMs, damage: this.#damage, assignment: this.#assignment };
+      const inSyncMin = Number(this.#settings["min-isr"] ?? 1);
+      const now = { nowMs: this.#nowMs, damage: this.#damage, assignment: this.#assignment, inSyncMin };
       const { effects, task } = this.#core.step(input, now);
       for (const effect of effects) if (effect.kind === "proposeIsr") this.#handOver = effect.handOver;
       const state = `[${this.#core.state.kind}]`;
-      return [...effects.map(formatEffect), task === undefined ? state : `${state} ${formatTask(task)}`];
+      return [
+        ...effects.map(formatEffect),
+        task === undefined ? state : `${state} ${formatTask(task, this.#core.isThrottled(now))}`,
+      ];
     } catch (error) {
       if (!(error instanceof AssertionFailure)) throw error;
       return [`assertion failed: ${error.message}`];
@@ -233,16 +237,16 @@ function formatEffect(effect: RepairEffect): string {
   }
 }
 
-function formatTask(task: RepairTask): string {
+function formatTask(task: RepairTask, isThrottled: boolean): string {
   switch (task.kind) {
     case "probe":
       return task.leaderSuffices ? "ask the leader first" : "ask all replicas";
     case "checkRoom":
       return `look for ${task.bytes} bytes`;
     case "work":
-      return formatWork(task.work) + (task.isThrottled ? ", throttled" : "");
+      return formatWork(task.work) + (isThrottled ? ", throttled" : "");
     case "apply":
-      return task.change.kind + (task.isThrottled ? ", throttled" : "");
+      return task.change.kind + (isThrottled ? ", throttled" : "");
     case "finish":
       return "remove any consent to a loss";
     case "sleep":
