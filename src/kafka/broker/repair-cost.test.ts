@@ -6,8 +6,8 @@ const REPAIRED = "Repaired a damaged replica";
 const SEGMENT_BYTES = 1000;
 
 /** Two producers' transactions overlap and span segments. Each round has 10 offsets, and an abort marker at its fifth. */
-async function filled(count, rounds) {
-  const c = await damagedCluster(count);
+async function filled(count, rounds, settings = []) {
+  const c = await damagedCluster(count, {}, settings);
   const [x, y] = [await c.producer("x"), await c.producer("y")];
   for (let n = 0; n < rounds; n++) {
     await x.write(`x${n}`);
@@ -51,6 +51,56 @@ test.each([8, 80])(
     expect(Math.max(...c.bytesRead())).toBeLessThan(7 * SEGMENT_BYTES);
   },
 );
+
+test.each([8, 80])("a replica of %i rounds reads a few segments to get a missing one back", async (rounds) => {
+  const c = await filled(2, rounds);
+  const removals = [
+    () => c.whileStopped([2], () => c.remove(2, rounds / 4)),
+    async () => {
+      c.brokers.kill(2);
+      c.remove(2, 1);
+      await c.brokers.start(2);
+    },
+    async () => c.remove(2, 3),
+  ];
+  for (const remove of removals) {
+    await remove();
+    await c.settle();
+    expect([c.stored(2).equals(c.stored(1)), await c.derived(2)]).toEqual([true, c.before]);
+  }
+  expect(Math.max(...c.bytesRead())).toBeLessThan(7 * SEGMENT_BYTES);
+});
+
+test.each([".snapshot", ".txnindex"])(
+  "a repair rebuilds each %s that was derived while a segment was missing",
+  async (suffix) => {
+    const c = await filled(2, 20);
+    await c.whileStopped([2], () => {
+      c.remove(2, 3);
+      for (const name of c.names(2))
+        if (name.endsWith(suffix)) c.brokers.node(2).disk.files.remove(`/kafka/t-0/${name}`);
+    });
+    await c.settle();
+    expect([c.stored(2).equals(c.stored(1)), await c.derived(2)]).toEqual([true, c.before]);
+    expect(c.bytesRead()[0]).toBeGreaterThan(c.stored(1).length);
+  },
+);
+
+test.each([
+  ["keeps its minimum ISR", "1", true],
+  ["falls below its minimum ISR", "2", false],
+])("a repair whose partition %s (%s) stays throttled: %s", async (_, inSyncMin, isThrottled) => {
+  const c = await filled(2, 20, ["odradek.repair.io.max.bytes.per.second=1024"]);
+  await c.whileStopped([2], () => {
+    for (let count = 0; count < 8; count++) c.remove(2, 2);
+  });
+  await c.cluster.until(() => c.cluster.replica(2, "t")?.log.damage !== undefined);
+  await c.world.run({ forMs: 2000 });
+  expect([c.said("Found damage in a log").length, c.said(REPAIRED)]).toEqual([1, []]);
+  await c.setConfig("min.insync.replicas", inSyncMin);
+  await c.world.run({ forMs: 5000 });
+  expect(c.said(REPAIRED)).toHaveLength(isThrottled ? 0 : 1);
+});
 
 test.each([8, 80])("the only replica of %i rounds reads a few segments to give up a record", async (rounds) => {
   const c = await filled(1, rounds);
@@ -102,12 +152,16 @@ test("a repair rebuilds an epoch history that the repaired segment contradicts",
   expect([c.stored(2).equals(c.stored(1)), await c.derived(2)]).toEqual([true, c.before]);
 });
 
-test.each(["kill", "powerLoss"])("a repair of one segment survives a %s at any disk operation", async (crash) => {
+test.each([
+  ["corrupt", "kill"],
+  ["corrupt", "powerLoss"],
+  ["missing", "powerLoss"],
+])("a repair of a %s segment survives a %s at any disk operation", async (harm, crash) => {
   const c = await filled(2, 6);
   const node = c.brokers.node(2);
   for (let operations = 0, left = -1; left < 0; operations += shortOrFull(11, 1)) {
     await c.world.settle(c.log(2).pruneSnapshots());
-    const repairs = c.said(REPAIRED).length;
+    if (harm === "missing") await c.whileStopped([2], () => c.remove(2, 1));
     left = operations;
     node.disk.inject = ({ path, operation }) => {
       if (!path.includes("/t-0") || ["read", "stat", "open", "list"].includes(operation) || left-- !== 0)
@@ -115,8 +169,14 @@ test.each(["kill", "powerLoss"])("a repair of one segment survives a %s at any d
       node[crash]();
       return "ESHUTDOWN";
     };
-    c.flip(2, 24);
-    await c.cluster.until(() => left < 0 || c.said(REPAIRED).length > repairs);
+    let wasDamaged = false;
+    const isRepaired = () => {
+      const replica = c.cluster.replica(2, "t");
+      wasDamaged ||= replica?.log.damage !== undefined;
+      return wasDamaged && replica.isRunning;
+    };
+    if (harm === "corrupt") c.flip(2, 24);
+    await c.cluster.until(() => left < 0 || isRepaired());
     node.disk.inject = undefined;
     if (left < 0) {
       c.brokers.kill(2);

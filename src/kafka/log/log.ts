@@ -11,7 +11,13 @@ import {
   setBatchTimestamp,
 } from "../records/batch.ts";
 import { checkReplicated, refused, validateRecords, type Refusal } from "../records/validate.ts";
-import type { Damage, OffsetRange, UndecidedGap } from "./files/damage.ts";
+import {
+  includesRange,
+  type Damage,
+  type MissingSegments,
+  type OffsetRange,
+  type UndecidedGap,
+} from "./files/damage.ts";
 import type { DiskReserve } from "./files/disk-reserve.ts";
 import type { SideFiles } from "./files/side-files.ts";
 import type { EpochEnd, LeaderEpochStart } from "./files/leader-epochs.ts";
@@ -528,6 +534,13 @@ export class PartitionLog {
   /** Whether another replica or an operator has yet to account for a gap. */
   get hasOpenGaps(): boolean {
     return this.sideFiles.suspects.length + this.undecided.length > 0;
+  }
+
+  /** The gaps whose segments the log still had when it derived its producer state and its other indexes. */
+  get missingSegments(): MissingSegments[] {
+    const { missingSegments, suspects } = this.sideFiles;
+    const gaps = [...suspects, ...(this.damage?.holes ?? [])];
+    return missingSegments.filter((one) => includesRange(gaps, one) && one.to <= this.#appender.snapshots.replayedFrom);
   }
 
   saveManifest(): Promise<void> {

@@ -55,6 +55,11 @@ export interface Suspect extends OffsetRange {
   readonly isCopied?: boolean;
 }
 
+/** A gap where the manifest listed segments of this size. Only the process that has found it knows that. */
+export interface MissingSegments extends OffsetRange {
+  readonly bytes: number;
+}
+
 /** A hole that no replica could fill, and in which transactions may have ended. A segment starts at `to`. */
 export interface UndecidedGap extends OffsetRange {
   /** Those that are open at `from`, oldest first. */
@@ -103,6 +108,10 @@ export function isOpenEnded({ to }: OffsetRange): boolean {
 
 export function isInRanges(offset: number, ranges: readonly OffsetRange[]): boolean {
   return ranges.some(({ from, to }) => from <= offset && offset < to);
+}
+
+export function includesRange(ranges: readonly OffsetRange[], range: OffsetRange): boolean {
+  return ranges.some(({ from, to }) => from === range.from && to === range.to);
 }
 
 /** For log messages. Both ends are inclusive, as in "5-9, 20-end". */

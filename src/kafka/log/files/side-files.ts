@@ -3,7 +3,7 @@ import { replaceTextFile, writeFileSync } from "../../../host/durable-file.ts";
 import { Slots } from "../../../lib/async/slots.ts";
 import type { Segment } from "../segments/segment.ts";
 import { readTextFile } from "./checkpoint.ts";
-import type { OffsetRange, Suspect } from "./damage.ts";
+import type { MissingSegments, OffsetRange, Suspect } from "./damage.ts";
 import { convertEarlierFiles, EARLIER_FILES } from "./earlier-side-files.ts";
 import { LOSS_FILE, TOPIC_ID_FILE } from "./names.ts";
 import {
@@ -27,6 +27,8 @@ export class SideFiles {
   manifest: Manifest = NO_MANIFEST;
   /** It joins `state` when the log is closed. */
   absentStart: OffsetRange | undefined;
+  /** What loading has learned from the manifest before it replaced that. */
+  missingSegments: readonly MissingSegments[] = NONE;
   /** The files that loading has ignored because of their version or checksum. */
   readonly unreadable: string[] = [];
   hasLossFile = false;

@@ -225,6 +225,7 @@ export class LogManager {
       recoveries: new Slots(1),
       recoveryPoint: old.endOffset,
       highWatermark: old.highWatermark,
+      missingSegments: old.missingSegments,
       pace,
       ...(await repairLog(this.#store.context, old, repair)),
     });

@@ -32,6 +32,7 @@ export interface Replay {
 export async function replayProducers(replay: Replay): Promise<void> {
   const { state, snapshots, segments, startOffset, upTo } = replay;
   await snapshots.load(state, startOffset, upTo);
+  snapshots.replayedFrom = Math.min(snapshots.replayedFrom, state.endOffset);
   const newest = replay.isPartial === true ? [] : segments.all.slice(-SNAPSHOT_SEGMENTS);
   for (const segment of segments.from(state.endOffset)) {
     if (segment.baseOffset >= upTo || state.endOffset >= upTo) break;

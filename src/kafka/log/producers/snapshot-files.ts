@@ -13,6 +13,8 @@ const INTERVAL_BYTES_PER_PRODUCER = 8 * 1024;
 
 /** The `.snapshot` files of a log. Source: kafka.log.ProducerStateManager. */
 export class SnapshotFiles {
+  /** The lowest offset from which a replay has begun. */
+  replayedFrom = Infinity;
   readonly #disk: Disk;
   readonly #directory: { readonly path: string };
   /** Ascending. */

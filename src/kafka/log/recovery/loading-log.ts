@@ -1,7 +1,7 @@
 import { closeAll } from "../../../lib/async/close-all.ts";
 import type { Slots } from "../../../lib/async/slots.ts";
 import type { NewLogOptions } from "../create-log.ts";
-import type { UndecidedGap } from "../files/damage.ts";
+import type { MissingSegments, UndecidedGap } from "../files/damage.ts";
 import type { AbortedTxn } from "../indexes/txn-index.ts";
 import { LeaderEpochs } from "../files/leader-epochs.ts";
 import { segmentFileName, type SegmentFile, type SegmentFileKind } from "../files/names.ts";
@@ -32,6 +32,8 @@ export interface OpenLogOptions extends NewLogOptions {
   readonly within?: LoadFacts["within"];
   /** By base offset, the first abort that each replaced segment had indexed. */
   readonly firstAborts?: ReadonlyMap<number, AbortedTxn | undefined>;
+  /** Those that the log knew of before a repair closed it. */
+  readonly missingSegments?: readonly MissingSegments[];
   readonly pace?: ScanOptions["pace"];
 }
 

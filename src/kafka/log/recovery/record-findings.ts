@@ -1,4 +1,11 @@
-import { formatRanges, type Hole, type OffsetRange, type Suspect } from "../files/damage.ts";
+import {
+  formatRanges,
+  isInRanges,
+  type Hole,
+  type MissingSegments,
+  type OffsetRange,
+  type Suspect,
+} from "../files/damage.ts";
 import { hasRoom } from "../files/disk-room.ts";
 import type { Segment } from "../segments/segment.ts";
 import { judgeDamage } from "./judge-damage.ts";
@@ -50,9 +57,11 @@ function corruptSegments(log: LoadingLog): Segment[] {
 export async function recordSuspects(log: LoadingLog, plan: LoadPlan, findings: Findings): Promise<void> {
   const { sideFiles } = log.found;
   const { doubtful, removedStart } = findings.files;
+  const gaps = await findGapsAfter(log, doubtful);
+  sideFiles.missingSegments = [...(log.options.missingSegments ?? []), ...gaps.map((gap) => listedIn(log, gap))];
   const found: Suspect[] = [
     ...findings.unflushedGaps.map(({ from, to }) => ({ from, to, mayBeCompacted: true })),
-    ...(await findGapsAfter(log, doubtful)),
+    ...gaps,
   ];
   if (removedStart !== undefined) {
     const absentStart = extendAbsentStart(log, removedStart);
@@ -75,6 +84,11 @@ async function findGapsAfter(log: LoadingLog, doubtful: Judgement["doubtful"]): 
     if (from < to) gaps.push({ from, to, mayBeCompacted });
   }
   return gaps;
+}
+
+function listedIn(log: LoadingLog, gap: OffsetRange): MissingSegments {
+  const listed = log.found.sideFiles.manifest.segments.filter(([baseOffset]) => isInRanges(baseOffset, [gap]));
+  return { from: gap.from, to: gap.to, bytes: listed.reduce((sum, [, sizeBytes]) => sum + sizeBytes, 0) };
 }
 
 /** Adds the removed offsets to those that were absent before, and returns the whole range. */

@@ -64,7 +64,7 @@ export interface Survey {
 
 /**
  * Reads a log from its damage on, and sorts its bytes into valid batches and holes. Changes nothing. With `within`, it
- * reads only the segments in those ranges, which must include the segment before each known hole.
+ * reads only the segments in those ranges, and takes a known hole after any other segment as it was recorded.
  */
 export async function surveyLog(
   files: SegmentFiles,
@@ -77,8 +77,12 @@ export async function surveyLog(
   const survey: Survey = { damaged: [], holes, denseFrom: 0, endOffset: 0 };
   const history = LeaderEpochs.of(damage.epochs);
   for (const [index, segment] of segments.entries()) {
-    if (within !== undefined && !isInRanges(segment.baseOffset, within)) continue;
     const to = segments[index + 1]?.baseOffset ?? OPEN_END;
+    if (within !== undefined && !isInRanges(segment.baseOffset, within)) {
+      const hole = damage.holes.find((one) => one.to === to);
+      if (hole !== undefined) holes.push(hole);
+      continue;
+    }
     const known = holes.length;
     const file = await files.disk.open(segment.path, "read");
     try {

@@ -1,4 +1,4 @@
-import { isInRanges, mayHaveHeldMarkers, type OffsetRange } from "../../log/files/damage.ts";
+import { includesRange, isInRanges, mayHaveHeldMarkers, type OffsetRange } from "../../log/files/damage.ts";
 import type { PartitionLog } from "../../log/log.ts";
 import type { LogRepair } from "../../log/recovery/repair-log.ts";
 import type { Survey } from "../../log/recovery/survey.ts";
@@ -11,7 +11,7 @@ import type { Survey } from "../../log/recovery/survey.ts";
  */
 export interface Scope {
   readonly ranges: readonly OffsetRange[];
-  /** The corrupt bytes that salvage has cut out of them. */
+  /** What they lack: the corrupt bytes that salvage has cut out, and the size of those that are missing. */
   readonly cutBytes: number;
 }
 
@@ -21,18 +21,31 @@ const NEWEST_SEGMENTS = 2;
 /** The scope once `change` is applied to `log`. Only damage that a sound log has reported can begin one. */
 export function scopeAfter(scope: Scope | undefined, change: LogRepair, log: PartitionLog): Scope | undefined {
   const before = log.damage === undefined ? { ranges: [], cutBytes: 0 } : scope;
-  if (before === undefined || !hasSoundState(before, log)) return undefined;
+  if (before === undefined) return undefined;
+  if (change.kind === "check" && change.holes !== undefined) return withHoles(before, change.holes, log);
+  if (!hasSoundState(before, log)) return undefined;
   if (change.kind === "delete") return before;
   if (change.kind === "salvage") return { ...before, cutBytes: before.cutBytes + corruptBytesOf(change.survey) };
-  if (change.kind !== "check" || change.holes !== undefined) return undefined;
+  if (change.kind !== "check") return undefined;
   const segment = log.segments.slice(0, -NEWEST_SEGMENTS).find(({ baseOffset }) => baseOffset === change.from);
   const to = segment && log.baseAfter(segment);
   return to === undefined ? undefined : { ...before, ranges: [...before.ranges, { from: change.from, to }] };
 }
 
+/** Undefined unless each hole is that of missing segments, with records after them. */
+function withHoles(before: Scope, holes: readonly OffsetRange[], log: PartitionLog): Scope | undefined {
+  const missing = log.missingSegments.filter((one) => includesRange(holes, one) && one.to < log.endOffset);
+  if (missing.length !== holes.length) return undefined;
+  const cutBytes = missing.reduce((sum, { bytes }) => sum + bytes, before.cutBytes);
+  const scope = { ranges: [...before.ranges, ...missing], cutBytes };
+  return hasSoundState(scope, log) ? scope : undefined;
+}
+
 /** False if the log may be damaged outside the scope, or may have derived its state from the damaged bytes. */
 export function hasSoundState({ ranges }: Scope, log: PartitionLog): boolean {
-  if (log.hasOpenGaps || log.segments.some((segment) => segment.hasMisledLog)) return false;
+  const missingInScope = log.missingSegments.filter((one) => includesRange(ranges, one));
+  if (!log.sideFiles.suspects.every((gap) => includesRange(missingInScope, gap))) return false;
+  if (log.undecided.length > 0 || log.segments.some((segment) => segment.hasMisledLog)) return false;
   const { holes = [], knownOffset = log.endOffset } = log.damage ?? {};
   if (log.endOffset !== knownOffset || !holes.every(({ to }) => isInRanges(to - 1, ranges))) return false;
   // Such a transaction may be open only because its marker could not be read.

@@ -3,6 +3,7 @@ import type { Logger } from "../../../host/log.ts";
 import { assert, must } from "../../../lib/assert.ts";
 import {
   formatRanges,
+  includesRange,
   isInRanges,
   isOpenEnded,
   mayHaveHeldMarkers,
@@ -188,8 +189,9 @@ export class RepairSteps {
   async #surveyOf(log: PartitionLog, damage: Damage): Promise<Survey> {
     const { pace, logger } = this.#context;
     if (this.#survey !== undefined) return this.#survey;
-    // A deleted segment leaves such a hole, which only a survey of the segment before it finds.
-    if (damage.holes.some(mayHaveHeldMarkers)) this.#dropScope();
+    // A segment that was deleted to make room leaves such a hole, and nothing tells its size any more.
+    const isUnlisted = (hole: Hole): boolean => mayHaveHeldMarkers(hole) && !includesRange(log.missingSegments, hole);
+    if (damage.holes.some(isUnlisted)) this.#dropScope();
     this.#survey = await surveyLog(this.#files, damage, pace, this.#scope?.ranges);
     this.#isSurveyPartial = this.#scope !== undefined;
     this.#hasDeletedSinceSurvey = false;
