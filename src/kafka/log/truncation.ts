@@ -22,7 +22,7 @@ export interface TruncatedLog {
 
 /** Where a truncation to `target` cuts the segment. */
 export async function cutIn(segment: Segment, target: number): Promise<{ position: number; offset: number }> {
-  const first = await segment.locateChecked(target);
+  const first = await segment.indexes.locateChecked(target);
   return { position: first?.position ?? segment.sizeBytes, offset: Math.min(target, first?.baseOffset ?? target) };
 }
 

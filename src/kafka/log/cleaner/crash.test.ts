@@ -73,7 +73,9 @@ function producersOf(fixture: CleanerFixture): unknown {
 async function check({ fixture, written, fold, producers }: Filled, endOffset: number, why: string): Promise<void> {
   expect([why, await fixture.lastValues()]).toEqual([why, fold]);
   for (const [index, segment] of fixture.log.segments.entries()) {
-    const overlap = await fixture.settle(segment.locate(fixture.log.segments[index + 1]?.baseOffset ?? Infinity));
+    const overlap = await fixture.settle(
+      segment.indexes.locate(fixture.log.segments[index + 1]?.baseOffset ?? Infinity),
+    );
     expect([why, overlap]).toEqual([why, undefined]);
   }
   const stored = await fixture.stored();

@@ -65,7 +65,7 @@ export class PassReader {
         return into.subarray(0, await file.read(into.subarray(0, Math.min(into.length, end - position)), position));
       };
       let nextOffset = segment.baseOffset;
-      let position = await segment.checkedPositionFor(offset);
+      let position = await segment.indexes.checkedPositionFor(offset);
       let ahead = position < end ? read(position, 0) : undefined;
       try {
         for (let bytesMin = 0; ahead !== undefined;) {

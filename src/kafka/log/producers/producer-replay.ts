@@ -37,7 +37,7 @@ export async function replayProducers(replay: Replay): Promise<void> {
   for (const segment of segments.from(state.endOffset)) {
     if (segment.baseOffset >= upTo || state.endOffset >= upTo) break;
     const from = Math.max(segment.baseOffset, state.endOffset);
-    const start = from === segment.baseOffset ? 0 : (await segment.locateChecked(from))?.position;
+    const start = from === segment.baseOffset ? 0 : (await segment.indexes.locateChecked(from))?.position;
     state.endOffset = from;
     if (from === segment.baseOffset && newest.includes(segment)) snapshots.take(state);
     if (start !== undefined) await replaySegment(replay, segment, start);

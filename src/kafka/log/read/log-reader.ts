@@ -14,7 +14,8 @@ import type { CheckedLog } from "../recovery/batch-checker.ts";
 import { areBatchesIntact, isGapIntact, type CorruptRead } from "../recovery/read-check.ts";
 import { scanBatches } from "../segments/scan.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
-import { SegmentGone, type BatchLocation, type Segment } from "../segments/segment.ts";
+import type { BatchLocation } from "../segments/segment-indexes.ts";
+import { SegmentGone, type Segment } from "../segments/segment.ts";
 import type { RangeReader } from "./range-reader.ts";
 import { batchRange, type ReadLimits, type TailCache } from "./tail-cache.ts";
 import { DamagedIndex } from "../indexes/index-file.ts";
@@ -110,7 +111,7 @@ export class LogReader {
       let read = (await this.#range(segment, limits)) ?? (await this.#file(segment, limits));
       if (read?.kind === "corrupt") {
         segment.verified.isRevoked = true;
-        if (await segment.isMisindexed(limits.offset)) {
+        if (await segment.indexes.isMisindexed(limits.offset)) {
           read = await this.#file(segment, limits, { checksIndex: true });
           if (read?.kind !== "corrupt") onMisindexed(segment.baseOffset);
         }
@@ -127,7 +128,7 @@ export class LogReader {
   bytesMax(offset: number): number {
     const segment = this.#segments.floor(offset) ?? this.#segments.first;
     const known = this.#positions.get(offset);
-    const position = known?.segment === segment ? known.position : segment.positionBefore(offset);
+    const position = known?.segment === segment ? known.position : segment.indexes.positionBefore(offset);
     let next = this.#segments.after(segment);
     while (next?.sizeBytes === 0) next = this.#segments.after(next);
     return Math.max(segment.sizeBytes - position, next?.sizeBytes ?? 0);
@@ -158,10 +159,10 @@ export class LogReader {
     { checksIndex = false } = {},
   ): Promise<LogRead | CorruptRead | undefined> {
     const truncations = this.#truncations;
-    const from = checksIndex ? await segment.checkedPositionFor(limits.offset) : undefined;
+    const from = checksIndex ? await segment.indexes.checkedPositionFor(limits.offset) : undefined;
     const known = this.#positions.get(limits.offset);
     const place: Partial<BatchLocation> | undefined =
-      known?.segment === segment ? known : await segment.locate(limits.offset, from);
+      known?.segment === segment ? known : await segment.indexes.locate(limits.offset, from);
     const position = place?.position;
     const corrupt = { kind: "corrupt", baseOffset: segment.baseOffset } as const;
     const skipped = place === undefined || (place.baseOffset ?? 0) > limits.offset;
@@ -300,9 +301,9 @@ function findInSegment(
 ): Promise<TimestampOffset | undefined> {
   return segment.use(async (file) => {
     const entry = await segment.timeIndex.entryFor(timestamp);
-    const indexed = entry && (await segment.checkedPositionBefore(entry));
+    const indexed = entry && (await segment.indexes.checkedPositionBefore(entry));
     // A compressed v1 batch's first offset is known only from the previous batch, so start the scan before it.
-    let position = Math.max(indexed ?? 0, await segment.checkedPositionFor(startOffset - 1));
+    let position = Math.max(indexed ?? 0, await segment.indexes.checkedPositionFor(startOffset - 1));
     let previousEnd = segment.baseOffset;
     for (;;) {
       let batchBytes = 0;

@@ -15,7 +15,8 @@ import type { LeaderEpochs } from "../files/leader-epochs.ts";
 import { EntryCursor } from "../indexes/entry-cursor.ts";
 import type { AbortedTxn } from "../indexes/txn-index.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
-import type { BatchLocation, Segment } from "../segments/segment.ts";
+import type { BatchLocation } from "../segments/segment-indexes.ts";
+import type { Segment } from "../segments/segment.ts";
 
 export interface EpochOfBatch {
   readonly lastOffset: number;

@@ -127,7 +127,7 @@ export async function findEpochBeforeHistory(
   if (log.options.clean || historyStart <= startOffset) return undefined;
   const segment = log.segments.floor(historyStart - 1);
   if (segment === undefined || log.isCorrupt(segment)) return undefined;
-  const batch = await segment.locate(historyStart - 1);
+  const batch = await segment.indexes.locate(historyStart - 1);
   if (batch === undefined || batch.leaderEpoch < 0) return undefined;
   const isInPlace = batch.baseOffset >= segment.baseOffset && batch.baseOffset < historyStart;
   return isInPlace ? { epoch: batch.leaderEpoch, startOffset: batch.baseOffset } : undefined;

@@ -3,7 +3,8 @@ import { NO_TIMESTAMP, batchLastOffset, batchMaxTimestamp } from "../../records/
 import { EntryCursor } from "../indexes/entry-cursor.ts";
 import type { OffsetEntry } from "../indexes/offset-index.ts";
 import type { TimeEntry } from "../indexes/time-index.ts";
-import type { BatchLocation, Segment } from "../segments/segment.ts";
+import type { BatchLocation } from "../segments/segment-indexes.ts";
+import type { Segment } from "../segments/segment.ts";
 
 /**
  * Checks a segment's offset and time index against its batches, which it must be given in order. It demands only what

@@ -1,7 +1,7 @@
 import { BATCH_PREFIX_BYTES, batchLastOffset, declaredBatchSize } from "../../records/batch.ts";
 import { crc32c } from "../../records/crc.ts";
 import type { BatchChecker } from "../recovery/batch-checker.ts";
-import type { BatchLocation } from "../segments/segment.ts";
+import type { BatchLocation } from "../segments/segment-indexes.ts";
 import type { IndexChecker } from "./index-checker.ts";
 
 /** Checking this much holds the event loop for about a millisecond, even with the smallest batches. */

@@ -95,7 +95,7 @@ export class SegmentScrub {
   #startScan(fromOffset: number): Promise<SegmentScan> {
     const segment = this.#segment;
     return this.#io(async () => {
-      const first = fromOffset > segment.baseOffset ? await segment.locate(fromOffset) : undefined;
+      const first = fromOffset > segment.baseOffset ? await segment.indexes.locate(fromOffset) : undefined;
       const checkers = { batches: this.#log.checkerFor(segment), indexes: new IndexChecker(segment) };
       const scan = new SegmentScan(checkers, segment.writtenBytes, this.#context.buffer);
       if (first !== undefined) await scan.startAt(first);

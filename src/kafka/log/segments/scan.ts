@@ -14,6 +14,10 @@ export interface ScanOptions {
   readonly pace?: ((bytes: number) => Promise<void>) | undefined;
 }
 
+/** Its window is large enough to find a batch between two index entries in one read. */
+export const HEADER_SCAN: ScanOptions = { bodies: "none", windowBytes: 8192 };
+export const FIRST_HEADER_SCAN: ScanOptions = { bodies: "none", windowBytes: 0 };
+
 export interface ScanResult {
   /** The end of the last visited batch or, if the visitor stopped the scan, the start of that batch. */
   readonly position: number;

@@ -1,12 +1,14 @@
 import type { Disk, File, OpenMode } from "../../../host/disk.ts";
 import { AssertionFailure } from "../../../lib/assert.ts";
 import { errorCode } from "../../../lib/error.ts";
+import { batchBaseOffset, batchLastOffset, batchLeaderEpoch, batchMaxTimestamp } from "../../records/batch.ts";
 import type { SegmentFileKind } from "../files/names.ts";
 import { PAGE_BYTES } from "../indexes/entry-table.ts";
 import { IndexFile } from "../indexes/index-file.ts";
 import { OffsetIndex } from "../indexes/offset-index.ts";
-import { TimeIndex } from "../indexes/time-index.ts";
+import { TimeIndex, type TimeEntry } from "../indexes/time-index.ts";
 import type { LogConfig } from "../log-config.ts";
+import { FIRST_HEADER_SCAN, HEADER_SCAN, scanBatches } from "./scan.ts";
 import type { SegmentCache } from "./segment-cache.ts";
 
 /**
@@ -23,17 +25,38 @@ interface Options {
   readonly config: LogConfig;
 }
 
+/** The batches that the indexes point to. */
+interface IndexedSegment {
+  readonly sizeBytes: number;
+  readonly writtenBytes: number;
+  use<T>(task: (file: File) => Promise<T>): Promise<T>;
+}
+
+export interface BatchLocation {
+  readonly position: number;
+  readonly sizeBytes: number;
+  /** For a v0/v1 wrapper this is its last offset, because the format does not store the first. */
+  readonly baseOffset: number;
+  readonly leaderEpoch: number;
+}
+
+export type IndexSearches = Pick<
+  SegmentIndexes,
+  "positionBefore" | "checkedPositionFor" | "checkedPositionBefore" | "isMisindexed" | "locate" | "locateChecked"
+>;
+
 interface Pair<Offsets, Times = Offsets> {
   readonly offsets: Offsets;
   readonly times: Times;
 }
 
-/** A segment's offset and time index, which are loaded, written and released together. */
+/** A segment's offset and time index, which are loaded, searched, written and released together. */
 export class SegmentIndexes {
   /** One of the files was missing when it was opened, or the time index has lost its end. */
   isIncomplete = false;
 
   readonly #options: Options;
+  readonly #segment: IndexedSegment;
   readonly #pathOf: (kind: SegmentFileKind) => string;
   #loaded: Pair<OffsetIndex, TimeIndex> | undefined;
   /** Open only while they are written. */
@@ -43,8 +66,9 @@ export class SegmentIndexes {
   /** Whether the open files will be trimmed, and have nothing of value after their entries. */
   #writesWholePages = false;
 
-  constructor(options: Options, pathOf: (kind: SegmentFileKind) => string) {
+  constructor(options: Options, segment: IndexedSegment, pathOf: (kind: SegmentFileKind) => string) {
     this.#options = options;
+    this.#segment = segment;
     this.#pathOf = pathOf;
   }
 
@@ -121,6 +145,73 @@ export class SegmentIndexes {
       offsets: new OffsetIndex(baseOffset, config.segmentIndexBytes, offsets, { file: this.file("index") }),
       times: new TimeIndex(baseOffset, config.segmentIndexBytes, times, { file: this.file("timeindex") }),
     };
+  }
+
+  /** A position at or before the batch with this offset. It is 0 if the index entry is not in memory. */
+  positionBefore(offset: number): number {
+    return this.isLoaded ? this.offsets.positionInTail(offset) : 0;
+  }
+
+  /** Like `OffsetIndex.positionFor`, but goes back to an entry whose batch agrees, because no checksum covers the index. */
+  checkedPositionFor(offset: number): Promise<number> {
+    return this.#segment.use(async (file) => {
+      for (let back = 0; ; back = 2 * back + 1) {
+        const start = await this.offsets.positionFor(offset - back);
+        const isBeingWritten = start >= this.#segment.writtenBytes && start < this.#segment.sizeBytes;
+        if (start === 0 || isBeingWritten) return start;
+        let first = -1;
+        await scanBatches(file, start, this.#segment.writtenBytes, FIRST_HEADER_SCAN, (buffer, at) => {
+          first = batchBaseOffset(buffer, at);
+          return true;
+        });
+        if (first > this.#options.baseOffset && first <= offset - back) return start;
+      }
+    });
+  }
+
+  /** A position before the entry's batch. Undefined unless that batch is the first from there to reach the timestamp. */
+  checkedPositionBefore({ offset, timestamp }: TimeEntry): Promise<number | undefined> {
+    return this.#segment.use(async (file) => {
+      const position = await this.checkedPositionFor(offset - 1);
+      let agrees = false;
+      await scanBatches(file, position, this.#segment.writtenBytes, HEADER_SCAN, (buffer, at) => {
+        const hasOffset = batchLastOffset(buffer, at) >= offset;
+        agrees = hasOffset && batchMaxTimestamp(buffer, at) === timestamp;
+        return hasOffset || batchMaxTimestamp(buffer, at) >= timestamp;
+      });
+      return agrees ? position : undefined;
+    });
+  }
+
+  /** Whether the offset index leads to a position at which no batch for `offset` starts. */
+  isMisindexed(offset: number): Promise<boolean> {
+    return this.#segment.use(
+      async () => (await this.offsets.positionFor(offset)) !== (await this.checkedPositionFor(offset)),
+    );
+  }
+
+  /** Finds the first written batch that ends at or above `offset`, if any. By default, the index says where to start. */
+  locate(offset: number, fromPosition?: number): Promise<BatchLocation | undefined> {
+    return this.#segment.use(async (file) => {
+      let found: BatchLocation | undefined;
+      const start = fromPosition ?? (await this.offsets.positionFor(offset));
+      await scanBatches(file, start, this.#segment.writtenBytes, HEADER_SCAN, (buffer, at, sizeBytes, position) => {
+        if (batchLastOffset(buffer, at) < offset) return false;
+        found = {
+          position,
+          sizeBytes,
+          baseOffset: batchBaseOffset(buffer, at),
+          leaderEpoch: batchLeaderEpoch(buffer, at),
+        };
+        return true;
+      });
+      return found;
+    });
+  }
+
+  /** Like `locate`, for a caller that would not notice a wrong index entry. */
+  async locateChecked(offset: number): Promise<BatchLocation | undefined> {
+    return this.locate(offset, await this.checkedPositionFor(offset));
   }
 
   /** Takes the contents with which the files have been replaced. */

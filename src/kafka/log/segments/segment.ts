@@ -3,30 +3,20 @@ import { closeAll } from "../../../lib/async/close-all.ts";
 import type { Disk, File } from "../../../host/disk.ts";
 import { replaceFile } from "../../../host/durable-file.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
-import {
-  batchBaseOffset,
-  batchLastOffset,
-  batchLeaderEpoch,
-  batchMagic,
-  batchMaxTimestamp,
-  NO_TIMESTAMP,
-} from "../../records/batch.ts";
+import { batchBaseOffset, batchLastOffset, batchMagic, batchMaxTimestamp, NO_TIMESTAMP } from "../../records/batch.ts";
 import type { Cut } from "../indexes/entry-table.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentFileName, stageSuffix, type SegmentFileKind, type SegmentStage } from "../files/names.ts";
 import { fitsSegment, type OffsetEntry, type OffsetIndex } from "../indexes/offset-index.ts";
-import { scanBatches, type ScanOptions } from "./scan.ts";
+import { FIRST_HEADER_SCAN, HEADER_SCAN, scanBatches, type ScanOptions } from "./scan.ts";
 import type { Cached, SegmentCache } from "./segment-cache.ts";
-import { SegmentIndexes } from "./segment-indexes.ts";
+import { SegmentIndexes, type IndexSearches } from "./segment-indexes.ts";
 import { VerifiedBytes } from "./verified-bytes.ts";
 import type { TimeEntry, TimeIndex } from "../indexes/time-index.ts";
 import { TxnIndex, type AbortedTxn } from "../indexes/txn-index.ts";
 
-/** Large enough to find a batch between two index entries in one read. */
-const LOCATE_WINDOW_BYTES = 8192;
 /** The batches after the last index entry usually take one or two reads. */
-const END_SCAN: ScanOptions = { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES, syncReads: 4 };
-const FIRST_HEADER_SCAN: ScanOptions = { bodies: "none", windowBytes: 0 };
+const END_SCAN: ScanOptions = { ...HEADER_SCAN, syncReads: 4 };
 
 export interface SegmentOptions {
   readonly disk: Disk;
@@ -41,14 +31,6 @@ export interface SegmentOptions {
   readonly createdMs: number;
   /** How much earlier than segment.ms this segment rolls. */
   readonly rollJitterMs: number;
-}
-
-export interface BatchLocation {
-  readonly position: number;
-  readonly sizeBytes: number;
-  /** For a v0/v1 wrapper this is its last offset, because the format does not store the first. */
-  readonly baseOffset: number;
-  readonly leaderEpoch: number;
 }
 
 /** Everything that a truncation must read, so that the change itself needs no await. */
@@ -70,7 +52,7 @@ export class SegmentGone extends Error {
  * A log segment: a `.log` file and its three indexes, named after the base offset. The last segment of a log is active:
  * it takes appends, its files stay open and its indexes are preallocated, as in Kafka, though after a restart only from
  * their next entry on. Other segments are opened on demand and released by the SegmentCache. The log's WriteQueue writes
- * `.log`; SegmentIndexes writes the indexes. Source: kafka.log.LogSegment, AbstractIndex.
+ * `.log`; SegmentIndexes writes and searches the indexes. Source: kafka.log.LogSegment, AbstractIndex.
  */
 export class Segment implements Cached {
   readonly baseOffset: number;
@@ -114,7 +96,7 @@ export class Segment implements Cached {
     this.writtenBytes = options.sizeBytes;
     this.#createdMs = options.createdMs;
     this.verified = new VerifiedBytes(options.sizeBytes, options.createdMs);
-    this.#indexes = new SegmentIndexes(options, (kind) => this.#path(kind));
+    this.#indexes = new SegmentIndexes(options, this, (kind) => this.#path(kind));
     this.txns = new TxnIndex(Buffer.alloc(0), this.#indexes.file("txnindex"));
   }
 
@@ -164,6 +146,10 @@ export class Segment implements Cached {
   /** The open `.log` file. */
   get file(): File {
     return this.#log ?? this.#lacks("open file");
+  }
+
+  get indexes(): IndexSearches {
+    return this.#indexes;
   }
 
   get offsetIndex(): OffsetIndex {
@@ -324,7 +310,7 @@ export class Segment implements Cached {
       // The last time entry that stays covers the batches up to the last offset entry, however long ago it was added.
       const isCovered = await this.#isTrusted(times.last);
       if (!isCovered) times = await this.timeIndex.planCut(-Infinity);
-      const start = isCovered ? await this.checkedPositionFor(offset - 1) : 0;
+      const start = isCovered ? await this.#indexes.checkedPositionFor(offset - 1) : 0;
       const known = times.last ?? { timestamp: NO_TIMESTAMP, offset: this.baseOffset };
       return { position, max: await scanMaxTimestamp(file, start, position, known), offsets, times, txns };
     });
@@ -335,7 +321,9 @@ export class Segment implements Cached {
     const max = await this.loadMaxTimestamp();
     const hasLostEnd = !this.#active && this.timeIndex.lastTimestamp < max;
     if (hasLostEnd || this.lacksIndex) return false;
-    return entry === undefined ? max === NO_TIMESTAMP : (await this.checkedPositionBefore(entry)) !== undefined;
+    return entry === undefined
+      ? max === NO_TIMESTAMP
+      : (await this.#indexes.checkedPositionBefore(entry)) !== undefined;
   }
 
   async modifiedMs(): Promise<number> {
@@ -399,80 +387,6 @@ export class Segment implements Cached {
   /** See `TxnIndex.collect`. */
   collectAborted(from: number, to: number, found: AbortedTxn[]): Promise<boolean> {
     return this.#hold(() => this.txns.collect(from, to, found));
-  }
-
-  /** A position at or before the batch with this offset. It is 0 if the index entry is not in memory. */
-  positionBefore(offset: number): number {
-    return this.#indexes.isLoaded ? this.offsetIndex.positionInTail(offset) : 0;
-  }
-
-  /** Like `OffsetIndex.positionFor`, but goes back to an entry whose batch agrees, because no checksum covers the index. */
-  checkedPositionFor(offset: number): Promise<number> {
-    return this.use(async (file) => {
-      for (let back = 0; ; back = 2 * back + 1) {
-        const start = await this.offsetIndex.positionFor(offset - back);
-        const isBeingWritten = start >= this.writtenBytes && start < this.sizeBytes;
-        if (start === 0 || isBeingWritten) return start;
-        let first = -1;
-        await scanBatches(file, start, this.writtenBytes, FIRST_HEADER_SCAN, (buffer, at) => {
-          first = batchBaseOffset(buffer, at);
-          return true;
-        });
-        if (first > this.baseOffset && first <= offset - back) return start;
-      }
-    });
-  }
-
-  /** A position before the entry's batch. Undefined unless that batch is the first from there to reach the timestamp. */
-  checkedPositionBefore({ offset, timestamp }: TimeEntry): Promise<number | undefined> {
-    return this.use(async (file) => {
-      const position = await this.checkedPositionFor(offset - 1);
-      const options = { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES } as const;
-      let agrees = false;
-      await scanBatches(file, position, this.writtenBytes, options, (buffer, at) => {
-        const hasOffset = batchLastOffset(buffer, at) >= offset;
-        agrees = hasOffset && batchMaxTimestamp(buffer, at) === timestamp;
-        return hasOffset || batchMaxTimestamp(buffer, at) >= timestamp;
-      });
-      return agrees ? position : undefined;
-    });
-  }
-
-  /** Whether the offset index leads to a position at which no batch for `offset` starts. */
-  isMisindexed(offset: number): Promise<boolean> {
-    return this.use(
-      async () => (await this.offsetIndex.positionFor(offset)) !== (await this.checkedPositionFor(offset)),
-    );
-  }
-
-  /** Finds the first written batch that ends at or above `offset`, if any. By default, the index says where to start. */
-  locate(offset: number, fromPosition?: number): Promise<BatchLocation | undefined> {
-    return this.use(async (file) => {
-      let found: BatchLocation | undefined;
-      const start = fromPosition ?? (await this.offsetIndex.positionFor(offset));
-      await scanBatches(
-        file,
-        start,
-        this.writtenBytes,
-        { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES },
-        (buffer, at, sizeBytes, position) => {
-          if (batchLastOffset(buffer, at) < offset) return false;
-          found = {
-            position,
-            sizeBytes,
-            baseOffset: batchBaseOffset(buffer, at),
-            leaderEpoch: batchLeaderEpoch(buffer, at),
-          };
-          return true;
-        },
-      );
-      return found;
-    });
-  }
-
-  /** Like `locate`, for a caller that would not notice a wrong index entry. */
-  async locateChecked(offset: number): Promise<BatchLocation | undefined> {
-    return this.locate(offset, await this.checkedPositionFor(offset));
   }
 
   /** Records that the first `bytes` bytes of `.log` are written. A sync that started earlier does not cover them. */
@@ -710,7 +624,7 @@ export class Segment implements Cached {
 /** The greatest timestamp of `known` and the batches in file[start, end). */
 async function scanMaxTimestamp(file: File, start: number, end: number, known: TimeEntry): Promise<TimeEntry> {
   let max = known;
-  await scanBatches(file, start, end, { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES }, (buffer, at) => {
+  await scanBatches(file, start, end, HEADER_SCAN, (buffer, at) => {
     const timestamp = batchMaxTimestamp(buffer, at);
     if (timestamp > max.timestamp) max = { timestamp, offset: batchLastOffset(buffer, at) };
   });

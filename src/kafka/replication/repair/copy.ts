@@ -77,7 +77,7 @@ async function damagedBytesFrom(log: PartitionLog, { damaged }: Survey, offset: 
   let bytes = 0;
   for (const { baseOffset, sizeBytes } of damaged.filter(({ to }) => to > offset)) {
     const partlyExpired = baseOffset < offset ? log.segments.find((one) => one.baseOffset === baseOffset) : undefined;
-    bytes += sizeBytes - ((await partlyExpired?.locate(offset))?.position ?? 0);
+    bytes += sizeBytes - ((await partlyExpired?.indexes.locate(offset))?.position ?? 0);
   }
   return bytes;
 }
