@@ -32,11 +32,12 @@ export interface Replay {
 export async function replayProducers(replay: Replay): Promise<void> {
   const { state, snapshots, segments, startOffset, upTo } = replay;
   await snapshots.load(state, startOffset, upTo);
+  snapshots.replayedFrom = Math.min(snapshots.replayedFrom, state.endOffset);
   const newest = replay.isPartial === true ? [] : segments.all.slice(-SNAPSHOT_SEGMENTS);
   for (const segment of segments.from(state.endOffset)) {
     if (segment.baseOffset >= upTo || state.endOffset >= upTo) break;
     const from = Math.max(segment.baseOffset, state.endOffset);
-    const start = from === segment.baseOffset ? 0 : (await segment.locate(from))?.position;
+    const start = from === segment.baseOffset ? 0 : (await segment.indexes.locateChecked(from))?.position;
     state.endOffset = from;
     if (from === segment.baseOffset && newest.includes(segment)) snapshots.take(state);
     if (start !== undefined) await replaySegment(replay, segment, start);
