@@ -352,3 +352,19 @@ test("a kill while a roll waits for the old segment's write leaves no gap", asyn
     expect(s.logLines(DAMAGE_FOUND)).toEqual([]);
   });
 });
+
+test("a replica that is cutting out its corrupt first batch is not taken for empty", async () => {
+  await Scenario.play({ topics: ["t"] }, async (s) => {
+    await crash(s, { 1: 19, 2: 0, 3: 0 });
+    s.start(1);
+    await s.run(8000);
+    for (const id of [2, 3]) {
+      s.start(id);
+      s.cluster.node(id).disk.hang({ of: ["sync"], ms: 150 });
+    }
+    await s.run(15_000);
+    for (const id of [2, 3]) s.cluster.node(id).disk.thaw();
+    expect(s.logLines(LOST)).toEqual([]);
+    expect((await s.finish()).get("t-0")).toEqual(VALUES);
+  });
+});

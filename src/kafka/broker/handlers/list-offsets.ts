@@ -65,8 +65,10 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
         const partition = replicas.find(topic, partitionIndex);
         if (typeof partition === "number") return failed(partition);
         // Damaged replicas are stopped, and still ask each other once they know what they have.
+        // While a repair changes the files, the closed log still ends at its first corrupt batch.
+        const knowsItsEnd = partition.log.isOpen && partition.log.damage?.isSalvaged !== false;
         const error =
-          leaderOnly || partition.isRunning || partition.log.damage?.isSalvaged === false
+          leaderOnly || partition.isRunning || !knowsItsEnd
             ? partition.check({ currentLeaderEpoch, leaderOnly })
             : ErrorCode.NONE;
         if (error !== ErrorCode.NONE) return failed(error);
