@@ -84,7 +84,7 @@ describe.runIf(missing === undefined)("a secured cluster whose servers move, are
     for (const name of [".yaml", "-secrets"])
       cpSync(join(site.path, `cluster${name}`), join(site.path, `drill${name}`), { recursive: true });
     site.edit(
-      (file) => (file.hosts = SPARE_ADDRESSES.map((address, index) => ({ id: index + 1, address }))),
+      (file) => (file.hosts = SPARE_ADDRESSES.map((address, index) => ({ id: index + 1, address, zookeeper: true }))),
       "drill.yaml",
     );
     // A machine looks up a neighbour before it sends any packet there.
