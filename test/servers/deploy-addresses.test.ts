@@ -37,7 +37,7 @@ describe.runIf(missing === undefined)("a secured cluster whose servers move, are
     expect(runs.filter(({ code }) => code === 0)).toHaveLength(1);
     expect(runs.find(({ code }) => code === 1).stdout).toContain("another odradek deploy");
     await site.shell(`
-      odradek topics create orders --partitions 3 --replication-factor 3 --command-config cluster-secrets/admin.properties
+      odradek topics create orders --partitions 3 --config min.insync.replicas=2 --command-config cluster-secrets/admin.properties
       seq 1000 | kcat -F ${CLIENT_FILE} -P -t orders -X acks=all`);
   });
 
@@ -97,6 +97,7 @@ describe.runIf(missing === undefined)("a secured cluster whose servers move, are
     await site.succeed("recover", ...file, "--lost", "3", "--plan");
     await site.succeed("deploy", ...file, "--yes", "--allow-downtime", "--accept-data-loss");
     expect(await count(CLIENT_FILE.replace("cluster", "drill"))).toBe(1000);
+    expect(await site.server(4).succeed("odradek topics describe orders")).toMatch(/min.insync.replicas\W+1/);
     await site.succeed("destroy", ...file, "--data", "--yes");
 
     const neighbours = (await Promise.all([site.shell("ip neigh"), ...clones().map((one) => one.ip("neigh"))])).join(

@@ -51,3 +51,12 @@ test.each([
   expect(await layout()).toEqual([expect.stringMatching(/^behind [12] /), expect.stringMatching(single)]);
   expect(await odradek("topics describe --under-replicated")).toMatchObject({ code: 0, stdout: "" });
 });
+
+test("a drain that was planned without the topics lowers their minimums itself", async () => {
+  const { brokers, create, carryOut, layout, minimums } = await clusterFor([1, 2]);
+  await create("t", "1:2:3", 10);
+  await carryOut({ kind: "replicate", topics: [{ topic: "t", minIsr: 3 }] });
+  await brokers.stop(3);
+  await carryOut({ kind: "drain", brokers: [3], areTopicsUnknown: true });
+  expect([await layout(), await minimums()]).toEqual([["t 1 12"], new Map([["t", 1]])]);
+});

@@ -1,10 +1,10 @@
 import type { Admin } from "../../admin/admin.ts";
-import { alterConfigs } from "../../admin/configs.ts";
+import { alterConfigs, configsOf } from "../../admin/configs.ts";
 import { electPartitionLeaders, partitionName } from "../../admin/partitions.ts";
 import { readLayout, requireNoHiddenReplicas } from "../../admin/rebalance/survey.ts";
 import { brokerAddresses, brokersOf, hostOfBroker } from "../../deploy/cluster-file/brokers.ts";
 import { holdersOf } from "../../deploy/plan/only-copies.ts";
-import { MIN_ISR } from "../../deploy/plan/replicas.ts";
+import { MIN_ISR, narrowedMinIsr } from "../../deploy/plan/replicas.ts";
 import type { ReplicaStep } from "../../deploy/plan/steps.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { alterReassignments } from "../../kafka/client/admin/reassignments.ts";
@@ -50,21 +50,36 @@ export function moveReplicas(
       for (const { topic, factor, minIsr } of step.topics) {
         if (factor !== undefined)
           await reachGoal(admin, { kind: "replication-factor", topic, factor }, moveOptions, tunnelled);
-        if (minIsr === undefined) continue;
-        await alterConfigs(
-          admin.cluster,
-          { type: "topic", name: topic },
-          { set: new Map([[MIN_ISR, String(minIsr)]]), unset: [] },
-        );
+        if (minIsr !== undefined) await setMinIsr(admin, topic, minIsr);
       }
     } else {
       const { partitions } = await readLayout(admin.client);
-      const brokers = step.brokers.filter((id) => partitions.some(({ replicas }) => replicas.includes(id)));
+      const isLeaving = (id: number): boolean =>
+        step.brokers.includes(id) || (step.areTopicsUnknown === true && step.brokers.includes(hostOfBroker(id)));
+      const brokers = [...new Set(partitions.flatMap(({ replicas }) => replicas))]
+        .filter(isLeaving)
+        .toSorted((a, b) => a - b);
+      if (step.areTopicsUnknown) {
+        const tooWide = partitions.filter(({ replicas }) => replicas.length > spec.nodes.length);
+        await lowerMinIsr(admin, new Set(tooWide.map(({ topic }) => topic)), narrowedMinIsr(spec));
+      }
       const goal = { kind: "drain", brokers, factorMax: spec.nodes.length } as const;
       if (brokers.length > 0) await reachGoal(admin, goal, moveOptions, tunnelled);
       await requireNoHiddenReplicas(admin.client, step.brokers);
     }
   });
+}
+
+async function setMinIsr({ cluster }: Admin, topic: string, minIsr: number): Promise<void> {
+  await alterConfigs(cluster, { type: "topic", name: topic }, { set: new Map([[MIN_ISR, String(minIsr)]]), unset: [] });
+}
+
+async function lowerMinIsr(admin: Admin, topics: Iterable<string>, minIsr: number): Promise<void> {
+  for (const topic of topics) {
+    const configs = await configsOf(admin.cluster, { type: "topic", name: topic });
+    const stored = configs.find(({ name, source }) => name === MIN_ISR && source.startsWith("DYNAMIC_"));
+    if (Number(stored?.value) > minIsr) await setMinIsr(admin, topic, minIsr);
+  }
 }
 
 /**

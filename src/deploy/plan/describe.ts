@@ -81,7 +81,10 @@ export function stepTitle(step: Step): string | undefined {
     case "roll":
       return "Restart one node at a time, each when the cluster is healthy";
     case "drain":
-      return `Move all replicas off broker ${someOf(step.brokers)}`;
+      return (
+        `Move all replicas off broker ${someOf(step.brokers)}` +
+        (step.areTopicsUnknown ? ", and lower the replicas and minimum ISR of topics that have too many" : "")
+      );
     case "replicate":
       return `Change ${step.topics.map(replicaText).join(", ")}`;
     case "abandon":

@@ -224,7 +224,8 @@ function removeBrokers(draft: Draft): void {
       .map((service) => brokerAt(server.place, service).id);
   const topics = commonView(draft.survey.cluster)?.topics ?? [];
   const holders = topics.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas));
-  const ids = [...holders, ...draft.servers.flatMap(installedIds)];
+  const unseen = possibleHolders(draft.spec, draft.survey).filter((id) => !isListed(id));
+  const ids = [...holders, ...unseen, ...draft.servers.flatMap(installedIds)];
   const brokers = [...new Set(ids)].filter((id) => !isListed(id)).toSorted((a, b) => a - b);
   if (tooWide(draft.spec, draft.survey).length > 0) {
     const lowered = narrowings(draft.spec, draft.survey);
@@ -233,7 +234,7 @@ function removeBrokers(draft: Draft): void {
     const running = draft.asItRuns(false).brokers;
     if (brokers.every((id) => running.some((broker) => broker.id === id))) draft.rollBrokers(draft.listed);
   }
-  if (brokers.length > 0) draft.push({ kind: "drain", brokers });
+  if (brokers.length > 0) draft.push({ kind: "drain", brokers, ...(unseen.length > 0 && { areTopicsUnknown: true }) });
   for (const server of draft.servers) draft.retire(server, unwanted(server), draft.asItRuns(false));
   // KRaft would go on placing replicas on them, and keep metadata.version from being raised.
   for (const id of draft.spec.kraft ? new Set([...brokers, ...removed.map(({ place }) => place.id)]) : [])

@@ -62,8 +62,12 @@ export function tooWide({ nodes }: ClusterSpec, survey: Survey): string[] {
 }
 
 /** Lets those topics take writes with the replicas that remain, and while one of them restarts. */
+export function narrowedMinIsr({ nodes }: ClusterSpec): number {
+  return Math.max(1, nodes.length - 1);
+}
+
 export function narrowings(spec: ClusterSpec, survey: Survey): ReplicaChange[] {
-  const minIsr = Math.max(1, spec.nodes.length - 1);
+  const minIsr = narrowedMinIsr(spec);
   return tooWide(spec, survey)
     .filter((topic) => (survey.topicMinIsr?.get(topic) ?? 0) > minIsr)
     .map((topic) => ({ topic, minIsr }));

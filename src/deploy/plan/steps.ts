@@ -64,7 +64,12 @@ export type QuorumAction =
   | { readonly name: "raise-version"; readonly version: MetadataVersion };
 
 export type ReplicaStep =
-  | { readonly kind: "drain"; readonly brokers: readonly number[] }
+  | {
+      readonly kind: "drain";
+      readonly brokers: readonly number[];
+      /** No broker responded to the survey. The step finds their hosts' further brokers, and the minimums to lower. */
+      readonly areTopicsUnknown?: true;
+    }
   | { readonly kind: "replicate"; readonly topics: readonly ReplicaChange[] }
   /** Lets these partitions go on without their in-sync replicas, which were on these brokers. */
   | {

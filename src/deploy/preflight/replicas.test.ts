@@ -196,6 +196,12 @@ describe("only copies", () => {
     expect(after(layout)).toBeUndefined();
   });
 
+  test("are drained from a dead host that is removed from a stopped cluster", () => {
+    const spec = specOf("1=a 2=b");
+    const steps = plan(spec, surveyOf(spec, { running: THREE, facts: cold, dead: ["c"] }));
+    expect(steps).toContainEqual({ kind: "drain", brokers: [3], areTopicsUnknown: true });
+  });
+
   test("can't be on a host that is added to a stopped cluster", () => {
     const spec = specOf("1=a 2=b 3=c 4=d");
     expect(checkOnlyCopies(spec, surveyOf(spec, { running: THREE, facts: { ...cold, c: stopped("c", {}) } }))).toEqual(
