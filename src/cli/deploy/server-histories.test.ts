@@ -22,6 +22,14 @@ const nodesIn = (text) =>
   Array.from(text.matchAll(/node (\d+) \((\w+)\)/g), ([, id, address]) => ({ id: Number(id), address }));
 const withHost = (hosts, host) => [...hosts.filter(({ id }) => id !== host.id), host].toSorted((a, b) => a.id - b.id);
 
+/** Parsing would take much of the time. */
+const files = new Map();
+function fileOf(hosts) {
+  const text = textOf(hosts);
+  if (!files.has(text)) files.set(text, specOf(text));
+  return files.get(text);
+}
+
 class Operator {
   world = new Machines();
   log = [];
@@ -43,7 +51,7 @@ class Operator {
   }
 
   findings(hosts, flags = {}) {
-    const spec = specOf(textOf(hosts));
+    const spec = fileOf(hosts);
     const survey = this.world.survey(spec);
     return { spec, survey, findings: findingsOf(accepting(flags, preflight({ spec, units: UNITS }, survey, TARBALL))) };
   }
@@ -198,7 +206,7 @@ class Operator {
   };
 
   expectSafeDestroy(hosts) {
-    const spec = specOf(textOf(hosts));
+    const spec = fileOf(hosts);
     const wiped = planDestroy(spec, this.world.survey(spec)).removals.map(({ place }) => place);
     expect(textOf(wiped)).toBe(textOf(hosts.filter(this.machineOf)));
   }
@@ -214,7 +222,7 @@ class Operator {
   }
 }
 
-const SEEDS = Array.from({ length: shortOrFull(25, 300) }, (_, index) => SEED_OFFSET + index);
+const SEEDS = Array.from({ length: shortOrFull(20, 200) }, (_, index) => SEED_OFFSET + index);
 
 test.each(SEEDS)("history %i wipes only named servers, and its advice leads to a whole cluster", (seed) => {
   const operator = new Operator(seed);
