@@ -79,6 +79,27 @@ describe.runIf(missing === undefined)("a secured cluster whose servers move, are
     expect(said).not.toMatch(/"id: 1"|match the server/);
   });
 
+  test("a file that changes only ssh is refused for clones, and accepted for aliases", async () => {
+    const site = deployment();
+    const withSsh = (hosts) =>
+      site.edit((file) => (file.hosts = hosts.map((ssh, index) => ({ ...file.hosts[index], ssh }))));
+    let undo = withSsh(SPARE_ADDRESSES);
+    for (const command of [["status"], ["destroy", "--data", "--yes"]])
+      expect(await refusal(...command, "-f", "cluster.yaml")).toContain("may be clones");
+    undo();
+
+    const aliases = ["172.31.57.82", "172.31.57.83"];
+    for (const [index, alias] of aliases.entries())
+      await originals()[index].ip("address", "add", `${alias}/24`, "dev", "eth0");
+    await eventually(
+      "the cluster is whole",
+      async () => (await site.odradek("status", "-f", "cluster.yaml")).code === 0,
+    );
+    undo = withSsh(aliases);
+    expect(await site.succeed("deploy", "--plan")).toContain("Stop and remove kafka on node 3");
+    undo();
+  });
+
   test("a drill on clones of two servers never reaches the originals", async () => {
     const site = deployment();
     for (const name of [".yaml", "-secrets"])

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { eventually } from "../support/harness/processes.ts";
 import { reportSkipped } from "../support/harness/skipped.ts";
-import { Deployment } from "./deployment.ts";
+import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
 import { ADDRESSES, TestNetwork } from "./test-network.ts";
 
 const missing = await TestNetwork.missingRequirement(["kcat"]);
@@ -51,6 +51,20 @@ describe.runIf(missing === undefined)("odradek deploy and the data disks", () =>
     await server.succeed(`systemctl stop kafka ${SMALL}`);
     expect((await server.run("odradek doctor --json")).stdout).toContain("disk-not-mounted");
     await server.succeed(`systemctl start kafka; mountpoint ${SMALL}`);
+  });
+
+  test("a roll-back also takes back the disks that a service requires", async () => {
+    const site = deployment();
+    const onAll = (script) => Promise.all(site.network.servers.map((server) => server.succeed(script)));
+    const required = () => onAll("systemctl cat kafka | grep AssertPath || true");
+    const before = await required();
+    await onAll("mkdir /second; mount --bind /second /second");
+    const undo = site.edit((file) =>
+      Object.assign(file, { paths: { logDirs: [SMALL, "/second/logs"] }, environment: FATAL_ENVIRONMENT }),
+    );
+    expect((await site.odradek("deploy", "--yes")).stderr).toContain("rolled back");
+    undo();
+    expect(await required()).toEqual(before);
   });
 
   test("a disk that /etc/fstab lacks keeps the broker from starting empty after a reboot", async () => {

@@ -2,7 +2,6 @@ import { expectNoBackups } from "../../deploy/backup-timer/expectation.ts";
 import { placesWithTimer } from "../../deploy/backup-timer/plan.ts";
 import { removeTimerScript } from "../../deploy/backup-timer/scripts.ts";
 import { CONTROLLER } from "../../deploy/cluster-file/spec.ts";
-import { hasUnits } from "../../deploy/identity/identify.ts";
 import { planDestroy, type Removal } from "../../deploy/plan/destroy.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import type { Script } from "../../deploy/remote/script.ts";
@@ -33,9 +32,8 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
   return withSite(options, io, async (site) => {
     const { spec } = site;
     const survey = await surveySite(site, { locks: options.plan !== true });
-    const { removals, spared, findings } = planDestroy(spec, survey);
+    const { removals, spared, goesOn, findings } = planDestroy(spec, survey);
     const timers = placesWithTimer({ ...survey, departed: [] });
-    const goesOn = survey.departed.some(hasUnits) || (survey.foreign ?? []).length > 0;
     const checks = [{ name: "servers", title: "Servers", skipped: undefined, findings }];
     const result = (ok: boolean): number => {
       const nodes = removals.map(({ place: { id, address }, data }) => ({ id, address, data }));

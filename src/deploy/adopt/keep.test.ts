@@ -266,6 +266,8 @@ test("a CLASSPATH loses the former installation's jars, and keeps the operator's
   const kept = (CLASSPATH) => classPathOn(adopted(undefined, launchWith({ KAFKA_OPTS: JAAS_OPTION, CLASSPATH })).b);
   expect(kept(ofScript)).toBeUndefined();
   expect(kept(`${ofScript}/usr/share/java/zookeeper.jar:/opt/zookeeper/lib/*:/srv/login.jar`)).toBe("/srv/login.jar");
+  const plugIns = "/opt/ranger/bin/../lib/*:/opt/zookeeper-auth-plugin/*";
+  expect(kept(`/opt/kafka_2.13-2.7.1/libs/*:${plugIns}`)).toBe(plugIns);
   const written = fileWith(`environment: { kafka: { CLASSPATH: "${ofScript}/srv/zookeeper-3.5.10.jar" } }`);
   expect(classPathOn(deploy(written, byHand()).servers.b)).toBe("/srv/zookeeper-3.5.10.jar");
 });

@@ -24,10 +24,17 @@ export function formerAddresses(visit: Visit): FormerAddresses {
   const usesMemberFile = facts.units.zookeeper.isLoaded || !facts.units.kafka.isLoaded;
   const asMember = ownEntries(usesMemberFile ? (facts.setup.members ?? []) : []);
   const inRoster = ownEntries(facts.roster);
-  const isHere = (host: string): boolean => aliases.includes(host) || isSameAddress(facts, host, place.address);
+  const isHere = (host: string): boolean =>
+    isSameAddress(facts, host, place.address) ||
+    (aliases.includes(host) && !bindsOtherInterface(facts, host, place.address));
+  // An interrupted move may have changed everything but the broker's file.
+  const { connectHosts } = facts.setup;
+  const earlier = ownEntries(facts.earlierRosters?.flatMap(({ roster }) => roster) ?? []);
+  const lacksOwnMember = usesMemberFile && !connectHosts.some(isHere);
+  const asConnectHost = lacksOwnMember ? earlier.filter((host) => connectHosts.includes(host)) : [];
 
   // The settings count first. A deploy writes the roster before them, and an edit by hand leaves it behind.
-  const inSettings = [...asMember, ...unusableListeners(facts)].find((host) => !isHere(host));
+  const inSettings = [...asMember, ...unusableListeners(facts), ...asConnectHost].find((host) => !isHere(host));
   const isConfirmed = [...asMember, ...facts.setup.listenerHosts, ...inRoster].some(isHere);
   const names = [...aliases, ...asMember, ...inRoster].filter((host) => host !== place.address && isHere(host));
   return { formerNames: [...new Set(names)], movedFrom: inSettings ?? (isConfirmed ? undefined : inRoster[0]) };
@@ -54,6 +61,12 @@ function isSameAddress(facts: ServerFacts, former: string, present: string): boo
   const formerIps = addressesOf(facts, former).filter((one) => !isLoopback(one));
   if (formerIps.some((one) => addressesOf(facts, present).includes(one))) return true;
   return facts.setup.memberListensOnAll && formerIps.some((one) => isOwnHost(facts, one));
+}
+
+/** Whether the machine has both addresses, and its broker listens only on the former. */
+function bindsOtherInterface(facts: ServerFacts, former: string, present: string): boolean {
+  const { listenerHosts } = facts.setup;
+  return listenerHosts.includes(former) && !listenerHosts.includes(present) && isOwnHost(facts, present) === true;
 }
 
 /** A listener may be on another network than the node's address, so it counts only if the broker can't open it. */

@@ -19,10 +19,17 @@ export function placesToVisit(servers: readonly Visit[], cluster: ClusterView): 
  * addresses in a network of their own, and the roster would lead to the originals.
  */
 export function isRosterConfirmed(servers: readonly Visit[]): boolean {
-  return currentAmong(servers).some(({ place, facts }) => {
+  return currentAmong(servers).some(({ place, facts, isRosterMachine }) => {
+    if (isRosterMachine === true) return true;
     const roster = facts?.roster ?? [];
     return roster.length === 0 || roster.some((one) => one.address === place.address && one.sshHost === place.sshHost);
   });
+}
+
+/** Whether a running node is to be removed, although the roster that would lead to it is not confirmed. */
+export function needsConfirmation(servers: readonly Visit[], cluster: ClusterView): boolean {
+  const registered = commonView(cluster)?.brokers.map(({ id }) => id) ?? [];
+  return !isRosterConfirmed(servers) && rememberedPlaces(servers, cluster).some(({ id }) => registered.includes(id));
 }
 
 /** `visited` are the servers at `placesToVisit`. */
@@ -58,7 +65,7 @@ export function wasContacted({ failure }: Visit): boolean {
   return failure?.kind !== "unconfirmed" && failure?.kind !== "left-alone";
 }
 
-function currentAmong(servers: readonly Visit[]): Visit[] {
+export function currentAmong(servers: readonly Visit[]): Visit[] {
   return servers.filter((visit) => isCurrent({ servers, departed: [] }, visit));
 }
 

@@ -6,6 +6,7 @@ import { planDeploy } from "../plan/plan.ts";
 import { checkAvailability } from "../preflight/availability.ts";
 import { preflight } from "../preflight/preflight.ts";
 import { checkRestart } from "../preflight/restart.ts";
+import { misleadingNames } from "../survey/clones.ts";
 import { ownAddressesIn } from "../survey/names.ts";
 import { identify } from "./identify.ts";
 
@@ -66,6 +67,7 @@ describe("a retired server", () => {
     expect(planDestroy(spec, survey)).toMatchObject({
       removals: [{ place: { address: "c" } }],
       spared: [{ address: "a" }, { address: "b" }],
+      goesOn: true,
       findings: [],
     });
   });
@@ -103,6 +105,18 @@ describe("servers that have all moved", () => {
     ]);
   });
 
+  test("are refused if the file still names one of the originals", () => {
+    expect(look("1=d 2=e 3=c", { facts }).codes).toContain("clone-replaces-original");
+    expect(look("1=d 2=b 3=c", { facts }).codes).toEqual(["(clone-replaces-original)"]);
+  });
+
+  test("still count as moved while only a broker's file names the former members", () => {
+    const running = specOf("1=d 2=e 3=f");
+    const setup = { ...serverFacts(running, "d", running.nodes[0]).setup, connectHosts: ["a", "b", "c"] };
+    const d = { setup, earlierRosters: [{ replacedAt: "", roster: THREE.nodes }] };
+    expect(look("1=d 2=e 3=f", { running, facts: { d } }).kinds).toEqual(["moved", "member", "member"]);
+  });
+
   test("are not restarted with their former files", () => {
     const { spec, survey } = look("1=d 2=e 3=f", { facts });
     expect(checkRestart(spec, survey, [1])[0]).toMatchObject({ severity: "problem", code: "server-moved" });
@@ -125,6 +139,26 @@ test("clones with the same addresses in another network do not log in to an orig
   expect(surveyOf(clones, { running: THREE }).departed).toMatchObject([
     { facts: undefined, failure: { kind: "unconfirmed" } },
   ]);
+});
+
+test("a name that leads past a clone is found, and one behind NAT is not doubted", () => {
+  const facts = {
+    a: resolving("b", "192.0.2.2"),
+    b: { ...resolving("b", "192.0.2.12"), ownAddresses: ["192.0.2.12"] },
+  };
+  const running = specOf("1=a 2=b");
+  const clones = { ...running, nodes: running.nodes.map((node) => ({ ...node, sshHost: `drill-${node.id}` })) };
+  expect(misleadingNames(surveyOf(clones, { running, facts }).servers)).toEqual([
+    "On drill-1, node 2 (b) leads to 192.0.2.2, which the server at drill-2 does not have.",
+  ]);
+  expect(misleadingNames(surveyOf(running, { running, facts }).servers)).toEqual([]);
+});
+
+test("a running server that changes to its second address is not awaited there before its restart", () => {
+  const d = { ...diskOf(3, "c"), ownAddresses: ["c", "d"] };
+  const { kinds, plan } = look("1=a 2=b 3=d", { facts: { d } });
+  expect(kinds).toEqual(["member", "member", "moved"]);
+  expect(plan().slice(1, 3)).toMatchObject([{ kind: "stop", service: "kafka" }, { gate: { excused: [3] } }]);
 });
 
 test("destroy refuses a host whose ssh still leads to the original", () => {

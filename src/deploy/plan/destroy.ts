@@ -1,6 +1,7 @@
 import type { Finding } from "../../admin/finding.ts";
 import { isFurther } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, FurtherBroker } from "../cluster-file/spec.ts";
+import { wasContacted } from "../identity/departed.ts";
 import { hasUnits } from "../identity/identify.ts";
 import { dataDirectories } from "../layout.ts";
 import { checkSshHosts } from "../preflight/identity.ts";
@@ -20,6 +21,8 @@ export interface Destruction {
   readonly removals: Removal[];
   /** The nodes that the named servers remember, and that may still be in use. */
   readonly spared: Place[];
+  /** Whether the cluster may go on without the named servers, and so still needs its saved state and its backup alert. */
+  readonly goesOn: boolean;
   readonly findings: Finding[];
 }
 
@@ -38,6 +41,7 @@ export function planDestroy(spec: ClusterSpec, survey: Survey): Destruction {
         .map(({ path }) => path),
     })),
     spared: spared.map(({ place }) => place),
+    goesOn: spared.some((visit) => hasUnits(visit) || !wasContacted(visit)) || (survey.foreign ?? []).length > 0,
     findings: [
       ...checkAccess(spec, survey.servers, { canSkip: false }),
       ...servers.flatMap(({ node, facts }) => on(node, checkOwnership(spec, facts))),

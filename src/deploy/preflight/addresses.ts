@@ -5,7 +5,7 @@ import { someOf } from "../../lib/text/wording.ts";
 import { controllersOf, membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { formerAddresses, hasMoved } from "../identity/addresses.ts";
 import { haveAllMoved, identify } from "../identity/identify.ts";
-import { emptyDirectories } from "../identity/stored-data.ts";
+import { emptyDirectories, storedId } from "../identity/stored-data.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
 import { differingIds, ensembleOf, hasEnoughData, sizeOf } from "../plan/ensemble.ts";
 import { uncertifiedServices } from "../security/new-names.ts";
@@ -61,7 +61,7 @@ function bindsAddress(spec: ClusterSpec, { node }: Server): boolean {
 export function checkMoves(spec: ClusterSpec, survey: Survey): Finding[] {
   const moves = survey.servers.flatMap((visit) => {
     const identity = identify(survey, visit);
-    return identity.kind === "moved" ? `node ${visit.place.id} from ${identity.from} to ${visit.place.address}` : [];
+    return identity.kind === "moved" ? `node ${storedId(visit)} from ${identity.from} to ${visit.place.address}` : [];
   });
   const moved = moves.length === 0 ? "A move to new addresses is unfinished." : `Servers have moved: ${someOf(moves)}.`;
   if (controllersOf(spec).length > 1 && haveAllMoved(survey))

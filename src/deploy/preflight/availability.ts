@@ -18,12 +18,17 @@ export function checkAvailability(spec: ClusterSpec, survey: Survey, steps: read
 /** Brokers go on serving without ZooKeeper, and the survey can't always tell that they do. */
 function checkUngatedRestarts({ servers }: Survey, steps: readonly Step[]): Finding[] {
   const listening = servers.filter(({ facts }) => facts !== undefined && isBrokerListening(facts));
-  const ids = updatesOf(steps)
-    .filter(({ gate, place }) => gate === undefined && listening.some((one) => isSameNode(one.place, place)))
+  const stops = steps.flatMap((step) =>
+    step.kind === "stop" && step.cause === "addresses"
+      ? step.places.map((place) => ({ place, restart: [step.service] }))
+      : [],
+  );
+  const ids = [...stops, ...updatesOf(steps).filter(({ gate }) => gate === undefined)]
+    .filter(({ place }) => listening.some((one) => isSameNode(one.place, place)))
     .flatMap(({ place, restart }) => brokersAmong(place, restart).map(({ id }) => id));
   if (ids.length === 0) return [];
   const message =
-    `Broker ${someOf([...new Set(ids)])} runs outside a working cluster, and is restarted without waiting for the others. ` +
+    `Broker ${someOf([...new Set(ids)])} runs, but its health can't be checked, so it is restarted without waiting for the others. ` +
     "Clients that still use it will see an outage.";
   return [warning("outage", message, "")];
 }

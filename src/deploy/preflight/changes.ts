@@ -107,7 +107,7 @@ function checkLeaver(spec: ClusterSpec, { servers, cluster }: Survey, visit: Vis
         "former-node-runs",
         `it is not in ${spec.file} and still runs. The address or ssh of every other host has changed since the last deploy, ` +
           `so ${place.sshHost} may now lead to another server.`,
-        "Deploy once with this node in the file, and remove it then.",
+        "Deploy once with this node in the file, and remove it then. In a file of clones, list only its clone.",
       ),
     ];
   if (failure !== undefined && isAlive)

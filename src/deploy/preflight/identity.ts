@@ -95,13 +95,14 @@ function checkClone(spec: ClusterSpec, survey: Survey, visit: Visit): Finding[] 
     const fix = `Delete the copy, as root on ${visit.place.address}:`;
     return [problem("id-mismatch", copy, fix, ...freshCommands(spec, visit.facts))];
   }
-  return [
-    warning(
-      "clone-replaces-original",
-      `${copy} The plan takes the original out of the cluster.`,
-      `For a drill, ${spec.file} must name only clones.`,
-    ),
-  ];
+  const message = `${copy} The plan takes the original out of the cluster.`;
+  const forDrill = `For a drill, ${spec.file} must name only clones.`;
+  // One clone among the originals is a way to replace a server. Anything else is a drill's file with an original left in it.
+  const clones = survey.servers.filter((one) => identify(survey, one).kind === "clone");
+  const originals = survey.servers.filter((one) => isCurrent(survey, one));
+  if (clones.length === 1 && originals.length > 1) return [warning("clone-replaces-original", message, forDrill)];
+  const fix = `${forDrill} To replace the original, shut it down first. Or delete the copy, as root on ${visit.place.address}:`;
+  return [problem("clone-replaces-original", message, fix, ...freshCommands(spec, visit.facts))];
 }
 
 /** `odradek fresh` knows only the first broker, and only directories inside the installation. */

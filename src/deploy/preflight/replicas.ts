@@ -22,7 +22,7 @@ export function checkOnlyCopies(spec: ClusterSpec, survey: Survey, restarted?: r
   };
   if (survey.cluster.brokers.size === 0) {
     const toFindOut = survey.servers.some(hasMoved)
-      ? `To keep them, list that node in ${spec.file} with its data.`
+      ? `To keep them, move or clone that server too, and list it in ${spec.file} at its new address.`
       : `Run "systemctl start zookeeper kafka${spec.sharesHosts === true ? " kafka-N" : ""}" ` +
         "on the other servers to find out, and not on this one.";
     return possibleHolders(spec, survey)

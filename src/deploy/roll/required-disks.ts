@@ -9,9 +9,10 @@ import { bash, type Script } from "../remote/script.ts";
  * that hold the data now, and systemd refuses to start the service without them.
  */
 
-const HEADER = "# Written by odradek deploy. Delete this file if the data has moved to another disk.";
+const HEADER =
+  "# Written by odradek deploy. If the data has moved to another disk, delete this file and run systemctl daemon-reload.";
 
-export function disksDropInPath(service: Service): string {
+function disksDropInPath(service: Service): string {
   return `${unitPath(service)}.d/${DISKS_DROP_IN}`;
 }
 
@@ -37,4 +38,15 @@ export function requireDisks(spec: ClusterSpec, service: Service): Script {
 export function releaseDisks(service: Service): Script {
   const path = disksDropInPath(service);
   return bash`rm -f ${path}; rmdir ${posix.dirname(path)} 2>/dev/null || true`;
+}
+
+/** Keeps the drop-in for a roll-back. An empty copy stands for none. */
+export function saveDisks(service: Service): Script {
+  return bash`[ -e "$undo"/disks-${service} ] || cat ${disksDropInPath(service)} >"$undo"/disks-${service} 2>/dev/null || true`;
+}
+
+export function restoreDisks(service: Service): Script {
+  return bash`
+    if [ -s "$undo"/disks-${service} ]; then install -D -m 644 "$undo"/disks-${service} ${disksDropInPath(service)}
+    elif [ -e "$undo"/disks-${service} ]; then ${releaseDisks(service)}; fi`;
 }

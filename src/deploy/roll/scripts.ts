@@ -34,7 +34,7 @@ import { userPaths } from "../remote/user-paths.ts";
 import { REMOVE_REGISTRY, startRegistry, writeRegistryUnit } from "../schema-registry/scripts.ts";
 import { isSameNode, type Release } from "../survey/facts.ts";
 import { EARLIER_ROSTERS_MAX, rosterText } from "../survey/roster.ts";
-import { releaseDisks, requireDisks } from "./required-disks.ts";
+import { releaseDisks, requireDisks, restoreDisks, saveDisks } from "./required-disks.ts";
 
 /**
  * The scripts that change a server. Each may be cut off after any command and run again. The undo directory holds:
@@ -42,6 +42,7 @@ import { releaseDisks, requireDisks } from "./required-disks.ts";
  * - `restart-SERVICE` until the service has been started with its new files
  * - `started-SERVICE` if the service ran before the update
  * - `files/PATH` for a file that was replaced, and `created/PATH` for one that did not exist
+ * - `disks-SERVICE` with the service's former list of mount points
  * - `programs/` with the former release, and `programs-saved` once all of it is there
  *
  * Plain paths are only for the installation, after `claimInstallation`. The data is reached through `userPaths`.
@@ -246,7 +247,7 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
     ...reowned.map((service) => shareFiles(spec, service)),
     start.includes("kafka") && hideSetAside(spec),
     ...start.map((service) => formatScript(spec, service)),
-    ...start.map((service) => requireDisks(spec, service)),
+    ...start.flatMap((service) => [changes && saveDisks(service), requireDisks(spec, service)]),
     bash`systemctl daemon-reload`,
     enable.length > 0 && bash`systemctl enable --quiet ${enable}`,
     ...start.flatMap((service) => [bash`launch ${service}`, changes && bash`rm -f "$undo"/restart-${service}`]),
@@ -303,6 +304,7 @@ export function undoScript(spec: ClusterSpec, update: Update): Script {
         cat "$undo/files$path" | put_file "$path" 644 root
       fi
       if [ -e "$undo/created$path" ] && inside "$folder" true 2>/dev/null; then inside "$folder" rm -f myid; fi
+      ${lines(services.map(restoreDisks))}
       systemctl daemon-reload
       find_users`,
     ...services.map(

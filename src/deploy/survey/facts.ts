@@ -54,6 +54,8 @@ export interface Visit {
   readonly failure: Failure | undefined;
   /** Other addresses at which ssh has reached the same machine. */
   readonly aliases?: readonly string[];
+  /** Whether the ssh host that its roster gives it leads to the same machine. Undefined unless that was tried. */
+  readonly isRosterMachine?: boolean;
 }
 
 export function failedVisit(place: Place, kind: Failure["kind"], detail = ""): Visit {
@@ -169,6 +171,8 @@ export interface Setup {
   readonly brokerId: number | undefined;
   /** What the broker binds. */
   readonly listenerHosts: readonly string[];
+  /** Those of the broker's zookeeper.connect. */
+  readonly connectHosts: readonly string[];
   readonly memberListensOnAll: boolean;
   /** Empty for a standalone member, and undefined without a file. */
   readonly members: readonly MemberSpec[] | undefined;

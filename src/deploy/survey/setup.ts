@@ -1,6 +1,8 @@
 import { posix } from "node:path";
+import { splitList } from "../../kafka/config/listeners.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { decodeProperties, type Properties } from "../../lib/java/properties.ts";
+import { parseAddress } from "../../lib/network/address.ts";
 import { FURTHER_BROKERS } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { securityDirectory, settingsPath } from "../layout.ts";
@@ -54,6 +56,7 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
     metrics: value(broker, "odradek.metrics.port"),
     zookeeperMetrics: value(member, "metricsProvider.httpPort"),
   });
+  const [connect = ""] = (value(broker, "zookeeper.connect") ?? "").split("/");
   const brokerId = value(broker, "broker.id") ?? "";
   return {
     errors,
@@ -66,6 +69,7 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
     },
     brokerId: /^\d+$/.test(brokerId) ? Number(brokerId) : undefined,
     listenerHosts: broker === undefined ? [] : listenersOf(broker).flatMap(({ host }) => host || []),
+    connectHosts: splitList(connect).flatMap((server) => parseAddress(server)?.host ?? []),
     memberListensOnAll: value(member, "quorumListenOnAllIPs")?.toLowerCase() === "true",
     myIdOffset: spec.zookeeperIdOffset ?? 0,
     members: member && servers.map(({ id, address }) => ({ id: id - (spec.zookeeperIdOffset ?? 0), address })),

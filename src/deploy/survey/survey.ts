@@ -10,7 +10,7 @@ import {
   type Broker,
 } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, HostSpec, MemberSpec } from "../cluster-file/spec.ts";
-import { mayBeAsked, placesToVisit, withDeparted } from "../identity/departed.ts";
+import { mayBeAsked, needsConfirmation, placesToVisit, withDeparted } from "../identity/departed.ts";
 import { haveAllMoved } from "../identity/identify.ts";
 import { changesEngine } from "../identity/stored-data.ts";
 import { isCopied } from "../kraft/actions.ts";
@@ -18,6 +18,7 @@ import { hasZooKeeper } from "../kraft/versions.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
 import { asFound, type SecurityState } from "../security/stages.ts";
 import { hasOpenZnodes } from "../security/znodes.ts";
+import { requireOwnNames, withConfirmedMachine } from "./clones.ts";
 import { storedSettings, topicMinIsr, viewCluster } from "./cluster-view.ts";
 import {
   commonView,
@@ -53,13 +54,14 @@ export async function surveySite(given: Site, { locks }: { readonly locks: boole
     );
   // What runs on clones would pass the questions on to the originals.
   const listedView = await view(haveAllMoved({ servers: visited, departed: [] }) ? [] : visited);
-  const listed = await Promise.all(
+  const tunnelled = await Promise.all(
     visited.map(async (one) =>
       one.facts !== undefined && (await fleet.login(one.place)).refusesTunnels
         ? failedVisit(one.place, "tunnels")
         : one,
     ),
   );
+  const listed = needsConfirmation(tunnelled, listedView) ? await withConfirmedMachine(fleet, tunnelled) : tunnelled;
   const others = await Promise.all(
     placesToVisit(listed, listedView).map((place) => visit(site, place, { lock: "none", peers: [] })),
   );
@@ -120,6 +122,7 @@ export async function visitServers(
       return visit(given, node, { lock: locks ? lock : "none", peers: peersOf(given.spec, node) });
     }),
   );
+  await requireOwnNames(given.fleet, given.spec, found);
   // Without the login no broker responds. A command that needs their response then reports why.
   const loggedIn = await withBrokerLogin(given, found).catch(ignoreOperational);
   const site = asFound(loggedIn ?? given, found);
