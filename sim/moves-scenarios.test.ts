@@ -89,20 +89,27 @@ class Cluster extends SimulatedBrokers {
     return offset;
   }
 
-  produceRequest(name: string, options: BatchOptions = {}): Input<typeof produce.request> {
+  produceRequest(name: string, options: BatchOptions = {}, valueBytes = 930): Input<typeof produce.request> {
     const timestamp = this.clientNode.host.clock.wallMs();
-    const batch = buildBatch([{ key: Buffer.from("k"), value: Buffer.alloc(930, `${timestamp}`), timestamp }], options);
+    const batch = buildBatch(
+      [{ key: Buffer.from("k"), value: Buffer.alloc(valueBytes, `${timestamp}`), timestamp }],
+      options,
+    );
     const topicData = [{ name, partitionData: [{ index: 0, records: [batch] }] }];
     return { transactionalId: null, acks: -1, timeoutMs: 5000, topicData };
   }
 
   /** Writes to broker 1 without a pause. `acknowledged` is the offset after the last acknowledged record. */
-  keepWriting(): { acknowledged: number; errors: number[]; stopped: boolean } {
+  keepWriting({ acks = -1, valueBytes = 930 } = {}): {
+    acknowledged: number;
+    errors: number[];
+    stopped: boolean;
+  } {
     const state = { acknowledged: 0, errors: [] as number[], stopped: false };
     const write = async (): Promise<void> => {
       const connection = await this.connect(1);
       while (!state.stopped) {
-        const { responses } = await connection.send(produce, 8, this.produceRequest("t"));
+        const { responses } = await connection.send(produce, 8, { ...this.produceRequest("t", {}, valueBytes), acks });
         const { errorCode, baseOffset } = must(responses[0]?.partitionResponses[0], "result");
         if (errorCode === NONE) state.acknowledged = Number(baseOffset) + 1;
         else state.errors.push(errorCode);
@@ -286,6 +293,21 @@ describe("moves between log directories", () => {
     expect(writer.acknowledged).toBeGreaterThan(20);
     expect(c.replica(1).log.endOffset).toBe(writer.acknowledged);
     expect((await c.content(2)) === (await c.content(1))).toBe(true);
+  });
+
+  test.each([1, 2, 3])("followers may fetch during the last write of the leader's copy: seed %i", async (seed) => {
+    const c = await Cluster.of(3, [], seed);
+    await c.topic("t", [1, 2, 3]);
+    const writer = c.keepWriting({ acks: 1, valueBytes: 30 * KB });
+    for (const path of ["/b", "/a"]) {
+      c.node(1).disk.hang({ under: path, ms: 10, blocks: false });
+      expect(await c.move(1, path)).toBe(NONE);
+      await c.moved(1, path, 5000);
+    }
+    writer.stopped = true;
+    await c.run(1000);
+    expect([writer.errors, c.replica(1).leaderEpoch, c.replica(1).inSyncCount]).toEqual([[], 0, 3]);
+    for (const id of c.ids) expect(c.replica(id).log.endOffset).toBe(writer.acknowledged);
   });
 
   test("a move keeps to its rate, shows its lag, and resumes after a stop and a kill", async () => {

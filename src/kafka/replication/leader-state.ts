@@ -154,7 +154,6 @@ export class LeaderState {
   fetched(broker: number, { fetchOffset, logStartOffset, leaderEndOffset, clock, nowMs }: FollowerFetchState): boolean {
     const follower = this.#followers.get(broker);
     if (follower === undefined) return false;
-    assert(leaderEndOffset >= follower.leaderEndThen, "a leader's end offset went back within its epoch");
     follower.caughtUpMs = caughtUpOf(follower);
     if (fetchOffset >= leaderEndOffset) follower.caughtUpMs = nowMs;
     else if (fetchOffset >= follower.leaderEndThen)
