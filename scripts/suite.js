@@ -6,6 +6,8 @@ import { testFiles } from "../test/runner/test-files.js";
 import { SUITES, TIERS } from "../test/suites.js";
 
 const suites = SUITES.filter(({ files }) => files !== undefined);
+/** A single word, other than a folder of tests. */
+const SUITE_NAME = /^(?!(?:src|sim|test|bench)$)\w+$/;
 const columns = (...cells) =>
   cells
     .map((cell) => cell.padEnd(13))
@@ -40,8 +42,13 @@ function runVitest(args) {
   return node("scripts/build-if-needed.js") || node("node_modules/vitest/vitest.mjs", "run", ...args);
 }
 
+function describeFile({ tier, suite, path }) {
+  const isPartlyInGate = suite.commands?.gate?.some((command) => command.includes(`${path} --testNamePattern`));
+  return columns(tier, suite.name, isPartlyInGate ? `${path} (.ci/run runs some of its tests)` : path);
+}
+
 function printTiers(files) {
-  const rows = files.map(({ tier, suite, path }) => columns(tier, suite.name, path)).toSorted();
+  const rows = files.map(describeFile).toSorted();
   const tiers = Object.keys(TIERS).filter((tier) => files.some((file) => file.tier === tier));
   console.log(`${columns("TIER", "SUITE", "FILE")}\n${rows.join("\n")}\n\n${describeTiers(tiers)}`);
   return 0;
@@ -53,12 +60,14 @@ function main(args) {
     return 0;
   }
   const onlyPrints = args.includes("--which");
-  const tierOption = args.find((arg) => /^--tier(=|$)/.test(arg));
+  const others = args.filter((arg) => arg !== "--which");
+  const tierAt = others.findIndex((arg) => /^--tier(=|$)/.test(arg));
+  const tierLength = others[tierAt] === "--tier" ? 2 : 1;
+  const tierOption = tierAt === -1 ? undefined : others.splice(tierAt, tierLength).join(" ");
   const tier = tierOption?.slice("--tier=".length);
   if (tier !== undefined && !Object.hasOwn(TIERS, tier)) return refuse(`"${tierOption}" names no tier.`);
 
-  const others = args.filter((arg) => arg !== "--which" && arg !== tierOption);
-  const [names, forVitest] = splitAfter(/^\w+$/, others);
+  const [names, forVitest] = splitAfter(SUITE_NAME, others);
   const unknown = names.find((name) => !suites.some((suite) => suite.name === name));
   if (unknown !== undefined) return refuse(`There is no suite named "${unknown}".`);
   const projects = names.map((name) => `--project=${name}*`);

@@ -77,6 +77,7 @@ test("--which prints a file's tier and what runs it, and --tier selects by it", 
 
 test.each([
   ["--tier=nightly", '"--tier=nightly" names no tier'],
+  ["--tier nightly", '"--tier nightly" names no tier'],
   ["--which e2e --tier=full", "No test file matches"],
 ])("npm run suite refuses %s", (args, message) => {
   expect(runSuite(...args.split(" "))).toMatchObject({ status: 2, stderr: expect.stringContaining(message) });
