@@ -47,7 +47,8 @@ export function misleadingNames(servers: readonly Visit[]): string[] {
     return servers.flatMap(({ place: from, facts }) => {
       const addresses = facts === undefined ? [] : addressesOf(facts, place.address);
       if (addresses.length === 0 || !addresses.every(leadsElsewhere)) return [];
-      return `On ${from.sshHost}, ${placeText(place)} leads to ${addresses.join(", ")}, which the server at ${place.sshHost} does not have.`;
+      const resolution = `On ${from.sshHost}, ${placeText(place)} leads to ${addresses.join(", ")}`;
+      return `${resolution}, which the server at ${place.sshHost} does not have.`;
     });
   });
 }

@@ -40,6 +40,8 @@ export type Policy = Discipline & {
   readonly isPerListener?: true;
   /** One request or job pauses after this many items. */
   readonly itemsEach?: number;
+  /** One job pauses after this many bytes. */
+  readonly bytesEach?: number;
   /** One connection or job pauses after this long. */
   readonly msEach?: number;
   /** One connection pauses at this estimate of its work, in units of copying one byte. */
@@ -76,6 +78,8 @@ export const WORK_KINDS = {
   segmentDeletions: { discipline: "selfPaced", itemsEach: 100 },
   /** One more step, such as a job of `records`, may come on top. */
   compaction: { discipline: "selfPaced", msEach: 3 },
+  /** The decompressed batches from which a coordinator rebuilds its state. */
+  coordinatorLoad: { discipline: "selfPaced", bytesEach: 256 * 1024 },
   /** Serializing a member's tree. */
   snapshot: { discipline: "selfPaced", msEach: 4 },
   /** What one connection to a member may have waiting for a commit, all of which is then served in one turn. */

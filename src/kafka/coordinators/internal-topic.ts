@@ -1,5 +1,6 @@
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
+import { WORK_KINDS } from "../../host/scheduler/work-kinds.ts";
 import { nextTurn } from "../../host/wait.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
@@ -61,8 +62,6 @@ interface LeadershipTerm {
   epoch: number;
 }
 
-/** A load yields to the event loop after this many bytes. */
-const LOAD_STEP_BYTES = 256 * 1024;
 const COUNT_RETRY_MS = 1000;
 /** A broker that leads only a few partitions must still have room for a large group. */
 const OWN_PART_MIN = 0.2;
@@ -232,7 +231,7 @@ export class InternalTopic<Loader extends PartitionLoader> {
         loader.batch(chunk, at, size, decompressed);
         at += size;
         stepBytes += typeof decompressed === "object" ? decompressed.length : size;
-        if (stepBytes < LOAD_STEP_BYTES) continue;
+        if (stepBytes < WORK_KINDS.coordinatorLoad.bytesEach) continue;
         stepBytes = 0;
         await nextTurn(this.#options.host.timers);
       }

@@ -17,7 +17,8 @@ export interface SuccessionOptions extends Omit<PeerLeadersOptions & StoredLeade
 
 /**
  * Finds this broker's successors when the controller cannot name them, and sends its clients there. It reads them from
- * ZooKeeper, or asks the other brokers. Its callers decide when.
+ * ZooKeeper, or asks the other brokers. It also releases the clients whose writes cannot finish here, and gives up the
+ * registration. Its callers decide when.
  */
 export class Succession {
   readonly #options: SuccessionOptions;
