@@ -5,6 +5,7 @@ import { EntryTable, readLastBlock, type Cut, type EntryFormat } from "./entry-t
 import type { IndexFile } from "./index-file.ts";
 
 const ENTRY_BYTES = 34;
+const LAST_STABLE_OFFSET_BYTES = 8;
 const VERSION = 0;
 
 export interface AbortedTxn {
@@ -75,7 +76,8 @@ export class TxnIndex {
   /** The file's last page may hold only the end of an entry, and then no whole entry shows the zeros. */
   get isEndInDoubt(): boolean {
     const [, end] = this.table.lastEntryByPage;
-    return end !== undefined && isZeroed(end);
+    // A last stable offset may end in zeros, and one that is too low only makes a search go on.
+    return end !== undefined && end.length > LAST_STABLE_OFFSET_BYTES && isZeroed(end);
   }
 
   append(txn: AbortedTxn): void {

@@ -139,3 +139,12 @@ test("retention keeps a segment whose time index is zeroed, and a read then asks
     expect([await fixture.read(0), reported]).toEqual([[[0, 0]], [[0, "index"]]]);
   });
 });
+
+test("a last stable offset of 0 on the last page of a .txnindex is no sign of damage", async () => {
+  const { log } = await logWith({ base: 0, isActive: true }, (empty) => {
+    empty.put(["key=open"], { ...PRODUCER, producerId: 9, baseSequence: 0 });
+    abort(empty, 241);
+  });
+  const { txns } = log.segments[0];
+  expect([txns.table.lastEntryByPage[1], txns.isEndInDoubt]).toEqual([Buffer.alloc(2), false]);
+});
