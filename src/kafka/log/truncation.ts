@@ -48,7 +48,11 @@ export async function truncateLog(log: TruncatedLog, target: number): Promise<vo
     if (appender.producers.isEmpty) {
       state.reset(offset);
       snapshots.resetLastSnapshotOffset(startOffset);
-    } else await replayProducers({ state, snapshots, segments, startOffset, upTo: offset });
+    } else {
+      const replayedBytes = await replayProducers({ state, snapshots, segments, startOffset, upTo: offset });
+      // The next truncation must not repeat a long replay.
+      if (!segments.all.some((one) => one.hasMisledLog)) snapshots.takeIfDue(state, replayedBytes);
+    }
     // No awaits from here on.
     deleteFrom(log, segment.baseOffset + 1);
     segment.truncate(plan, context.clock.wallMs());

@@ -28,30 +28,32 @@ export interface Replay {
   readonly isPartial?: boolean;
 }
 
-/** Rebuilds `state` from the newest usable snapshot and the batches after it. */
-export async function replayProducers(replay: Replay): Promise<void> {
+/** Rebuilds `state` from the newest usable snapshot and the batches after it. Returns the size of those batches. */
+export async function replayProducers(replay: Replay): Promise<number> {
   const { state, snapshots, segments, startOffset, upTo } = replay;
   await snapshots.load(state, startOffset, upTo);
   snapshots.replayedFrom = Math.min(snapshots.replayedFrom, state.endOffset);
   const newest = replay.isPartial === true ? [] : segments.all.slice(-SNAPSHOT_SEGMENTS);
+  let replayedBytes = 0;
   for (const segment of segments.from(state.endOffset)) {
     if (segment.baseOffset >= upTo || state.endOffset >= upTo) break;
     const from = Math.max(segment.baseOffset, state.endOffset);
     const start = from === segment.baseOffset ? 0 : (await segment.indexes.locateChecked(from))?.position;
     state.endOffset = from;
     if (from === segment.baseOffset && newest.includes(segment)) snapshots.take(state);
-    if (start !== undefined) await replaySegment(replay, segment, start);
+    if (start !== undefined) replayedBytes += await replaySegment(replay, segment, start);
   }
   state.endOffset = upTo;
+  return replayedBytes;
 }
 
-/** Applies the segment's batches from the position `start` on. */
+/** Applies the segment's batches from the position `start` on, and returns the bytes that it has passed. */
 export async function replaySegment(
   { state, segments, upTo, pace }: Replay,
   segment: Segment,
   start: number,
   onAborted?: (txn: CompletedTxn) => void,
-): Promise<void> {
+): Promise<number> {
   const nextBase = segments.after(segment)?.baseOffset ?? Infinity;
   let next = segment.baseOffset;
   const visit = (buffer: Buffer, at: number, size: number): boolean => {
@@ -66,6 +68,9 @@ export async function replaySegment(
     return next >= upTo;
   };
   const options = { bodies: "all", windowBytes: WINDOW_BYTES, pace } as const;
-  const { reason } = await segment.use((file) => scanBatches(file, start, segment.writtenBytes, options, visit));
+  const { reason, position } = await segment.use((file) =>
+    scanBatches(file, start, segment.writtenBytes, options, visit),
+  );
   if (reason === "corrupt" || reason === "truncated") segment.hasMisledLog = true;
+  return position - start;
 }

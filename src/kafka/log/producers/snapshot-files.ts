@@ -1,6 +1,6 @@
 import { readFileEagerly, type Disk } from "../../../host/disk.ts";
 import { writeFileSync } from "../../../host/durable-file.ts";
-import { errorCode } from "../../../lib/error.ts";
+import { errorCode, isOperational } from "../../../lib/error.ts";
 import { segmentFileName } from "../files/names.ts";
 import type { StoredProducer } from "./producer-entry.ts";
 import { decodeSnapshot, encodeSnapshot } from "./producer-snapshot.ts";
@@ -41,15 +41,26 @@ export class SnapshotFiles {
     const path = this.#path(offset);
     writeFileSync(this.#disk, path, encodeSnapshot(state.producers));
     this.#lastSnapshotOffset = offset;
-    this.#offsets = [...this.#offsets.filter((one) => one !== offset), offset].toSorted((a, b) => a - b);
+    this.#add(offset);
     return path;
   }
 
-  /** Call after each batch that `state` has learned from. */
+  #add(offset: number): void {
+    this.#offsets = [...this.#offsets.filter((one) => one !== offset), offset].toSorted((a, b) => a - b);
+  }
+
+  /** Call after `state` has learned from batches. Such a snapshot only saves time, so its failure fails nothing else. */
   takeIfDue(state: ProducerState, batchBytes: number): void {
     this.#bytesSinceSnapshot += batchBytes;
     const intervalBytes = Math.max(SNAPSHOT_INTERVAL_BYTES, state.producers.size * INTERVAL_BYTES_PER_PRODUCER);
-    if (this.#bytesSinceSnapshot >= intervalBytes) this.take(state);
+    if (this.#bytesSinceSnapshot < intervalBytes) return;
+    try {
+      this.take(state);
+    } catch (error) {
+      if (!isOperational(error)) throw error;
+      // Whatever was written must be pruned like any snapshot.
+      this.#add(state.endOffset);
+    }
   }
 
   /**

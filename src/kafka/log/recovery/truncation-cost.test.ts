@@ -104,3 +104,20 @@ test("a snapshot of batches that a crash has taken is not used for those that re
   for (let count = 0; count < 50; count++) fixture.append();
   await undo(fixture, () => write(fixture, 2, 10));
 });
+
+test("a segment that came without snapshots is replayed only once", async () => {
+  const fixture = new LogFixture();
+  await write(fixture, 200, 100_000);
+  for (const name of snapshotsOf(fixture)) fixture.context.disk.removeSync(`${fixture.directory}/${name}`);
+  expect(await undo(fixture, () => write(fixture, 2, 10))).toBeGreaterThan(20 * MB);
+  expect(await undo(fixture, () => write(fixture, 2, 10))).toBeLessThan(MB);
+});
+
+test.each(["EMFILE", "ENOSPC"])("appends go on if a snapshot inside a segment fails with %s", async (code) => {
+  const fixture = new LogFixture();
+  fixture.node.disk.inject = ({ path }) => (path.endsWith(".snapshot") ? code : undefined);
+  await write(fixture, 12, 900_000);
+  fixture.node.disk.inject = undefined;
+  await undo(fixture, () => write(fixture, 2, 10));
+  expect([fixture.log.endOffset, fixture.context.ioErrors]).toEqual([12, []]);
+});
