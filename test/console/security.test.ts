@@ -261,7 +261,7 @@ test("shows 10,000 ACLs in a few rows at a time, and searches them", async () =>
   expect(page.url()).toContain("q=app-9999");
 });
 
-test("a retry refuses a forged dead letter, and asks before it queues an unverified copy", async () => {
+test("a retry says what the log has, and asks before it queues unverified copies", async () => {
   const odradek = async (line: string, input = "") => {
     const result = await run(process.execPath, [ODRADEK, ...line.split(" "), "--dir", c.directory], { input });
     expect(result).toMatchObject({ code: 0 });
@@ -274,21 +274,21 @@ test("a retry refuses a forged dead letter, and asks before it queues an unverif
   await odradek("acls add --principal audit --producer --topic dlq.audit");
   await odradek("produce wages", "expired\nkept\n");
   await deletePartitionRecords(c.admin.client, [{ topic: "wages", partition: 0, offset: 1 }], 15_000);
-  for (const [offset, copy] of ["expired", "made up"].entries()) {
+  for (const [offset, copy] of ["expired", "replaced"].entries()) {
     const origin = ["topic:wages", "partition:0", `offset:${offset}`, "group:audit"];
     await odradek(`produce dlq.audit ${origin.map((one) => `--header=__dlq.errors.${one}`).join(" ")}`, copy);
   }
 
   const page = await signIn(await c.open("/groups?id=audit"));
   await page.getByRole("button", { name: "Run failed jobs again" }).click();
-  for (const text of ["Jobs to queue: 0", "User:audit may write dlq.audit but not wages", "may be forged"])
+  for (const text of ["Jobs to queue: 0", "User:audit may write dlq.audit but not wages", "has another record"])
     await page.getByText(text).waitFor();
   await screenshot(page, "retry-postponed");
   await page.getByLabel("Queue unverified copies too").check();
-  await page.getByText("unverified", { exact: true }).waitFor();
+  await page.getByText("unverified", { exact: true }).first().waitFor();
   await expectAccessible(page);
   await screenshot(page, "retry-unverified");
   await page.getByRole("button", { name: "Queue these jobs" }).click();
-  await page.getByText("Jobs queued again: 1").waitFor();
-  expect(await odradek("consume wages --to-end")).toBe("kept\nexpired\n");
+  await page.getByText("Jobs queued again: 2").waitFor();
+  expect(await odradek("consume wages --to-end")).toBe("kept\nexpired\nreplaced\n");
 });

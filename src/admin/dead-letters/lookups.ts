@@ -23,8 +23,7 @@ export async function lookUpFrom(admin: Admin, place: RecordPlace): Promise<Look
   const { start, end } = await rangeOf(admin, place);
   if (place.offset < start) return { next: start, at: () => ({ kind: "gone" }) };
   if (place.offset < end) throw notReturned(place);
-  const [oldest] = (await recordsAt(admin.client, { ...place, offset: start })).records;
-  return { next: Infinity, at: () => ({ kind: "pastTheEnd", oldest }) };
+  return { next: Infinity, at: () => ({ kind: "pastTheEnd" }) };
 }
 
 export async function rangeOf(

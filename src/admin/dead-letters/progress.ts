@@ -2,27 +2,35 @@ import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { RETRY_GROUP_SUFFIX } from "../../kafka/protocol/dead-letters.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { must } from "../../lib/assert.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { assert, must } from "../../lib/assert.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import type { Admin } from "../admin.ts";
 import { partitionName } from "../partitions.ts";
 
 /** Their list fits the default of offset.metadata.max.bytes. */
-const RANGES_MAX = 120;
+const RANGES_MAX = 128;
 
 /** How far `groups retry` has come in one partition of a dead-letter topic. */
 export interface Progress {
   offset: number;
   /** The letters before `offset` whose jobs could not be queued yet. They are stored as the offset's metadata. */
   readonly postponed: Set<number>;
+  /** The letters before this offset were there when a run found untrusted writers. It is stored in the metadata too. */
+  untrustedBefore: number;
 }
 
 /** By partition. */
 export async function readProgress({ groups }: Admin, group: string): Promise<Map<string, Progress>> {
   const stored = await groups.offsets(progressGroupOf(group));
   return new Map(
-    stored.map((at) => [partitionName(at), { offset: Number(at.offset), postponed: new Set(offsetsIn(at.metadata)) }]),
+    stored.map((at) => [
+      partitionName(at),
+      {
+        offset: Number(at.offset),
+        postponed: new Set(offsetsIn(at.metadata)),
+        untrustedBefore: Number(/untrusted<(\d{1,15})/.exec(at.metadata)?.[1] ?? 0),
+      },
+    ]),
   );
 }
 
@@ -30,20 +38,27 @@ export async function saveProgress(
   { groups }: Admin,
   group: string,
   at: TopicPartition,
-  { offset, postponed }: Progress,
+  { offset, postponed, untrustedBefore }: Progress,
 ): Promise<void> {
   const name = progressGroupOf(group);
   const ranges = rangesOf(postponed);
-  if (ranges.length > RANGES_MAX)
-    throw new OperationalError(
-      "INVALID_REQUEST",
-      `too many jobs of ${partitionName(at)} were skipped. Remove the cause, or give them up with ` +
-        `${moveCommand(group, at, offset)}. Then run this command again`,
-    );
-  const metadata = ranges.map(({ first, count }) => `${first}+${count}`).join();
+  assert(ranges.length <= RANGES_MAX, "the postponed letters fit the metadata");
+  const fields = ranges.map(({ first, count }) => `${first}+${count}`);
+  if (untrustedBefore > 0) fields.push(`untrusted<${untrustedBefore}`);
+  const metadata = fields.join();
   const codes = await groups.resetOffsets(name, [{ ...at, offset, metadata }]);
   const code = must(codes[0], "the commit's result");
   if (code !== ErrorCode.NONE) throw brokerError(`failed to record the progress in group ${name}`, code);
+}
+
+/** How many letters, from the one at `next` on, can be tried so that the progress can be saved whatever becomes of them. */
+export function roomForLetters({ postponed }: Progress, next: number): number {
+  // Each letter adds at most one range: its own, or by splitting the one that it leaves.
+  const free = RANGES_MAX - rangesOf(postponed).length;
+  if (free > 0) return free;
+  const changed = new Set(postponed);
+  if (!changed.delete(next)) changed.add(next);
+  return rangesOf(changed).length <= RANGES_MAX ? 1 : 0;
 }
 
 export function moveCommand(group: string, { topic, partition }: TopicPartition, offset: number): string {

@@ -17,7 +17,7 @@ import { checkForgeryRisk, type ForgeryRisk } from "./forgery-risk.ts";
 import { lookUpFrom, notReturned, rangeOf } from "./lookups.ts";
 import { originOf, type Origin } from "./origin.ts";
 import { jobOf, type Job } from "./originals.ts";
-import { moveCommand, readProgress, saveProgress, type Progress } from "./progress.ts";
+import { moveCommand, readProgress, roomForLetters, saveProgress, type Progress } from "./progress.ts";
 import { deadLetterTopicName, isCompacted } from "./topic.ts";
 
 /** Repeated letters are close together, so older ones can be forgotten. */
@@ -26,13 +26,19 @@ const SEEN_MAX = 100_000;
 const REFUSALS: ReadonlySet<string> = new Set(["MESSAGE_TOO_LARGE", "RECORD_LIST_TOO_LARGE", "INVALID_RECORD"]);
 
 export type RetryOutcome =
+  | { readonly kind: "original" }
+  | { readonly kind: "copy"; readonly finding: string }
   /** The next run tries a postponed job again. */
-  { readonly kind: "original" | "copy" } | { readonly kind: "skipped" | "postponed"; readonly reason: string };
+  | { readonly kind: "skipped" | "postponed"; readonly reason: string };
 
 export type RetryNotice =
   /** No progress is recorded for this dead-letter topic. */
   | { readonly kind: "firstRun"; readonly topic: string }
   | { readonly kind: "deletedLetters"; readonly before: RecordPlace }
+  /** No more postponed jobs can be recorded for this partition, so the rest of its letters wait. */
+  | { readonly kind: "stopped"; readonly before: RecordPlace; readonly giveUpCommand: string }
+  /** The ACLs show no untrusted writers now, but an earlier run found some. */
+  | { readonly kind: "formerWriters"; readonly deadLetterTopic: string }
   /** Only for a topic that has unverified copies. */
   | ForgeryRisk;
 
@@ -40,7 +46,7 @@ export interface RetryRequest {
   readonly group: string;
   /** Otherwise nothing is written. */
   readonly execute: boolean;
-  /** Queues unverified copies even if their dead-letter topic has untrusted writers. */
+  /** Queues unverified copies even if their dead-letter topic has or had untrusted writers. */
   readonly allowUnverified: boolean;
   readonly timeoutMs: number;
   readonly onJob: (job: RecordPlace, outcome: RetryOutcome, letter: RecordPlace) => void;
@@ -49,7 +55,7 @@ export interface RetryRequest {
 
 export interface RetryCounts {
   jobs: number;
-  /** Those of the `jobs` whose original is gone, so that the letter's unverified copy is used. */
+  /** Those of the `jobs` that the log does not confirm, so that the letter's unverified copy is used. */
   withoutHeaders: number;
   /** With the postponed ones. */
   skipped: number;
@@ -58,7 +64,11 @@ export interface RetryCounts {
 interface Letter {
   readonly record: FoundRecord;
   readonly origin: Origin;
+  /** Whether it was there when an earlier run found untrusted writers. */
+  readonly wasUntrusted: boolean;
 }
+
+type Report = (letter: Letter, outcome: RetryOutcome, needsOption?: boolean) => void;
 
 /**
  * Appends the jobs of a share group's dead letters to their partitions again. The consumer group GROUP.retry records how
@@ -92,6 +102,7 @@ class RetryRun {
   readonly #isCompacted = new Map<string, boolean>();
   readonly #risks = new Map<string, ForgeryRisk | undefined>();
   readonly #counts: RetryCounts = { jobs: 0, withoutHeaders: 0, skipped: 0 };
+  readonly #warnings = new Set<string>();
   readonly #seen = new Set<string>();
   /** The partitions that the group reads. A forged letter must not lead to a write anywhere else. */
   #sources: ReadonlySet<string> = new Set();
@@ -114,17 +125,29 @@ class RetryRun {
     if (ranges.some(({ at, start, end }) => start < end && !stored.has(partitionName(at))))
       onNotice({ kind: "firstRun", topic });
     for (const { at, start, end } of ranges) {
-      const { offset, postponed } = stored.get(partitionName(at)) ?? { offset: start, postponed: [] };
+      const { offset, postponed, untrustedBefore } = stored.get(partitionName(at)) ?? {
+        offset: start,
+        postponed: [],
+        untrustedBefore: 0,
+      };
       if ([offset, ...postponed].some((due) => due < start))
         onNotice({ kind: "deletedLetters", before: { ...at, offset: start } });
       const left = new Set([...postponed].filter((due) => due >= start));
-      await this.#retryPartition(at, { offset: Math.max(offset, start), postponed: left }, end);
+      await this.#retryPartition(at, { offset: Math.max(offset, start), postponed: left, untrustedBefore }, end);
     }
     return this.#counts;
   }
 
   async #retryPartition(at: TopicPartition, progress: Progress, end: number): Promise<void> {
-    const { postponed } = progress;
+    const { group, onJob, onNotice } = this.#request;
+    const { postponed, untrustedBefore } = progress;
+    const report: Report = ({ record, origin }, outcome, needsOption = false) => {
+      if (needsOption && record.offset >= untrustedBefore) progress.untrustedBefore = end;
+      if (outcome.kind === "postponed") postponed.add(record.offset);
+      this.#counts["reason" in outcome ? "skipped" : "jobs"]++;
+      if (outcome.kind === "copy") this.#counts.withoutHeaders++;
+      onJob(origin, outcome, record);
+    };
     const nextDue = (from: number): number =>
       [...postponed].reduce((least, one) => (one < from ? least : Math.min(least, one)), progress.offset);
     // A user who may not record the progress fails here, before any job is written.
@@ -135,32 +158,36 @@ class RetryRun {
       const due = records.filter(
         (one) => postponed.has(one.offset) || (one.offset >= progress.offset && one.offset < end),
       );
-      for (const one of due) postponed.delete(one.offset);
-      await this.#retryLetters(this.#ownLetters(due), ({ record, origin }, outcome) => {
-        if (outcome.kind === "postponed") postponed.add(record.offset);
-        this.#counts["reason" in outcome ? "skipped" : "jobs"]++;
-        if (outcome.kind === "copy") this.#counts.withoutHeaders++;
-        this.#request.onJob(origin, outcome, record);
-      });
-      progress.offset = Math.max(progress.offset, Math.min(next, end));
+      while (due[0] !== undefined) {
+        const portion = due.splice(0, roomForLetters(progress, due[0].offset));
+        if (portion.length === 0) break;
+        for (const one of portion) postponed.delete(one.offset);
+        await this.#retryLetters(this.#ownLetters(portion, untrustedBefore), report);
+      }
+      const [untried] = due;
+      progress.offset = Math.max(progress.offset, untried?.offset ?? Math.min(next, end));
       await this.#save(at, progress);
+      if (untried !== undefined) {
+        const giveUpCommand = moveCommand(group, at, progress.offset);
+        onNotice({ kind: "stopped", before: { ...at, offset: untried.offset }, giveUpCommand });
+        return;
+      }
       offset = nextDue(next);
     }
   }
 
   /** Sorted by origin, so that one fetch finds the originals of many. */
-  #ownLetters(records: readonly FoundRecord[]): Letter[] {
+  #ownLetters(records: readonly FoundRecord[], untrustedBefore: number): Letter[] {
     const letters = records.flatMap((record) => {
       const origin = originOf(record);
-      return origin?.group === this.#request.group ? [{ record, origin }] : [];
+      return origin?.group === this.#request.group
+        ? [{ record, origin, wasUntrusted: record.offset < untrustedBefore }]
+        : [];
     });
     return letters.toSorted((a, b) => comparePartitions(a.origin, b.origin) || a.origin.offset - b.origin.offset);
   }
 
-  async #retryLetters(
-    letters: readonly Letter[],
-    report: (letter: Letter, outcome: RetryOutcome) => void,
-  ): Promise<void> {
+  async #retryLetters(letters: readonly Letter[], report: Report): Promise<void> {
     let left: Letter[] = [];
     for (const letter of letters) {
       const reason = await this.#obstacleIn(letter.origin);
@@ -171,13 +198,16 @@ class RetryRun {
       const first = left[0].origin;
       const { next, at } = await lookUpFrom(this.#admin, first);
       const covered = left.filter(({ origin }) => comparePartitions(origin, first) === 0 && origin.offset < next);
-      const jobs = covered.map((letter) => ({ letter, job: jobOf(letter.record, at(letter.origin.offset)) }));
-      const copy = jobs.find(({ job }) => job.kind === "copy");
-      const postponesCopies = copy !== undefined && !(await this.#mayQueueCopy(copy.letter));
+      const jobs: { letter: Letter; job: Job }[] = [];
+      for (const letter of covered) {
+        const job = jobOf(letter.record, at(letter.origin.offset));
+        const needsOption = job.kind === "copy" && !(await this.#mayQueueCopy(letter));
+        if (needsOption) report(letter, postponedCopy(letter, job.finding), needsOption);
+        else jobs.push({ letter, job });
+      }
       await Promise.all(
         jobs.map(async ({ letter, job }) => {
-          const outcome =
-            job.kind === "copy" && postponesCopies ? postponedCopy(letter) : await this.#retryJob(letter.origin, job);
+          const outcome = await this.#retryJob(letter.origin, job);
           if (outcome !== undefined) report(letter, outcome);
         }),
       );
@@ -194,13 +224,24 @@ class RetryRun {
     return compacts ? "its topic is compacted, so it could replace a newer value of its key" : undefined;
   }
 
-  async #mayQueueCopy({ record, origin: { topic } }: Letter): Promise<boolean> {
-    if (!this.#risks.has(topic)) {
-      const risk = await checkForgeryRisk(this.#admin, { topic, deadLetterTopic: record.topic });
-      this.#risks.set(topic, risk);
-      if (risk !== undefined) this.#request.onNotice(risk);
-    }
-    return this.#request.allowUnverified || this.#risks.get(topic)?.kind !== "untrustedWriters";
+  async #mayQueueCopy({
+    record: { topic: deadLetterTopic },
+    origin: { topic },
+    wasUntrusted,
+  }: Letter): Promise<boolean> {
+    if (!this.#risks.has(topic))
+      this.#risks.set(topic, await checkForgeryRisk(this.#admin, { topic, deadLetterTopic }));
+    const risk = this.#risks.get(topic);
+    const isUntrusted = risk?.kind === "untrustedWriters";
+    if (wasUntrusted && !isUntrusted) this.#warnOnce({ kind: "formerWriters", deadLetterTopic });
+    else if (risk !== undefined) this.#warnOnce(risk);
+    return this.#request.allowUnverified || !(isUntrusted || wasUntrusted);
+  }
+
+  #warnOnce(notice: RetryNotice): void {
+    const identity = JSON.stringify(notice);
+    if (!this.#warnings.has(identity)) this.#request.onNotice(notice);
+    this.#warnings.add(identity);
   }
 
   /** Resolves with undefined for a repeated letter. */
@@ -223,7 +264,7 @@ class RetryRun {
       if (!REFUSALS.has(errorCode(error) ?? "")) throw error;
       return { kind: "postponed", reason: toError(error).message };
     }
-    return { kind: job.kind };
+    return job.kind === "copy" ? { kind: "copy", finding: job.finding } : { kind: "original" };
   }
 
   async #save(at: TopicPartition, progress: Progress): Promise<void> {
@@ -240,6 +281,6 @@ function pastTheEnd(group: string, shortened: readonly { at: TopicPartition; end
   );
 }
 
-function postponedCopy({ record }: Letter): RetryOutcome {
-  return { kind: "postponed", reason: `its record is gone, and the copy at ${placeText(record)} is unverified` };
+function postponedCopy({ record }: Letter, finding: string): RetryOutcome {
+  return { kind: "postponed", reason: `that offset ${finding}, and the copy at ${placeText(record)} is unverified` };
 }

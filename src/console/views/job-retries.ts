@@ -16,7 +16,7 @@ interface RetryChoice {
 interface ListedJob extends RecordPlace {
   readonly letter: RecordPlace;
   readonly reason?: string;
-  /** The letter's copy is queued, because the original is gone. */
+  /** The letter's copy is queued, because the log does not have the original. */
   readonly isUnverified?: true;
 }
 
@@ -66,7 +66,7 @@ async function retry(
       else keep(queued, outcome.kind === "copy" ? { ...job, isUnverified: true } : job);
     },
     onNotice(notice) {
-      // Only these come once for each partition, and they must not crowd out a warning.
+      // These come once for each partition, and they must not crowd out a warning.
       if (notice.kind === "deletedLetters") keep(notices, notice);
       else notices.push(notice);
     },

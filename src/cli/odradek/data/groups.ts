@@ -191,7 +191,7 @@ export function addGroups(program: Command, directory: string, run: RunAdmin): v
     .action((name: string, options: ConfigureGroupOptions) => run((io) => configureGroup(name, options, io)));
   clusterCommand(groups, "retry <group>", "queue the jobs in a share group's dead-letter topic again", directory)
     .option("--execute", "write the jobs to their topics (default: only list them)")
-    .option("--allow-unverified", "use a dead letter's copy of a deleted record even if the ACLs let someone forge it")
+    .option("--allow-unverified", "use a copy that the log does not confirm, even if someone could have forged it")
     .addOption(dryRunOption())
     .action((name: string, options: RetryJobsOptions) => run((io) => retryJobs(name, options, io)));
   clusterCommand(groups, "reset <group>", "reset the offsets of a group that has no active members", directory)

@@ -138,7 +138,7 @@ test("repeated, foreign and malformed letters queue nothing, and an outdated one
     letter({}),
     ...ignored,
     letter({ topic: "payments" }, "x"),
-    { ...letter({ offset: 2 }, "older"), timestamp: 1000 },
+    letter({ offset: 2 }, "older"),
   ]);
   expect(await run(RETRY)).toMatchObject({
     code: 1,
@@ -220,12 +220,11 @@ test("no job is queued that could replace a newer value, or whose transaction wa
 
 test("the jobs that a recreated topic has had at one offset are told apart", async () => {
   const { run, produce, take } = await setUp();
-  const copies = [letter({}, "first"), letter({}, "second"), letter({ offset: 99 }, "past the new end")];
-  await produce("dlq.mails", [...copies, { ...letter({}), timestamp: 1000 }]);
   await produce("mails", [{ value: "finished" }]);
   await take();
+  await produce("dlq.mails", [letter({}, "first"), letter({}, "second"), { ...letter({}), timestamp: 1000 }]);
   expect((await run(RETRY)).stderr).toContain("newer than the dead letter");
-  expect((await take()).map(({ value }) => value)).toEqual(["first", "second", "past the new end"]);
+  expect((await take()).map(({ value }) => value)).toEqual(["first", "second"]);
 });
 
 test("a compacted dead-letter topic gets a warning, and loses only the letters without a key", async () => {
@@ -235,20 +234,24 @@ test("a compacted dead-letter topic gets a warning, and loses only the letters w
   expect((await run("groups describe mailers")).stderr).toMatch(/dropped 3 jobs.* 2 dead letters.*it is compacted/s);
 });
 
-test.each([RETRY, `${RETRY} --allow-unverified`])(
-  "%s refuses the letters that the log contradicts",
-  async (command) => {
-    const { run, output, produce, fail, take } = await setUp();
-    await fail(JOBS.slice(0, 1));
-    await produce("dlq.mails", [letter({}, "made up"), letter({ offset: 999 }, "made up")]);
-    expect(await run(command)).toMatchObject({
-      code: 1,
-      stderr: expect.stringMatching(/another key or value.* 1 of dlq.mails-0.*\n.*not reached.* 2 of dlq.mails-0/),
-    });
-    expect(await take()).toEqual(JOBS.slice(0, 1));
-    expect(await output(command)).toBe("queued 0 jobs again\n");
-  },
-);
+test("the letters of a recreated topic are queued even if its new records have old timestamps", async () => {
+  const { output, produce, take } = await setUp();
+  await produce("dlq.mails", [letter({}, "first"), letter({ offset: 1 }, "second")]);
+  await produce("mails", [{ value: "new", timestamp: 1000 }]);
+  await take();
+  expect(await output(RETRY)).toContain("offset 0 of mails-0 has another record: using the dead letter's copy");
+  expect((await take()).map(({ value }) => value)).toEqual(["first", "second"]);
+});
+
+test("a copy that waited for another reason than the ACLs needs no option", async () => {
+  const { run, output, fail, deleteBefore } = await setUp();
+  await fail(JOBS.slice(0, 1));
+  await deleteBefore(1);
+  await output("topics alter mails --set cleanup.policy=compact");
+  expect(await run(RETRY)).toMatchObject({ code: 1 });
+  await output("topics alter mails --unset cleanup.policy");
+  expect(await output(RETRY)).toContain("(unverified)\nqueued 1 job");
+});
 
 /** Two jobs have failed, and the record of the first is gone. */
 async function withAcls() {
@@ -287,16 +290,66 @@ test("a dead-letter topic that is open for lack of ACLs is a risk too", async ()
   expect(await run(RETRY)).toMatchObject({ code: 1, stderr: expect.stringContaining("User:* may write dlq.mails") });
 });
 
-test("a backdated letter does not get past the check of the ACLs", async () => {
-  const { run, produce, take, grant } = await withAcls();
-  await grant("audit", "Write Topic dlq.mails");
-  await produce(
-    "dlq.mails",
-    [0, 1, 999].map((offset) => ({ ...letter({ offset }, "made up"), timestamp: 1000 })),
-  );
-  expect(JSON.parse((await run(`${RETRY} --json`)).stdout)).toMatchObject({ jobs: 1, skipped: 4 });
-  expect(await take()).toEqual([JOBS[1]]);
-});
+test.each([{}, { timestamp: 1000 }])(
+  "forged letters still wait after their writer's ACL is removed (%o)",
+  async (time) => {
+    const { brokers, run, produce, take, grant } = await withAcls();
+    await grant("audit", "Write Topic dlq.mails");
+    await produce(
+      "dlq.mails",
+      [0, 1, 999].map((offset) => ({ ...letter({ offset }, "made up"), ...time })),
+    );
+    expect((await run(RETRY)).stderr).toMatch(
+      /0 of mails-0.*is gone.*\n.*1 of mails-0.*another record.*\n.*999.*beyond the log's end/,
+    );
+    expect(await take()).toEqual([JOBS[1]]);
+    await brokers.world.settle(aclsThroughBrokers(brokers.client()).remove([{ principal: "User:audit" }]));
+    await produce("dlq.mails", [letter({}, "written since")]);
+    expect(await run(RETRY)).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/an earlier retry found.*--allow-unverified/),
+    });
+    expect((await take()).map(({ value }) => value)).toEqual(["written since"]);
+    expect((await run(RETRY)).stdout).toBe("queued 0 jobs again\n");
+    expect((await run(`${RETRY} --allow-unverified`)).stdout).toContain("queued 4 jobs");
+  },
+);
+
+test.each([false, true])(
+  "a run stops where its progress is full, and repeats no job (all waited before: %s)",
+  async (haveWaited) => {
+    const { run, output, produce, take, grant } = await withAcls();
+    await output(RETRY);
+    await grant("audit", "Write Topic dlq.mails");
+    const values = Array.from({ length: 300 }, (_, job) => `job ${job}`);
+    await produce(
+      "mails",
+      values.map((value) => ({ value })),
+    );
+    await take();
+    await produce(
+      "dlq.mails",
+      values.map((value, job) => letter({ offset: job % 2 === 0 ? 0 : 4 + job }, value)),
+    );
+    if (haveWaited) {
+      await output("topics alter mails --set cleanup.policy=compact");
+      await run(RETRY);
+      await output("topics alter mails --unset cleanup.policy");
+    }
+    for (const [command, jobs] of [
+      ["groups retry mailers", haveWaited ? 127 : 128],
+      [RETRY, haveWaited ? 127 : 128],
+      [RETRY, 0],
+    ]) {
+      const { code, stdout, stderr } = await run(`${command} --json`);
+      expect({ code, ...JSON.parse(stdout) }).toMatchObject({ code: 1, jobs, skipped: 128 });
+      expect(stderr).toMatch(/--allow-unverified.*stopped before offset \d+ of dlq.mails-0/s);
+    }
+    await output(`${RETRY} --allow-unverified`);
+    expect((await take()).map(({ value }) => value).toSorted()).toEqual(values.toSorted());
+    expect(await output(RETRY)).toBe("queued 0 jobs again\n");
+  },
+);
 
 test("a user who may not read the ACLs is warned, and can still queue copies", async () => {
   const { run, grant } = await withAcls();

@@ -13,7 +13,7 @@ export interface RetryJobsOptions extends ClusterOptions, DryRunOptions {
   readonly allowUnverified?: boolean;
 }
 
-/** Exits with 1 if a job was skipped. */
+/** Exits with 1 if a job was skipped, or a letter was not tried. */
 export async function retryJobs(group: string, options: RetryJobsOptions, io: AdminIo): Promise<number> {
   const { json = false, allowUnverified = false, timeout: timeoutMs } = options;
   const execute = isConfirmed(options);
@@ -27,20 +27,27 @@ export async function retryJobs(group: string, options: RetryJobsOptions, io: Ad
     else if (!json)
       io.out(
         placeText(job) +
-          (outcome.kind === "copy" ? " is gone: using the dead letter's copy, without headers (unverified)" : ""),
+          (outcome.kind === "copy"
+            ? ` ${outcome.finding}: using the dead letter's copy, without headers (unverified)`
+            : ""),
       );
   };
-  const onNotice = (notice: RetryNotice): void => io.err(noticeText(notice, allowUnverified));
+  const noticed = new Set<RetryNotice["kind"]>();
+  const onNotice = (notice: RetryNotice): void => {
+    noticed.add(notice.kind);
+    io.err(noticeText(notice, allowUnverified));
+  };
   const { jobs, withoutHeaders, skipped } = await withCluster(options, io, (admin) =>
     retryDeadLetters(admin, { group, execute, allowUnverified, timeoutMs, onJob, onNotice }),
   );
   if (json) io.out(JSON.stringify({ group, executed: execute, jobs, withoutHeaders, skipped }));
   else io.out(`${verb} ${counted(jobs, "job")} again`);
   if (options.execute !== true && jobs > 0) io.err("dry run: add --execute to queue these jobs");
-  return skipped > 0 ? ExitCode.failed : ExitCode.ok;
+  return skipped > 0 || noticed.has("stopped") ? ExitCode.failed : ExitCode.ok;
 }
 
 function noticeText(notice: RetryNotice, allowUnverified: boolean): string {
+  const advice = allowUnverified ? "" : ". Read those dead letters, and add --allow-unverified if they are real";
   switch (notice.kind) {
     case "firstRun":
       return `no earlier retry is recorded, so this one begins with the oldest dead letters in ${notice.topic}`;
@@ -49,8 +56,14 @@ function noticeText(notice: RetryNotice, allowUnverified: boolean): string {
     case "untrustedWriters":
       return (
         `warning: ${printable(someOf(notice.principals))} may write ${notice.deadLetterTopic} but not ${notice.topic}, ` +
-        "and could have forged the unverified copies" +
-        (allowUnverified ? "" : ". Read those dead letters, and add --allow-unverified if they are real")
+        `and could have forged the unverified copies${advice}`
+      );
+    case "formerWriters":
+      return `warning: an earlier retry found that the unverified copies in ${notice.deadLetterTopic} could be forged${advice}`;
+    case "stopped":
+      return (
+        `stopped before ${placeText(notice.before)}, because no more skipped jobs can be recorded. ` +
+        `Deal with the reasons above, or give up the skipped jobs with ${notice.giveUpCommand}. Then run this command again`
       );
     case "unknownWriters":
       return (

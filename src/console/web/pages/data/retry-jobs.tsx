@@ -27,12 +27,17 @@ const useRetryText = messages({
     due: (count: string) => `Jobs to queue: ${count}`,
     queued: (count: string) => `Jobs queued again: ${count}`,
     skipped: (count: string) => `Jobs that cannot be queued: ${count}`,
-    withoutHeaders: (count: string) => `Unverified copies, without headers, of records that are gone: ${count}`,
+    withoutHeaders: (count: string) =>
+      `Unverified copies, without headers, of records that the log does not have: ${count}`,
     unverified: "unverified",
     letter: "dead letter",
     allowUnverified: "Queue unverified copies too",
     untrustedWriters: (principals: string, letters: string, topic: string) =>
       `${principals} may write ${letters} but not ${topic}, and could have forged the unverified copies. Read their dead letters first.`,
+    formerWriters: (letters: string) =>
+      `An earlier retry found that the unverified copies in ${letters} could be forged. Read their dead letters first.`,
+    stopped: (place: string) =>
+      `The retry stops before ${place}, because no more skipped jobs can be recorded. Deal with them and retry, or give them up:`,
     unknownWriters: (letters: string, topic: string) =>
       `Unverified copies are used for ${topic} without knowing who may write ${letters}:`,
     job: (partition: string, offset: number) => `${partition}, offset ${offset}`,
@@ -49,12 +54,14 @@ const useRetryText = messages({
     due: (count) => `待入队的任务：${count}`,
     queued: (count) => `已重新入队的任务：${count}`,
     skipped: (count) => `无法入队的任务：${count}`,
-    withoutHeaders: (count) => `原始记录已不存在、改用未经验证的副本（不含消息头）的任务：${count}`,
+    withoutHeaders: (count) => `日志中没有原始记录、改用未经验证的副本（不含消息头）的任务：${count}`,
     unverified: "未经验证",
     letter: "死信",
     allowUnverified: "将未经验证的副本也入队",
     untrustedWriters: (principals, letters, topic) =>
       `${principals} 可以写入 ${letters}，但无权写入 ${topic}，因此未经验证的副本可能是伪造的。请先查看相应的死信。`,
+    formerWriters: (letters) => `以往的重试发现 ${letters} 中未经验证的副本可能是伪造的。请先查看相应的死信。`,
+    stopped: (place) => `无法记录更多被跳过的任务，重试在 ${place} 之前停止。请处理后再重试，或放弃这些任务：`,
     unknownWriters: (letters, topic) => `无法确定谁可以写入 ${letters}，未经验证的副本仍会写入 ${topic}：`,
     job: (partition, offset) => `${partition}，偏移量 ${offset}`,
     more: (count) => `另有 ${count} 个`,
@@ -74,7 +81,8 @@ export function RetryJobs({ group }: { readonly group: string }): ReactNode {
   const preview = useApi("GET /group/retry", { group, allowUnverified }, { enabled: isAsking, keepPrevious: true });
   if (!settings.data?.deadLetterTopic) return null;
   const hasLetters = preview.isSuccess && !preview.isFetching && preview.data.listed.length > 0;
-  const hasUntrustedWriters = preview.data?.notices.some(({ kind }) => kind === "untrustedWriters") === true;
+  const hasUntrustedWriters =
+    preview.data?.notices.some(({ kind }) => kind === "untrustedWriters" || kind === "formerWriters") === true;
   const ask = (): void => {
     setAllowUnverified(false);
     setAsking(true);
@@ -131,6 +139,10 @@ function Report({ report: { jobs, skipped, withoutHeaders, listed, notices }, he
         return t.deleted(placeText(notice.before));
       case "untrustedWriters":
         return t.untrustedWriters(visible(notice.principals.join(", ")), notice.deadLetterTopic, notice.topic);
+      case "formerWriters":
+        return t.formerWriters(notice.deadLetterTopic);
+      case "stopped":
+        return `${t.stopped(placeText(notice.before))} ${notice.giveUpCommand}`;
       case "unknownWriters":
         return `${t.unknownWriters(notice.deadLetterTopic, notice.topic)} ${notice.reason}`;
     }
