@@ -118,6 +118,9 @@ test("status, the doctor and the metrics show a hold until the run after its rel
   expect((await ages()).held).toEqual({ count: 1, topics: ["t"] });
   expect(await warnings()).toEqual(["backup-records-held"]);
   expect(await metrics()).toContain("odradek_backup_held_topics 1");
+  await source.succeed(SCHEDULED);
+  expect((await ages()).held, "after a run without --keep").toEqual({ count: 1, topics: ["t"] });
+  expect(await metrics()).toContain("odradek_backup_held_topics 1");
   await source.succeed("backup /backup --release --topic t");
   await source.succeed(pruning);
   expect([(await ages()).held, await warnings()]).toEqual([undefined, []]);

@@ -85,8 +85,9 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
     if (isRunComplete) await options.ageReport?.complete("local", manifest.startedMs);
     const run = { ...options, transfer, store, plan, configs, copiedBytes: copied.bytes };
     const pruned = isRunComplete ? await shrink(run) : undefined;
-    const held = keepMs === undefined ? [] : heldCopies(manifest, options.topics);
-    for (const line of held.flatMap((one) => holdLines(one, store.root))) transfer.notice(line);
+    const held = heldCopies(manifest, options.topics);
+    if (keepMs !== undefined)
+      for (const line of held.flatMap((one) => holdLines(one, store.root))) transfer.notice(line);
     await options.ageReport?.reportHolds(held.map(({ copy }) => copy.name));
     const hasTransactions = manifest.topics.some(({ partitions }) =>
       partitions.some((copy) => copy.hasTransactions === true),
