@@ -3,6 +3,7 @@ import { printJson, type Json } from "./exact-json.ts";
 import { PARTS, type Part, type PlainFormat } from "./format-names.ts";
 import { encodeGbk } from "./gbk.ts";
 import type { Converted } from "./jobs.ts";
+import { OutputBudget } from "./output-budget.ts";
 import { decodePlain, encodePlain } from "./plain-formats.ts";
 import { jobsOf, type DecodableRecord, type Decoded, type Decoder } from "./record-decoder.ts";
 import type { SchemaFile } from "./schema-file.ts";
@@ -49,25 +50,30 @@ class FormatDecoder implements Decoder {
     return this.#registry?.awaitsRegistry(bytes) ?? false;
   }
 
-  async decode(records: readonly DecodableRecord[]): Promise<void> {
+  async decode(records: readonly DecodableRecord[], budget = new OutputBudget()): Promise<void> {
     for (const part of PARTS) {
       const format = this.#formats[part];
       if (format === undefined) {
         await this.#registry?.decode(
           records.map((record) => ({ ...record, key: null, value: null, [part]: record[part] })),
+          budget,
         );
         continue;
       }
       const pending = records.flatMap((record) => record[part] ?? []).filter((bytes) => !this.#results.has(bytes));
-      if (typeof format !== "string") await this.#decodeWithFile(format, pending);
+      if (typeof format !== "string") await this.#decodeWithFile(format, pending, budget);
       else for (const bytes of pending) this.#results.set(bytes, plainResult(format, bytes));
     }
   }
 
-  async #decodeWithFile({ name: format, source, message, worker }: SchemaFile, all: readonly Buffer[]): Promise<void> {
+  async #decodeWithFile(
+    { name: format, source, message, worker }: SchemaFile,
+    all: readonly Buffer[],
+    budget: OutputBudget,
+  ): Promise<void> {
     for (const job of jobsOf(all.map((bytes) => ({ bytes, payload: bytes })))) {
       const payloads = job.map(({ payload }) => payload);
-      for (const [index, result] of (await worker.decode(source, payloads, message)).entries()) {
+      for (const [index, result] of (await worker.decode(source, payloads, { message, budget })).entries()) {
         const outcome = "value" in result ? { json: result.value, ...result.notes } : result;
         this.#results.set(must(payloads[index], "payload"), { format, ...outcome });
       }

@@ -42,6 +42,8 @@ export interface SchemaJobs {
     payloads: readonly Buffer[];
     message: string | undefined;
     needsTypes: boolean;
+    /** Of the caller's `OutputBudget`. */
+    sharedLeft: number;
   }): DecodeResult[];
   example(input: { source: SchemaSource; message: string | undefined }): string;
   imports(input: { text: string }): string[];

@@ -2,6 +2,7 @@ import type { Clock } from "../host/clock.ts";
 import { OperationalError } from "../lib/error.ts";
 import { RegistryError, type RegistryClient } from "./client.ts";
 import { isCharset } from "./format-names.ts";
+import { OutputBudget } from "./output-budget.ts";
 import { SchemaGuesses } from "./schema-guesses.ts";
 import {
   HEADER_BYTES,
@@ -117,7 +118,7 @@ export class RecordDecoder {
     return this.#postponed.has(bytes);
   }
 
-  async decode(records: readonly DecodableRecord[]): Promise<void> {
+  async decode(records: readonly DecodableRecord[], budget = new OutputBudget()): Promise<void> {
     const groups = new Map<string, Group>();
     for (const record of records)
       for (const part of ["key", "value"] as const) {
@@ -141,7 +142,7 @@ export class RecordDecoder {
             isOutage: false,
             problem: `not looked up, because ${UNKNOWN_IDS_MAX} other ids of these records were unknown`,
           }
-        : await this.#decodeAll(key, group);
+        : await this.#decodeAll(key, group, budget);
       if (failure === undefined) continue;
       unknown++;
       for (const { bytes } of group.items) {
@@ -160,7 +161,7 @@ export class RecordDecoder {
   }
 
   /** Returns why the schema cannot be used, if it cannot. */
-  async #decodeAll(key: string, group: Group): Promise<Failure | undefined> {
+  async #decodeAll(key: string, group: Group, budget: OutputBudget): Promise<Failure | undefined> {
     const known = this.#sources.get(key);
     const failures = [this.#failures.get(key), known === undefined ? this.#failures.get("") : undefined];
     const failure = failures.find((one) => one !== undefined && one.untilMs > this.#clock.monotonicMs());
@@ -175,8 +176,7 @@ export class RecordDecoder {
         const results = await this.#worker.decode(
           source,
           job.map(({ payload }) => payload),
-          undefined,
-          this.#needsTypes,
+          { needsTypes: this.#needsTypes, budget },
         );
         for (const [index, { bytes }] of job.entries()) {
           const result = results[index] ?? { problem: "not decoded" };

@@ -3,6 +3,7 @@ import type { ThreadProgram } from "../host/threads.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import type { Converted, SchemaJobs } from "./jobs.ts";
 import { levelReasons } from "./levels.ts";
+import { OutputBudget } from "./output-budget.ts";
 import { avroNames, parseSchema, protoImports } from "./parse.ts";
 import type { DecodeNotes, ParsedSchema, SchemaSource } from "./types.ts";
 
@@ -63,12 +64,16 @@ const JOBS: SchemaJobs = {
   example: ({ source, message }) => cached(source).example(message),
   imports: ({ text }) => protoImports(text),
   avroNames: ({ text }) => avroNames(text),
-  decode({ source, payloads, message, needsTypes }) {
+  decode({ source, payloads, message, needsTypes, sharedLeft }) {
+    const budget = new OutputBudget(sharedLeft);
     const schema = cached(source);
     return payloads.map((payload) => {
       const notes: DecodeNotes = {};
-      const result = convert(() => schema.decode(payload, { message, notes, needsTypes }));
-      return "value" in result && Object.keys(notes).length > 0 ? { ...result, notes } : result;
+      const result = convert(() =>
+        schema.decode(payload, { message, notes, needsTypes, lengthMax: budget.lengthMax(payload) }),
+      );
+      const hasNotes = "value" in result && Object.keys(notes).length > 0;
+      return budget.charge(payload, hasNotes ? { ...result, notes } : result);
     });
   },
   encode({ source, lines, message }) {

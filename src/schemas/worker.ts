@@ -1,6 +1,8 @@
 import type { BoundedThread, ThreadLimits } from "../host/threads.ts";
+import { must } from "../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import type { Converted, DecodeResult, Forms, Identity, SchemaJobs } from "./jobs.ts";
+import { OutputBudget } from "./output-budget.ts";
 import {
   invalidSchema,
   type AvroNames,
@@ -14,6 +16,13 @@ import {
 
 const LIMITS: ThreadLimits = { timeMs: 5000, heapMb: 256 };
 const WAITING_MAX = 1000;
+
+interface DecodeRequest {
+  readonly message?: string | undefined;
+  readonly needsTypes?: boolean;
+  /** All jobs of one fetch must share it. */
+  readonly budget?: OutputBudget;
+}
 
 /**
  * Parses, compares, decodes and encodes on a thread whose time and memory are limited, one job at a time. This file
@@ -75,16 +84,19 @@ export class SchemaWorker {
   async decode(
     source: SchemaSource,
     payloads: readonly Buffer[],
-    message?: string,
-    needsTypes = true,
+    { message, needsTypes = true, budget = new OutputBudget() }: DecodeRequest = {},
   ): Promise<DecodeResult[]> {
     const input = { source, message, needsTypes };
     const attempt = (some: readonly Buffer[]): Promise<DecodeResult[] | { problem: string }> =>
-      this.#run("decode", { ...input, payloads: some }, "the record").catch(asProblem);
+      this.#run("decode", { ...input, payloads: some, sharedLeft: budget.sharedLeft }, "the record").then(
+        // The thread has charged only its copy of the budget.
+        (results) => results.map((result, index) => budget.charge(must(some[index], "payload"), result)),
+        asProblem,
+      );
     const together = await attempt(payloads);
     if (Array.isArray(together)) return together;
     // This rejects if the schema or the thread is at fault, which would fail each record in turn.
-    await this.#run("decode", { ...input, payloads: [] });
+    await this.#run("decode", { ...input, payloads: [], sharedLeft: 0 });
     if (payloads.length === 1) return [together];
     const results: (DecodeResult | DecodeResult[])[] = [];
     for (const payload of payloads) results.push(await attempt([payload]));
