@@ -346,7 +346,7 @@ test.each([false, true])(
       expect(stderr).toMatch(/--allow-unverified.*stopped before offset \d+ of dlq.mails-0/s);
     }
     await output(`${RETRY} --allow-unverified`);
-    expect((await take()).map(({ value }) => value).toSorted()).toEqual(values.toSorted());
+    expect((await take()).map(({ value }) => String(value)).toSorted()).toEqual(values.toSorted());
     expect(await output(RETRY)).toBe("queued 0 jobs again\n");
   },
 );
