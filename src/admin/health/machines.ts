@@ -1,5 +1,6 @@
-/** `odradek deploy` gives a host's Nth broker the host's id plus N times this. KRaft's controllers take the first step. */
-export const BROKER_ID_STEP = 1000;
+import { BROKER_ID_STEP } from "../../lib/network/racks.ts";
+
+export { BROKER_ID_STEP };
 
 export interface AdvertisedBroker {
   readonly id: number;

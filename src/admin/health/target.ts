@@ -15,6 +15,8 @@ export interface ClusterTarget {
   readonly servers?: readonly ServerLine[];
   /** Brokers that ought to run, whether or not the cluster knows them. */
   readonly brokerIds?: readonly number[];
+  /** By the host in its server line, the rack of a member or KRaft controller. By default, that of the brokers on its host. */
+  readonly memberRacks?: ReadonlyMap<string, string> | undefined;
   readonly renewer?: Renewer;
   /** Certificates in the operator's files, which no connection shows. */
   readonly storedCertificates?: readonly CertificateFacts[];
