@@ -1,4 +1,4 @@
-import { BROKER_ID_STEP } from "../../lib/network/racks.ts";
+import { BROKER_ID_STEP, firstBrokerOf } from "../../lib/network/racks.ts";
 
 export { BROKER_ID_STEP };
 
@@ -14,8 +14,8 @@ export interface AdvertisedBroker {
 export function sharedMachines(brokers: readonly AdvertisedBroker[]): Map<number, string> {
   const shared = new Map<number, string>();
   for (const { id, host } of brokers) {
-    const first = id % BROKER_ID_STEP;
-    if (id < 2 * BROKER_ID_STEP || !brokers.some((other) => other.id === first && other.host === host)) continue;
+    const first = firstBrokerOf(id);
+    if (first === id || !brokers.some((other) => other.id === first && other.host === host)) continue;
     for (const one of [first, id]) shared.set(one, `host ${first}`);
   }
   return shared;

@@ -93,12 +93,23 @@ export function replicasOnMachine({ holders }: Slot, { machine }: Holder): numbe
   return count;
 }
 
-/** Whether `to` can take over the replica on `from` without the partition spanning fewer racks or machines. */
+/** How many more of the partition's replicas would share a machine with the one on `from`, were it on `to`. */
+function addedOnMachine(slot: Slot, from: Holder, to: Holder): number {
+  return from.machine === to.machine ? 0 : replicasOnMachine(slot, to) + 1 - replicasOnMachine(slot, from);
+}
+
+function addedInRack(slot: Slot, from: Holder, to: Holder): number {
+  return from.rack === to.rack ? 0 : replicasInRack(slot, to.rack) + 1 - replicasInRack(slot, from.rack);
+}
+
+/** Whether `to` can take over the replica on `from` without the partition being spread less evenly over machines or racks. */
 export function canMove(slot: Slot, from: Holder, to: Holder): boolean {
-  if (slot.holders.includes(to)) return false;
-  if (from.machine !== to.machine && replicasOnMachine(slot, to) > 0 && replicasOnMachine(slot, from) === 1)
-    return false;
-  return from.rack === to.rack || replicasInRack(slot, to.rack) === 0 || replicasInRack(slot, from.rack) > 1;
+  return !slot.holders.includes(to) && addedOnMachine(slot, from, to) <= 0 && addedInRack(slot, from, to) <= 0;
+}
+
+/** Whether that move spreads the partition more evenly. Machines come before racks. */
+export function improvesSpread(slot: Slot, from: Holder, to: Holder): boolean {
+  return !slot.holders.includes(to) && (addedOnMachine(slot, from, to) || addedInRack(slot, from, to)) < 0;
 }
 
 export function move(slot: Slot, from: Holder, to: Holder): void {

@@ -1,11 +1,14 @@
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { must } from "../../lib/assert.ts";
+import { maxOf } from "../../lib/collections/lists.ts";
 import { OperationalError } from "../../lib/error.ts";
+import { spannedRacks } from "../../lib/network/racks.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import { comparePartitions, partitionName } from "../partitions.ts";
 import { balanceBytes, balanceLeaders, balanceReplicas } from "./balance.ts";
 import {
   Holder,
+  improvesSpread,
   move,
   replicasInRack,
   replicasOnMachine,
@@ -94,6 +97,19 @@ export function addedBy({ from, to }: Move): number[] {
 
 export function bytesToCopy(moves: readonly Move[]): number {
   return moves.reduce((sum, one) => sum + one.bytes * addedBy(one).length, 0);
+}
+
+/** The moves that put more of a partition's replicas in one rack, as a drain must if it leaves a rack too few machines. */
+export function concentratingMoves({ moves, brokers }: Plan): Move[] {
+  const racks = spannedRacks(brokers);
+  const mostInOneRack = (replicas: readonly number[]): number => {
+    const known = replicas.flatMap((id) => racks.get(id) ?? []);
+    return maxOf(
+      known.map((rack) => known.filter((other) => other === rack).length),
+      1,
+    );
+  };
+  return moves.filter(({ from, to }) => to.length <= from.length && mostInOneRack(to) > mostInOneRack(from));
 }
 
 export function afterMoves(layout: ClusterLayout, moves: readonly Move[]): ClusterLayout {
@@ -195,10 +211,10 @@ export function impossible(message: string): OperationalError {
   return new OperationalError("ERR_PLAN", message);
 }
 
-/** Adds or removes replicas, keeping the partition on as many racks and machines as possible. */
+/** Adds or removes replicas, keeping the partition as evenly spread over machines and racks as possible. */
 function resize(slot: Slot, factor: number, holders: readonly Holder[]): void {
   while (slot.holders.length > factor) {
-    const holder = mostDispensable(slot);
+    const holder = mostDispensable(slot, slot.holders);
     slot.holders.splice(slot.holders.indexOf(holder), 1);
     holder.remove(slot);
   }
@@ -210,15 +226,18 @@ function resize(slot: Slot, factor: number, holders: readonly Holder[]): void {
 }
 
 function spread(slot: Slot, holders: readonly Holder[]): void {
-  const isCrowded = (replicasAt: (holder: Holder) => number): boolean =>
-    slot.holders.some((holder) => replicasAt(holder) > 1) && holders.some((holder) => replicasAt(holder) === 0);
-  while (isCrowded(({ rack }) => replicasInRack(slot, rack)) || isCrowded((one) => replicasOnMachine(slot, one)))
-    move(slot, mostDispensable(slot), bestAddition(slot, holders));
+  const betterThan = (from: Holder): Holder[] => holders.filter((to) => improvesSpread(slot, from, to));
+  for (;;) {
+    const crowded = slot.holders.filter((one) => betterThan(one).length > 0);
+    if (crowded.length === 0) return;
+    const from = mostDispensable(slot, crowded);
+    move(slot, from, bestAddition(slot, betterThan(from)));
+  }
 }
 
-function mostDispensable(slot: Slot): Holder {
+function mostDispensable(slot: Slot, among: readonly Holder[]): Holder {
   return least(
-    slot.holders,
+    among,
     (a, b) =>
       replicasOnMachine(slot, b) - replicasOnMachine(slot, a) ||
       replicasInRack(slot, b.rack) - replicasInRack(slot, a.rack) ||
@@ -228,12 +247,11 @@ function mostDispensable(slot: Slot): Holder {
 }
 
 function bestAddition(slot: Slot, holders: readonly Holder[]): Holder {
-  const isUsed = ({ rack }: Holder): number => Math.min(1, replicasInRack(slot, rack));
   return least(
     holders.filter((holder) => !slot.holders.includes(holder)),
     (a, b) =>
-      isUsed(a) - isUsed(b) ||
       replicasOnMachine(slot, a) - replicasOnMachine(slot, b) ||
+      replicasInRack(slot, a.rack) - replicasInRack(slot, b.rack) ||
       a.slots.length - b.slots.length ||
       a.bytes - b.bytes ||
       a.replicasOf(slot.origin.topic) - b.replicasOf(slot.origin.topic),

@@ -1,6 +1,6 @@
 import { partitionName } from "../../admin/partitions.ts";
-import { addedBy, bytesToCopy, type Plan } from "../../admin/rebalance/plan.ts";
-import { counted, sizeText } from "../../lib/text/wording.ts";
+import { addedBy, bytesToCopy, concentratingMoves, type Plan } from "../../admin/rebalance/plan.ts";
+import { counted, lineIf, sizeText, someOf } from "../../lib/text/wording.ts";
 import { MISSING, tableLines } from "./table.ts";
 
 /** The moves, each broker's load before and after them, and a summary. */
@@ -16,6 +16,7 @@ export function planLines({ moves, brokers }: Plan): string[] {
     ]),
   );
   if (moves.length === 0) return [...loads, "", "Nothing to move."];
+  const concentrated = concentratingMoves({ moves, brokers }).map(partitionName);
   const copies = moves.flatMap(addedBy).length;
   return [
     ...table(
@@ -30,6 +31,11 @@ export function planLines({ moves, brokers }: Plan): string[] {
     ...loads,
     "",
     `${counted(moves.length, "partition")} to change, ${counted(copies, "replica")} to copy (${sizeText(bytesToCopy(moves))}).`,
+    ...lineIf(
+      concentrated.length > 0,
+      `Warning: ${counted(concentrated.length, "partition")} will have more replicas in one rack, and may not survive its loss: ` +
+        `${someOf(concentrated)}. Too few servers remain in the other racks: add one there, and run odradek rebalance --execute.`,
+    ),
   ];
 }
 

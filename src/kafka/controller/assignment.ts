@@ -1,5 +1,6 @@
 import type { Random } from "../../host/random.ts";
 import { assert, must } from "../../lib/assert.ts";
+import { firstBrokerOf } from "../../lib/network/racks.ts";
 
 /** A broker that replicas can be placed on. */
 export interface Candidate {
@@ -79,7 +80,7 @@ export function placeReplicas(
     replicas.push(
       racks.size === 0
         ? walk(order, first, shift, replicationFactor)
-        : walkRacks(order, racks, rackCount, first, shift * rackCount, replicationFactor),
+        : walkRacks(order, racks, first, shift * rackCount, replicationFactor),
     );
   }
   return { replicas };
@@ -99,27 +100,42 @@ function walk(order: readonly number[], first: number, shift: number, replicatio
   return chosen;
 }
 
-/** Skips brokers that already have a replica, and racks that have one while another rack has none. */
+/**
+ * Takes the next broker whose machine, and then whose rack, has the fewest replicas. Kafka takes any broker once each rack
+ * has one replica, which can leave three of four replicas in one of two racks.
+ */
 function walkRacks(
   order: readonly number[],
   racks: ReadonlyMap<number, string>,
-  rackCount: number,
   first: number,
   shift: number,
   replicationFactor: number,
 ): number[] {
-  const chosen = [must(order[first], "broker")];
-  const used = new Set([racks.get(must(chosen[0], "broker"))]);
-  for (let step = 0; chosen.length < replicationFactor; step++) {
-    // Every order.length - 1 steps visit all other brokers, and an unused rack always has an unused broker.
-    assert(step < order.length * replicationFactor, "no broker is left for a replica");
-    const broker = nextBroker(order, first, shift, step);
-    const rack = racks.get(broker);
-    if ((used.has(rack) && used.size < rackCount) || chosen.includes(broker)) continue;
-    chosen.push(broker);
-    used.add(rack);
+  const machineOf = (id: number): number => (racks.get(firstBrokerOf(id)) === racks.get(id) ? firstBrokerOf(id) : id);
+  const chosen = new Set<number>();
+  const perMachine = new Map<number, number>();
+  const perRack = new Map<string | undefined, number>();
+  const onMachine = (id: number): number => perMachine.get(machineOf(id)) ?? 0;
+  const inRack = (id: number): number => perRack.get(racks.get(id)) ?? 0;
+  const take = (id: number): void => {
+    chosen.add(id);
+    perMachine.set(machineOf(id), onMachine(id) + 1);
+    perRack.set(racks.get(id), inRack(id) + 1);
+  };
+  take(must(order[first], "broker"));
+  for (let start = 0; chosen.size < replicationFactor;) {
+    let best = { step: start, crowding: Infinity };
+    // These steps visit every broker but the first.
+    for (let step = start; step < start + order.length - 1 && best.crowding > 0; step++) {
+      const id = nextBroker(order, first, shift, step);
+      const crowding = onMachine(id) * replicationFactor + inRack(id);
+      if (!chosen.has(id) && crowding < best.crowding) best = { step, crowding };
+    }
+    assert(best.crowding < Infinity, "no broker is left for a replica");
+    take(nextBroker(order, first, shift, best.step));
+    start = best.step + 1;
   }
-  return chosen;
+  return [...chosen];
 }
 
 function nextBroker(order: readonly number[], first: number, shift: number, step: number): number {
