@@ -227,8 +227,9 @@ function resize(slot: Slot, factor: number, holders: readonly Holder[]): void {
 
 function spread(slot: Slot, holders: readonly Holder[]): void {
   const betterThan = (from: Holder): Holder[] => holders.filter((to) => improvesSpread(slot, from, to));
+  const hasNeighbour = (one: Holder): boolean => replicasInRack(slot, one.rack) > 1 || replicasOnMachine(slot, one) > 1;
   for (;;) {
-    const crowded = slot.holders.filter((one) => betterThan(one).length > 0);
+    const crowded = slot.holders.filter((one) => hasNeighbour(one) && betterThan(one).length > 0);
     if (crowded.length === 0) return;
     const from = mostDispensable(slot, crowded);
     move(slot, from, bestAddition(slot, betterThan(from)));

@@ -49,6 +49,19 @@ test("new and added partitions get two machines in each room", () => {
   fc.assert(property);
 });
 
+test("the brokers of the larger room share its replicas evenly", () => {
+  const placed = placeReplicas(
+    brokersIn([
+      [1, 1, 1, 1],
+      [1, 1],
+    ]),
+    600,
+    4,
+    { start: 0, firstPartition: 0 },
+  ).replicas.flat();
+  for (const id of [1, 2, 3, 4]) expect(placed.filter((one) => one === id).length).toBeCloseTo(300, -1);
+});
+
 test("a rebalance brings two machines in each room, and a drain keeps them", () => {
   const layouts = fc.tuple(room(3), room(2)).chain((rooms) => anyLayout(brokersIn(rooms), 4));
   const property = fc.property(layouts, (layout) => {

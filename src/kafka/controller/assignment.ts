@@ -74,13 +74,15 @@ export function placeReplicas(
   const firstPartition = "random" in placement ? 0 : placement.firstPartition;
   let shift = "random" in placement ? placement.random.below(order.length) : placement.start;
   const replicas: number[][] = [];
+  // With fewer replicas, Kafka's walk spreads them evenly too, and the result stays the same as Kafka's.
+  const loads = rackCount > 1 && replicationFactor > rackCount + 1 ? new Map<number, number>() : undefined;
   for (let partition = firstPartition; partition < firstPartition + partitions; partition++) {
     if (partition > 0 && partition % order.length === 0) shift++;
     const first = (partition + start) % order.length;
     replicas.push(
       racks.size === 0
         ? walk(order, first, shift, replicationFactor)
-        : walkRacks(order, racks, first, shift * rackCount, replicationFactor),
+        : walkRacks(order, racks, first, shift * rackCount, replicationFactor, loads),
     );
   }
   return { replicas };
@@ -102,7 +104,8 @@ function walk(order: readonly number[], first: number, shift: number, replicatio
 
 /**
  * Takes the next broker whose machine, and then whose rack, has the fewest replicas. Kafka takes any broker once each rack
- * has one replica, which can leave three of four replicas in one of two racks.
+ * has one replica, which can leave three of four replicas in one of two racks. `loads` counts each broker's replicas
+ * from call to call and breaks ties, because the walk favors some brokers of the larger rack.
  */
 function walkRacks(
   order: readonly number[],
@@ -110,6 +113,7 @@ function walkRacks(
   first: number,
   shift: number,
   replicationFactor: number,
+  loads: Map<number, number> | undefined,
 ): number[] {
   const machineOf = (id: number): number => (racks.get(firstBrokerOf(id)) === racks.get(id) ? firstBrokerOf(id) : id);
   const chosen = new Set<number>();
@@ -117,22 +121,27 @@ function walkRacks(
   const perRack = new Map<string | undefined, number>();
   const onMachine = (id: number): number => perMachine.get(machineOf(id)) ?? 0;
   const inRack = (id: number): number => perRack.get(racks.get(id)) ?? 0;
+  const loadOf = (id: number): number => loads?.get(id) ?? 0;
+  const isBetter = (a: number, b: number): boolean =>
+    (onMachine(a) - onMachine(b) || inRack(a) - inRack(b) || loadOf(a) - loadOf(b)) < 0;
   const take = (id: number): void => {
     chosen.add(id);
+    loads?.set(id, loadOf(id) + 1);
     perMachine.set(machineOf(id), onMachine(id) + 1);
     perRack.set(racks.get(id), inRack(id) + 1);
   };
   take(must(order[first], "broker"));
   for (let start = 0; chosen.size < replicationFactor;) {
-    let best = { step: start, crowding: Infinity };
+    let best: { readonly id: number; readonly step: number } | undefined;
     // These steps visit every broker but the first.
-    for (let step = start; step < start + order.length - 1 && best.crowding > 0; step++) {
+    for (let step = start; step < start + order.length - 1; step++) {
       const id = nextBroker(order, first, shift, step);
-      const crowding = onMachine(id) * replicationFactor + inRack(id);
-      if (!chosen.has(id) && crowding < best.crowding) best = { step, crowding };
+      if (chosen.has(id)) continue;
+      if (best === undefined || isBetter(id, best.id)) best = { id, step };
+      if (inRack(id) === 0 && loadOf(id) === 0) break;
     }
-    assert(best.crowding < Infinity, "no broker is left for a replica");
-    take(nextBroker(order, first, shift, best.step));
+    assert(best !== undefined, "no broker is left for a replica");
+    take(best.id);
     start = best.step + 1;
   }
   return [...chosen];
