@@ -123,6 +123,14 @@ groups:
         annotations:
           summary: "{{ $value }} partitions led by {{ $labels.instance }} have too few in-sync replicas, and refuse writes with acks=all"
           runbook: docs/operate/alerts.md#odradekpartitionsunderminisr
+      - alert: OdradekPartitionsInOneRack
+        expr: odradek_partitions_in_one_rack{job=~"odradek.*"} > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} partitions led by {{ $labels.instance }} have all in-sync replicas in one rack"
+          runbook: docs/operate/alerts.md#odradekpartitionsinonerack
       - alert: OdradekPartitionsUnderReplicated
         expr: kafka_server_replicamanager_underreplicatedpartitions{job=~"odradek.*"} > 0
         for: 15m

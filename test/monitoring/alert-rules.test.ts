@@ -103,6 +103,7 @@ const CASES: Readonly<Record<string, Case>> = {
   NoSingleController: { minute: 2, fires: controllers(0, 0), quiet: [controllers(1, 0), controllers(1, 1, "other")] },
   PartitionsOffline: aboveZero("kafka_controller_kafkacontroller_offlinepartitionscount", 1),
   PartitionsUnderMinIsr: aboveZero("kafka_server_replicamanager_underminisrpartitioncount", 2),
+  PartitionsInOneRack: aboveZero("odradek_partitions_in_one_rack", 5),
   PartitionsUnderReplicated: aboveZero("kafka_server_replicamanager_underreplicatedpartitions", 15),
   TransactionHanging: aboveZero("kafka_server_replicamanager_partitionswithlatetransactionscount", 5),
   DiskSpaceLow: { minute: 15, fires: disk(14), quiet: [disk(16)] },

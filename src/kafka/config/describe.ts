@@ -1,6 +1,7 @@
 import { PRESSURE_CONFIG } from "../../host/memory-pressure.ts";
 import { SATURATION_CONFIG } from "../../host/saturation.ts";
 import { must } from "../../lib/assert.ts";
+import { ABSENT_RACKS_CONFIG } from "../protocol/absent-racks.ts";
 import { LOST_LOGS_CONFIG } from "../protocol/extensions.ts";
 import { BUILD, BUILD_CONFIG } from "../../lib/build.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
@@ -70,6 +71,7 @@ const STRAIN_KEYS = {
   [PRESSURE_CONFIG]: { type: "string", doc: "What is near its memory limit on the broker" },
   [SATURATION_CONFIG]: { type: "string", doc: "How busy the broker's event loop is, while cores beside it are idle" },
   [LOST_LOGS_CONFIG]: { type: "string", doc: "The partitions whose only replica the broker has lost" },
+  [ABSENT_RACKS_CONFIG]: { type: "string", doc: "The racks of the brokers that have replicas but are down" },
 } as const;
 
 /** What a broker is short of. Each is described only while it has a value. */
@@ -81,7 +83,12 @@ export function describeBroker(layers: BrokerLayers, options: DescribeOptions, s
   const names = new Set([...Object.keys(brokerKeys), ...properties.keys(), BUILD_CONFIG]);
   for (const [name, value] of Object.entries(strain)) if (value !== undefined) names.add(name);
   return wanted(names, options).map((name) => {
-    if (name === PRESSURE_CONFIG || name === SATURATION_CONFIG || name === LOST_LOGS_CONFIG)
+    if (
+      name === PRESSURE_CONFIG ||
+      name === SATURATION_CONFIG ||
+      name === LOST_LOGS_CONFIG ||
+      name === ABSENT_RACKS_CONFIG
+    )
       return entry(name, strain[name] ?? null, STRAIN_KEYS[name], [], { readOnly: true, options });
     if (name === BUILD_CONFIG) return entry(name, BUILD.build, BUILD_KEY, [], { readOnly: true, options });
     const spec = specOf(name);

@@ -1,6 +1,7 @@
 import type { Decoded } from "../../../codec/schema.ts";
 import type { Address } from "../../../lib/network/address.ts";
 import { TopicMap, type TopicNames } from "../../controller/topic-names.ts";
+import type { BrokerRack } from "../../protocol/absent-racks.ts";
 import type { updateMetadataRequest } from "../../protocol/messages/update-metadata.ts";
 import { toBrokerId, toLeaderEpoch, type BrokerId, type LeaderEpoch } from "../../protocol/ids.ts";
 
@@ -43,6 +44,7 @@ const LEADER_DURING_DELETE = -2;
  */
 export class MetadataCache {
   #brokers = new Map<number, LiveBroker>();
+  #absentRacks: readonly BrokerRack[] = [];
   readonly #topics = new TopicMap<Map<number, PartitionMetadata>>();
   #controllerId: number | undefined;
   #controllerEpoch = 0;
@@ -96,6 +98,7 @@ export class MetadataCache {
     this.#version++;
     this.#controllerId = request.controllerId < 0 ? undefined : request.controllerId;
     this.#controllerEpoch = request.controllerEpoch;
+    const known = [...this.#brokers.values(), ...this.#absentRacks];
     this.#brokers = new Map(
       request.liveBrokers.map((broker) => [
         broker.id,
@@ -133,6 +136,9 @@ export class MetadataCache {
         });
       }
     }
+    this.#absentRacks = known.flatMap(({ id, rack }) =>
+      rack !== null && !this.#brokers.has(id) && this.#replicaCounts.has(id) ? { id, rack } : [],
+    );
     this.#notify(request.topicStates.map(({ topicName }) => topicName).filter((topic) => this.hasTopic(topic)));
     return deleted;
   }
@@ -178,6 +184,11 @@ export class MetadataCache {
 
   get brokers(): readonly LiveBroker[] {
     return [...this.#brokers.values()];
+  }
+
+  /** The last racks of the brokers that have left since this one started, and still have replicas. */
+  get absentRacks(): readonly BrokerRack[] {
+    return this.#absentRacks;
   }
 
   broker(id: number): LiveBroker | undefined {

@@ -7,6 +7,7 @@ import type { LogManager } from "../../log/manager/log-manager.ts";
 import { ParallelValidation } from "../../log/work/parallel-validation.ts";
 import type { Route } from "../../network/request.ts";
 import { RESPONSE_BYTES_MAX } from "../../network/unsent-responses.ts";
+import { ABSENT_RACKS_CONFIG, formatAbsentRacks } from "../../protocol/absent-racks.ts";
 import { LOST_LOGS_CONFIG } from "../../protocol/extensions.ts";
 import { desanitizeName } from "../../znodes/names.ts";
 import { anyTopicInMetadata } from "../../znodes/operations.ts";
@@ -277,6 +278,7 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
         [PRESSURE_CONFIG]: formatPressure(host.memory, context.statePool),
         [SATURATION_CONFIG]: context.saturation.text,
         [LOST_LOGS_CONFIG]: replicas.lostLogs.text,
+        [ABSENT_RACKS_CONFIG]: formatAbsentRacks(metadata.absentRacks),
       }),
     }),
     listConfigResourcesRoute({

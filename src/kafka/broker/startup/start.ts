@@ -30,6 +30,7 @@ import { Generations } from "../lifecycle/generations.ts";
 import { RegistrationWatch } from "../lifecycle/registration-watch.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { TopicIds } from "../metadata/topic-ids.ts";
+import { oneRackFamily } from "../rack-metrics.ts";
 import { brokerFamilies } from "../metrics.ts";
 import { PartitionLimit } from "../topics/partition-limit.ts";
 import { shareFetchFamilies } from "../share-fetch/metrics.ts";
@@ -282,6 +283,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     quotas.families,
     groupLag,
     shareFetchFamilies(shares),
+    oneRackFamily(replicas, context.metadata),
     backupFamilies(host.timers, zookeeper),
     single(
       "gauge",
