@@ -14,6 +14,15 @@ export function isOwnTopic(name: string): boolean {
   return isInternalTopic(name) || name === SCHEMAS_TOPIC;
 }
 
+/** The internal topics alone have more partitions than a message shows. The names are topic-partition. */
+export function usersFirst(partitions: readonly string[]): string[] {
+  return [...partitions.filter((name) => !isOwnPartition(name)), ...partitions.filter(isOwnPartition)];
+}
+
+function isOwnPartition(name: string): boolean {
+  return isOwnTopic(name.slice(0, name.lastIndexOf("-")));
+}
+
 /**
  * The names of the topics in which the cluster or a schema registry keeps its state. A registry's topic can have any
  * name, so a compacted topic with one partition is also judged by its first record, if this user may read that.

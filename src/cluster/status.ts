@@ -1,6 +1,7 @@
 import type { BackupAges } from "../admin/health/backup-age.ts";
 import { isFull } from "../admin/health/facts.ts";
 import { gapOf, unfinishedOf, type UncheckedPart } from "../admin/health/gaps.ts";
+import { namedImpactOn, type NamedImpact } from "../admin/health/impact.ts";
 import { healthLevel, isOffline, isUnderReplicated, partitionsWhere } from "../admin/health/predicates.ts";
 import { BrokerProbes } from "../admin/health/survey-brokers.ts";
 import { notingCertificates } from "../admin/health/survey-security.ts";
@@ -9,7 +10,7 @@ import { takeSnapshot, type ClusterSnapshot } from "../admin/health/snapshot.ts"
 import type { Host } from "../host/host.ts";
 import { expiryNotices, type ExpiryNotice } from "../host/tls/expiry.ts";
 import { KafkaClient } from "../kafka/client/kafka-client.ts";
-import type { Address } from "../lib/network/address.ts";
+import { sameAddress, type Address } from "../lib/network/address.ts";
 import { memberState, type MemberMode } from "../zookeeper/client/four-letter-word.ts";
 import type { Brokers } from "./readiness.ts";
 import type { AdminAccess } from "./security.ts";
@@ -35,6 +36,8 @@ export interface ClusterStatus {
   /** Under-replicated and leaderless partitions, as topic-partition. Undefined if no broker responds. */
   readonly underReplicated: readonly string[] | undefined;
   readonly offline: readonly string[] | undefined;
+  /** Only if applications suffer, or if one rack has all in-sync replicas of a partition. */
+  readonly impact?: NamedImpact | undefined;
   /** The topics that wait for `retention confirm`, if there are any. */
   readonly retentionSuspended: readonly string[] | undefined;
   /** Only if the cluster expects scheduled backups. */
@@ -76,6 +79,8 @@ export async function clusterStatus(
     const broker = view?.brokers.find(({ host: name, port }) => name === kafka.host && port === kafka.port);
     const member = members[at];
     const isUp = broker !== undefined && responses[at]?.error === undefined;
+    // Its configs name the racks of the brokers that are down.
+    if (isUp && broker.rack !== null) await probes.configs(kafka, broker.nodeId);
     const fullDirectories = isUp ? await probes.fullDirectories(kafka, broker.nodeId) : [];
     return {
       id,
@@ -99,7 +104,19 @@ export async function clusterStatus(
     hasController: (cluster?.controllerId ?? -1) >= 0,
     partitions: cluster?.topics.flatMap(({ partitions }) => partitions),
   });
-  const retentionSuspended = serving && (await probes.suspendedTopics(serving.kafka, cluster?.topics ?? []));
+  const [retentionSuspended, minIsrs] = await Promise.all([
+    serving && probes.suspendedTopics(serving.kafka, cluster?.topics ?? []),
+    serving && probes.minIsrs(serving.kafka, cluster?.topics ?? []),
+  ]);
+  const listed = (view?.brokers ?? []).map((broker) => {
+    const state = states[nodes.findIndex(({ kafka }) => sameAddress(kafka, broker))];
+    return { id: broker.nodeId, rack: broker.rack, responds: state?.broker ?? true, hasFullDisk: isFull(state ?? {}) };
+  });
+  const impact = namedImpactOn(cluster?.topics ?? [], {
+    brokers: [...Array.from(await probes.absentRacks(), ([id, rack]) => ({ id, rack, responds: false })), ...listed],
+    members: states.map(({ member }) => member !== undefined),
+    minIsrs,
+  });
   const unchecked = unfinishedOf(probes.gaps);
   const expiring = expiryNotices(certificates(), "up");
   return {
@@ -107,6 +124,7 @@ export async function clusterStatus(
     nodes: states,
     underReplicated: cluster && partitionsWhere(cluster.topics, isUnderReplicated),
     offline: cluster && partitionsWhere(cluster.topics, isOffline),
+    impact,
     retentionSuspended,
     backup: znodes?.backup,
     expiringCertificates: expiring.length === 0 ? undefined : expiring,

@@ -80,6 +80,22 @@ test("the page shows the age of the backup, and that its remote copy is overdue"
   await screenshot(page, "overview-backups");
 });
 
+test("the banner and the topic's badge say first that writes fail", async () => {
+  await createTopic(subject, "logs", [[1, 2]]);
+  const page = await subject.open("/");
+  await page.getByRole("button", { name: "Kill node 2" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Kill" }).click();
+  const banner = page
+    .getByRole("status")
+    .getByText(/^Writes with acks=all fail on 1 partition of logs\. Broker 2 is down/);
+  expect(await banner.textContent()).not.toContain("still has a leader");
+  for (const path of ["/topics", "/topics/logs"])
+    await (await subject.open(path)).getByText("1 refusing acks=all writes").waitFor();
+  await page.bringToFront();
+  await page.getByRole("button", { name: "Start node 2" }).click();
+  await page.getByText("Healthy", { exact: true }).waitFor({ timeout: 40_000 });
+});
+
 test("the page stays usable while every node is down", async () => {
   const page = await subject.open("/");
   for (const id of [1, 2, 3]) {

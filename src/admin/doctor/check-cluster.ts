@@ -12,8 +12,9 @@ import {
   type MemberFacts,
   type TopicFacts,
 } from "../health/facts.ts";
-import { isUnderMinIsr, neededBrokers, isOffline, isUnderReplicated, partitionsWhere } from "../health/predicates.ts";
+import { neededBrokers, isOffline, isUnderReplicated, partitionsWhere, refusesWrites } from "../health/predicates.ts";
 import { HUNG_TEXT, memberText, portErrorText, portText } from "../health/wording.ts";
+import { usersFirst } from "../own-topics.ts";
 import { checkHealthReports, checkUnregistered, isDemoted } from "./check-broker-faults.ts";
 import { checkProtocol, checkQuorum } from "./check-apache.ts";
 import { checkMemberProblem, IF_MOST_ARE_LOST } from "./check-member-problem.ts";
@@ -256,10 +257,9 @@ export function checkPartitions({ cluster }: Facts): Finding[] {
   const topics = cluster?.topics ?? [];
   type Test = (partition: TopicFacts["partitions"][number], topic: TopicFacts) => boolean;
   const isUnserved: Test = ({ index }, { unserved = [] }) => unserved.includes(index);
-  const isBelowMinimum: Test = (partition, { minInsyncReplicas }) =>
-    !isOffline(partition) && isUnderReplicated(partition) && isUnderMinIsr(partition, minInsyncReplicas);
+  const isBelowMinimum: Test = (partition, { minInsyncReplicas }) => refusesWrites(partition, minInsyncReplicas);
   const report = (code: string, what: string, holds: Test): Finding[] => {
-    const names = partitionsWhere(topics, holds);
+    const names = usersFirst(partitionsWhere(topics, holds));
     if (names.length === 0) return [];
     const needed = topics.flatMap((topic) =>
       topic.partitions.filter((one) => holds(one, topic)).flatMap(neededBrokers),

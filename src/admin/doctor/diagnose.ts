@@ -7,6 +7,7 @@ import { checkIds } from "./check-ids.ts";
 import { checkLostPartitions } from "./check-lost-partitions.ts";
 import { checkDisks, checkFiles, checkLimits, checkUnits } from "./check-machine.ts";
 import { checkMemory } from "./check-memory.ts";
+import { checkRacks, spansRacks } from "./check-racks.ts";
 import { checkReplication } from "./check-replication.ts";
 import { checkRetention } from "./check-retention.ts";
 import { checkSecurity } from "./check-security.ts";
@@ -105,9 +106,16 @@ const CHECKS: readonly Check[] = [
 /** A cluster without scheduled backups does not have this check, not even as a skipped one. */
 const BACKUP_CHECK: Check = { name: "backups", title: "Backups", skip: () => undefined, run: checkBackups };
 
+/** Nor does a cluster in fewer than two racks have this one. */
+const RACK_CHECK: Check = { name: "racks", title: "Loss of a rack", skip: needsBroker, run: checkRacks };
+
 /** Judges the facts, without any I/O. */
 export function diagnose(facts: Facts): CheckResult[] {
-  const checks = expectsBackups(facts) ? [...CHECKS, BACKUP_CHECK] : CHECKS;
+  const checks = [
+    ...CHECKS,
+    ...(spansRacks(facts) ? [RACK_CHECK] : []),
+    ...(expectsBackups(facts) ? [BACKUP_CHECK] : []),
+  ];
   const results = checks.map(({ name, title, skip, run }) => {
     const skipped = skip(facts);
     const found = skipped === undefined ? [...run(facts), ...checkFinished(facts, name)] : [];

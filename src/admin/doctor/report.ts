@@ -4,6 +4,8 @@ import type { CheckResult, Finding, Severity } from "../finding.ts";
 import { backupAgeLines } from "../health/backup-age.ts";
 import { buildLines, serviceBuilds } from "../health/builds.ts";
 import { isRunning, isUp } from "../health/facts.ts";
+import { rackNotes } from "../health/rack-advice.ts";
+import { rackLayoutOf } from "./check-racks.ts";
 import { UNFINISHED } from "./unchecked.ts";
 import { counted, lineIf } from "../../lib/text/wording.ts";
 
@@ -35,6 +37,7 @@ export function reportLines(facts: Facts, checks: readonly CheckResult[]): strin
       lines,
       backupAgeLines(facts.cluster.backup).map((line, index) => labelled(index === 0 ? "Backups" : "", line)),
     );
+    pushAll(lines, wrap(rackNotes(rackLayoutOf(facts)).join(" "), labelled("Racks", "")));
   }
   if (lines.length > 0) lines.push("");
   for (const { title, skipped, findings } of checks) {

@@ -10,8 +10,8 @@ export const UNFINISHED = "check-unfinished";
 
 /** The checks that rely on each part of a survey. */
 const CHECKS_OF: Readonly<Record<SurveyPart, readonly string[]>> = {
-  topics: ["replication", "partitions", "backups"],
-  "topic-configs": ["replication", "partitions", "backups"],
+  topics: ["replication", "partitions", "racks", "backups"],
+  "topic-configs": ["replication", "partitions", "racks", "backups"],
   leaders: ["partitions"],
   "broker-configs": ["cluster", "replication", "partitions", "memory"],
   "log-dirs": ["cluster"],

@@ -17,6 +17,8 @@ export interface ClusterFacts {
   readonly uncheckedMembers?: readonly UncheckedMember[];
   /** The running ensemble's server lines, or else those of the node's file. */
   readonly ensemble: readonly PeerFacts[];
+  /** Those of the target. */
+  readonly memberRacks?: ReadonlyMap<string, string> | undefined;
   /** Kafka's znodes; undefined if there was no session. */
   readonly registry: { readonly clusterId: string | undefined } | undefined;
   /** What the brokers report in ZooKeeper about their disks and each other. */
@@ -68,6 +70,8 @@ export interface ServerLine {
   readonly quorumPort: number;
   readonly electionPort: number;
   readonly clientPort: number | undefined;
+  /** Undefined for an ordinary voter. An observer has no vote, and hierarchical groups weigh theirs. */
+  readonly vote?: "none" | "weighted" | undefined;
 }
 
 export interface SecurityFacts {
@@ -125,6 +129,7 @@ export interface BrokerFacts {
   readonly saturation?: Saturation | undefined;
   /** Names some of the partitions whose only replica it has lost. */
   readonly lostPartitions?: string | undefined;
+  /** For a broker that is down, as the others remember it. */
   readonly rack?: string | undefined;
   /** The values in effect, and those of them that were set with kafka-configs.sh. */
   readonly settings: ReplicationSettings;

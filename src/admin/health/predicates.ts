@@ -22,6 +22,11 @@ export function isUnderMinIsr(partition: PartitionReplicas, minIsr: number | und
   return isOffline(partition) || partition.isr.length < (minIsr ?? 0);
 }
 
+/** Whether the leader refuses writes with acks=all. It caps min.insync.replicas at the replication factor. */
+export function refusesWrites(partition: PartitionReplicas, minIsr: number | undefined): boolean {
+  return !isOffline(partition) && isUnderReplicated(partition) && isUnderMinIsr(partition, minIsr);
+}
+
 export function isAtMinIsr({ isr }: PartitionReplicas, minIsr: number | undefined): boolean {
   return isr.length === minIsr;
 }

@@ -31,8 +31,12 @@ export function rackNotes(layout: RackLayout): string[] {
         '"odradek status" shows when that is the case.',
     ),
     ...lineIf(
+      layout.voters.length === 0,
+      "The quorum was not checked, because its voters are unknown or have weights.",
+    ),
+    ...lineIf(
       unknown.length > 0,
-      `The rack of ${voterNoun(layout)} ${someOf(unknown)} is unknown, and is taken to be a separate one.`,
+      `The rack of ${voterNoun(layout)} ${someOf(unknown)} is unknown. It is taken to be none of the brokers' racks.`,
     ),
   ];
 }

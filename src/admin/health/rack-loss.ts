@@ -66,9 +66,14 @@ export interface RackLoss {
 /** What the loss of each rack would do while all replicas are in sync. Empty for a cluster in fewer than two racks. */
 export function rackLosses(layout: RackLayout): RackLoss[] {
   const machines = machinesByRack(layout);
-  const racks = new Set([...machines.keys(), ...layout.voters.flatMap(({ rack }) => rack ?? [])]);
-  if (machines.size === 0 || racks.size < 2) return [];
-  return [...racks].toSorted().map((rack) => lossOf(rack, layout, machines));
+  return racksOf(layout).map((rack) => lossOf(rack, layout, machines));
+}
+
+/** Sorted. Empty unless there are at least two, and some broker has one. */
+export function racksOf(layout: RackLayout): string[] {
+  const ofBrokers = [...machinesByRack(layout).keys()];
+  const racks = new Set([...ofBrokers, ...layout.voters.flatMap(({ rack }) => rack ?? [])]);
+  return ofBrokers.length === 0 || racks.size < 2 ? [] : [...racks].toSorted();
 }
 
 /** The number of machines with brokers in each rack that has any. */

@@ -6,6 +6,7 @@ import { ClusterAdmin, type ConfigResult, type DescribedConfig } from "../../kaf
 import { brokerError, KafkaClient, type ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import { readFullDirectories } from "../../kafka/client/admin/log-dirs.ts";
 import { isSecurityError, type ClientSecurity } from "../../kafka/client/connection/security.ts";
+import { ABSENT_RACKS_CONFIG, parseAbsentRacks } from "../../kafka/protocol/absent-racks.ts";
 import { LOST_LOGS_CONFIG } from "../../kafka/protocol/extensions.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { describeClientQuotas } from "../../kafka/protocol/messages/describe-client-quotas.ts";
@@ -24,6 +25,8 @@ import {
   type TopicFacts,
 } from "./facts.ts";
 import { gapOf, type GapSubject, type SurveyGap } from "./gaps.ts";
+import { readMinIsrs } from "./min-isr.ts";
+import { isUnderReplicated } from "./predicates.ts";
 import { QUORUM_REQUEST, quorumOf } from "./quorum.ts";
 import { takeSnapshot } from "./snapshot.ts";
 import { unservedPartitions } from "./survey-unserved.ts";
@@ -57,6 +60,7 @@ const BROKER_KEYS = [
   "process.roles",
   "zookeeper.connect",
   "zookeeper.ssl.client.enable",
+  ABSENT_RACKS_CONFIG,
   BUILD_CONFIG,
   LOST_LOGS_CONFIG,
   PRESSURE_CONFIG,
@@ -100,6 +104,22 @@ export class BrokerProbes {
     const configs = this.#configs.get(id) ?? this.#readConfigs(at, id);
     this.#configs.set(id, configs);
     return configs;
+  }
+
+  /** The racks of brokers that are down, as far as the configs that were asked for so far name them. */
+  async absentRacks(): Promise<Map<number, string>> {
+    const configs = (await Promise.all(this.#configs.values())).flat();
+    const absent = configs.flatMap(({ name, value }) => (name === ABSENT_RACKS_CONFIG ? parseAbsentRacks(value) : []));
+    return new Map(absent.map(({ id, rack }) => [id, rack]));
+  }
+
+  /** The min.insync.replicas of those topics that are under-replicated, as far as it can be read. */
+  minIsrs(
+    at: Address,
+    topics: readonly Pick<TopicFacts, "name" | "partitions">[],
+  ): Promise<Map<string, number> | undefined> {
+    const names = topics.filter(({ partitions }) => partitions.some(isUnderReplicated)).map(({ name }) => name);
+    return this.#with(at, (client) => readMinIsrs(client, names));
   }
 
   async fullDirectories(at: Address, id: number): Promise<string[]> {

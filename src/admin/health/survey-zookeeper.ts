@@ -111,12 +111,14 @@ export async function readZnodes(
 
 /** Members write these lines in one form: `server.1=host:2888:3888:participant[;host:2181]`. */
 function serverLines(text: string): ServerLine[] {
-  const lines = text.matchAll(/^server\.(\d+)=\[?(.+?)\]?:(\d+):(\d+):(?:participant|observer)(?:;.*:(\d+))?$/gm);
-  return Array.from(lines, ([, id, host = "", quorumPort, electionPort, clientPort]) => ({
+  const lines = text.matchAll(/^server\.(\d+)=\[?(.+?)\]?:(\d+):(\d+):(participant|observer)(?:;.*:(\d+))?$/gm);
+  const vote = /^group\./m.test(text) ? "weighted" : undefined;
+  return Array.from(lines, ([, id, host = "", quorumPort, electionPort, role, clientPort]): ServerLine => ({
     id: Number(id),
     host,
     quorumPort: Number(quorumPort),
     electionPort: Number(electionPort),
     clientPort: clientPort === undefined ? undefined : Number(clientPort),
+    vote: role === "observer" ? "none" : vote,
   })).toSorted((a, b) => a.id - b.id);
 }

@@ -114,16 +114,22 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
   // Members that are down look the same from here, so a broker must show that they serve.
   const areServing = outOfReach.length > 0 && source !== undefined && (await probes.reachesZooKeeper(source.address));
   const uncheckedMembers = areServing ? outOfReach : [];
+  const absentRacks = await probes.absentRacks();
   return {
     members: asked.filter(({ address }) => !uncheckedMembers.some((one) => sameAddress(one.address, address))),
     uncheckedMembers,
     ensemble,
+    memberRacks: target.memberRacks,
     registry: znodes && { clusterId: znodes.clusterId },
     bootstrap: bootstrap.map((response) => portOf(response, metadata ?? znodes)),
     reports: znodes?.reports,
     backup: znodes?.backup,
     isBackupZnodeMalformed: znodes?.isBackupZnodeMalformed,
-    brokers: brokers.map((broker) => ({ ...broker, presumed: presumed.get(broker.id) })),
+    brokers: brokers.map((broker) => ({
+      ...broker,
+      presumed: presumed.get(broker.id),
+      rack: broker.rack ?? absentRacks.get(broker.id),
+    })),
     clusterId: metadata?.clusterId ?? znodes?.clusterId,
     controllerId: controllerId === undefined || controllerId < 0 ? undefined : controllerId,
     kraft,

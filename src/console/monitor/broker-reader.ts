@@ -1,3 +1,4 @@
+import { readMinIsrs } from "../../admin/health/min-isr.ts";
 import { metadataFrom } from "../../admin/health/snapshot.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { perTopic } from "../../kafka/client/group-offsets.ts";
@@ -37,6 +38,7 @@ export class BrokerReader {
   readonly address: Address;
   readonly #connect: () => KafkaClient;
   #client: KafkaClient | undefined;
+  #configClient: KafkaClient | undefined;
   #isClosed = false;
 
   constructor(connect: Connect, address: Address, timeoutMs: number) {
@@ -62,6 +64,18 @@ export class BrokerReader {
 
   async moves(): Promise<Reassignment[] | undefined> {
     return this.#client && movesInProgress(this.#client);
+  }
+
+  /** Uses a client of its own, whose wait for ZooKeeper delays no sample. */
+  async minIsrs(topics: readonly string[]): Promise<Map<string, number> | undefined> {
+    if (this.#isClosed) return undefined;
+    const client = (this.#configClient = this.#connect());
+    try {
+      return await readMinIsrs(client, topics).catch(ignoreOperational);
+    } finally {
+      this.#configClient = undefined;
+      await client.close();
+    }
   }
 
   async storage(id: number, led: readonly TopicPartition[]): Promise<StorageReading | undefined> {
@@ -107,9 +121,9 @@ export class BrokerReader {
     }
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.#isClosed = true;
-    return this.disconnect();
+    await Promise.all([this.disconnect(), this.#configClient?.close()]);
   }
 
   /** The next request connects again. */

@@ -1,7 +1,9 @@
+import { rackLayoutOf } from "../../admin/doctor/check-racks.ts";
 import { diagnose } from "../../admin/doctor/diagnose.ts";
 import type { Finding } from "../../admin/finding.ts";
 import type { BackupAges } from "../../admin/health/backup-age.ts";
 import { isUp, type MemberFacts } from "../../admin/health/facts.ts";
+import { rackNotes } from "../../admin/health/rack-advice.ts";
 import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
@@ -12,6 +14,7 @@ export interface CheckupResult {
   readonly atMs: number;
   /** Problems first. */
   readonly findings: readonly Finding[];
+  readonly rackNotes: readonly string[];
   /** Those of the target, or else those that the brokers name. */
   readonly members: readonly MemberFacts[];
   readonly backup: BackupAges | undefined;
@@ -59,10 +62,17 @@ export class Checkup {
     const probes = new BrokerProbes(this.#host, TIMEOUT_MS, target.security);
     const topics = source && (await probes.topics(source, { thorough: true }));
     const gaps = [...(cluster.gaps ?? []), ...probes.gaps];
-    const findings = diagnose({ nodes: [], cluster: { ...cluster, topics: topics ?? cluster.topics, gaps } })
+    const facts = { nodes: [], cluster: { ...cluster, topics: topics ?? cluster.topics, gaps } };
+    const findings = diagnose(facts)
       .flatMap((check) => check.findings)
       .toSorted((a, b) => a.severity.localeCompare(b.severity));
-    const result = { atMs: this.#host.clock.wallMs(), findings, members: cluster.members, backup: cluster.backup };
+    const result = {
+      atMs: this.#host.clock.wallMs(),
+      findings,
+      rackNotes: rackNotes(rackLayoutOf(facts)),
+      members: cluster.members,
+      backup: cluster.backup,
+    };
     this.#last = { state, result };
     return result;
   }

@@ -1,3 +1,4 @@
+import { impactOf, type Impact } from "../../admin/health/impact.ts";
 import {
   healthLevel,
   isOffline,
@@ -20,6 +21,8 @@ export interface ClusterSample {
   readonly members: readonly MemberSample[];
   /** Sorted. While no broker responds, these are the last known ones. */
   readonly partitions: readonly PartitionSample[];
+  /** The min.insync.replicas of the under-replicated topics, as far as it could be read. */
+  readonly minIsrs?: ReadonlyMap<string, number> | undefined;
   /** Those with a full log directory. */
   readonly fullBrokers?: readonly number[];
 }
@@ -89,6 +92,20 @@ export function healthOf({ brokers, members, partitions, controller, fullBrokers
     underReplicated: partitions.filter(isUnderReplicated).length,
     offline: partitions.filter(isOffline).length,
   };
+}
+
+/** There is none while no broker responds, because the partitions are then out of date. */
+export function impactIn({ brokers, members, partitions, minIsrs, fullBrokers = [] }: ClusterSample): Impact {
+  return impactOf({
+    partitions: brokers.some(responds) ? partitions : [],
+    brokers: brokers.map((broker) => ({
+      ...broker,
+      responds: responds(broker),
+      hasFullDisk: fullBrokers.includes(broker.id),
+    })),
+    members: members.map(({ stats }) => stats !== null),
+    minIsrs,
+  });
 }
 
 /** One reason why a cluster is not healthy. */

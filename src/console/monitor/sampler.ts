@@ -35,12 +35,20 @@ interface WatchedMember {
   readonly id: Probe<number | null>;
 }
 
+interface MinIsrReading {
+  readonly atMs: number;
+  readonly asked: ReadonlySet<string>;
+  readonly values: ReadonlyMap<string, number> | undefined;
+}
+
 /** After this long a server counts as not responding. */
 const TIMEOUT_MS = 2500;
 /** How long a sample waits for a server before it uses the server's last answer. */
 const PATIENCE_MS = 400;
 /** How long a broker that has left, and holds no replicas, is still shown. */
 const FORGET_MS = 600_000;
+/** Brokers read topics' configs from ZooKeeper, so they are not asked for each sample. */
+const MIN_ISR_AGE_MS_MAX = 10_000;
 
 /** Takes samples over the wire protocols. Servers that are down or hang delay a sample by PATIENCE_MS at most. */
 export class Sampler {
@@ -48,6 +56,7 @@ export class Sampler {
   readonly #seeds: readonly { readonly reader: BrokerReader; readonly view: Probe<ClusterMetadata> }[];
   readonly #brokers = new Map<number, WatchedBroker>();
   readonly #moves = new Probe<readonly Reassignment[]>();
+  readonly #minIsrs = new Probe<MinIsrReading>();
   #members: readonly WatchedMember[] = [];
   /** The broker that is asked for the partitions. */
   #source: number | undefined;
@@ -99,6 +108,7 @@ export class Sampler {
         ...(reading.value ?? { role: "silent", stats: null }),
       })),
       partitions: this.#partitions,
+      minIsrs: this.#minIsrs.value?.values,
       fullBrokers: [...this.#brokers].flatMap(([id, { storage }]) => (storage.value?.isFull === true ? id : [])),
     };
   }
@@ -180,7 +190,19 @@ export class Sampler {
     this.#partitions = await this.#withMoves(value, broker.reader);
     const added = await this.#register(value);
     const asked = [...this.#brokers].filter(([id]) => added.includes(id)).map(([id, one]) => this.#askBroker(id, one));
-    await within(this.#options.host.timers, PATIENCE_MS, Promise.all(asked));
+    await within(this.#options.host.timers, PATIENCE_MS, Promise.all([...asked, this.#askMinIsrs(broker.reader)]));
+  }
+
+  async #askMinIsrs(reader: BrokerReader): Promise<void> {
+    const topics = [...new Set(this.#partitions.filter(isUnderReplicated).map(({ topic }) => topic))];
+    const [last, atMs] = [this.#minIsrs.value, this.#options.host.clock.monotonicMs()];
+    const isFresh = last !== undefined && atMs - last.atMs < MIN_ISR_AGE_MS_MAX;
+    if (topics.every((topic) => isFresh && last.asked.has(topic))) return;
+    await this.#minIsrs.refresh(async () => ({
+      atMs,
+      asked: new Set(topics),
+      values: (await reader.minIsrs(topics)) ?? last?.values,
+    }));
   }
 
   async #withMoves(view: ClusterMetadata, reader: BrokerReader): Promise<PartitionSample[]> {

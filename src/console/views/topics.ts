@@ -1,5 +1,5 @@
 import type { Admin } from "../../admin/admin.ts";
-import { isOffline, isUnderReplicated, replicationFactor } from "../../admin/health/predicates.ts";
+import { isOffline, isUnderReplicated, refusesWrites, replicationFactor } from "../../admin/health/predicates.ts";
 import { takeSnapshot, withMoves } from "../../admin/health/snapshot.ts";
 import { deletePartitionRecords, partitionName } from "../../admin/partitions.ts";
 import { partitionsIn } from "../../admin/transactions.ts";
@@ -21,6 +21,8 @@ export interface TopicSummary {
   readonly replicationFactor: number;
   readonly underReplicated: number;
   readonly offline: number;
+  /** The partitions with a leader that refuses writes with acks=all, if there are any. */
+  readonly unwritable?: number | undefined;
 }
 
 export interface TopicUsage {
@@ -47,13 +49,21 @@ export interface TopicView extends TopicSummary {
   readonly partitionViews: PartitionView[];
 }
 
+/** The min.insync.replicas of the under-replicated topics. It is asked for only while there are some. */
+export type MinIsrSource = () => Promise<ReadonlyMap<string, number> | undefined>;
+
 /** Sorted by name. */
-export async function topicSummaries({ client }: Admin): Promise<{ brokers: number; topics: TopicSummary[] }> {
+export async function topicSummaries(
+  { client }: Admin,
+  source?: MinIsrSource,
+): Promise<{ brokers: number; topics: TopicSummary[] }> {
   const { topics, brokers } = await takeSnapshot(client);
-  return { brokers: brokers.length, topics: topics.map(summaryOf) };
+  const minIsrs = topics.some(({ partitions }) => partitions.some(isUnderReplicated)) ? await source?.() : undefined;
+  return { brokers: brokers.length, topics: topics.map((topic) => summaryOf(topic, minIsrs?.get(topic.name))) };
 }
 
-function summaryOf({ name, internal, partitions }: TopicDescription): TopicSummary {
+function summaryOf({ name, internal, partitions }: TopicDescription, minIsr: number | undefined): TopicSummary {
+  const unwritable = partitions.filter((partition) => refusesWrites(partition, minIsr)).length;
   return {
     name,
     internal,
@@ -61,6 +71,7 @@ function summaryOf({ name, internal, partitions }: TopicDescription): TopicSumma
     replicationFactor: partitions[0] === undefined ? 0 : replicationFactor(partitions[0]),
     underReplicated: partitions.filter(isUnderReplicated).length,
     offline: partitions.filter(isOffline).length,
+    ...(unwritable > 0 && { unwritable }),
   };
 }
 
@@ -80,7 +91,7 @@ export async function topicUsages(admin: Admin): Promise<TopicUsage[]> {
 }
 
 /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */
-export async function topicView(admin: Admin, topic: string): Promise<TopicView> {
+export async function topicView(admin: Admin, topic: string, source?: MinIsrSource): Promise<TopicView> {
   const metadata = await admin.client.metadata([topic]);
   const found = must(metadata.topics[0], `the metadata of topic ${topic}`);
   if (found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
@@ -89,12 +100,13 @@ export async function topicView(admin: Admin, topic: string): Promise<TopicView>
   const { topics, brokers } = await withMoves(admin.client, metadata);
   const described = must(topics[0], `topic ${topic}`);
   const { partitions } = described;
-  const [ranges, stored] = await Promise.all([
+  const [ranges, stored, minIsrs] = await Promise.all([
     offsetRanges(
       admin,
       partitions.map(({ index: partition }) => ({ topic, partition })),
     ),
     storedReplicas(admin),
+    partitions.some(isUnderReplicated) ? source?.() : undefined,
   ]);
   const sizes = new Map(
     stored.filter((one) => one.topic === topic).map((one) => [`${one.partition} ${one.broker}`, one.bytes]),
@@ -102,7 +114,7 @@ export async function topicView(admin: Admin, topic: string): Promise<TopicView>
   const live = new Set<number>(brokers.map(({ nodeId }) => nodeId));
   const ids = new Set([...live, ...partitions.flatMap(({ replicas }) => replicas)]);
   return {
-    ...summaryOf(described),
+    ...summaryOf(described, minIsrs?.get(topic)),
     brokers: [...ids].toSorted((a, b) => a - b).map((id) => ({ id, live: live.has(id) })),
     partitionViews: partitions.map(({ index: partition, leader, replicas, isr }, index) => ({
       partition,

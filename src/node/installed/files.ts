@@ -118,13 +118,15 @@ export function localAddress({ host, port }: Address): Address {
 }
 
 export function serverLinesOf({ mode, ensemble }: MemberConfig): ServerLine[] {
+  const vote = ensemble.groups === undefined ? undefined : "weighted";
   return (mode === "standalone" ? [] : ensemble.members).map(
-    ({ id, host, quorumPort, electionPort, clientAddress }) => ({
+    ({ id, host, quorumPort, electionPort, role, clientAddress }) => ({
       id,
       host,
       quorumPort,
       electionPort,
       clientPort: clientAddress?.port,
+      vote: role === "observer" ? "none" : vote,
     }),
   );
 }

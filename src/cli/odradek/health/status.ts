@@ -8,6 +8,7 @@ import {
   type ClusterFacts,
 } from "../../../admin/health/facts.ts";
 import { unfinishedOf } from "../../../admin/health/gaps.ts";
+import { namedImpactOn } from "../../../admin/health/impact.ts";
 import { isOffline, isUnderReplicated, partitionsWhere } from "../../../admin/health/predicates.ts";
 import { BrokerProbes } from "../../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../../admin/health/survey.ts";
@@ -20,13 +21,13 @@ import { clusterStatus, type ClusterStatus } from "../../../cluster/status.ts";
 import type { RegistryFacts } from "../../../deploy/schema-registry/health.ts";
 import { expiryNotices, type ExpiryNotice } from "../../../host/tls/expiry.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
-import { isOwnTopic } from "../../../admin/own-topics.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { loadNode } from "../../../node/installed/files.ts";
 import { suspensionReminder } from "../../print/retention.ts";
 import { fittedTable, MISSING } from "../../print/table.ts";
 import { ExitCode } from "../../io/command-io.ts";
 import { requireTarget, securedTarget, subjectOf, type SubjectOptions } from "../subject.ts";
+import { impactLines, partitionLines } from "./partition-lines.ts";
 
 export interface StatusOptions extends SubjectOptions {
   readonly json?: boolean;
@@ -65,7 +66,19 @@ export async function surveyedStatus(
   const offline = topics && partitionsWhere(topics, isOffline);
   const serving = cluster.brokers.find(isUp)?.advertised?.address;
   const probes = new BrokerProbes(io.host, options.timeout, target.security);
-  const retentionSuspended = serving && (await probes.suspendedTopics(serving, topics ?? []));
+  const [retentionSuspended, minIsrs] = await Promise.all([
+    serving && probes.suspendedTopics(serving, topics ?? []),
+    serving && probes.minIsrs(serving, topics ?? []),
+  ]);
+  const impact = namedImpactOn(topics ?? [], {
+    brokers: cluster.brokers.map((broker) => ({
+      ...broker,
+      responds: broker.advertised !== undefined && broker.advertised.error === undefined,
+      hasFullDisk: isFull(broker),
+    })),
+    members: cluster.members.map(({ state }) => state.kind === "serving"),
+    minIsrs,
+  });
   const gaps = unfinishedOf([...(cluster.gaps ?? []), ...probes.gaps]);
   const members = cluster.members.map(({ id, address, state }) => ({
     id: id ?? null,
@@ -118,6 +131,7 @@ export async function surveyedStatus(
         brokers,
         registries,
         ...partitionLists,
+        impact,
         retentionSuspended,
         backup: cluster.backup,
         expiringCertificates: expiring.length === 0 ? undefined : expiring,
@@ -158,11 +172,12 @@ export async function surveyedStatus(
         MISSING,
       ]),
     ];
+    for (const line of impactLines(impact)) io.out(line);
     if (rows.length > 0)
       for (const line of fittedTable(["SERVICE", "ID", "ADDRESS", "STATE", "BUILD"], rows)) io.out(line);
     for (const line of [
       ...causes,
-      ...partitionLines({ underReplicated, offline, unchecked: gaps }),
+      ...partitionLines({ underReplicated, offline, impact, unchecked: gaps }),
       ...(more?.lines ?? []),
     ])
       io.out(line);
@@ -219,6 +234,7 @@ function lines({
   nodes,
   underReplicated,
   offline,
+  impact,
   retentionSuspended,
   backup,
   expiringCertificates,
@@ -232,8 +248,9 @@ function lines({
     buildCell(build),
   ]);
   return [
+    ...impactLines(impact),
     ...fittedTable(["NODE", "PROCESS", "ZOOKEEPER", "BROKER", "BUILD"], rows),
-    ...partitionLines({ underReplicated, offline, unchecked }),
+    ...partitionLines({ underReplicated, offline, impact, unchecked }),
     ...backupAgeLines(backup),
     ...suspensionReminder(retentionSuspended),
     ...expiryLines(expiringCertificates),
@@ -242,32 +259,4 @@ function lines({
 
 function expiryLines(notices: readonly ExpiryNotice[] = []): string[] {
   return notices.flatMap(({ message, fix }) => [message, `  ${fix}`]);
-}
-
-function partitionLines({
-  underReplicated,
-  offline,
-  unchecked = [],
-}: Pick<ClusterStatus, "underReplicated" | "offline" | "unchecked">): string[] {
-  if (unchecked.some(({ part }) => part === "topics")) return ["partitions: unknown, their list could not be read"];
-  return [...partitions("under-replicated", underReplicated), ...partitions("without a leader", offline)];
-}
-
-const SHOWN_MAX = 20;
-
-function partitions(what: string, names: readonly string[] | undefined): string[] {
-  if (names === undefined) return [`partitions ${what}: unknown, no broker responds`];
-  const more = names.length > SHOWN_MAX ? `, and ${names.length - SHOWN_MAX} more` : "";
-  return [
-    `partitions ${what}: ${names.length === 0 ? "none" : `${names.length} (${usersFirst(names).slice(0, SHOWN_MAX).join(", ")}${more})`}`,
-  ];
-}
-
-/** The internal topics alone have more partitions than are shown. */
-function usersFirst(names: readonly string[]): string[] {
-  return [...names.filter((name) => !isInternalPartition(name)), ...names.filter(isInternalPartition)];
-}
-
-function isInternalPartition(name: string): boolean {
-  return isOwnTopic(name.slice(0, name.lastIndexOf("-")));
 }

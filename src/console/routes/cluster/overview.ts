@@ -19,10 +19,10 @@ export const overviewRoutes = {
     input: NO_INPUT,
     handle: async (_input, context) => {
       const { monitor, checkup } = context.shared(services);
-      const { atMs, findings, members, backup } = await checkup.resultFor((await monitor.observe()).sample);
+      const { atMs, findings, rackNotes, members, backup } = await checkup.resultFor((await monitor.observe()).sample);
       // The doctor finds the members that --zookeeper leaves out.
       monitor.useMembers(members.map(({ address }) => address));
-      return { atMs, findings, backup };
+      return { atMs, findings, rackNotes: rackNotes.length === 0 ? undefined : rackNotes, backup };
     },
   }),
   "POST /nodes/:id/:action": route({

@@ -1,9 +1,11 @@
+import { isOwnTopic } from "../../../admin/own-topics.ts";
 import { comparePartitions, partitionName } from "../../../admin/partitions.ts";
+import type { TopicPartition } from "../../../kafka/protocol/topic-partition.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import { epochOf, lagOf } from "../../monitor/members.ts";
 import type { Observation } from "../../monitor/monitor.ts";
 import { bytesOf, loadOf, nodesOf, representatives, skewOf } from "../../monitor/nodes.ts";
-import { causesOf, healthOf, type MemberSample } from "../../monitor/sample.ts";
+import { causesOf, healthOf, impactIn, type ClusterSample, type MemberSample } from "../../monitor/sample.ts";
 import type { LocalNode } from "../../server/node-control.ts";
 
 /** Turns the monitor's observation into the routes' JSON. */
@@ -11,6 +13,7 @@ import type { LocalNode } from "../../server/node-control.ts";
 /** More squares than this cannot be told apart. */
 const PARTITIONS_SHOWN_MAX = 180;
 const REPLICAS_LISTED_MAX = 200;
+const TOPICS_NAMED_MAX = 3;
 
 export function brokerViews(observed: Observation) {
   const { brokers, controller } = observed.sample;
@@ -42,6 +45,23 @@ export function memberView(member: MemberSample, all: readonly MemberSample[]) {
   };
 }
 
+/** Names users' topics before internal ones. */
+function affectedView(partitions: readonly TopicPartition[]) {
+  const topics = [...new Set(partitions.map(({ topic }) => topic))];
+  const named = topics.toSorted((a, b) => Number(isOwnTopic(a)) - Number(isOwnTopic(b))).slice(0, TOPICS_NAMED_MAX);
+  return { partitions: partitions.length, topics: named, moreTopics: topics.length - named.length };
+}
+
+function impactView(sample: ClusterSample) {
+  const { unavailable, unwritable, inOneRack, ...flags } = impactIn(sample);
+  return {
+    unavailable: affectedView(unavailable),
+    unwritable: affectedView(unwritable),
+    ...flags,
+    inOneRack: affectedView(inOneRack),
+  };
+}
+
 export function overviewOf(observed: Observation, locals: readonly LocalNode[]) {
   const { sample, history, timeline } = observed;
   const { level, underReplicated, offline } = healthOf(sample);
@@ -57,6 +77,7 @@ export function overviewOf(observed: Observation, locals: readonly LocalNode[]) 
     clusterId: sample.clusterId,
     health: level,
     causes: causesOf(sample),
+    impact: impactView(sample),
     topics: new Set(sample.partitions.map(({ topic }) => topic)).size,
     partitions: sample.partitions.length,
     underReplicated,

@@ -1,5 +1,5 @@
 import type { ReactNode } from "react";
-import { Badge, Loaded, Notice, useApi } from "../../ui/index.ts";
+import { Badge, Card, Loaded, Notice, useApi } from "../../ui/index.ts";
 import { useOverviewText } from "./overview-texts.ts";
 import { Pulse, SLOW } from "./parts.tsx";
 
@@ -18,6 +18,19 @@ export function CertificateNotice(): ReactNode {
       <div lang="en">{message}</div>
       <div lang="en">{fix}</div>
     </Notice>
+  );
+}
+
+export function RackNotes(): ReactNode {
+  const t = useOverviewText();
+  const notes = useApi("GET /findings", {}, SLOW).data?.rackNotes;
+  if (notes === undefined) return null;
+  return (
+    <Card title={t.racks}>
+      <p className="quiet" lang="en">
+        {notes.join(" ")}
+      </p>
+    </Card>
   );
 }
 

@@ -1,5 +1,11 @@
 import { messages, plural } from "../../ui/index.ts";
 
+interface Affected {
+  readonly partitions: number;
+  readonly topics: readonly string[];
+  readonly moreTopics: number;
+}
+
 const brokers = (ids: readonly number[]): string => `${ids.length === 1 ? "broker" : "brokers"} ${ids.join(", ")}`;
 const namedAre = (noun: string, ids: readonly (number | string)[]): string =>
   ids.length === 1 ? `${noun} ${ids.join()} is` : `${noun}s ${ids.join(", ")} are`;
@@ -11,9 +17,20 @@ export const useOverviewText = messages({
     summary: {
       healthy: "Every partition has a leader, and every replica is in sync.",
       degraded: "Every partition still has a leader.",
-      unavailable: "Some partitions cannot be read or written until they have a leader that responds.",
       unreachable: "No broker responds. The console keeps trying.",
     },
+    impact: {
+      affected: ({ partitions, topics, moreTopics }: Affected) =>
+        `${plural(partitions, "partition", "partitions")} of ${topics.join(", ")}` +
+        (moreTopics > 0 ? ` and ${plural(moreTopics, "more topic", "more topics")}` : ""),
+      unavailable: (affected: string) => `Reads and writes fail on ${affected}.`,
+      unwritable: (affected: string) => `Writes with acks=all fail on ${affected}.`,
+      inOneRack: (affected: string) => `One rack has all in-sync replicas of ${affected}.`,
+      fullLeader: "Writes fail on partitions whose leader's disk is full.",
+      groups: "Consumer groups may be unable to rebalance or commit offsets.",
+      transactions: "Transactions may be unable to begin or end.",
+    },
+    racks: "Racks",
     causes: {
       down: (ids: readonly number[]) => `${namedAre("Broker", ids)} down.`,
       unreachable: (ids: readonly number[]) => `${namedAre("Broker", ids)} not responding.`,
@@ -113,9 +130,19 @@ export const useOverviewText = messages({
     summary: {
       healthy: "每个分区都有 leader，所有副本都已同步。",
       degraded: "每个分区仍有 leader。",
-      unavailable: "部分分区在拥有可响应的 leader 之前无法读写。",
       unreachable: "没有 broker 响应。控制台会持续重试。",
     },
+    impact: {
+      affected: ({ partitions, topics, moreTopics }) =>
+        `${topics.join("、")} ${moreTopics > 0 ? `及另外 ${moreTopics} 个主题` : ""}的 ${partitions} 个分区`,
+      unavailable: (affected) => `${affected}无法读写。`,
+      unwritable: (affected) => `${affected}无法以 acks=all 写入。`,
+      inOneRack: (affected) => `${affected}，其同步副本都在同一个机架。`,
+      fullLeader: "Leader 磁盘已满的分区无法写入。",
+      groups: "消费者组可能无法再均衡或提交偏移量。",
+      transactions: "事务可能无法开始或结束。",
+    },
+    racks: "机架",
     causes: {
       down: (ids) => `Broker ${ids.join("、")} 已停止。`,
       unreachable: (ids) => `Broker ${ids.join("、")} 无响应。`,
@@ -190,6 +217,9 @@ export const useOverviewText = messages({
       "unserved-partitions": "分区的 Leader 拒绝提供服务",
       "below-min-isr": "同步副本少于 min.insync.replicas",
       "under-replicated": "分区副本不足",
+      "rack-holds-quorum": "失去一个机架就会失去法定人数",
+      "rack-holds-replicas": "失去一个机架会使主题停写或丢失数据",
+      "rack-unsafe-defaults": "按默认配置创建的主题无法承受机架故障",
       "backup-overdue": "备份已逾期",
       "backup-remote-overdue": "备份的异地副本已逾期",
       "backup-records-held": "备份保留着集群可能已丢失的消息",

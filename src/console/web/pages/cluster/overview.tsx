@@ -12,7 +12,7 @@ import {
   type Tone,
 } from "../../ui/index.ts";
 import { Backups } from "./backups.tsx";
-import { CertificateNotice, Findings } from "./findings.tsx";
+import { CertificateNotice, Findings, RackNotes } from "./findings.tsx";
 import { NodePicture } from "./node-picture.tsx";
 import { useOverviewText } from "./overview-texts.ts";
 import { LIVE, Pulse, type Overview } from "./parts.tsx";
@@ -59,6 +59,7 @@ function Panels({ overview }: Props): ReactNode {
           <Card title={t.findings}>
             <Findings isLocal={isLocal && !isReadOnly} />
           </Card>
+          <RackNotes />
         </div>
         <Card title={t.timeline}>
           <Timeline events={overview.timeline} />
@@ -75,9 +76,25 @@ function causeText(cause: Overview["causes"][number], t: ReturnType<typeof useOv
   return t.causes[cause.kind](cause.brokers);
 }
 
+/** What applications suffer comes before its causes. */
+function verdictSentences({ health, impact, causes }: Overview, t: ReturnType<typeof useOverviewText>): string[] {
+  const about = (kind: "unavailable" | "unwritable" | "inOneRack"): string[] =>
+    impact[kind].partitions > 0 ? [t.impact[kind](t.impact.affected(impact[kind]))] : [];
+  const failures = [
+    ...about("unavailable"),
+    ...about("unwritable"),
+    ...(impact.hasFullLeader ? [t.impact.fullLeader] : []),
+    ...(impact.affectsGroups ? [t.impact.groups] : []),
+    ...(impact.affectsTransactions ? [t.impact.transactions] : []),
+  ];
+  const summary = failures.length > 0 || health === "unavailable" ? [] : [t.summary[health]];
+  return [...failures, ...causes.map((cause) => causeText(cause, t)), ...summary, ...about("inOneRack")];
+}
+
 function Verdict({ overview }: Props): ReactNode {
   const [t, format] = [useOverviewText(), useFormat()];
-  const { health, underReplicated, offline } = overview;
+  const { underReplicated, offline } = overview;
+  const health = overview.impact.unwritable.partitions > 0 ? "unavailable" : overview.health;
   const brokers = overview.nodes.flatMap(({ broker }) => broker ?? []);
   const up = brokers.filter(({ state }) => state === "up").length;
   const figures: readonly (readonly [string, string, Tone | false])[] = [
@@ -94,7 +111,7 @@ function Verdict({ overview }: Props): ReactNode {
           <Pulse tone={HEALTH_TONES[health]} />
           {t.health[health]}
         </strong>
-        <p>{t.sentences([...overview.causes.map((cause) => causeText(cause, t)), t.summary[health]])}</p>
+        <p>{t.sentences(verdictSentences(overview, t))}</p>
       </div>
       <dl>
         {figures.map(([label, value, tone]) => (

@@ -86,7 +86,7 @@ export function TopicsPage(): ReactNode {
                 {
                   id: "health",
                   header: t.topics.health,
-                  sort: (one) => one.offline + one.underReplicated,
+                  sort: (one) => one.offline + (one.unwritable ?? 0) + one.underReplicated,
                   cell: (topic) => <Health topic={topic} />,
                 },
                 {
@@ -130,6 +130,7 @@ export function TopicsPage(): ReactNode {
 export function Health({ topic }: { readonly topic: TopicSummary }): ReactNode {
   const t = useText();
   if (topic.offline > 0) return <Badge tone="bad">{t.topics.offline(topic.offline)}</Badge>;
+  if (topic.unwritable !== undefined) return <Badge tone="bad">{t.topics.unwritable(topic.unwritable)}</Badge>;
   if (topic.underReplicated > 0) return <Badge tone="warn">{t.topics.underReplicated(topic.underReplicated)}</Badge>;
   return <Badge tone="good">{t.topics.healthy}</Badge>;
 }

@@ -1,0 +1,36 @@
+import { expect, test } from "vitest";
+import { checkRacks, rackLayoutOf, spansRacks } from "./check-racks.ts";
+
+/** Broker N and member N are on the Nth host. */
+function factsOf(hosts: string[], racks: string[], more = {}) {
+  const brokers = racks.map((rack, at) => ({
+    id: at + 1,
+    rack,
+    advertised: { address: { host: hosts[at], port: 9092 } },
+    otherListeners: [],
+    settings: {},
+  }));
+  return {
+    nodes: [],
+    cluster: { brokers, members: [], topics: [], ensemble: hosts.map((host, at) => ({ id: at + 1, host })), ...more },
+  };
+}
+
+const voterRacks = (facts) => rackLayoutOf(facts).voters.map(({ rack }) => rack);
+
+test("a member has the rack that the target names, or else the one of its host's brokers", () => {
+  expect(voterRacks(factsOf(["x", "y", "z"], ["a", "b"]))).toEqual(["a", "b", undefined]);
+  expect(voterRacks(factsOf(["x", "x"], ["a", "b"]))).toEqual([undefined, undefined]);
+  expect(checkRacks(factsOf(["x", "y", "z"], ["a", "b"], { memberRacks: new Map([["z", "a"]]) }))).toMatchObject([
+    { severity: "warning", message: expect.stringContaining("rack a would stop the quorum: it has 2 of 3") },
+  ]);
+});
+
+test("an observer has no vote, and racks that stand for hosts are not checked", () => {
+  const ensemble = [
+    { id: 1, host: "x" },
+    { id: 2, host: "y", vote: "none" },
+  ];
+  expect(voterRacks(factsOf(["x", "y"], ["a", "b"], { ensemble }))).toEqual(["a"]);
+  expect(spansRacks(factsOf(["x", "y"], ["host-1", "host-2"]))).toBe(false);
+});

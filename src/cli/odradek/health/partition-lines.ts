@@ -1,0 +1,50 @@
+import type { NamedImpact } from "../../../admin/health/impact.ts";
+import { usersFirst } from "../../../admin/own-topics.ts";
+import type { ClusterStatus } from "../../../cluster/status.ts";
+import { counted, lineIf, someOf } from "../../../lib/text/wording.ts";
+
+/** What `status` says about partitions. */
+
+const SHOWN_MAX = 20;
+
+/** A paragraph on what applications suffer, or nothing. */
+export function impactLines(impact: NamedImpact | undefined): string[] {
+  if (impact === undefined) return [];
+  const lines = [
+    ...failing("reads and writes", impact.unavailable),
+    ...failing("writes with acks=all", impact.unwritable),
+    ...lineIf(impact.hasFullLeader, "writes fail on partitions whose leader's disk is full"),
+    ...lineIf(impact.affectsGroups, "consumer groups may be unable to rebalance or commit offsets"),
+    ...lineIf(impact.affectsTransactions, "transactions may be unable to begin or end"),
+  ];
+  return lines.length === 0 ? [] : [...lines, ""];
+}
+
+function failing(what: string, names: readonly string[]): string[] {
+  return lineIf(
+    names.length > 0,
+    `${what} fail on ${counted(names.length, "partition")}: ${someOf(usersFirst(names))}`,
+  );
+}
+
+export function partitionLines({
+  underReplicated,
+  offline,
+  impact,
+  unchecked = [],
+}: Pick<ClusterStatus, "underReplicated" | "offline" | "impact" | "unchecked">): string[] {
+  if (unchecked.some(({ part }) => part === "topics")) return ["partitions: unknown, their list could not be read"];
+  const inOneRack = impact?.inOneRack ?? [];
+  return [
+    listed("under-replicated", underReplicated),
+    listed("without a leader", offline),
+    ...lineIf(inOneRack.length > 0, listed("with all in-sync replicas in one rack", inOneRack)),
+  ];
+}
+
+function listed(what: string, names: readonly string[] | undefined): string {
+  if (names === undefined) return `partitions ${what}: unknown, no broker responds`;
+  if (names.length === 0) return `partitions ${what}: none`;
+  const more = names.length > SHOWN_MAX ? `, and ${names.length - SHOWN_MAX} more` : "";
+  return `partitions ${what}: ${names.length} (${usersFirst(names).slice(0, SHOWN_MAX).join(", ")}${more})`;
+}
