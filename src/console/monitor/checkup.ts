@@ -17,6 +17,8 @@ export interface CheckupResult {
   readonly rackNotes: readonly string[];
   /** Those of the target, or else those that the brokers name. */
   readonly members: readonly MemberFacts[];
+  /** By broker id, also of brokers that went down before the console started. */
+  readonly racks: ReadonlyMap<number, string | undefined>;
   readonly backup: BackupAges | undefined;
 }
 
@@ -71,6 +73,7 @@ export class Checkup {
       findings,
       rackNotes: rackNotes(rackLayoutOf(facts)),
       members: cluster.members,
+      racks: new Map(cluster.brokers.map(({ id, rack }) => [id, rack])),
       backup: cluster.backup,
     };
     this.#last = { state, result };

@@ -9,7 +9,7 @@ import { lagOf, parseSrvr } from "./members.ts";
 import { ClusterMonitor } from "./monitor.ts";
 import { loadOf, nodesOf, representatives, skewOf } from "./nodes.ts";
 import { RebalanceJobs } from "./rebalance-jobs.ts";
-import { causesOf, healthOf } from "./sample.ts";
+import { causesOf, healthOf, impactIn } from "./sample.ts";
 
 async function watched(settings = []) {
   const cluster = await movingCluster(3, settings);
@@ -188,4 +188,22 @@ test("representatives cover every leader, and an even split has no skew", () => 
   expect(shown).toHaveLength(100);
   expect(new Set(shown.map(({ leader }) => leader)).size).toBe(3);
   expect([skewOf(2, [2, 1, 1]), skewOf(6, [6, 3, 0]), skewOf(0, [0, 0])]).toEqual([0, 1, 0]);
+});
+
+test("a console that starts after the loss of a rack says what fails, and what is left in one rack", async () => {
+  const { brokers, world, create, monitor, until, checkup } = await watched([
+    "min.insync.replicas=2",
+    "broker.rack=north",
+  ]);
+  await brokers.stop(3);
+  brokers.launch(3, ["broker.rack=south"]);
+  await brokers.whenAllRunning();
+  await create("orders", "1:2:3");
+  await create("logs", "1:3");
+  await brokers.stop(3);
+  const first = await until(({ sample }) => impactIn(sample).unwritable.length > 0);
+  monitor.useRacks((await world.settle(checkup.resultFor(first.sample))).racks);
+  const later = await until(({ sample }) => impactIn(sample).inOneRack.length === 2);
+  expect(impactIn(later.sample)).toMatchObject({ unavailable: [], unwritable: [{ topic: "logs" }] });
+  await world.settle(monitor.close());
 });

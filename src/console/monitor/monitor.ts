@@ -63,6 +63,10 @@ export class ClusterMonitor {
     this.#sampler.useMembers(members);
   }
 
+  useRacks(racks: ReadonlyMap<number, string | undefined>): void {
+    this.#sampler.useRacks(racks);
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();

@@ -62,6 +62,7 @@ export class Sampler {
   #source: number | undefined;
   #known: ClusterMetadata | undefined;
   #partitions: readonly PartitionSample[] = [];
+  #racks: ReadonlyMap<number, string | undefined> = new Map();
   #isFirst = true;
 
   constructor(options: SamplerOptions) {
@@ -78,6 +79,11 @@ export class Sampler {
       member.id.value = id;
       return this.#members.find(({ address }) => sameAddress(address, member.address)) ?? member;
     });
+  }
+
+  /** For the brokers that are known only by their replicas. */
+  useRacks(racks: ReadonlyMap<number, string | undefined>): void {
+    this.#racks = racks;
   }
 
   async sample(): Promise<ClusterSample> {
@@ -267,7 +273,12 @@ export class Sampler {
         const states =
           broker?.view.value === undefined ? (["unreachable", "down"] as const) : (["up", "joining"] as const);
         const state = states[listed.has(id) ? 0 : 1];
-        return { id, address: broker?.reader.address ?? null, rack: broker?.rack ?? null, state };
+        return {
+          id,
+          address: broker?.reader.address ?? null,
+          rack: broker?.rack ?? this.#racks.get(id) ?? null,
+          state,
+        };
       });
   }
 }
