@@ -15,6 +15,8 @@ import { findClusterId } from "../kafka/znodes/operations.ts";
 import type { Step } from "../kafka/znodes/requests.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
+import { fetchShared } from "./shared-fetches.ts";
+import type { Transfer } from "./transfer.ts";
 
 /** What both a backup and a restore read from a cluster. */
 
@@ -31,11 +33,11 @@ export interface Bounds {
 export async function readBounds(
   { cluster }: Admin,
   partitions: readonly TopicPartition[],
-  options: { readonly readCommitted: boolean },
+  { readCommitted, hasFreshLeaders = false }: { readonly readCommitted: boolean; readonly hasFreshLeaders?: boolean },
 ): Promise<Bounds[]> {
   const [starts, ends] = await Promise.all([
-    cluster.offsets(partitions, "earliest"),
-    cluster.offsets(partitions, "latest", options),
+    cluster.offsets(partitions, "earliest", { hasFreshLeaders }),
+    cluster.offsets(partitions, "latest", { readCommitted, hasFreshLeaders }),
   ]);
   return ends.map(({ code, offset: end }, index) => {
     const first = must(starts[index], "the start offset");
@@ -47,20 +49,46 @@ export async function readBounds(
  * The producer ID of a partition's last batch, if its sequence number is its offset, as in every batch of a restore.
  * "unknown" if the partition has no records.
  */
+export type LastWriter = number | "other" | "unknown";
+
 export async function readLastWriter(
   { client }: Admin,
   { topic, partition }: TopicPartition,
   { start, end }: Bounds,
   channel: string,
-): Promise<number | "other" | "unknown"> {
+): Promise<LastWriter> {
   if (start === end) return "unknown";
   const query = { topic, partition, offset: end - 1, bytesMax: 1, readCommitted: false, channel };
   const { bytes } = await fetchPartition(client, query);
+  const writer = writerOf(bytes);
+  if (bytes !== undefined) client.host.buffers.release(bytes);
+  return writer;
+}
+
+/** Like `readLastWriter`, in few requests. */
+export async function readLastWriters<Target extends TopicPartition>(
+  transfer: Transfer,
+  located: readonly Located<Target>[],
+): Promise<(Located<Target> & { readonly writer: LastWriter })[]> {
+  const all = located.map((one) => ({ ...one, topic: one.target.topic, partition: one.target.partition }));
+  const withRecords = all.filter(({ bounds }) => bounds.start < bounds.end);
+  const writers = new Map<Located<Target>, LastWriter>();
+  await fetchShared(transfer, withRecords, {
+    readCommitted: false,
+    offsetOf: ({ bounds }) => bounds.end - 1,
+    visit: (one, { bytes }) => void writers.set(one, writerOf(bytes)),
+  });
+  const unread = withRecords.filter((one) => !writers.has(one));
+  await transfer.inLanes(unread, async (one, channel) => {
+    writers.set(one, await readLastWriter(transfer.admin, one, one.bounds, channel));
+  });
+  return all.map((one) => ({ ...one, writer: writers.get(one) ?? "unknown" }));
+}
+
+function writerOf(bytes: Buffer | undefined): LastWriter {
   if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) return "unknown";
   const isInPlace = batchBaseSequence(bytes, 0) === addToSequence(0, batchBaseOffset(bytes, 0));
-  const writer = isInPlace ? batchProducerId(bytes, 0) : "other";
-  client.host.buffers.release(bytes);
-  return writer;
+  return isInPlace ? batchProducerId(bytes, 0) : "other";
 }
 
 export interface TopicSettings {

@@ -1,7 +1,13 @@
 import type { Disk } from "../host/disk.ts";
 import { requireTopics } from "./check.ts";
-import { requireManifest, type Manifest, type PartitionCopy, type TopicCopy } from "./format/manifest.ts";
-import { allFilesOf, bytesIn } from "./format/snapshots.ts";
+import {
+  requireManifest,
+  type Manifest,
+  type PartitionCopy,
+  type RecordFile,
+  type TopicCopy,
+} from "./format/manifest.ts";
+import { allFilesOf, bytesIn, recordsIn } from "./format/snapshots.ts";
 import { isFragment } from "./unfinished-restores.ts";
 import type { TransferOptions } from "./transfer.ts";
 
@@ -52,6 +58,14 @@ export function storedRecordsOf({ partitions }: TopicCopy): number {
 /** The position behind the last record. A record's position is the number of records that were copied before it. */
 export function endPositionOf({ files, prunedRecords = 0 }: PartitionCopy): number {
   return files.reduce((sum, { records }) => sum + records, prunedRecords);
+}
+
+const RECORD_BYTES_USUAL = 1024;
+
+/** An estimate for the partition's newest records. */
+export function bytesPerRecord(files: readonly RecordFile[]): number {
+  const newest = files.slice(-2);
+  return recordsIn(newest) === 0 ? RECORD_BYTES_USUAL : bytesIn(newest) / recordsIn(newest);
 }
 
 /** The options of `restore` that select this copy. */

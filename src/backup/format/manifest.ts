@@ -79,6 +79,8 @@ const partitionCopy = z.object({
   complete: z.boolean(),
   files: z.array(recordFile),
   last: z.optional(z.object({ offset: count, bytes: count })),
+  /** When a run last found that the partition continues this copy, and under which leader. Missing up to 0.9.0. */
+  compared: z.optional(z.object({ leaderEpoch: count, atMs: count })),
   /** Why the last run did not reach the end, unless it was interrupted. */
   reason: z.optional(z.string()),
   /** While the copy is incomplete: when the last run that completed it began. */

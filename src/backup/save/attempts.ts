@@ -1,5 +1,5 @@
 import { adminOf, type Admin } from "../../admin/admin.ts";
-import { isOperational, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, isOperational, OperationalError, toError } from "../../lib/error.ts";
 import { DamagedFile } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
 
@@ -12,6 +12,8 @@ export function orFailure<T>(request: Promise<T>): Promise<T | Error> {
   });
 }
 
+const USUAL_REFUSALS: ReadonlySet<string | undefined> = new Set(["SECURITY_DISABLED", "ERR_UNSUPPORTED_VERSION"]);
+
 /**
  * For a request that a broker holds while ZooKeeper is down, and with it all later ones on that connection. It gets
  * connections of its own, and one timeout however many brokers there are.
@@ -22,15 +24,18 @@ export async function readApart<T extends object>(
 ): Promise<T | Error> {
   // Leaves time to ask a second broker.
   const client = admin.client.fork(Math.ceil(timeoutMs / 2));
+  let isIdle = false;
   try {
+    const result = await client.whileReceiving(timeoutMs, orFailure(read(adminOf(client, timeoutMs))));
+    isIdle = result instanceof Error ? USUAL_REFUSALS.has(errorCode(result)) : result !== undefined;
     return (
-      (await client.whileReceiving(timeoutMs, orFailure(read(adminOf(client, timeoutMs))))) ??
+      result ??
       new OperationalError(
         "REQUEST_TIMED_OUT",
         `no response in ${timeoutMs} ms; check that the brokers reach ZooKeeper`,
       )
     );
   } finally {
-    await client.close();
+    await (isIdle ? admin.client.keepFork(client) : client.close());
   }
 }

@@ -207,10 +207,7 @@ async function copyRecords(
   const meter = new Meter("copying", work.length, offsets, transfer.options.onProgress);
   const copier = new Copier(transfer, store, meter);
   try {
-    await transfer.inLanes(work, async (one, channel) => {
-      await copier.copy(one, channel);
-      meter.advance(0, 0, 1);
-    });
+    await copier.copyAll(work);
   } catch (error) {
     await store.checkpoint().catch(ignoreOperational);
     throw error;

@@ -25,7 +25,7 @@ export interface BatchesToStore {
   next: number;
 }
 
-interface CommittedBatches extends BatchesToStore {
+export interface CommittedBatches extends BatchesToStore {
   /** The offsets of markers and aborted records. */
   skipped: number;
   hasTransactions?: true;

@@ -1,5 +1,7 @@
-import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
-import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { partitionName } from "../../admin/partitions.ts";
+import { groupByLeader, type LeaderGroup } from "../../kafka/client/by-leader.ts";
+import { perTopic } from "../../kafka/client/group-offsets.ts";
+import { isLeaderMoving, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { someOf } from "../../lib/text/wording.ts";
@@ -14,28 +16,38 @@ const LATEST = -1;
  * active segment. So a record behind the cut can have replaced a copied key only if a segment has begun since.
  */
 export async function compactedMeanwhile(transfer: Transfer, withGaps: readonly Work[]): Promise<string | undefined> {
-  const names: string[] = [];
-  await transfer.inLanes(withGaps, async (source, channel) => {
-    const start = await orFailure(activeSegmentStart(transfer.admin.client, source, channel));
-    if (typeof start !== "number" || start > source.end) names.push(`${source.topic}-${source.partition}`);
+  const { client } = transfer.admin;
+  const starts = new Map<string, number | undefined>();
+  const unknown = (): Work[] => withGaps.filter((source) => !starts.has(partitionName(source)));
+  await client.retry({ again: () => unknown().length > 0 }, async () => {
+    await transfer.inLanes(groupByLeader(client, unknown()), async (group, channel) => {
+      const failure = await orFailure(addActiveSegmentStarts(client, group, channel, starts));
+      if (failure instanceof Error && !client.isRetriable(failure))
+        for (const source of group.items) starts.set(partitionName(source), undefined);
+    });
+    const moved = new Set(unknown().map(({ topic }) => topic));
+    if (moved.size > 0) await orFailure(client.metadata([...moved]));
   });
+  const names = withGaps.filter((one) => (starts.get(partitionName(one)) ?? Infinity) > one.end).map(partitionName);
   if (names.length === 0) return undefined;
   return `compaction may have removed records of ${someOf(names.toSorted())} before they were copied`;
 }
 
 /** Version 0 lists the log's end, and then the segments from the newest. */
-async function activeSegmentStart(
+async function addActiveSegmentStarts(
   client: KafkaClient,
-  at: TopicPartition,
+  { leader, items }: LeaderGroup<TopicPartition>,
   channel: string,
-): Promise<number | undefined> {
-  const partitions = [{ partitionIndex: at.partition, timestamp: LATEST, maxNumOffsets: 2 }];
-  const { response } = await client.sendToLeader(
-    at,
-    listOffsets,
-    () => ({ replicaId: -1, isolationLevel: 0, topics: [{ name: at.topic, partitions }] }),
-    ({ topics }) => topics[0]?.partitions[0]?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR,
-    { channel, versions: { last: 0 } },
-  );
-  return response.topics[0]?.partitions[0]?.oldStyleOffsets.at(-1);
+  starts: Map<string, number | undefined>,
+): Promise<void> {
+  const topics = perTopic(items, ({ partition }) => ({
+    partitionIndex: partition,
+    timestamp: LATEST,
+    maxNumOffsets: 2,
+  }));
+  const request = { replicaId: -1, isolationLevel: 0, topics };
+  const { response } = await client.send(leader, listOffsets, () => request, { channel, versions: { last: 0 } });
+  for (const { name: topic, partitions } of response.topics)
+    for (const { partitionIndex: partition, errorCode, oldStyleOffsets } of partitions)
+      if (!isLeaderMoving(errorCode)) starts.set(partitionName({ topic, partition }), oldStyleOffsets.at(-1));
 }

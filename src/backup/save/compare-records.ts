@@ -8,6 +8,8 @@ import { batchIsControl, batchLastOffset, batchLeaderEpoch, batchMaxTimestamp } 
 import { must } from "../../lib/assert.ts";
 import type { PartitionCopy } from "../format/manifest.ts";
 import { batchesIn, readLastBatch, readRecordFile } from "../format/record-files.ts";
+import { fetchShared } from "../shared-fetches.ts";
+import type { Transfer } from "../transfer.ts";
 
 export type Continuity = "same" | "different" | "unknown";
 
@@ -32,7 +34,7 @@ export async function compareLastRecord(
   const { topic, partition, directory, copy } = source;
   const stored = await readLastBatch(host, directory, copy);
   if (stored === undefined) return "unknown";
-  const ours = must(recordsOf(source, Buffer.from(stored)).at(-1), "the last record of a stored batch");
+  const ours = lastRecordOf(source, Buffer.from(stored));
   host.buffers.release(stored);
   const readBatch: BatchReader = async (offset) => {
     const query = { topic, partition, offset, bytesMax: 1, readCommitted: false, ...request };
@@ -52,6 +54,35 @@ export async function compareLastRecord(
   const hasEarlier = recordsOf(source, theirs).some(({ offset }) => offset < ours.offset);
   const survivor = hasEarlier ? theirs : await lastBatchBetween(readBatch, firstOffset, ours.offset);
   return survivor !== undefined && (await contradicts(host, source, ours, survivor)) ? "different" : "unknown";
+}
+
+/** Compares many partitions in few requests. The result lacks those that need `compareLastRecord`. */
+export async function compareLastBatches(
+  transfer: Transfer,
+  sources: readonly CopiedPartition[],
+): Promise<Map<CopiedPartition, Continuity>> {
+  const { host } = transfer;
+  const found = new Map<CopiedPartition, Continuity>();
+  const withRecords = sources.filter(({ copy }) => copy.last !== undefined && copy.files.length > 0);
+  await fetchShared(transfer, withRecords, {
+    readCommitted: false,
+    offsetOf: ({ copy }) => must(copy.last, "the last batch").offset,
+    bytesOf: ({ copy }) => must(copy.last, "the last batch").bytes,
+    stopsAtEstimate: true,
+    async visit(source, { bytes }) {
+      const [theirs] = bytes === undefined ? [] : batchesIn(bytes);
+      if (theirs === undefined) return void found.set(source, "unknown");
+      const stored = must(await readLastBatch(host, source.directory, source.copy), "the last batch");
+      const result = stored.equals(theirs) ? "same" : compare(lastRecordOf(source, stored), theirs);
+      host.buffers.release(stored);
+      if (result !== "unknown") found.set(source, result);
+    },
+  });
+  return found;
+}
+
+function lastRecordOf(at: TopicPartition, stored: Buffer): ConsumedRecord {
+  return must(recordsOf(at, stored).at(-1), "the last record of a stored batch");
 }
 
 export function isSameRecord(a: ConsumedRecord, b: ConsumedRecord): boolean {

@@ -7,14 +7,17 @@ import { partitionDirectory, recordFilePath, type TopicCopy } from "../format/ma
 import { requireSize } from "../format/record-files.ts";
 import { SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
-import { compareLastRecord, type Continuity } from "./compare-records.ts";
+import { compareLastBatches, compareLastRecord, type Continuity } from "./compare-records.ts";
 import type { SourcePartition } from "./copy-partition.ts";
 import type { Cut, CutTopic } from "./cut.ts";
 
 /** Whether a topic is still the one that was copied. Kafka 2.7.1 has no topic IDs, and no version reports a truncation. */
 
 /** What one partition shows, or why it could not be compared. Nothing is appended to its copy then. */
-export type Evidence = Continuity | { readonly message: string };
+export type Evidence = Continuity | "idle" | { readonly message: string };
+
+/** A cluster that is restored from its disks can repeat an epoch and an end, so an idle partition is still compared this often. */
+const COMPARISON_VALID_MS = 600_000;
 
 /** By topic and partition. */
 export async function compareCopies(
@@ -26,8 +29,22 @@ export async function compareCopies(
   const evidence = new Map(topics.map(({ name }): [string, Evidence[]] => [name, []]));
   const known = topics.flatMap((topic) => {
     const copy = latest.get(topic.name);
-    return copy?.partitions.map((_, index) => ({ topic, source: sourceOf(transfer, copy, topic, index) })) ?? [];
+    return copy?.partitions.map((_, index) => ({ topic, copy, source: sourceOf(transfer, copy, topic, index) })) ?? [];
   });
+  await transfer.inLanes(known, async ({ source }) => {
+    for (const file of source.copy.files) await requireSize(client.host, recordFilePath(source.directory, file), file);
+  });
+  const nowMs = client.host.clock.wallMs();
+  const idle = new Set<SourcePartition>();
+  const readable: SourcePartition[] = [];
+  for (const { topic, copy, source } of known) {
+    const bounds = topic.bounds[source.partition];
+    if (bounds?.code !== ErrorCode.NONE || bounds.highWatermark < source.copy.next) continue;
+    const hasSameEnd = bounds.highWatermark === source.copy.next && bounds.end === source.copy.next;
+    if (hasSameEnd && copy.topicId === topic.id && wasJustCompared(source, nowMs)) idle.add(source);
+    else readable.push(source);
+  }
+  const compared = await compareLastBatches(transfer, readable);
   // A replaced leader that is cut off from the others also has less than the copy.
   const shorter: Evidence =
     silent.length === 0
@@ -52,12 +69,19 @@ export async function compareCopies(
     return bytes === undefined ? shorter : { message: "its leader's high watermark has not caught up yet" };
   };
   await transfer.inLanes(known, async ({ topic, source }, channel) => {
-    for (const file of source.copy.files) await requireSize(client.host, recordFilePath(source.directory, file), file);
-    const found = await orFailure(compare(topic, source, channel));
+    const found = idle.has(source)
+      ? "idle"
+      : (compared.get(source) ?? (await orFailure(compare(topic, source, channel))));
     if (client.isRetriable(found)) retryTimeoutMs = Math.min(retryTimeoutMs, SHORT_TIMEOUT_MS);
     must(evidence.get(topic.name), "the topic's evidence")[source.partition] = found;
   });
   return evidence;
+}
+
+/** Within one epoch, a leader never replaces a record. */
+function wasJustCompared({ copy: { compared }, leaderEpoch = -1 }: SourcePartition, nowMs: number): boolean {
+  if (compared?.leaderEpoch !== leaderEpoch) return false;
+  return nowMs >= compared.atMs && nowMs < compared.atMs + COMPARISON_VALID_MS;
 }
 
 /**

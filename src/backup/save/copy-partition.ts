@@ -3,10 +3,12 @@ import { must } from "../../lib/assert.ts";
 import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch/fetch-partition.ts";
 import { settled } from "../../lib/error.ts";
 import { readBounds } from "../cluster-reads.ts";
+import { bytesPerRecord } from "../copies.ts";
 import { missedLine } from "../losses.ts";
+import { fetchShared } from "../shared-fetches.ts";
 import { SHORT_TIMEOUT_MS, type Meter, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
-import { committedBatches } from "./committed-batches.ts";
+import { committedBatches, type CommittedBatches } from "./committed-batches.ts";
 import { compareLastRecord, type CopiedPartition } from "./compare-records.ts";
 import type { PartitionWriter, Store } from "./store.ts";
 
@@ -32,6 +34,8 @@ export class Copier {
   readonly #transfer: Transfer;
   readonly #store: Store;
   readonly #meter: Meter;
+  /** A second writer for a partition might begin another file. */
+  readonly #writers = new Map<Work, PartitionWriter>();
   #timeoutMs: number;
 
   constructor(transfer: Transfer, store: Store, meter: Meter) {
@@ -41,31 +45,71 @@ export class Copier {
     this.#timeoutMs = transfer.options.timeoutMs;
   }
 
-  /** Leaves the copy complete, or with the reason why the cluster did not deliver. Rejects if the store fails. */
-  async copy(source: Work, channel: string): Promise<void> {
-    const { copy } = source;
-    const writer = this.#store.writerFor(source.directory, copy);
+  /** Leaves each copy complete, or with the reason why the cluster did not deliver. Rejects if the store fails. */
+  async copyAll(work: readonly Work[]): Promise<void> {
+    await fetchShared(this.#transfer, work, {
+      readCommitted: true,
+      offsetOf: ({ copy }) => copy.next,
+      bytesOf: ({ copy, end }) => (end - copy.next) * bytesPerRecord(copy.files),
+      visit: (source, fetched) => this.#copyFetched(source, fetched),
+    });
+    const unfinished = work.filter(({ copy }) => !copy.complete);
+    await this.#transfer.inLanes(unfinished, async (source, channel) => {
+      this.#finish(source, await this.#withWriter(source, (writer) => this.#copy(source, channel, writer)));
+    });
+  }
+
+  /** Leaves anything unusual to `#copy`. */
+  async #copyFetched(source: Work, { bytes, aborted, leaderEpoch }: PartitionFetchResult): Promise<void> {
+    if (bytes === undefined || leaderEpoch !== source.leaderEpoch) return;
+    const { copy, end } = source;
+    const batches = committedBatches(bytes, aborted, { from: copy.next, end });
+    await this.#transfer.pace(bytes.length);
+    if (batches.problem !== undefined) return;
+    await this.#withWriter(source, (writer) => this.#append(source, batches, writer));
+    if (copy.next >= end) this.#finish(source, undefined);
+  }
+
+  async #withWriter<T>(source: Work, write: (writer: PartitionWriter) => Promise<T>): Promise<T> {
+    const writer = this.#writers.get(source) ?? this.#store.writerFor(source.directory, source.copy);
+    this.#writers.set(source, writer);
     try {
-      copy.reason = await this.#copy(source, channel, writer);
-      copy.complete = copy.reason === undefined;
-      if (copy.complete) copy.completedMs = undefined;
+      return await write(writer);
     } finally {
       await writer.close();
     }
   }
 
+  async #append(source: Work, batches: CommittedBatches, writer: PartitionWriter): Promise<void> {
+    const { copy, end } = source;
+    const from = copy.next;
+    if (batches.records + batches.skipped < batches.next - from) this.#noteGap(source);
+    if (batches.hasTransactions) copy.hasTransactions = true;
+    await writer.append(batches);
+    this.records += batches.records;
+    this.#meter.advance(Math.min(batches.next, end) - from, batches.bytes);
+  }
+
+  #noteGap(source: Work): void {
+    this.withGaps.add(source);
+    if (source.mayMissTombstones) source.copy.mayLackTombstones = true;
+  }
+
+  #finish({ copy }: Work, reason: string | undefined): void {
+    copy.reason = reason;
+    copy.complete = reason === undefined;
+    if (copy.complete) copy.completedMs = undefined;
+    this.#meter.advance(0, 0, 1);
+  }
+
   async #copy(source: Work, channel: string, writer: PartitionWriter): Promise<string | undefined> {
-    const { topic, partition, copy, end, mayMissTombstones } = source;
+    const { topic, partition, copy, end } = source;
     const { admin, requestBytes: bytesMax } = this.#transfer;
     const { client } = admin;
     const { clock, buffers } = client.host;
     const read = (offset: number): Promise<PartitionFetchResult | string> => {
       const query = { topic, partition, offset, bytesMax, readCommitted: true, channel };
       return this.#orProblem(fetchPartition(client, { ...query, retryTimeoutMs: this.#timeoutMs }));
-    };
-    const noteGap = (): void => {
-      this.withGaps.add(source);
-      if (mayMissTombstones) copy.mayLackTombstones = true;
     };
     let { leaderEpoch } = source;
     let progressMs = clock.monotonicMs();
@@ -94,7 +138,7 @@ export class Copier {
       } else if (fetched.bytes.length === 0) {
         // Compaction has removed the rest.
         if (fetched.lastStableOffset >= end) {
-          noteGap();
+          this.#noteGap(source);
           copy.next = end;
         }
       } else {
@@ -103,12 +147,8 @@ export class Copier {
         if (batches.next < end && batches.problem === undefined) reading = read(batches.next);
         // A failed write abandons this request.
         void settled(reading);
-        if (batches.records + batches.skipped < batches.next - from) noteGap();
-        if (batches.hasTransactions) copy.hasTransactions = true;
-        await writer.append(batches);
+        await this.#append(source, batches, writer);
         buffers.release(fetched.bytes);
-        this.records += batches.records;
-        this.#meter.advance(Math.min(batches.next, end) - from, batches.bytes);
         if (batches.problem !== undefined)
           return `the broker's batch at offset ${batches.next} is corrupt (${batches.problem})`;
       }

@@ -60,7 +60,8 @@ async function attempt(transfer: Transfer, manifest: Manifest): Promise<Cut> {
   const partitions = selected.flatMap(({ name: topic, partitions: all }) =>
     all.map(({ index: partition }) => ({ topic, partition })),
   );
-  const all = (await readBounds(admin, partitions, { readCommitted: false })).map(({ code, start, end }, index) => {
+  const bounds = await readBounds(admin, partitions, { readCommitted: false, hasFreshLeaders: true });
+  const all = bounds.map(({ code, start, end }, index) => {
     const at = must(partitions[index], "the partition");
     return { ...at, code, start, end: start, highWatermark: end, leaderEpoch: admin.client.partition(at)?.leaderEpoch };
   });

@@ -6,7 +6,7 @@ import { errorCode } from "../../lib/error.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import { isEndsGroup } from "../../marks/marks.ts";
 import type { GroupOffset, Manifest } from "../format/manifest.ts";
-import { REQUESTS_AT_ONCE, SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";
+import { SHORT_TIMEOUT_MS, type Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
 import { listAllGroups, type Listing } from "./list-groups.ts";
 import type { Topology } from "./topology.ts";
@@ -26,6 +26,8 @@ type GroupKind = "consumer" | "share" | "unserved-share";
 
 /** Kafka's default, for a user who may not describe the offsets topic. */
 const PARTITIONS_DEFAULT = 50;
+/** Their requests are pipelined, so a broker still handles one at a time. */
+const GROUPS_AT_ONCE = 64;
 
 /** Asks for the offsets of each group that a broker lists or the backup holds. */
 export async function readGroupOffsets(
@@ -51,7 +53,7 @@ export async function readGroupOffsets(
   const failures = new Map<string, Error>();
   let patienceMs = timeoutMs;
   const wanted = [...kinds].filter(([group]) => !isEndsGroup(group));
-  await forEach(wanted, REQUESTS_AT_ONCE, async ([group, kind]) => {
+  await forEach(wanted, GROUPS_AT_ONCE, async ([group, kind]) => {
     const home = partitionForKey(group, partitions || PARTITIONS_DEFAULT);
     const coordinator = coordinators[home];
     if (coordinator instanceof Error) return void failures.set(group, coordinator);

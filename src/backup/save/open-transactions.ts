@@ -1,4 +1,4 @@
-import { fetchPartition } from "../../kafka/client/fetch/fetch-partition.ts";
+import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch/fetch-partition.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import {
@@ -11,6 +11,8 @@ import {
 import { readEndTxnMarker } from "../../kafka/records/control.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
+import { batchesIn } from "../format/record-files.ts";
+import { fetchShared } from "../shared-fetches.ts";
 import type { Transfer } from "../transfer.ts";
 import { orFailure, readApart } from "./attempts.ts";
 
@@ -31,8 +33,10 @@ const FIRST_WAIT_MS = 500;
 export async function awaitStable(transfer: Transfer, partitions: readonly Unstable[]): Promise<Unstable[]> {
   const { client, cluster } = transfer.admin;
   let blocked = partitions.filter(({ end, highWatermark }) => end < highWatermark);
+  let hasFreshLeaders = true;
   const poll = async (): Promise<void> => {
-    const found = await cluster.offsets(blocked, "latest", { readCommitted: true, retryTimeoutMs: 0 });
+    const found = await cluster.offsets(blocked, "latest", { readCommitted: true, retryTimeoutMs: 0, hasFreshLeaders });
+    hasFreshLeaders = false;
     blocked = blocked.filter((one, index) => {
       const { code, offset } = must(found[index], "the last stable offset");
       one.code = code;
@@ -45,13 +49,8 @@ export async function awaitStable(transfer: Transfer, partitions: readonly Unsta
     await client.retry({ again: () => blocked.length > 0, retryTimeoutMs }, poll);
     if (blocked.length === 0) break;
     const isOpen = await openProducers(transfer, isLast);
-    const harmless = new Set<Unstable>();
-    await transfer.inLanes(
-      blocked.filter(({ code }) => code === ErrorCode.NONE),
-      async (one, channel) => {
-        if ((await orFailure(isAllOpen(transfer, one, isOpen, channel))) === true) harmless.add(one);
-      },
-    );
+    const readable = blocked.filter(({ code }) => code === ErrorCode.NONE);
+    const harmless = await findAllOpen(transfer, readable, isOpen);
     blocked = blocked.filter((one) => !harmless.has(one));
   }
   return blocked.filter(({ code }) => code === ErrorCode.NONE);
@@ -69,21 +68,22 @@ async function openProducers(transfer: Transfer, hasWaited: boolean): Promise<(p
 }
 
 /** Reads on to the present end, where a marker would show that a producer's open transaction is a later one. */
-async function isAllOpen(
+async function findAllOpen(
   transfer: Transfer,
-  { topic, partition, end, highWatermark }: Unstable,
+  partitions: readonly Unstable[],
   isOpen: (producerId: number) => boolean,
-  channel: string,
-): Promise<boolean> {
-  const [present] = await transfer.admin.cluster.offsets([{ topic, partition }], "latest", { retryTimeoutMs: 0 });
-  if (present?.code !== ErrorCode.NONE) return false;
-  const range = { topic, partition, end, highWatermark: Math.max(present.offset, highWatermark) };
-  return everyBatch(
-    transfer,
-    range,
-    channel,
-    (bytes, at) => batchIsTransactional(bytes, at) && !batchIsControl(bytes, at) && isOpen(batchProducerId(bytes, at)),
-  );
+): Promise<Set<Unstable>> {
+  const present = await orFailure(transfer.admin.cluster.offsets(partitions, "latest", { retryTimeoutMs: 0 }));
+  if (present instanceof Error) return new Set();
+  const test = (batch: Buffer): boolean =>
+    batchIsTransactional(batch, 0) && !batchIsControl(batch, 0) && isOpen(batchProducerId(batch, 0));
+  const scans = partitions.flatMap((one, index) => {
+    const { code, offset } = must(present[index], "the partition's end");
+    return code === ErrorCode.NONE
+      ? { ...one, one, test, next: one.end, highWatermark: Math.max(offset, one.highWatermark) }
+      : [];
+  });
+  return new Set((await passingScans(transfer, scans)).map(({ one }) => one));
 }
 
 /**
@@ -96,47 +96,55 @@ export async function findBehindOpen(
   open: ReadonlySet<number>,
 ): Promise<Unstable[]> {
   const unstable = partitions.filter(({ end, highWatermark }) => end < highWatermark);
-  const harmless = new Set<Unstable>();
-  await transfer.inLanes(unstable, async (one, channel) => {
+  const scans = unstable.map((one) => {
     const unended = new Set<number>();
-    const isUncommitted = (bytes: Buffer, at: number, size: number): boolean => {
-      if (!batchIsTransactional(bytes, at)) return false;
-      const producerId = batchProducerId(bytes, at);
-      if (!batchIsControl(bytes, at)) {
+    const isUncommitted = (batch: Buffer): boolean => {
+      if (!batchIsTransactional(batch, 0)) return false;
+      const producerId = batchProducerId(batch, 0);
+      if (!batchIsControl(batch, 0)) {
         unended.add(producerId);
         return true;
       }
       const hasRecordsHere = unended.delete(producerId);
-      return !hasRecordsHere || readEndTxnMarker(bytes, at, size)?.committed === false;
+      return !hasRecordsHere || readEndTxnMarker(batch, 0, batch.length)?.committed === false;
     };
-    const hasNoCommit = (await orFailure(everyBatch(transfer, one, channel, isUncommitted))) === true;
-    if (hasNoCommit && [...unended].every((producerId) => open.has(producerId))) harmless.add(one);
+    return { ...one, one, unended, test: isUncommitted, next: one.end };
   });
+  const harmless = new Set<Unstable>();
+  for (const { one, unended } of await passingScans(transfer, scans))
+    if ([...unended].every((producerId) => open.has(producerId))) harmless.add(one);
   return unstable.filter((one) => !harmless.has(one));
 }
 
-/** Whether all batches from `end` to `highWatermark` can be read and pass the test. */
-async function everyBatch(
-  transfer: Transfer,
-  { topic, partition, end, highWatermark }: Omit<Unstable, "code">,
-  channel: string,
-  test: (bytes: Buffer, at: number, size: number) => boolean,
-): Promise<boolean> {
+interface Scan extends TopicPartition {
+  next: number;
+  readonly highWatermark: number;
+  readonly test: (batch: Buffer) => boolean;
+}
+
+/** The scans in which all batches from `next` to `highWatermark` can be read and pass the test. */
+async function passingScans<T extends Scan>(transfer: Transfer, scans: readonly T[]): Promise<T[]> {
   const { client } = transfer.admin;
-  const query = { topic, partition, bytesMax: transfer.requestBytes, readCommitted: false, channel, retryTimeoutMs: 0 };
-  for (let offset = end; offset < highWatermark;) {
-    const { bytes } = await fetchPartition(client, { ...query, offset });
-    if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) return false;
+  const failed = new Set<Scan>();
+  const goesOn = (scan: Scan): boolean => scan.next < scan.highWatermark && !failed.has(scan);
+  const visit = async (scan: Scan, { bytes }: PartitionFetchResult): Promise<void> => {
+    if (bytes === undefined || wholeBatchSize(bytes, 0, bytes.length) <= 0) return void failed.add(scan);
     await transfer.pace(bytes.length);
-    for (
-      let at = 0, size = 0;
-      offset < highWatermark && (size = wholeBatchSize(bytes, at, bytes.length)) > 0;
-      at += size
-    ) {
-      if (!test(bytes, at, size)) return false;
-      offset = batchLastOffset(bytes, at) + 1;
+    for (const batch of batchesIn(bytes)) {
+      if (!scan.test(batch)) failed.add(scan);
+      scan.next = batchLastOffset(batch, 0) + 1;
+      if (!goesOn(scan)) return;
     }
-    client.host.buffers.release(bytes);
-  }
-  return true;
+  };
+  await fetchShared(transfer, scans, { readCommitted: false, offsetOf: ({ next }) => next, visit });
+  await transfer.inLanes(scans, async (scan, channel) => {
+    const query = { ...scan, bytesMax: transfer.requestBytes, readCommitted: false, channel, retryTimeoutMs: 0 };
+    while (goesOn(scan)) {
+      const fetched = await orFailure(fetchPartition(client, { ...query, offset: scan.next }));
+      if (fetched instanceof Error) return void failed.add(scan);
+      await visit(scan, fetched);
+      if (fetched.bytes !== undefined) client.host.buffers.release(fetched.bytes);
+    }
+  });
+  return scans.filter((scan) => !failed.has(scan));
 }

@@ -148,6 +148,11 @@ function findWork(
     const found = evidence[index];
     copy.reason = typeof found === "object" ? found.message : code === ErrorCode.NONE ? undefined : errorName(code);
     if (copy.reason === undefined) skipDeleted(transfer, source, start);
+    if (found !== "idle") {
+      const { leaderEpoch = -1 } = source;
+      const isComparable = copy.reason === undefined && leaderEpoch >= 0;
+      copy.compared = isComparable ? { leaderEpoch, atMs: transfer.host.clock.wallMs() } : undefined;
+    }
     const completedMs = copy.completedMs ?? topicCopy.seenMs;
     copy.complete = copy.reason === undefined && copy.next >= end;
     copy.completedMs = copy.complete || copy.last === undefined ? undefined : completedMs;

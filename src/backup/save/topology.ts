@@ -19,6 +19,10 @@ const PATIENCE_MS = 5000;
 export function readTopology({ admin: { client }, options }: Transfer): Promise<Topology> {
   const patienceMs = Math.min(PATIENCE_MS, options.timeoutMs);
   return client.retry({ again: () => false }, async () => {
+    const ask = (from: number): Promise<ClusterMetadata | undefined> =>
+      client.metadata(null, { from, channel: "topology" }).catch(ignoreOperational);
+    // Saves a round trip. Only the brokers that are still registered are waited for.
+    const early = new Map(client.brokerIds.map((id) => [id, ask(id)]));
     const first = await client.metadata(null);
     if (first.brokers.length === 0)
       throw new OperationalError("BROKER_NOT_AVAILABLE", "the broker has no cluster metadata yet. Try again later");
@@ -27,8 +31,7 @@ export function readTopology({ admin: { client }, options }: Transfer): Promise<
       const asking = brokers.map(async ({ nodeId: from }) => {
         if (responses.has(from)) return;
         responses.set(from, undefined);
-        const request = client.metadata(null, { from, channel: "topology" }).catch(ignoreOperational);
-        const response = await client.whileReceiving(patienceMs, request);
+        const response = await client.whileReceiving(patienceMs, early.get(from) ?? ask(from));
         if (response === undefined || response.brokers.length === 0) return;
         responses.set(from, response);
         await askBrokersOf(response);

@@ -140,6 +140,7 @@ export class KafkaClient {
   readonly #connections = new Map<string, Promise<NegotiatedConnection>>();
   /** Callbacks that abort pending connection attempts and pauses. */
   readonly #waiting = new Set<(error: Error) => void>();
+  readonly #idleForks: KafkaClient[] = [];
   #controllerId = -1;
   #lastResponder: Address | undefined;
   #receivedBytes = 0;
@@ -153,9 +154,21 @@ export class KafkaClient {
 
   /** Another client of the same cluster, with connections of its own. */
   fork(requestTimeoutMs: number): KafkaClient {
-    const client = new KafkaClient({ ...this.#options, requestTimeoutMs });
+    const isReusable = (idle: KafkaClient): boolean => idle.#options.requestTimeoutMs === requestTimeoutMs;
+    const index = this.#idleForks.findIndex(isReusable);
+    const [client = new KafkaClient({ ...this.#options, requestTimeoutMs })] =
+      index < 0 ? [] : this.#idleForks.splice(index, 1);
     client.#lastResponder = this.#lastResponder;
     return client;
+  }
+
+  /** In place of closing a fork that has no request in flight. A later fork gets its connections, but none of its caches. */
+  async keepFork(fork: KafkaClient): Promise<void> {
+    if (this.#closed) return fork.close();
+    for (const cache of [fork.#brokers, fork.#topics, fork.#coordinators]) cache.clear();
+    fork.#hasMetadata = false;
+    fork.forgetController();
+    this.#idleForks.push(fork);
   }
 
   /** The brokers in the last metadata response. */
@@ -395,6 +408,7 @@ export class KafkaClient {
     for (const abort of waiting) abort(closedError());
     const connections = [...this.#connections.values()];
     this.#connections.clear();
+    for (const fork of this.#idleForks.splice(0)) await fork.close();
     // A connection that failed to open needs no closing.
     for (const opening of connections) await opening.then((connection) => connection.close(), ignoreOperational);
   }

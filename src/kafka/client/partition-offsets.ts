@@ -25,6 +25,8 @@ export interface OffsetOptions {
   /** Makes "latest" return the last stable offset. */
   readonly readCommitted?: boolean;
   readonly retryTimeoutMs?: number | undefined;
+  /** The caller has just read the metadata, so only a retry reads it again. */
+  readonly hasFreshLeaders?: boolean;
 }
 
 const SPECIAL_TIMESTAMPS = { latest: -1, earliest: -2, "max-timestamp": -3 } as const;
@@ -40,13 +42,14 @@ const MAX_TIMESTAMP_FROM = 7;
 export async function partitionOffsets(
   client: KafkaClient,
   queries: readonly OffsetQuery[],
-  { readCommitted = false, retryTimeoutMs }: OffsetOptions = {},
+  { readCommitted = false, retryTimeoutMs, hasFreshLeaders = false }: OffsetOptions = {},
 ): Promise<OffsetResult[]> {
   const results = new Map<OffsetQuery, OffsetResult>();
   const codeOf = (query: OffsetQuery): number => results.get(query)?.code ?? ErrorCode.NONE;
   let remaining = queries;
   const round = async (): Promise<void> => {
-    if (remaining.length > 0) await client.metadata([...new Set(remaining.map(({ topic }) => topic))]);
+    const knowsLeaders = hasFreshLeaders && results.size === 0;
+    if (remaining.length > 0 && !knowsLeaders) await client.metadata([...new Set(remaining.map(({ topic }) => topic))]);
     const perLeader = new Map<number | undefined, OffsetQuery[]>();
     for (const query of remaining) {
       const leader = client.partition(query)?.leader;

@@ -7,8 +7,9 @@ import { counted } from "../../lib/text/wording.ts";
 import { blockedLine } from "../plan/refill.ts";
 import { stepsOf, type RestorePlan, type StepOf } from "../plan/steps.ts";
 import { Comparison } from "./comparison.ts";
-import { RETRY_MS, sendRecords } from "./fill-partition.ts";
+import { RETRY_MS } from "./fill-partition.ts";
 import { commitOffsets } from "./group-requests.ts";
+import { sendRecords } from "./send-records.ts";
 
 interface Refill extends StepOf<"refill"> {
   /** Goes on from the surveyed overlap, to see what other producers write meanwhile. */

@@ -2,7 +2,7 @@ import { aclsThroughBrokers, listAcls } from "../../admin/acls.ts";
 import type { Admin } from "../../admin/admin.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { listQuotas } from "../../admin/quotas.ts";
-import { locate, readGroupSettings, readLastWriter, readSettings } from "../../backup/cluster-reads.ts";
+import { locate, readGroupSettings, readLastWriters, readSettings } from "../../backup/cluster-reads.ts";
 import type { Manifest } from "../../backup/format/manifest.ts";
 import { POLICIES } from "../../backup/rules/policies.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
@@ -155,8 +155,8 @@ async function addUsedPartitions(
   const used = (await locate(transfer, partitions)).filter(({ bounds }) => bounds.end > 0);
   const compacted = new Map(selected.filter(({ copy }) => copy.wasCompacted === true).map((one) => [one.name, one]));
   let ends: Promise<Map<string, MarkedOffset>> | undefined;
-  await transfer.inLanes(used, async ({ target, bounds }, channel) => {
-    let writer = await readLastWriter(transfer.admin, target, bounds, channel);
+  for (const { target, bounds, writer: lastWriter } of await readLastWriters(transfer, used)) {
+    let writer = lastWriter;
     const found = must(topics.get(target.topic), "the partition's topic");
     // Only the planning of a compacted topic depends on it.
     const topic = compacted.get(target.topic);
@@ -172,7 +172,7 @@ async function addUsedPartitions(
       }
     }
     found.used.push({ ...bounds, partition: target.partition, writer, isFirstFill });
-  });
+  }
 }
 
 function beganWithSnapshot({ restoreId }: SelectedTopic, writer: UsedPartition["writer"]): boolean {
