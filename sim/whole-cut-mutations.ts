@@ -55,7 +55,7 @@ export const WHOLE_CUT_MUTATIONS = [
   {
     name: "a cut keeps the offsets from before the pause",
     file: CUT,
-    find: "await rereadOffsets(transfer, earlier.groups)",
+    find: "await rereadOffsets(transfer, earlier.groups, expected)",
     replace: "earlier.groups",
     by: { file, title: "under load" },
   },

@@ -219,3 +219,26 @@ test("a coordinator that takes over in a pause says so at its end", async () => 
   expect(await pause({ endPause: 1 }, successor())).toBe("moved");
   await world.settle(stopping);
 });
+
+test("with all sites 60 ms apart, the first pause gives a whole cut", async () => {
+  const { world, tap, startJobs, torn, wholeCut } = await scene(threeCoordinators);
+  world.net.options.latencyMs = [30, 31];
+  const stop = startJobs([0, 20, 50, 100]);
+  const cuts: Cut[] = [];
+  for (let round = 0; round < shortOrFull(4, 30); round++) {
+    await world.run({ forMs: 4100 + 37 * round });
+    const { cut, doubt } = await wholeCut();
+    expect(doubt).toBeUndefined();
+    cuts.push(cut);
+  }
+  expect([await stop(), await torn(cuts), tap.pauses]).toEqual([[], 0, cuts.length]);
+});
+
+test("a group that first commits while a pause drains has its offset in the cut", async () => {
+  const { world, startJobs, torn, wholeCut } = await scene(threeCoordinators);
+  const stop = startJobs([1000]);
+  await world.run({ forMs: 100 });
+  const { cut, doubt } = await wholeCut();
+  await stop();
+  expect([doubt, cut.groups.byTopic.get("debits")?.[0]?.offset, await torn([cut])]).toEqual([undefined, 1, 0]);
+});

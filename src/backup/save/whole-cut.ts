@@ -10,7 +10,7 @@ import type { Transfer } from "../transfer.ts";
 import { orFailure } from "./attempts.ts";
 import { isComplete, takeCut, type Cut } from "./cut.ts";
 import { findBehindOpen } from "./open-transactions.ts";
-import { rereadOffsets } from "./paused-offsets.ts";
+import { listGroupsToReread, rereadOffsets, type GroupsToReread } from "./paused-offsets.ts";
 import { readTopology, type Topology } from "./topology.ts";
 
 export interface WholeCut {
@@ -29,6 +29,8 @@ interface Doubt {
 const ATTEMPTS_MAX = 3;
 const REST_MS = PAUSE_REST_FACTOR * PAUSE_MS_MAX;
 const PAUSE_ID_MAX = 0x7fff_ffff;
+/** Four for the last commit and its markers if the brokers are that far apart too, three to read and resume, and a spare one. */
+const ROUND_TRIPS_AFTER_DRAINING = 8;
 const CHANGED: Doubt = { doubt: "topics or leaders changed while transactions were paused" };
 
 const REFUSALS: Record<Exclude<PauseReply["outcome"], "quiet">, string> = {
@@ -61,7 +63,8 @@ async function moveIntoPause(transfer: Transfer, earlier: Cut): Promise<Cut | Do
   const { silent } = earlier.topology;
   if (silent.length > 0) return { doubt: `broker ${someOf(silent)} does not respond` };
   const leaders = leadersOf(transfer, earlier.topology);
-  const paused = await whilePaused(client, () => reread(transfer, earlier));
+  const groups = await listGroupsToReread(transfer);
+  const paused = await whilePaused(client, () => reread(transfer, earlier, groups));
   if ("doubt" in paused) return paused;
   const { cut, replies } = paused;
 
@@ -86,16 +89,19 @@ async function whilePaused(
   read: () => Promise<Cut>,
 ): Promise<{ cut: Cut; replies: PauseReply[] } | Doubt> {
   const { brokerIds } = client;
-  const id = 1 + client.host.random.below(PAUSE_ID_MAX);
+  const { clock, random } = client.host;
+  const id = 1 + random.below(PAUSE_ID_MAX);
   const askAll = (action: Parameters<typeof sendPause>[2]): Promise<PauseReply[]> =>
     Promise.all(brokerIds.map((broker) => sendPause(client, broker, action)));
+  const sinceMs = clock.monotonicMs();
   // Ending a pause that has not begun delays nobody, and shows whether every broker would take part.
   const probes = await askAll({ endPause: id });
+  const reserveMs = Math.ceil(ROUND_TRIPS_AFTER_DRAINING * (clock.monotonicMs() - sinceMs));
   const unable = refusalOf(probes.filter(({ outcome }) => outcome === "unsupported" || outcome === "denied"));
   if (unable !== undefined) return { ...unable, isLasting: true };
 
   const beginAndRead = async () => {
-    const replies = await askAll({ beginPause: id });
+    const replies = await askAll({ beginPause: id, reserveMs });
     return refusalOf(replies) ?? { cut: await read(), replies };
   };
   const result = await orFailure(beginAndRead());
@@ -110,19 +116,23 @@ function refusalOf(replies: readonly PauseReply[]): Doubt | undefined {
   return undefined;
 }
 
-/** Other producers and consumers go on, so the order matters: groups, high watermarks, last stable offsets. */
-async function reread(transfer: Transfer, earlier: Cut): Promise<Cut> {
+/**
+ * Other producers and consumers go on, so the groups come before the ends. The two kinds of end are pipelined on one
+ * connection. If the high watermark were read later, a record between the two would only make the cut fail.
+ */
+async function reread(transfer: Transfer, earlier: Cut, expected: GroupsToReread): Promise<Cut> {
   const partitions = earlier.topics.flatMap(({ bounds }) => bounds);
   const latest = async (readCommitted: boolean): Promise<number[]> => {
-    const found = await transfer.admin.cluster.offsets(partitions, "latest", { readCommitted, retryTimeoutMs: 0 });
+    const options = { readCommitted, retryTimeoutMs: 0, hasFreshLeaders: true };
+    const found = await transfer.admin.cluster.offsets(partitions, "latest", options);
     return found.map(({ topic, partition, code, offset }) => {
       if (code !== ErrorCode.NONE) throw brokerError(`failed to find the end of ${topic}-${partition}`, code);
       return offset;
     });
   };
-  const groups = await rereadOffsets(transfer, earlier.groups);
-  const highWatermarks = (await latest(false)).values();
-  const ends = (await latest(true)).values();
+  const groups = await rereadOffsets(transfer, earlier.groups, expected);
+  const [uncommitted, committed] = await Promise.all([latest(false), latest(true)]);
+  const [highWatermarks, ends] = [uncommitted.values(), committed.values()];
   const topics = earlier.topics.map((topic) => ({
     ...topic,
     bounds: topic.bounds.map((one) => ({

@@ -1,6 +1,7 @@
 import type { Decoded } from "../../codec/schema.ts";
 import { must } from "../../lib/assert.ts";
 import type { Long } from "../../lib/bytes/long.ts";
+import { batchesOf } from "../../lib/collections/lists.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { offsetCommit } from "../protocol/messages/offset-commit.ts";
 import { offsetFetch } from "../protocol/messages/offset-fetch.ts";
@@ -125,12 +126,13 @@ export async function fetchAllOffsetsAt(
   groupIds: readonly string[],
 ): Promise<Map<string, PartitionOffset[]>> {
   const found = new Map<string, PartitionOffset[]>();
-  for (let at = 0; at < groupIds.length; at += GROUPS_PER_REQUEST) {
-    const groups = groupIds.slice(at, at + GROUPS_PER_REQUEST).map((groupId) => ({ groupId, topics: null }));
+  const requests = Array.from(batchesOf(groupIds, GROUPS_PER_REQUEST), async (some) => {
+    const groups = some.map((groupId) => ({ groupId, topics: null }));
     const request = { groupId: "", topics: [], groups, requireStable: false };
     const { response } = await client.send(broker, offsetFetch, () => request, { versions: { first: SEVERAL_GROUPS } });
     for (const result of response.groups) found.set(result.groupId, fetchedOffsets(result.groupId, result));
-  }
+  });
+  await Promise.all(requests);
   return found;
 }
 

@@ -83,6 +83,7 @@ export const PauseTag = {
   pauseOutcome: 10_002,
   pausedPartitions: 10_003,
   openProducers: 10_004,
+  reserveMs: 10_005,
 } as const;
 
 /**

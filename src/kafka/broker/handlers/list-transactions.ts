@@ -60,10 +60,10 @@ function requiredActions(request: Request): Action[] {
 
 async function changePause(
   transactions: TransactionCoordinator,
-  { beginPause, endPause }: Request,
+  { beginPause, endPause, reserveMs }: Request,
 ): Promise<Input<typeof listTransactions.response>> {
   const begins = endPause === 0;
-  const outcome = begins ? await transactions.beginPause(beginPause) : transactions.endPause(endPause);
+  const outcome = begins ? await transactions.beginPause(beginPause, reserveMs) : transactions.endPause(endPause);
   const response = {
     errorCode: ErrorCode.NONE,
     unknownStateFilters: [],

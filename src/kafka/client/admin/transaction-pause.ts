@@ -19,7 +19,7 @@ const TIMEOUT_MS = 5000;
 export async function sendPause(
   client: KafkaClient,
   broker: number,
-  action: { readonly beginPause: number } | { readonly endPause: number },
+  action: { readonly beginPause: number; readonly reserveMs?: number } | { readonly endPause: number },
 ): Promise<PauseReply> {
   // A broker that skips the tagged fields lists nothing for this state.
   const request = { stateFilters: ["Dead"], producerIdFilters: [], ...action };

@@ -10,6 +10,7 @@ interface Pausable {
 
 /** An older transaction is unlikely to end soon, so a pause does not wait for it. */
 const YOUNG_MS_MAX = 2000;
+const DRAIN_MS_MIN = 300;
 const DRAIN_MS_MAX = 700;
 const CHECK_MS = 2;
 /** Clients derive their own timeouts from the transaction's, so a delay takes only this part of it. */
@@ -31,18 +32,23 @@ export class Pause<Entry extends Pausable> {
   hasMoved = false;
   readonly #active: () => Entry[];
   readonly #startMs: number;
+  readonly #drainMs: number;
   #endMs: number;
   #checkMs: number;
   #phase: "draining" | "settling" | "quiet" = "draining";
   /** What the phase still waits for. */
   #awaited: Entry[];
 
-  /** `active` lists the ids that have an open transaction or an unreplicated record. */
-  constructor(options: { id: number; ticket: number; active: () => Entry[] }, now: Now) {
+  /**
+   * `active` lists the ids that have an open transaction or an unreplicated record. `reserveMs` is how much of the pause
+   * the backup expects to need after the draining phase.
+   */
+  constructor(options: { id: number; ticket: number; active: () => Entry[]; reserveMs: number }, now: Now) {
     this.id = options.id;
     this.ticket = options.ticket;
     this.#active = options.active;
     this.#startMs = now.ms;
+    this.#drainMs = Math.max(DRAIN_MS_MIN, Math.min(DRAIN_MS_MAX, PAUSE_MS_MAX - options.reserveMs));
     this.#checkMs = now.ms;
     this.#endMs = now.ms + PAUSE_MS_MAX;
     const isYoung = (value: StoredTransaction): boolean => now.wallMs - value.startWallMs < YOUNG_MS_MAX;
@@ -84,7 +90,7 @@ export class Pause<Entry extends Pausable> {
   advance(now: Now): void {
     this.#checkMs = now.ms + CHECK_MS;
     if (this.#phase === "draining") {
-      if (this.#awaits(isOpen) && now.ms < this.#startMs + DRAIN_MS_MAX) return;
+      if (this.#awaits(isOpen) && now.ms < this.#startMs + this.#drainMs) return;
       this.#phase = "settling";
       this.#awaited = this.#active();
     }

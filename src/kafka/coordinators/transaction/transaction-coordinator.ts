@@ -163,9 +163,9 @@ export class TransactionCoordinator {
   }
 
   /** See `Pause`. Resolves once it is quiet or has failed. */
-  beginPause(id: number): Promise<PauseOutcome> {
+  beginPause(id: number, reserveMs: number): Promise<PauseOutcome> {
     return new Promise((paused) =>
-      this.#driver.submit({ paused }, (ticket, now) => this.#core.beginPause(id, ticket, now)),
+      this.#driver.submit({ paused }, (ticket, now) => this.#core.beginPause(id, ticket, now, reserveMs)),
     );
   }
 

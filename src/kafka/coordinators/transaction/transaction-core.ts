@@ -334,7 +334,7 @@ export class TransactionCore {
   // ---- pauses
 
   /** Settles the ticket with a "paused" effect, once the pause is quiet or has failed. */
-  beginPause(id: number, ticket: number, now: Now): void {
+  beginPause(id: number, ticket: number, now: Now, reserveMs = 0): void {
     const isBusy = this.#pause !== undefined || now.ms < this.#restUntilMs;
     if (isBusy || this.isLoading) {
       this.effects.push({ kind: "paused", ticket, outcome: isBusy ? "busy" : "moved" });
@@ -342,7 +342,7 @@ export class TransactionCore {
     }
     const active = (): Entry[] =>
       [...this.#homes.values()].flatMap(({ open }) => [...open]).concat([...this.#byToken.values()]);
-    this.#pause = new Pause({ id, ticket, active }, now);
+    this.#pause = new Pause({ id, ticket, active, reserveMs }, now);
     this.#advancePause(now);
   }
 

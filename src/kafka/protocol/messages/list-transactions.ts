@@ -24,6 +24,7 @@ export const listTransactionsRequest = message(
     transactionalIdPattern: string("2+", { nullable: "2+", default: null }),
     beginPause: int32("0+", { tag: PauseTag.beginPause, default: 0 }),
     endPause: int32("0+", { tag: PauseTag.endPause, default: 0 }),
+    reserveMs: int32("0+", { tag: PauseTag.reserveMs, default: 0 }),
   },
 );
 
