@@ -23,6 +23,8 @@ export interface Outcome extends RunResult {
   readonly runs: readonly string[];
   readonly restores: number;
   readonly prunedRecords: number;
+  /** How many runs were not whole, after one that was. */
+  readonly tornRuns: number;
 }
 
 export function runBackups(seed: string, options: RunOptions<FaultKind> = {}): Promise<Outcome> {
@@ -84,5 +86,8 @@ async function run(seed: string, { print, onEvent, ...part }: RunOptions<FaultKi
   checkFloors({ plan, injected: faults.injected, work: done }, part);
   const runs = operator.runs.map(({ ending }) => ending);
   const prunedRecords = operator.runs.reduce((sum, { pruned }) => sum + (pruned?.records ?? 0), 0);
-  return { hash: world.hash, events: world.events, endedMs: world.nowMs, runs, restores, prunedRecords };
+  const tornRuns = operator.runs.filter(
+    ({ isWhole }, index, all) => isWhole !== true && all.slice(0, index).some((one) => one.isWhole === true),
+  ).length;
+  return { hash: world.hash, events: world.events, endedMs: world.nowMs, runs, restores, prunedRecords, tornRuns };
 }

@@ -28,6 +28,7 @@ interface Restored {
   readonly groups: readonly string[];
   readonly copiers: readonly PartitionOffset[];
   readonly isCompacted: boolean;
+  readonly hasWholeCut: boolean;
 }
 
 const TIMEOUT_MS = 10_000;
@@ -39,6 +40,7 @@ const TIMEOUT_MS = 10_000;
  * 3. A complete run has all that was committed before it began, and `--check` agrees with the run.
  * 4. Whatever the copiers' restored group has passed has its copy.
  * 5. Pruning takes only records that the cluster has deleted.
+ * 6. Once a run was whole, the backup has a cut with all that this run had, whole transactions and exact offsets.
  */
 export async function checkRestores(
   seed: string,
@@ -46,6 +48,7 @@ export async function checkRestores(
   runs: readonly BackupRun[],
 ): Promise<number> {
   let earlier: Restored | undefined;
+  let lastWhole: BackupRun | undefined;
   let restores = 0;
   for (const [index, run] of runs.entries()) {
     const hasManifest = run.disk.some(({ path }) => path === `${DIRECTORY}/${MANIFEST}`);
@@ -75,6 +78,13 @@ export async function checkRestores(
     }
     if (run.ending === "incomplete" && now.problems.length === 0)
       verify("a check repeats a run's problems", run.messages[0]);
+    if (run.isWhole === true && run.ending === "complete") lastWhole = run;
+    if (now.hasWholeCut) {
+      const cut = await restoreInNewCluster(seed, history, run, true);
+      verify("a whole cut is whole", misplaced(history, cut) ?? torn(history, cut) ?? skipped(cut) ?? repeated(cut));
+      const records = lastWhole?.records.filter(({ topic }) => topic !== TABLE.topic) ?? [];
+      verify("the last whole cut survives", lacking(cut, { records, groups: [], isCompacted: false }));
+    } else if (lastWhole !== undefined) verify("the last whole cut survives", "there is none");
     earlier = now;
     restores++;
   }
@@ -105,6 +115,26 @@ function skipped({ records, copiers }: Restored): string | undefined {
   return lost && `the copiers are past ${lost.id}, which has no copy`;
 }
 
+/** Compaction removes records from the table, so it shows only which transactions must be there. */
+function torn(history: TransactionHistory, { records }: Restored): string | undefined {
+  const restored = new Set([...records.values()].flat());
+  const begun = new Set(Array.from(restored, ({ transaction }) => transaction));
+  const missing = [...LEDGER, COPIES]
+    .flatMap((at) => history.committed(at))
+    .find((one) => begun.has(one.transaction) && !restored.has(one));
+  return missing && `${missing.id} is missing from its transaction`;
+}
+
+function repeated({ records, copiers }: Restored): string | undefined {
+  const copied = new Set(records.get(COPIES)?.map(({ source }) => source));
+  const ahead = LEDGER.flatMap((at) => {
+    const offset = copiers.find(({ partition }) => partition === at.partition)?.offset ?? 0;
+    return records.get(at)?.slice(Number(offset)) ?? [];
+  });
+  const twice = ahead.find(({ id }) => copied.has(id));
+  return twice && `the copiers would copy ${twice.id} again`;
+}
+
 function lacking(
   now: Restored,
   wanted: Pick<BackupRun, "records" | "groups"> & Pick<Restored, "isCompacted">,
@@ -117,7 +147,12 @@ function lacking(
   return missing && `${missing} is missing`;
 }
 
-async function restoreInNewCluster(seed: string, history: TransactionHistory, { disk }: BackupRun): Promise<Restored> {
+async function restoreInNewCluster(
+  seed: string,
+  history: TransactionHistory,
+  { disk }: BackupRun,
+  wholeTransactions = false,
+): Promise<Restored> {
   const world = new World({ seed, expected: () => false });
   const brokerSettings = [
     "offsets.topic.num.partitions=1",
@@ -136,7 +171,9 @@ async function restoreInNewCluster(seed: string, history: TransactionHistory, { 
   restoreDisk(node, disk);
   node.start();
   await world.run({ until: () => cluster.running(1) !== undefined, withinMs: TIMEOUT_MS });
-  return world.settle(restoreAndRead(adminOf(kafkaClient(cluster, node, "restore"), TIMEOUT_MS), history));
+  return world.settle(
+    restoreAndRead(adminOf(kafkaClient(cluster, node, "restore"), TIMEOUT_MS), history, wholeTransactions),
+  );
 }
 
 async function readPartition({ client }: Admin, at: TopicPartition): Promise<readonly ConsumedRecord[]> {
@@ -146,10 +183,18 @@ async function readPartition({ client }: Admin, at: TopicPartition): Promise<rea
   return readFetched({ ...at, bytes, from: 0, aborted: undefined }).records;
 }
 
-async function restoreAndRead(admin: Admin, history: TransactionHistory): Promise<Restored> {
+async function restoreAndRead(
+  admin: Admin,
+  history: TransactionHistory,
+  wholeTransactions: boolean,
+): Promise<Restored> {
   const options = { directory: DIRECTORY, timeoutMs: TIMEOUT_MS };
-  const { problems } = await checkBackup(admin.client.host, options);
-  const result = await restore(admin, { ...options, allowIncomplete: problems.length > 0 });
+  const { problems, wholeCut } = await checkBackup(admin.client.host, options);
+  const result = await restore(admin, {
+    ...options,
+    wholeTransactions,
+    allowIncomplete: wholeTransactions || problems.length > 0,
+  });
   if (result.problems.length > 0) throw new Violation("a backup can be restored", result.problems.join(" "));
   const records = new Map<TopicPartition, Written[]>();
   for (const at of PARTITIONS.filter((one) => admin.client.partition(one) !== undefined)) {
@@ -162,6 +207,7 @@ async function restoreAndRead(admin: Admin, history: TransactionHistory): Promis
   const table = (await readSettings(admin, [TABLE.topic])).get(TABLE.topic);
   return {
     problems: problems.map(problemLine),
+    hasWholeCut: wholeCut !== undefined,
     records,
     groups: (await admin.groups.list()).map(({ groupId }) => groupId).filter((group) => !isEndsGroup(group)),
     expiring: (await readPartition(admin, EXPIRING)).map(({ value }) => String(value)),

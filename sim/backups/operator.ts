@@ -26,6 +26,8 @@ export interface BackupRun {
   readonly groups: readonly string[];
   /** The values of the expiring topic that were written before it began, and that nobody had asked to delete by its end. */
   readonly undeleted: readonly string[];
+  /** Whether it reported whole transactions. */
+  readonly isWhole?: boolean | undefined;
   readonly pruned?: Pruned | undefined;
   /** What it left. */
   readonly disk: DiskCopy;
@@ -95,10 +97,16 @@ export class BackupOperator {
     const written = this.#expiring.undeleted;
     const admin = adminOf(kafkaClient(cluster, node, `backup-${this.runs.length}`, timeoutMs), timeoutMs);
     const bytesPerSecond = this.#draws.pick([undefined, undefined, 5000]);
-    let result: Pick<BackupRun, "ending" | "messages" | "pruned"> = { ending: "interrupted", messages: [] };
-    backUp(admin, { directory: DIRECTORY, timeoutMs, bytesPerSecond, keepMs: KEEP_MS }).then(
-      ({ problems, pruned }) =>
-        (result = { ending: problems.length === 0 ? "complete" : "incomplete", messages: problems, pruned }),
+    const wholeTransactions = this.runs.length % 3 !== 2;
+    let result: Pick<BackupRun, "isWhole" | "ending" | "messages" | "pruned"> = { ending: "interrupted", messages: [] };
+    backUp(admin, { directory: DIRECTORY, timeoutMs, bytesPerSecond, keepMs: KEEP_MS, wholeTransactions }).then(
+      ({ problems, pruned, transactions }) =>
+        (result = {
+          ending: problems.length === 0 ? "complete" : "incomplete",
+          messages: problems,
+          pruned,
+          isWhole: transactions?.whole,
+        }),
       (error: unknown) => {
         if (isOperational(error)) result = { ending: "failed", messages: [toError(error).message] };
         else this.#harness.fail(toError(error));

@@ -19,7 +19,7 @@ import { filesToVisit, visitBatches, type BatchVisitor, type PartitionVisitor } 
 import { allFilesOf, bytesIn, recordsIn } from "./format/snapshots.ts";
 import { fragmentLine, deferredOffsetsLine, possibleLosses } from "./losses.ts";
 import { currentFragments } from "./unfinished-restores.ts";
-import { transactionsOf, type Transactions } from "./transactions.ts";
+import { summarizeWholeCut, transactionsOf, type Transactions, type WholeCutSummary } from "./transactions.ts";
 import { Meter, type TransferOptions } from "./transfer.ts";
 
 /** Reads a backup from end to end, without a cluster. */
@@ -46,6 +46,7 @@ export interface CheckResult {
   readonly backup?: BackupSummary;
   /** Missing if it has no transactional records. */
   readonly transactions?: Transactions;
+  readonly wholeCut?: WholeCutSummary | undefined;
   readonly problems: readonly FileProblem[];
   /** What the backup may lack, although its runs copied all that they could find. */
   readonly notices: readonly string[];
@@ -69,6 +70,7 @@ export async function checkBackup(host: Host, options: CheckOptions): Promise<Ch
   return {
     backup: summaryOf(manifest),
     ...(scan.hasTransactions && { transactions: transactionsOf(manifest) }),
+    wholeCut: summarizeWholeCut(manifest, host.clock.wallMs()),
     problems: [...problems, ...scan.problems],
     notices: [...possibleLosses(manifest, copies), ...copies.flatMap(retiredLine)],
   };

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { backupClusters } from "../../test/support/simulated/backup-clusters.ts";
 import { diskUse } from "../../test/support/simulated/disk-use.ts";
 import { deletePartitionRecords } from "../admin/partitions.ts";
+import { alterScramUser } from "../kafka/client/admin/scram-users.ts";
 import { joinGroup } from "../kafka/protocol/messages/join-group.ts";
 import { prepareMetrics, renderMetrics } from "../lib/metrics.ts";
 import { encodeJson, requireManifest } from "../backup/format/manifest.ts";
@@ -206,4 +207,57 @@ test("writes no unverified file if the topic is deleted while the backup is read
   expect(await world.settle(running)).toMatchObject(failure("ERR_RESTORE", "t-0 lost records"));
   await target.succeed("restore /b");
   expect(await target.values("t")).toBe("a b a b a b");
+});
+
+test("a recreated topic stops alone, and a retention that the source has raised is named", async () => {
+  const { source, target, world, add } = await withStandby();
+  await source.succeed("topics create u --partitions 1");
+  await source.write("u", "old");
+  await add("c");
+  await target.succeed("restore /b");
+  await source.succeed("topics delete u");
+  await source.succeed("topics alter t --set retention.ms=-1");
+  await world.run({ forMs: 1000 });
+  await source.succeed("topics create u --partitions 1");
+  await source.write("u", "new");
+  await add("d");
+  const result = await target.odradek("restore /b");
+  for (const text of ["Topic u was not restored", "Topic t deletes records here"])
+    expect(result).toMatchObject(failure(1, text));
+  expect([await target.values("t"), await target.values("u")]).toEqual(["a b c d", "old"]);
+
+  await target.succeed("topics delete u");
+  await target.succeed("topics alter t --set retention.ms=-1");
+  await world.run({ forMs: 1000 });
+  expect((await target.succeed("restore /b")).stderr).not.toContain("deletes records");
+  expect(await target.values("u")).toBe("new");
+});
+
+test("names the access that the source has withdrawn, but not the standby's own", async () => {
+  const settings = ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", "super.users=User:ANONYMOUS"];
+  const { source, target, world } = await backupClusters({ settings });
+  const mechanism = "SCRAM-SHA-256";
+  const setPassword = ({ admin }: typeof source, user: string, password: string) =>
+    world.settle(alterScramUser(admin.client, user, { set: [{ mechanism, password, iterations: 4096 }] }));
+  const feed = async () => {
+    await source.succeed("backup /b --zookeeper zookeeper:2181");
+    const { stderr } = await target.succeed("restore /b --zookeeper zookeeper:2181/target");
+    return stderr.match(/(?<=still has )[^.]+/g);
+  };
+  await source.succeed("topics create t --partitions 1");
+  await source.write("t", "a");
+  for (const user of ["changed", "deleted", "same"]) await setPassword(source, user, "first");
+  await source.succeed("acls add --principal User:same --operation Read --topic t");
+  await setPassword(target, "own", "first");
+  await target.succeed("acls add --principal User:own --operation Read --topic t");
+  expect([await feed(), await feed()]).toEqual([null, null]);
+
+  await setPassword(source, "changed", "second");
+  await world.settle(alterScramUser(source.admin.client, "deleted", { remove: [mechanism] }));
+  await source.succeed("acls remove --principal User:same --yes");
+  expect(await feed()).toEqual([
+    "ACLs that the source has removed: Allow User:same Read on Topic t",
+    "users that the source has deleted: deleted",
+    "passwords that the source has changed: changed",
+  ]);
 });

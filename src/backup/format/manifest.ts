@@ -172,6 +172,28 @@ const topicCopy = z.object({
   ),
 });
 
+const cutPartition = z.extend(z.pick(partitionCopy, { next: true, last: true, sourceStart: true }), {
+  /** Behind the last record. */
+  position: count,
+  /** The last file, as long as it was then. */
+  file: z.optional(recordFile),
+});
+
+const storedCut = z.object({
+  startedMs: count,
+  /** For how long pruning has left out topics to keep the cut, as it counts time. */
+  sparedForMs: z.optional(count),
+  problems: z.array(z.string()),
+  /** How many copies of topics the backup had. */
+  copies: count,
+  /** The copies that were current. */
+  topics: z.array(
+    z.extend(z.pick(topicCopy, { number: true, groups: true, zookeeperGroups: true }), {
+      partitions: z.array(cutPartition),
+    }),
+  ),
+});
+
 export const aclSchema = z.object({
   resourceType: z.enum(namesOf(RESOURCE_TYPE_CODES)),
   name: z.string(),
@@ -205,6 +227,8 @@ const manifestSchema = z.object({
   misdatedVersions: z.optional(z.array(count)),
   /** Whether the current copies are known to end between transactions, and otherwise why not. A run of 0.7.0 drops it. */
   transactions: z.optional(z.object({ whole: z.boolean(), reason: z.optional(z.string()) })),
+  /** Where the last run with whole transactions ended. A run of 0.9.0 or earlier, which might prune its files, drops it. */
+  wholeCut: z.optional(storedCut),
   topics: z.array(topicCopy),
   users: z.array(z.object({ name: z.string(), copied: z.boolean() })),
   acls: z.array(aclSchema),
@@ -259,6 +283,8 @@ export type OffsetSpan = z.infer<typeof offsetSpan>;
 export type Snapshot = z.infer<typeof snapshot>;
 export type PartitionCopy = z.infer<typeof partitionCopy>;
 export type TopicCopy = z.infer<typeof topicCopy>;
+export type CutPartition = z.infer<typeof cutPartition>;
+export type StoredCut = z.infer<typeof storedCut>;
 export type GroupConfig = z.infer<typeof groupConfig>;
 export type Manifest = z.infer<typeof manifestSchema>;
 export type MetadataVersion = z.infer<typeof versionSchema>;

@@ -1,5 +1,5 @@
 import { assert } from "../../lib/assert.ts";
-import type { Manifest, PartitionCopy, RecordFile } from "../format/manifest.ts";
+import type { Manifest, PartitionCopy, RecordFile, TopicCopy } from "../format/manifest.ts";
 import { recordsIn } from "../format/snapshots.ts";
 import { prunableBefore, type Prunable } from "./plan.ts";
 
@@ -10,11 +10,15 @@ import { prunableBefore, type Prunable } from "./plan.ts";
 
 const DAY_MS = 86_400_000;
 
+/** A long pause may be a clock that has jumped. */
+export function countedMs(elapsedMs: number, keepMs = 0): number {
+  const stepMsMax = Math.max(DAY_MS, Math.ceil(keepMs / 4));
+  return Math.min(Math.max(0, elapsedMs), stepMsMax);
+}
+
 /** Adds the time since the run before to the snapshots, and to the files that are gone from the source. Only for a complete run. */
 export function ageFiles(copies: readonly Prunable[], elapsedMs: number, keepMs = 0): void {
-  // A long pause may be a clock that has jumped.
-  const stepMsMax = Math.max(DAY_MS, Math.ceil(keepMs / 4));
-  const stepMs = Math.min(Math.max(0, elapsedMs), stepMsMax);
+  const stepMs = countedMs(elapsedMs, keepMs);
   for (const prunable of copies) {
     const canExpire = prunable.kind !== "nothing";
     for (const [number, partition] of prunable.copy.partitions.entries()) {
@@ -30,14 +34,12 @@ export function ageFiles(copies: readonly Prunable[], elapsedMs: number, keepMs 
 
 /** Takes the files that have been gone for `keepMs` out of the manifest. */
 export function dropExpired(manifest: Manifest, copies: readonly Prunable[], keepMs: number): void {
-  const isExpired = ({ goneForMs }: RecordFile): boolean => goneForMs !== undefined && goneForMs >= keepMs;
   for (const prunable of copies) {
     const { kind, copy: topic } = prunable;
-    const files = topic.partitions.flatMap((partition) => partition.files);
     if (kind === "obsolete-records")
       for (const [number, partition] of topic.partitions.entries())
-        dropFromStart(partition, prunableBefore(prunable, number), isExpired);
-    else if (kind === "whole-copy" && files.length > 0 && files.every(isExpired)) {
+        dropFromStart(partition, prunableBefore(prunable, number), keepMs);
+    else if (kind === "whole-copy" && isCopyExpired(topic, keepMs)) {
       topic.prunedMs = manifest.startedMs;
       topic.groups = [];
       topic.zookeeperGroups = undefined;
@@ -51,11 +53,27 @@ export function endsBefore({ files, next }: PartitionCopy, index: number, offset
   return (files[index + 1]?.offset ?? next) <= offset;
 }
 
-/** The last file stays, because the next run recognizes the partition by its last record. */
-function dropFromStart(partition: PartitionCopy, start: number, isExpired: (file: RecordFile) => boolean): void {
+function isExpired({ goneForMs }: RecordFile, keepMs: number): boolean {
+  return goneForMs !== undefined && goneForMs >= keepMs;
+}
+
+export function isCopyExpired({ partitions }: TopicCopy, keepMs: number): boolean {
+  const files = partitions.flatMap((partition) => partition.files);
+  return files.length > 0 && files.every((file) => isExpired(file, keepMs));
+}
+
+/** How many of the first files may go. The last file stays, because the next run recognizes the partition by its last record. */
+export function expiredFiles({ files }: PartitionCopy, keepMs: number): number {
+  return Math.max(
+    0,
+    files.findIndex((file) => file === files.at(-1) || !isExpired(file, keepMs)),
+  );
+}
+
+function dropFromStart(partition: PartitionCopy, start: number, keepMs: number): void {
   const { files, prunedRecords = 0 } = partition;
-  const firstKept = files.findIndex((file) => file === files.at(-1) || !isExpired(file));
-  if (firstKept <= 0) return;
+  const firstKept = expiredFiles(partition, keepMs);
+  if (firstKept === 0) return;
   assert(endsBefore(partition, firstKept - 1, start), "the source has none of the pruned records");
   const dropped = files.splice(0, firstKept);
   const first = prunedRecords + recordsIn(dropped);

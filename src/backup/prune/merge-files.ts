@@ -4,12 +4,14 @@ import { must } from "../../lib/assert.ts";
 import {
   partitionDirectory,
   recordFilePath,
+  type Manifest,
   type PartitionCopy,
   type RecordFile,
   type TopicCopy,
 } from "../format/manifest.ts";
 import { readRecordFile, visitBatches } from "../format/record-files.ts";
 import { bytesIn, mayGrow, recordsIn } from "../format/snapshots.ts";
+import { cutPartitions } from "../format/whole-cut.ts";
 import { FILE_BYTES } from "../save/store.ts";
 import type { Transfer } from "../transfer.ts";
 import { reportFailure } from "./failures.ts";
@@ -22,13 +24,15 @@ const FILES_PER_MERGE = 32;
 /** Merged files are uploaded again, so a run merges little more than twice what it has copied. Returns whether it merged any. */
 export async function mergeFiles(
   transfer: Transfer,
+  manifest: Manifest,
   copies: readonly TopicCopy[],
   copiedBytes: number,
 ): Promise<boolean> {
+  const cut = cutPartitions(manifest);
   let mergedBytes = 0;
   for (const topic of copies.filter(({ retiredMs }) => retiredMs === undefined))
     for (const [index, partition] of topic.partitions.entries()) {
-      const files = filesToMerge(partition);
+      const files = filesToMerge(partition, cut.get(topic.number)?.[index]?.file);
       if (files.length === 0 || mergedBytes > 2 * copiedBytes) continue;
       mergedBytes += bytesIn(files);
       try {
@@ -49,13 +53,13 @@ export async function mergeFiles(
   return mergedBytes > 0;
 }
 
-/** The first small neighbours that make a full file. Files that await pruning stay apart. */
-function filesToMerge(partition: PartitionCopy): RecordFile[] {
+/** The first small neighbours that make a full file. Files that await pruning stay apart, and so does the last of the whole cut. */
+function filesToMerge(partition: PartitionCopy, lastOfCut: RecordFile | undefined): RecordFile[] {
   const { files, sourceStart = 0 } = partition;
   let neighbours: RecordFile[] = [];
   for (const file of files.slice(0, -1)) {
     const isMergeable = file.bytes < SMALL_BYTES && file.offset >= sourceStart && mayGrow(partition, file);
-    neighbours = isMergeable ? [...neighbours, file] : [];
+    neighbours = isMergeable && file.offset !== lastOfCut?.offset ? [...neighbours, file] : [];
     if (neighbours.length === FILES_PER_MERGE || bytesIn(neighbours) >= FILE_BYTES) return neighbours;
   }
   return [];

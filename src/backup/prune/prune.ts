@@ -8,6 +8,7 @@ import {
   recordFilePath,
   type RecordFile,
   type PartitionCopy,
+  type TopicCopy,
 } from "../format/manifest.ts";
 import { heldListName, isHeldListName } from "../format/held-lists.ts";
 import { visitBatches } from "../format/record-files.ts";
@@ -17,13 +18,14 @@ import type { Remote } from "../remote/remote.ts";
 import type { TopicConfigs } from "../save/configs.ts";
 import type { Store, Upkeep } from "../save/store.ts";
 import type { Transfer } from "../transfer.ts";
-import { dropExpired } from "./expiry.ts";
+import { countedMs, dropExpired } from "./expiry.ts";
 import { dropDamagedSnapshot, reportFailure } from "./failures.ts";
 import { missingSpans } from "./holds.ts";
 import { mergeFiles } from "./merge-files.ts";
 import { prunableBefore, type PruningPlan } from "./plan.ts";
 import { proveSnapshot } from "./prove-snapshot.ts";
 import { matureSnapshot, snapshotsToKeep } from "./snapshot-rules.ts";
+import { spareWholeCut } from "./spare-cut.ts";
 import { takeSnapshots } from "./take-snapshots.ts";
 
 export interface Pruned {
@@ -37,6 +39,8 @@ interface CompleteRun extends Upkeep {
   readonly plan: PruningPlan;
   readonly configs: TopicConfigs;
   readonly copiedBytes: number;
+  /** Since the run before. */
+  readonly elapsedMs: number;
 }
 
 /** Keeps the backup's size and its number of files in line with the source. Prunes first, because the rest needs space. */
@@ -46,7 +50,7 @@ export async function shrink(run: CompleteRun): Promise<Pruned | undefined> {
   const pruned = keepMs === undefined ? undefined : await prune(run, keepMs);
   const hasSnapshots =
     keepMs !== undefined && (await takeSnapshots(transfer, store, plan, run.configs, run.beforeSnapshots));
-  const hasMerged = remote !== undefined && (await mergeFiles(transfer, copies, run.copiedBytes));
+  const hasMerged = remote !== undefined && (await mergeFiles(transfer, store.manifest, copies, run.copiedBytes));
   if (hasSnapshots || hasMerged) {
     await store.checkpoint();
     await deleteUnlistedFiles(transfer.host.disk, store);
@@ -61,8 +65,16 @@ async function prune(run: CompleteRun, keepMs: number): Promise<Pruned> {
   const before = contentsOf(manifest);
   await proveSnapshots(run);
   if (!plan.isPostponed) {
-    await replaceWithSnapshots(run, keepMs);
-    dropExpired(manifest, plan.copies, keepMs);
+    const { copies, notice } = spareWholeCut(manifest, plan.copies, {
+      keepMs,
+      stepMs: countedMs(run.elapsedMs, keepMs),
+    });
+    if (notice !== undefined) {
+      transfer.notice(notice);
+      await store.checkpoint();
+    }
+    await replaceWithSnapshots(run, new Set(copies.map(({ copy }) => copy)), keepMs);
+    dropExpired(manifest, copies, keepMs);
   }
   for (const partition of plan.copies.flatMap(({ copy }) => copy.partitions))
     partition.snapshots &&= snapshotsToKeep(partition, keepMs);
@@ -93,11 +105,15 @@ async function proveSnapshots({ transfer, store, plan }: CompleteRun): Promise<v
 }
 
 /** A partition gives up its first files only for a snapshot that is intact, and that the remote has too. */
-async function replaceWithSnapshots({ transfer, store, plan, remote }: CompleteRun, keepMs: number): Promise<void> {
+async function replaceWithSnapshots(
+  { transfer, store, plan, remote }: CompleteRun,
+  allowed: ReadonlySet<TopicCopy>,
+  keepMs: number,
+): Promise<void> {
   let unsent: Set<RecordFile | undefined> | undefined;
   for (const { kind, copy: topic } of plan.copies.filter(({ copy }) => copy.retiredMs === undefined))
     for (const [index, partition] of topic.partitions.entries()) {
-      const mature = kind === "obsolete-records" ? matureSnapshot(partition, keepMs) : undefined;
+      const mature = kind === "obsolete-records" && allowed.has(topic) ? matureSnapshot(partition, keepMs) : undefined;
       const directory = partitionDirectory(store.root, topic, index);
       let isReady = false;
       for (const snapshot of partition.snapshots ?? []) {

@@ -13,13 +13,14 @@ import {
   type TopicCopy,
 } from "../format/manifest.ts";
 import { newestVersion } from "../format/metadata.ts";
+import { lastWholeCut, presentCut } from "../format/whole-cut.ts";
 import { whatIsGone } from "../version-summaries.ts";
 import { fragmentLine, deferredOffsetsLine, heldCopies, holdLines, tombstonesLine } from "../losses.ts";
 import { ageFiles } from "../prune/expiry.ts";
 import { planPruning } from "../prune/plan.ts";
 import { shrink, type Pruned } from "../prune/prune.ts";
 import { currentFragments } from "../unfinished-restores.ts";
-import { NOT_ASKED, type Transactions } from "../transactions.ts";
+import { hasCopiedTransactions, NOT_ASKED, type Transactions } from "../transactions.ts";
 import { Meter, Transfer, type TransferOptions } from "../transfer.ts";
 import { readAccess, updateAccess, type Access } from "./access.ts";
 import { readDynamicConfigs, updateDynamicConfigs } from "./broker-configs.ts";
@@ -28,7 +29,7 @@ import { readConfigs, type TopicConfigs } from "./configs.ts";
 import { Copier, type Work } from "./copy-partition.ts";
 import { takeCut } from "./cut.ts";
 import { readGroupConfigs } from "./group-configs.ts";
-import { stageOffsets } from "./offsets.ts";
+import { dropOversizedCut, stageOffsets } from "./offsets.ts";
 import { Store, type Upkeep } from "./store.ts";
 import { surveyTopics } from "./topics.ts";
 import { correctFutureVersion, keepReplacedVersion, loadStoredVersion } from "./versions.ts";
@@ -75,24 +76,22 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
       brokers.map(({ id }) => id),
       options,
     );
+    const elapsedMs = manifest.startedMs - previousMs;
     const plan = planPruning(manifest, configs.settings.values(), options.topics);
     const isRunComplete = problems.length === 0 && isComplete(manifest);
     if (isRunComplete) {
       manifest.completeMs = oldestVisitMs(manifest, options);
-      ageFiles(plan.copies, manifest.startedMs - previousMs, keepMs);
+      ageFiles(plan.copies, elapsedMs, keepMs);
     }
     await store.checkpoint();
     if (isRunComplete) await options.ageReport?.complete("local", manifest.startedMs);
-    const run = { ...options, transfer, store, plan, configs, copiedBytes: copied.bytes };
+    const run = { ...options, transfer, store, plan, configs, copiedBytes: copied.bytes, elapsedMs };
     const pruned = isRunComplete ? await shrink(run) : undefined;
     const held = heldCopies(manifest, options.topics);
     if (keepMs !== undefined)
       for (const line of held.flatMap((one) => holdLines(one, store.root))) transfer.notice(line);
     await options.ageReport?.reportHolds(held.map(({ copy }) => copy.name));
-    const hasTransactions = manifest.topics.some(({ partitions }) =>
-      partitions.some((copy) => copy.hasTransactions === true),
-    );
-    const transactions = hasTransactions ? manifest.transactions : undefined;
+    const transactions = hasCopiedTransactions(manifest) ? manifest.transactions : undefined;
     return {
       copied,
       pruned,
@@ -124,6 +123,7 @@ async function copyCluster(
   const { disk, clock } = transfer.admin.client.host;
   const stored = await loadStoredVersion(disk, store);
   await correctFutureVersion(disk, store, clock.wallMs());
+  manifest.wholeCut = lastWholeCut(manifest);
   manifest.startedMs = clock.wallMs();
   const zookeeperGroups = await readZooKeeperGroups(transfer, manifest);
   const { cut, doubt } = await takeRequestedCut(transfer, manifest, options);
@@ -151,6 +151,7 @@ async function copyCluster(
   await saveMetadata(transfer, store, stored, access);
   await warnOfHidden(transfer, manifest);
   const acceptOffsets = stageOffsets(transfer, manifest, copies, cut);
+  dropOversizedCut(transfer, manifest);
   const acceptZooKeeperGroups = stageZooKeeperGroups(copies, zookeeperGroups);
   const blocked = cut.blocked.map(({ topic, partition }) => `${topic}-${partition}`);
   if (blocked.length > 0)
@@ -168,6 +169,8 @@ async function copyCluster(
     if (doubt === undefined) {
       const reason = await compactedMeanwhile(transfer, withGaps);
       manifest.transactions = reason === undefined ? { whole: true } : { whole: false, reason };
+      manifest.wholeCut = presentCut(manifest) ?? manifest.wholeCut;
+      dropOversizedCut(transfer, manifest);
     }
   }
   const fragments = currentFragments(manifest).filter((fragment) => copies.includes(fragment));

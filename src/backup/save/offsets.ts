@@ -1,3 +1,4 @@
+import { sumOf } from "../../lib/collections/lists.ts";
 import { counted, sizeText, someOf } from "../../lib/text/wording.ts";
 import type { GroupOffset, Manifest, TopicCopy } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
@@ -56,6 +57,18 @@ export function stageOffsets(
   return () => {
     for (const { copy, accepted } of staged) copy.groups = accepted;
   };
+}
+
+/** The last whole cut has offsets of its own, which must not crowd out the newest. */
+export function dropOversizedCut(transfer: Transfer, manifest: Manifest): void {
+  const { topics, wholeCut } = manifest;
+  if (wholeCut === undefined) return;
+  if (sumOf([...topics, ...wholeCut.topics], ({ groups }) => sumOf(groups, charsOf)) <= OFFSETS_CHARS_MAX) return;
+  manifest.wholeCut = undefined;
+  transfer.notice(
+    "The groups' offsets are too many to store twice, so an interrupted run leaves no cut with whole transactions. " +
+      "Delete unused groups.",
+  );
 }
 
 function warnOfOlderTopics(transfer: Transfer, manifest: Manifest, copies: readonly TopicCopy[]): void {

@@ -4,7 +4,7 @@ import { listVersions } from "../../backup/version-summaries.ts";
 import { keepWarning } from "../../backup/prune/keep-warning.ts";
 import { uploadLocked, type Uploaded } from "../../backup/remote/upload.ts";
 import { backUp, type BackupResult } from "../../backup/save/backup.ts";
-import { transactionsLine } from "../../backup/transactions.ts";
+import { transactionsLine, wholeCutLine } from "../../backup/transactions.ts";
 import { absolutePath } from "../../host/real/system.ts";
 import { counted, sizeText } from "../../lib/text/wording.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
@@ -79,6 +79,7 @@ export async function check(path: string, options: BackupArguments, io: AdminIo)
   else {
     if (found !== undefined) io.out(summaryText(found));
     if (result.transactions !== undefined) io.out(transactionsLine(result.transactions));
+    if (result.wholeCut !== undefined) io.out(wholeCutLine(result.wholeCut));
     for (const problem of problems) io.out(problemLine(problem));
     const state = notices.length === 0 ? "complete" : `complete except for ${counted(notices.length, "notice")}`;
     io.out(ok ? `The backup is ${state}, and its checksums match.` : `Found ${counted(problems.length, "problem")}.`);

@@ -20,6 +20,7 @@ export interface RestoreArguments extends TransferArguments {
   readonly until?: number;
   readonly keepRecords?: boolean;
   readonly allowIncomplete?: boolean;
+  readonly wholeTransactions?: boolean;
   readonly newestOffsets?: boolean;
 }
 
@@ -67,6 +68,7 @@ export function restoreOptionsOf(options: RestoreArguments, common: TransferOpti
     keepRecords: options.keepRecords,
     skipDeleted: options.skipDeleted,
     allowIncomplete: options.allowIncomplete,
+    wholeTransactions: options.wholeTransactions,
     newestOffsets: options.newestOffsets,
     advanceGroups: options.advanceGroups,
   };

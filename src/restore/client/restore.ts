@@ -1,7 +1,7 @@
 import type { Admin } from "../../admin/admin.ts";
 import { forgetEarlierBackups } from "../../backup/age-report.ts";
-import { requireTopics, type Contents } from "../../backup/check.ts";
-import { requireManifest, type Manifest } from "../../backup/format/manifest.ts";
+import type { Contents } from "../../backup/check.ts";
+import type { Manifest } from "../../backup/format/manifest.ts";
 import { Transfer } from "../../backup/transfer.ts";
 import { assert } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
@@ -9,13 +9,16 @@ import { someOf } from "../../lib/text/wording.ts";
 import { adviceOf, describePlan, requireNoRefusal, WAY_TEXTS } from "../plan/describe.ts";
 import { requireRestoredEnds } from "../plan/restored-ends.ts";
 import { planRestore } from "../plan/plan.ts";
+import { feedsStandby } from "../plan/standby.ts";
 import { stepsOf } from "../plan/steps.ts";
 import type { LiveTopic } from "../plan/survey.ts";
 import { selectMetadata } from "../select/metadata.ts";
 import { selectTopics } from "../select/select.ts";
 import type { RestoreOptions, Selection } from "../select/selection.ts";
+import { readSelectedManifest } from "../select/whole-cut.ts";
 import { attempt, sendSettings, sendTopicSteps, sendUsers, type Sending } from "./admin-requests.ts";
 import { executePlan } from "./execute.ts";
+import { warnOfOutdatedAccess } from "./outdated-access.ts";
 import { surveyLiveTopics } from "./survey-losses.ts";
 import { surveyCluster, surveyRestoredEnds } from "./survey.ts";
 
@@ -32,8 +35,7 @@ export interface RestoreResult {
  */
 export async function restore(admin: Admin, options: RestoreOptions): Promise<RestoreResult> {
   const transfer = new Transfer(admin, options);
-  const manifest = await requireManifest(admin.client.host.disk, options.directory);
-  requireTopics(manifest, options);
+  const manifest = await readSelectedManifest(transfer, options);
   const cluster = await admin.cluster.cluster();
   const { selection, live } = await select(transfer, manifest, cluster.clusterId, options);
   const survey = await surveyCluster(transfer, selection, cluster, live);
@@ -42,6 +44,8 @@ export async function restore(admin: Admin, options: RestoreOptions): Promise<Re
   requireRestoredEnds(selection.topics, survey);
   for (const line of describePlan(plan, options.keepRecords === true)) options.onPlan?.(line);
   transfer.report(plan);
+  if (options.topics === undefined && feedsStandby(selection, survey))
+    await warnOfOutdatedAccess(transfer, selection, cluster.clusterId);
 
   const { dryRun = false } = options;
   const sending = { ...selection, transfer, plan, clusterId: cluster.clusterId, validateOnly: dryRun };
@@ -64,7 +68,7 @@ async function select(
     return { selection: await selectMetadata(transfer, manifest, options), live: [] };
   }
   const wantsWholeCopy = [options.untilMs, options.copy, options.newName].some((option) => option !== undefined);
-  const mayRefill = clusterId === manifest.clusterId && !wantsWholeCopy;
+  const mayRefill = clusterId === manifest.clusterId && !wantsWholeCopy && options.wholeTransactions !== true;
   const live = mayRefill ? await surveyLiveTopics(transfer, manifest, options) : [];
   const others = options.topics?.filter((name) => !live.some((topic) => topic.name === name));
   requireRefillOptions(options, live, others ?? []);

@@ -1,9 +1,7 @@
 import { createHash } from "node:crypto";
-import { requireTopics } from "../../backup/check.ts";
 import {
   partitionDirectory,
   recordFilePath,
-  requireManifest,
   type GroupOffset,
   type PartitionCopy,
   type RecordFile,
@@ -17,6 +15,7 @@ import { BATCH_PREFIX_BYTES, batchBaseOffset, batchLeaderEpoch } from "../../kaf
 import { must } from "../../lib/assert.ts";
 import { selectTopics } from "../select/select.ts";
 import { storedOffset, type RestoreOptions, type SelectedTopic, type Selection } from "../select/selection.ts";
+import { readSelectedManifest } from "../select/whole-cut.ts";
 
 /** What the options select of a backup, by the source's offsets. */
 
@@ -51,8 +50,7 @@ export interface DiskSelection {
 
 /** Verifies the selected files. Throws ERR_BACKUP_DAMAGED or ERR_BACKUP_INCOMPLETE. */
 export async function selectFromBackup(reader: BackupReader, options: RestoreOptions): Promise<DiskSelection> {
-  const manifest = await requireManifest(reader.host.disk, options.directory);
-  requireTopics(manifest, options);
+  const manifest = await readSelectedManifest(reader, options);
   const selected = await selectTopics(reader, "keep-offsets", manifest, options);
   const topics: SourceTopic[] = [];
   const hash = createHash("sha256");

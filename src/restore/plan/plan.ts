@@ -1,13 +1,14 @@
 import { POLICIES } from "../../backup/rules/policies.ts";
 import { hasCompaction, type Configs } from "../../backup/topic-configs.ts";
 import { assert } from "../../lib/assert.ts";
-import { sumOf } from "../../lib/collections/lists.ts";
+import { pushAll, sumOf } from "../../lib/collections/lists.ts";
 import { isRetentionSuspended } from "../../marks/suspended-retention.ts";
-import type { Selection } from "../select/selection.ts";
+import type { SelectedTopic, Selection } from "../select/selection.ts";
 import { planAccess } from "./access.ts";
 import { planLiveConfigs, planWrittenTopic } from "./configs.ts";
 import { planDefaults } from "./defaults.ts";
 import { planRefills } from "./refill.ts";
+import { feedsStandby, recreatedLine, retentionWarnings, wasRecreated } from "./standby.ts";
 import { NOTHING_ADDED, type Planning, type PlanStep, type RestorePlan } from "./steps.ts";
 import type { Survey } from "./survey.ts";
 import { conflictOf, matchEarlierRuns, planFills } from "./topics.ts";
@@ -15,7 +16,18 @@ import { conflictOf, matchEarlierRuns, planFills } from "./topics.ts";
 /** Decides, without I/O, what a restore of any kind does. The scenarios in testdata specify it. */
 export function planRestore(selection: Selection, survey: Survey): RestorePlan {
   const { way } = selection;
-  const topics = selection.topics.map((topic) => matchEarlierRuns(survey, topic));
+  const selected = selection.topics.map((topic) => matchEarlierRuns(survey, topic));
+  const conflicts = new Map<SelectedTopic, string>();
+  for (const topic of POLICIES[way].writesRecords ? selected : []) {
+    const conflict = conflictOf(survey, topic);
+    if (conflict !== undefined) conflicts.set(topic, conflict);
+  }
+  const isStandby = feedsStandby(selection, survey);
+  const goesOnWithOthers =
+    isStandby &&
+    conflicts.size < selected.length &&
+    [...conflicts.keys()].every((topic) => wasRecreated(selection, topic));
+  const topics = goesOnWithOthers ? selected.filter((topic) => !conflicts.has(topic)) : selected;
   const all = [...topics, ...survey.live];
   const counts = {
     topics: all.length,
@@ -23,9 +35,7 @@ export function planRestore(selection: Selection, survey: Survey): RestorePlan {
     ...NOTHING_ADDED,
   };
   const forecast = { notices: [], problems: [], counts };
-  const refusals = POLICIES[way].writesRecords
-    ? topics.flatMap((topic) => conflictOf(survey, topic) ?? []).toSorted()
-    : [];
+  const refusals = goesOnWithOthers ? [] : [...conflicts.values()].toSorted();
   const plan: RestorePlan = {
     steps: [],
     refusals,
@@ -36,9 +46,11 @@ export function planRestore(selection: Selection, survey: Survey): RestorePlan {
     forecast,
   };
   if (refusals.length > 0) return plan;
+  for (const [topic, conflict] of conflicts) plan.problems.push(recreatedLine(topic, conflict));
 
   const planning = planDefaults({ ...selection, topics, survey, plan });
   for (const [name, own] of planTopics(planning)) if (isRetentionSuspended(own)) plan.suspended.add(name);
+  if (isStandby) for (const topic of topics) pushAll(plan.notices, retentionWarnings(planning, topic));
   planAccess(planning);
   for (const step of plan.steps) assertOverwritesNothing(survey, step);
   return plan;

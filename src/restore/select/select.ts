@@ -3,7 +3,7 @@ import { readCredentials, type GroupConfig, type Manifest, type TopicCopy } from
 import { metadataAt, versionTimes, type BackupMetadata } from "../../backup/format/metadata.ts";
 import { possibleLosses } from "../../backup/losses.ts";
 import { wasDescribed } from "../../backup/topic-configs.ts";
-import { transactionsLine, transactionsOf } from "../../backup/transactions.ts";
+import { summarizeWholeCut, transactionsLine, transactionsOf, wholeCutLine } from "../../backup/transactions.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
 import { isFragment } from "../../backup/unfinished-restores.ts";
 import { must } from "../../lib/assert.ts";
@@ -67,6 +67,9 @@ export async function selectTopics(
       ? await readCredentials(host.disk, options.directory, manifest).catch(noteDamage(problems))
       : [];
   pushAll(problems, await findFragmentProblems(host, manifest, chosen, options));
+  const mayBeTorn = hasTransactions && !transactionsOf(manifest).whole;
+  const isIncomplete = problems.some(({ kind }) => kind === "incomplete");
+  if (mayBeTorn || isIncomplete) offerWholeCut(reader, manifest, options);
   judge(reader, problems, options);
   for (const line of possibleLosses(manifest, copies)) reader.notice(line);
   const topics = [...selected.values()];
@@ -94,6 +97,12 @@ export async function selectTopics(
   const groupConfigs = selectGroupConfigs(manifest, version, copies, options);
   const access = { users, acls, quotas, groupConfigs, credentials: earlier?.credentials ?? credentials ?? [] };
   return { ...nothing, topics, clusterDefaults, access };
+}
+
+function offerWholeCut(reader: BackupReader, manifest: Manifest, options: RestoreOptions): void {
+  if (options.wholeTransactions === true || options.untilMs !== undefined || options.copy !== undefined) return;
+  const cut = summarizeWholeCut(manifest, reader.host.clock.wallMs());
+  if (cut !== undefined) reader.notice(`${wholeCutLine(cut)} To restore that cut, add --whole-transactions.`);
 }
 
 /** What is known of the backup holds for the restore only if that takes all current copies to their ends. */

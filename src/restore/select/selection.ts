@@ -15,6 +15,8 @@ export interface RestoreOptions extends TransferOptions, CopySelection {
   readonly skipDeleted?: boolean | undefined;
   /** Moves groups without members forwards to the backup's offsets. */
   readonly advanceGroups?: boolean | undefined;
+  /** Takes the records and offsets of the last run whose transactions are whole. */
+  readonly wholeTransactions?: boolean | undefined;
   readonly allowIncomplete?: boolean | undefined;
   /** Takes the offsets that an incomplete run read, instead of those that its records are known to cover. */
   readonly newestOffsets?: boolean | undefined;

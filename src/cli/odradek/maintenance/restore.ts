@@ -49,6 +49,12 @@ export function addRestore(program: Command, directory: string, run: RunAdmin): 
     .option("--skip-deleted", "leave out the records that had been deleted from the source")
     .option("--advance-groups", "move groups without members forwards to the backup's offsets")
     .option("--keep-records", "give the restored topics no retention limits")
+    .addOption(
+      new Option(
+        "--whole-transactions",
+        "restore the last run whose transactions are whole, without later records",
+      ).conflicts(["until", "copy", "newestOffsets", "metadataOnly", ...REFILL_OPTIONS]),
+    )
     .option("--allow-incomplete", "restore what there is of a backup that did not finish")
     .option("--newest-offsets", "give groups their newest offsets, even if the backup lacks what they wrote")
     .addOption(
