@@ -16,6 +16,8 @@ export interface Situation {
   readonly lost: readonly number[];
   /** From a cluster file: the brokers that the cluster is to have. */
   readonly roster?: readonly number[] | undefined;
+  /** From a cluster file: the ids of the hosts that have no broker. */
+  readonly memberOnlyHosts?: readonly number[];
   /** From a cluster file whose hosts have several brokers. A host that is lost stands for those that have no data. */
   readonly hostOf?: HostOf | undefined;
   /** Which cluster to keep, if the disks have records of several. */

@@ -5,6 +5,9 @@ import { readerOf, withNamedFiles } from "../../deploy/adopt/named-files.ts";
 import { planBackupTimer } from "../../deploy/backup-timer/plan.ts";
 import { checkBackupHost } from "../../deploy/backup-timer/preflight.ts";
 import { surveyBackupHost } from "../../deploy/backup-timer/survey.ts";
+import { checkSettings } from "../../deploy/cluster-file/check-settings.ts";
+import type { ClusterSpec } from "../../deploy/cluster-file/spec.ts";
+import { withPresentMembers } from "../../deploy/identity/present-members.ts";
 import { checkWaitingGroups } from "../../deploy/kraft/groups/plan.ts";
 import { surveyWaitingGroups } from "../../deploy/kraft/groups/survey.ts";
 import { checkUpgrade, pointOfNoReturn } from "../../deploy/kraft/preflight.ts";
@@ -23,6 +26,7 @@ import { withRegistries } from "../../deploy/schema-registry/plan.ts";
 import { skippedIds, type Survey } from "../../deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
+import { ConfigError } from "../../lib/config/read.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { installationDirectory } from "../../node/installed/files.ts";
 import { userDownloads } from "./downloads.ts";
@@ -52,7 +56,7 @@ export async function prepareDeploy(
     surveyed ?? surveySite(given, { locks }),
     readUnitTemplates(host.disk, packageRoot),
   ]);
-  const kept = withKeptSettings(given.spec, survey);
+  const kept = withKeptSettings(withCheckedMembers(given, survey), survey);
   const named = await withNamedFiles(kept.spec, survey, readerOf(given.fleet, given.spec));
   const adoption = {
     name: "kept",
@@ -112,6 +116,15 @@ export async function prepareDeploy(
       ];
     },
   };
+}
+
+/** The file was checked with the members of a new cluster, and other hosts may have other settings. Throws a ConfigError. */
+function withCheckedMembers(given: Site, { servers }: Survey): ClusterSpec {
+  const { spec } = withPresentMembers(given, servers);
+  if (spec === given.spec) return spec;
+  const { problems, warnings } = checkSettings(spec);
+  if (problems.length > 0) throw new ConfigError(spec.file, problems);
+  return { ...spec, warnings };
 }
 
 function fingerprintOf(source: Source | undefined): string | undefined {

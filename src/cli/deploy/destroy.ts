@@ -2,6 +2,7 @@ import { expectNoBackups } from "../../deploy/backup-timer/expectation.ts";
 import { placesWithTimer } from "../../deploy/backup-timer/plan.ts";
 import { removeTimerScript } from "../../deploy/backup-timer/scripts.ts";
 import { CONTROLLER } from "../../deploy/cluster-file/spec.ts";
+import { withPresentMembers } from "../../deploy/identity/present-members.ts";
 import { planDestroy, type Removal } from "../../deploy/plan/destroy.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import type { Script } from "../../deploy/remote/script.ts";
@@ -66,7 +67,8 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
       all(removals.map((removal) => changeServer(site, removal.place, action, script(removal))));
     await all(timers.map((place) => changeServer(site, place, "removing the backup timer", removeTimerScript(spec))));
     const hasQuorum = survey.servers.some(({ place }) => isServing(survey.cluster, place));
-    if (timers.length > 0 && hasQuorum && !goesOn) await expectNoBackups(asFound(site, survey.servers), say);
+    if (timers.length > 0 && hasQuorum && !goesOn)
+      await expectNoBackups(asFound(withPresentMembers(site, survey.servers), survey.servers), say);
     // A broker needs ZooKeeper or the controllers to stop cleanly.
     await onAll("stopping the broker", ({ further }) => retireScript(spec, ...further, "kafka"));
     await onAll("stopping the controller", () => retireScript(spec, CONTROLLER));

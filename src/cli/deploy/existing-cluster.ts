@@ -7,11 +7,12 @@ import { servicesFoundOn, type FoundServer } from "../../deploy/adopt/found.ts";
 import { adviceOn } from "../../deploy/adopt/obstacles/advice.ts";
 import { judgeAdoption } from "../../deploy/adopt/obstacles/judge.ts";
 import { byHand, type Obstacle } from "../../deploy/adopt/obstacles/obstacle.ts";
+import { isMemberOnly } from "../../deploy/cluster-file/brokers.ts";
 import { parseClusterFile } from "../../deploy/cluster-file/load.ts";
 import type { ClusterSpec } from "../../deploy/cluster-file/spec.ts";
 import type { Answers } from "../../deploy/cluster-file/template.ts";
 import { releaseText } from "../../deploy/plan/describe.ts";
-import { commonView } from "../../deploy/survey/facts.ts";
+import { commonView, knownBrokerIds } from "../../deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { ConfigError } from "../../lib/config/read.ts";
 import { joined } from "../../lib/text/printable.ts";
@@ -89,6 +90,14 @@ async function checkAllBrokers(site: Site, io: AdminIo): Promise<Obstacle[]> {
   const { cluster } = await surveySite(site, { locks: false });
   const view = commonView(cluster);
   if (view === undefined) io.err("No broker responds, so check yourself that these are all of the cluster's servers.");
+  const stopped = knownBrokerIds(cluster).filter((id) => isMemberOnly(site.spec, id));
+  if (stopped.length > 0)
+    return [
+      byHand(
+        `The cluster has broker ${someOf(stopped)}, but that node runs only ZooKeeper.`,
+        "Start the broker, and name its server in --hosts.",
+      ),
+    ];
   const unlisted = view?.brokers.filter(({ id }) => !site.spec.nodes.some((node) => node.id === id)) ?? [];
   if (unlisted.length === 0) return [];
   const names = someOf(unlisted.map(({ id, address }) => `${id} (${address})`));

@@ -3,9 +3,9 @@ import type { Finding } from "../../admin/finding.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { withBrokerLogin } from "../../deploy/adopt/login.ts";
-import { brokerAddresses, brokersOf } from "../../deploy/cluster-file/brokers.ts";
+import { brokerAddresses, brokersOf, isMemberOnly } from "../../deploy/cluster-file/brokers.ts";
 import { membersOf } from "../../deploy/cluster-file/spec.ts";
-import { haveAllMoved } from "../../deploy/identity/identify.ts";
+import { hasUnits, haveAllMoved } from "../../deploy/identity/identify.ts";
 import { checkInPlace } from "../../deploy/preflight/identity.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import { checkRegistries, probeRegistries } from "../../deploy/schema-registry/health.ts";
@@ -72,7 +72,11 @@ export function withSiteCluster(
 export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
   return withSite(options, io, async (given) => {
     const { checks: preflight, survey, site, security } = await prepareDeploy(given, { locks: false });
-    const canBeAsked = !haveAllMoved(survey) && survey.servers.some(({ facts }) => facts?.units.kafka.isLoaded);
+    const canBeAsked =
+      !haveAllMoved(survey) &&
+      survey.servers.some((visit) =>
+        isMemberOnly(site.spec, visit.place.id) ? hasUnits(visit) : visit.facts?.units.kafka.isLoaded,
+      );
     const surveyOptions = { timeoutMs: options.timeout, thorough: true, waitsForBusy: true };
     const cluster =
       canBeAsked && (site.access === undefined || !lacksVault(given))

@@ -1,4 +1,5 @@
 import { withBrokerLogin } from "../../deploy/adopt/login.ts";
+import { withPresentMembers } from "../../deploy/identity/present-members.ts";
 import { missingOwnerFiles } from "../../deploy/plan/owner-files.ts";
 import { planRestart } from "../../deploy/plan/restart.ts";
 import { checkInPlace } from "../../deploy/preflight/identity.ts";
@@ -34,17 +35,18 @@ const REGISTRY_POLL_MS = 400;
 
 export function restoreOnSite(path: string, options: Options, io: AdminIo): Promise<number> {
   const say = humanOutput(options, io);
-  const work = async (site: Site): Promise<number> => {
-    const { spec } = site;
+  const work = async (given: Site): Promise<number> => {
+    const { spec } = given;
     if (spec.engine !== "odradek")
       throw restoreError(
         `${spec.file} has engine: ${spec.engine}, so the servers lack this command. Deploy the new cluster with ` +
           "engine: odradek, restore, and then change the engine. See docs/operate/restore-offsets.md",
       );
-    if (lacksVault(site))
+    if (lacksVault(given))
       throw restoreError(`${vaultDirectory(spec)} has no passwords to log in with. ${missingVaultAdvice(spec)}`);
     io.err(`Contacting ${counted(spec.nodes.length, "server")}`);
-    const survey = await surveySite(site, { locks: options.dryRun !== true });
+    const survey = await surveySite(given, { locks: options.dryRun !== true });
+    const site = withPresentMembers(given, survey.servers);
     requireDeployed(site, survey);
     const reporters = survey.servers.flatMap((visit) => reportersOn(site, visit));
     const nodes = await Promise.all(reporters.map((reporter) => remoteNode(site, reporter)));

@@ -2,7 +2,7 @@ import type { Admin } from "../../admin/admin.ts";
 import { alterConfigs, configsOf } from "../../admin/configs.ts";
 import { electPartitionLeaders, partitionName } from "../../admin/partitions.ts";
 import { readLayout, requireNoHiddenReplicas } from "../../admin/rebalance/survey.ts";
-import { brokerAddresses, brokersOf, hostOfBroker } from "../../deploy/cluster-file/brokers.ts";
+import { brokerAddresses, brokerHosts, brokersOf, hostOfBroker } from "../../deploy/cluster-file/brokers.ts";
 import { holdersOf } from "../../deploy/plan/only-copies.ts";
 import { MIN_ISR, narrowedMinIsr } from "../../deploy/plan/replicas.ts";
 import type { ReplicaStep } from "../../deploy/plan/steps.ts";
@@ -24,6 +24,7 @@ export function moveReplicas(
   options: Pick<MoveOptions, "throttle" | "ignoreRacks" | "timeout">,
   io: AdminIo,
 ): Promise<void> {
+  const hostCount = brokerHosts(spec).length;
   const tunnelled = { ...io, host };
   const moveOptions = { ...options, dir: "", timeout: REQUEST_TIMEOUT_MS };
   const session = {
@@ -60,10 +61,10 @@ export function moveReplicas(
         .filter(isLeaving)
         .toSorted((a, b) => a - b);
       if (step.areTopicsUnknown) {
-        const tooWide = partitions.filter(({ replicas }) => replicas.length > spec.nodes.length);
+        const tooWide = partitions.filter(({ replicas }) => replicas.length > hostCount);
         await lowerMinIsr(admin, new Set(tooWide.map(({ topic }) => topic)), narrowedMinIsr(spec));
       }
-      const goal = { kind: "drain", brokers, factorMax: spec.nodes.length } as const;
+      const goal = { kind: "drain", brokers, factorMax: hostCount } as const;
       if (brokers.length > 0) await reachGoal(admin, goal, moveOptions, tunnelled);
       await requireNoHiddenReplicas(admin.client, step.brokers);
     }

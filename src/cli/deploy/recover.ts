@@ -4,6 +4,7 @@ import type { CheckResult } from "../../admin/finding.ts";
 import { brokersOf, FURTHER_BROKERS, hostOfBroker, numberOf } from "../../deploy/cluster-file/brokers.ts";
 import { myIdOf, type Service } from "../../deploy/cluster-file/spec.ts";
 import { haveAllMoved, isOutdated } from "../../deploy/identity/identify.ts";
+import { withPresentMembers } from "../../deploy/identity/present-members.ts";
 import { hasData } from "../../deploy/identity/stored-data.ts";
 import { ALL_SERVICES, settingsPath, STEP_SECONDS_MAX } from "../../deploy/layout.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
@@ -36,14 +37,14 @@ const TIMEOUT_MS = STEP_SECONDS_MAX * 1000;
 export function recover(options: Options, io: AdminIo): Promise<number> {
   const { lost = [], clusterId } = options;
   const say = humanOutput(options, io);
-  const work = async (site: Site): Promise<number> => {
+  const work = async (given: Site): Promise<number> => {
+    const { file, engine, nodes } = given.spec;
+    if (engine !== "odradek")
+      throw refusal(`${file} has engine: ${engine}, so the servers lack this command. See docs/operate/recover.md`);
+    io.err(`Contacting ${counted(nodes.length, "server")}`);
+    const survey = await surveySite(given, { locks: options.plan !== true });
+    const site = withPresentMembers(given, survey.servers);
     const { spec, host } = site;
-    if (spec.engine !== "odradek")
-      throw refusal(
-        `${spec.file} has engine: ${spec.engine}, so the servers lack this command. See docs/operate/recover.md`,
-      );
-    io.err(`Contacting ${counted(spec.nodes.length, "server")}`);
-    const survey = await surveySite(site, { locks: options.plan !== true });
     requireRightServers(spec, survey);
     const servers = reportingServers(spec, survey, lost);
     const reporters = servers.flatMap((visit) => reportersOn(site, visit));
@@ -56,6 +57,7 @@ export function recover(options: Options, io: AdminIo): Promise<number> {
         lost,
         clusterId,
         roster,
+        memberOnlyHosts: nodes.filter(({ brokers }) => brokers === 0).map(({ id }) => id),
         hostOf,
         wallMs: host.clock.wallMs(),
       });
@@ -150,7 +152,9 @@ export function reportersOn(site: Site, visit: Visit): Reporter[] {
   const { place, facts } = visit;
   const { brokers = 1 } = spec.nodes.find(({ id }) => id === place.id) ?? {};
   const found = FURTHER_BROKERS.filter((service) => facts?.files.has(settingsPath(spec, service)));
-  const surplus = found.findLast((service) => numberOf(service) > brokers && unitOf(facts, service).isLoaded);
+  const surplus = ["kafka" as const, ...found].findLast(
+    (service) => numberOf(service) > brokers && unitOf(facts, service).isLoaded,
+  );
   if (surplus !== undefined)
     throw refusal(
       `${placeText(place)} has more brokers than ${spec.file} says. ` +

@@ -1,5 +1,6 @@
 import { problem } from "../../admin/finding.ts";
 import { withBrokerLogin } from "../../deploy/adopt/login.ts";
+import { withPresentMembers } from "../../deploy/identity/present-members.ts";
 import { planRestart } from "../../deploy/plan/restart.ts";
 import { checkResponse } from "../../deploy/preflight/changes.ts";
 import { checkRestart } from "../../deploy/preflight/restart.ts";
@@ -18,7 +19,10 @@ export function restart(name: string | undefined, options: PlanOptions, io: Admi
   return runPlan({ ...options, yes: true }, io, async (given) => {
     const ids = chosenNodes(given.spec, name).map(({ id }) => id);
     const survey = await surveySite(given, { locks: options.plan !== true });
-    const site = asFound(await withBrokerLogin(given, survey.servers), survey.servers);
+    const site = asFound(
+      await withBrokerLogin(withPresentMembers(given, survey.servers), survey.servers),
+      survey.servers,
+    );
     const { spec } = site;
     const undeployed = spec.nodes.flatMap((node, index) => {
       const facts = survey.servers[index]?.facts;

@@ -4,11 +4,12 @@ import { serverLinesOf } from "../survey/setup.ts";
 import { originalOf } from "./by-hand.ts";
 import {
   addressOf,
-  brokerIdOf,
   checkedListener,
   chrootOf,
   clientPortOf,
-  memberIdOf,
+  hasBothServices,
+  idOffsetOf,
+  nodeIdOf,
   type FoundServer,
   type FoundService,
 } from "./found.ts";
@@ -21,7 +22,7 @@ export interface DescribedHost {
   readonly id: number;
   readonly address: string;
   readonly sshHost: string;
-  readonly kafka: Original;
+  readonly kafka: Original | undefined;
   readonly zookeeper: Original | undefined;
 }
 
@@ -38,8 +39,8 @@ export interface SharedValues {
   readonly "the brokers' port": number | undefined;
   readonly "the brokers' user": string | undefined;
   readonly [INSTALLATION]: string | undefined;
-  readonly "log.dirs": string;
-  readonly "the chroot": string;
+  readonly "log.dirs": string | undefined;
+  readonly "the chroot": string | undefined;
   readonly clientPort: number | undefined;
   readonly "the quorum port": number | undefined;
   readonly "the election port": number | undefined;
@@ -53,11 +54,11 @@ export function sharedValuesOn(server: FoundServer): SharedValues {
   const ownLine = serverLinesOf(member?.properties).find(({ id }) => id === myId);
   const [dataDir] = pathsAfter(relocation, "dataDir");
   return {
-    "the brokers' port": checkedListener(server)?.port,
+    "the brokers' port": broker && checkedListener(server)?.port,
     "the brokers' user": broker?.launch.user,
     [INSTALLATION]: pathsAfter(relocation, INSTALLATION)[0],
-    "log.dirs": pathsAfter(relocation, "log.dirs").join(),
-    "the chroot": chrootOf(server),
+    "log.dirs": broker && pathsAfter(relocation, "log.dirs").join(),
+    "the chroot": broker && chrootOf(server),
     clientPort: clientPortOf(server),
     "the quorum port": member && Number(ownLine?.quorum ?? 2888),
     "the election port": member && Number(ownLine?.election ?? 3888),
@@ -68,17 +69,14 @@ export function sharedValuesOn(server: FoundServer): SharedValues {
 
 /** Only for servers that `judgeAdoption` finds describable. */
 export function describeCluster(servers: readonly FoundServer[]): Description {
-  const first = must(
-    servers.find(({ member }) => member !== undefined),
-    "a member",
-  );
+  const first = must(servers.find(hasBothServices), "a member beside a broker");
   const values = sharedValuesOn(first);
   const shared = <Name extends keyof SharedValues>(name: Name): NonNullable<SharedValues[Name]> =>
     must(values[name] ?? undefined, name);
   const hosts = servers.map((server) => describeHost(server, servers, shared("the brokers' port")));
   return {
     hosts: hosts.toSorted((a, b) => a.id - b.id),
-    zookeeperIdOffset: memberIdOf(first) - brokerIdOf(first),
+    zookeeperIdOffset: idOffsetOf(servers),
     user: shared("the brokers' user"),
     paths: {
       install: shared(INSTALLATION),
@@ -110,10 +108,10 @@ function describeHost(server: FoundServer, all: readonly FoundServer[], kafkaPor
       : { ...original, variables: new Map(original.variables).set("KAFKA_OPTS", options) };
   };
   return {
-    id: brokerIdOf(server),
+    id: nodeIdOf(server, all),
     address,
     sshHost,
-    kafka: describe("kafka", must(broker, "a broker")),
+    kafka: broker && describe("kafka", broker),
     zookeeper: member && describe("zookeeper", member),
   };
 }

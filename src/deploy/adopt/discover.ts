@@ -54,8 +54,8 @@ async function discover(ssh: Ssh, { spec: given, host }: Site): Promise<FoundSer
   if ([broker, member].some((found) => isWrittenByDeploy(found?.launch.settings?.bytes.toString() ?? "")))
     throw refusal("odradek deploy already manages it. Use the cluster file that it was deployed with");
 
-  const install = broker && installationOf(broker.launch);
-  const user = broker?.launch.user ?? given.user;
+  const install = broker ? installationOf(broker.launch) : member && installationIn(member.launch.command);
+  const user = (broker ?? member)?.launch.user ?? given.user;
   const spec = { ...given, user, paths: { ...given.paths, install: install ?? given.paths.install } };
   const facts = await surveyServer(ssh, spec, { clock: host.clock, peers: [] });
   const myId = member && (await readAs(ssh, member.launch.user, `${settingIn(member, "dataDir")}/myid`));

@@ -122,6 +122,20 @@ export function memberIdOf(server: FoundServer): number {
   return server.myId ?? Math.max(1, brokerIdOf(server));
 }
 
+/** A member's myid minus its host's id, as the servers with both services have it. */
+export function idOffsetOf(all: readonly FoundServer[]): number {
+  const both = all.find(hasBothServices);
+  return both === undefined ? 0 : memberIdOf(both) - brokerIdOf(both);
+}
+
+export function hasBothServices({ broker, member }: FoundServer): boolean {
+  return broker !== undefined && member !== undefined;
+}
+
+export function nodeIdOf(server: FoundServer, all: readonly FoundServer[]): number {
+  return server.broker === undefined ? memberIdOf(server) - idOffsetOf(all) : brokerIdOf(server);
+}
+
 /** The listener on which deploy checks the broker. The brokers' own comes first, since ACLs hide least from their login. */
 export function checkedListener({ broker }: FoundServer): Pick<Endpoint, "host" | "port"> | undefined {
   const listeners = broker === undefined ? [] : listenersOf(broker.properties);

@@ -7,6 +7,7 @@ import { isLoopback } from "../../lib/network/address.ts";
 import { mentionsSecret } from "../../lib/text/secrets.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { derivedSettings } from "../../node/config/settings.ts";
+import { brokerHosts, usesBrokerSettings } from "../cluster-file/brokers.ts";
 import { conflictWithSecurity } from "../cluster-file/check-security.ts";
 import { checkSettings } from "../cluster-file/check-settings.ts";
 import {
@@ -51,6 +52,7 @@ export function withKeptSettings(given: ClusterSpec, survey: Survey): CheckedSpe
     const visit = survey.servers[index];
     let node = listed;
     for (const service of ADOPTED_SERVICES) {
+      if (service === "kafka" && !usesBrokerSettings(node)) continue;
       const own = visit && originalOn(given, visit, service);
       const {
         original,
@@ -104,7 +106,7 @@ function originalOn(spec: ClusterSpec, visit: Visit, service: AdoptedService): O
   const original = originalOf(found, {
     address,
     kafkaPort: spec.ports.kafka,
-    hostCount: spec.nodes.length,
+    hostCount: brokerHosts(spec).length,
   });
   const variables = new Map([...original.variables].filter(([name]) => unit?.includes(`${name}=`) ?? true));
   return withoutAddress({ ...original, variables }, address);
@@ -210,8 +212,10 @@ function otherAddress({ file }: ClusterSpec, names: readonly string[]): Finding 
 function checkKept(spec: ClusterSpec): Finding[] {
   const fix = `To change a setting that is kept from the servers, set it in ${spec.file}. To drop it, list its name under unset.`;
   const messages = checkSettings(spec).problems.map(({ message }) => message);
-  const rackless = spec.nodes.filter(({ rack }) => rack === undefined).map(({ id }) => id);
-  if (rackless.length > 0 && rackless.length < spec.nodes.length)
+  const rackless = brokerHosts(spec)
+    .filter(({ rack }) => rack === undefined)
+    .map(({ id }) => id);
+  if (rackless.length > 0 && rackless.length < brokerHosts(spec).length)
     messages.push(`broker.rack is kept on some servers, but node ${someOf(rackless)} has none: give every host a rack`);
   if (!spec.security && spec.nodes.some(needsSecureClientPort))
     messages.push(

@@ -75,7 +75,7 @@ async function* brokerSetups(
     yield broker;
   }
   if (isInstalled) return;
-  for (const node of spec.nodes.filter((_, index) => visits?.[index]?.facts !== undefined))
+  for (const node of spec.nodes.filter(({ brokers }, index) => brokers > 0 && visits?.[index]?.facts !== undefined))
     yield {
       node,
       user: spec.user,

@@ -24,6 +24,8 @@ export function readBackup(
   const node = spec.nodes.find(({ id, address }) => [String(id), address].includes(host));
   if (node === undefined) refuse("host", `there is no host ${host}: give the id or the address of one under hosts`);
 
+  if (node?.brokers === 0)
+    refuse("host", `host ${host} has no broker, whose settings and login a backup uses: choose another host`);
   const maxAge = section.maxAge ?? DEFAULT_MAX_AGES.get(schedule);
   if (maxAge === undefined)
     refuse("schedule", "this schedule needs a line such as maxAge: 3h, which says when a backup is overdue");

@@ -23,7 +23,26 @@ export function furtherBrokers(count: number): FurtherBroker[] {
 export const FURTHER_BROKERS: readonly FurtherBroker[] = furtherBrokers(BROKERS_MAX);
 
 export function brokerServices({ brokers }: Pick<HostSpec, "brokers">): BrokerService[] {
-  return ["kafka", ...furtherBrokers(brokers)];
+  return brokers === 0 ? [] : ["kafka", ...furtherBrokers(brokers)];
+}
+
+/** The hosts that can hold replicas. There is at least one. */
+export function brokerHosts({ nodes }: ClusterSpec): HostSpec[] {
+  return nodes.filter(({ brokers }) => brokers > 0);
+}
+
+/** Whether the cluster file has a host with this id, and gives it no broker. */
+export function isMemberOnly({ nodes }: ClusterSpec, hostId: number): boolean {
+  return nodes.some(({ id, brokers }) => id === hostId && brokers === 0);
+}
+
+/** A KRaft controller reads them too. */
+export function usesBrokerSettings({ brokers, isController }: HostSpec): boolean {
+  return brokers > 0 || isController;
+}
+
+export function defaultReplicas(spec: ClusterSpec): number {
+  return spec.replicas ?? Math.min(3, brokerHosts(spec).length);
 }
 
 export function isFurther(service: Service): service is FurtherBroker {

@@ -1,7 +1,7 @@
 import { maxOf } from "../../lib/collections/lists.ts";
 import { BRIDGE_TARBALL } from "../kraft/versions.ts";
 import { dataDirectories } from "../layout.ts";
-import { brokerServices, isFurther } from "./brokers.ts";
+import { brokerHosts, brokerServices, isFurther } from "./brokers.ts";
 import { ID_MAX } from "./schema.ts";
 import type { KeyPath, YamlSource } from "./source.ts";
 import { myIdOf, type ClusterSpec } from "./spec.ts";
@@ -24,7 +24,8 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
       else source.addProblem(path, `${value} is also the value of ${first.join(".")}: each needs its own`);
     }
   };
-  const { nodes, ports } = spec;
+  const { nodes, ports, replicas = 1 } = spec;
+  const withBrokers = brokerHosts(spec);
   requireDistinct(nodes.map((node, index) => [["hosts", index, "id"], node.id]));
   requireDistinct(nodes.map((node, index) => [["hosts", index, "address"], node.address]));
   if (source.problems.length === 0)
@@ -55,12 +56,21 @@ export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
         "with KRaft, a host runs one broker: remove this line and deploy without kraft: " +
           "true, which drains the further brokers, and then go on to KRaft",
       );
-    if (node.rack === undefined && nodes.some((other) => other.rack !== undefined))
+    if (node.brokers === 0 && node.votes === false)
+      source.addProblem(
+        ["hosts", index, "brokers"],
+        `this host would run nothing: remove it, or give it a broker or a ${spec.kraft ? "controller" : "ZooKeeper member"}`,
+      );
+    if (node.brokers > 0 && node.rack === undefined && withBrokers.some((other) => other.rack !== undefined))
       source.addProblem(
         ["hosts", index, "rack"],
         "missing: Kafka creates no topic while only some brokers have a rack",
       );
   }
+  if (withBrokers.length === 0)
+    source.addProblem(["hosts"], "no host runs a broker: remove brokers: 0 from at least one");
+  else if (replicas > withBrokers.length)
+    source.addProblem(["replicas"], `expected at most ${withBrokers.length}, the number of hosts with a broker`);
   if (spec.kraft !== undefined && spec.engine !== "apache")
     source.addProblem(
       ["kraft"],

@@ -18,7 +18,7 @@ import { kraftConflict, PROTOCOL, withMembers } from "../kraft/settings.ts";
 import { lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
 import { furtherSettings } from "../node-files/further-brokers.ts";
 import { brokerSettings, enablesReconfig, listenersOf, memberSettings } from "../node-files/settings.ts";
-import { brokerServices } from "./brokers.ts";
+import { brokerHosts, brokerServices, usesBrokerSettings } from "./brokers.ts";
 import {
   acceptsUnsignedTokens,
   conflictWithSecurity,
@@ -144,12 +144,14 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
   };
 
   const members = membersOf(withMembers(spec));
-  const protocols = spec.nodes.map(({ settings }) => settings.get(PROTOCOL));
+  const withBrokers = brokerHosts(spec);
+  const hosts = withBrokers.length < spec.nodes.length ? "hosts with a broker" : "hosts";
+  const protocols = withBrokers.map(({ settings }) => settings.get(PROTOCOL));
   const later = protocols.find((one) => one !== undefined && isLaterApiVersion(one.value));
   if (later !== undefined && protocols.some((one) => lineOf(one?.value ?? SHARED_PROTOCOL) !== lineOf(later.value)))
     problems.add(about(later, "all hosts need the same value: set it once, under settings"));
   const advertisers = new Map<string, number>();
-  for (const node of spec.nodes) {
+  for (const node of spec.nodes.filter(usesBrokerSettings)) {
     const broker = screen(node.settings, brokerSettings(spec, node, members), BROKER, MEMBER);
     collect(() =>
       readBrokerConfig(broker, spec.file).warnings.filter((one) => !one.includes("no config provider has a value")),
@@ -176,9 +178,10 @@ export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warn
         about(authorizer, `allow ${blindUser} to describe all topics, or a roll will not wait for their replicas`),
       );
     for (const property of node.settings.values())
-      if (property.key.endsWith(".replication.factor") && Number(property.value) > spec.nodes.length)
-        problems.add(about(property, `expected at most ${spec.nodes.length}, the number of hosts`));
-    if (!node.isMember) continue;
+      if (property.key.endsWith(".replication.factor") && Number(property.value) > withBrokers.length)
+        problems.add(about(property, `expected at most ${withBrokers.length}, the number of ${hosts}`));
+  }
+  for (const node of spec.nodes.filter(({ isMember }) => isMember)) {
     const main = screen(node.zookeeperSettings, memberSettings(spec, node, members), MEMBER, BROKER);
     collect(
       () =>

@@ -2,7 +2,7 @@ import type { Properties } from "../../lib/java/properties.ts";
 import { counted } from "../../lib/text/wording.ts";
 import { furtherSettings, PORT_SETTINGS } from "../node-files/further-brokers.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
-import { brokerServices, numberOf, portOf, rackOf } from "./brokers.ts";
+import { brokerHosts, brokerServices, numberOf, portOf, rackOf } from "./brokers.ts";
 import type { YamlSource } from "./source.ts";
 import { membersOf, type ClusterSpec, type HostSpec } from "./spec.ts";
 
@@ -11,8 +11,8 @@ export function checkSharedHosts(spec: ClusterSpec, source: YamlSource): void {
   const first = spec.nodes.findIndex(({ brokers }) => brokers > 1);
   if (first < 0) return;
   const settingsOf = (node: HostSpec): Properties => brokerSettings(spec, node, membersOf(spec));
-  const racks = new Set(spec.nodes.map((node) => rackOf(spec, node))).size;
-  const [excess] = spec.nodes
+  const racks = new Set(brokerHosts(spec).map((node) => rackOf(spec, node))).size;
+  const [excess] = brokerHosts(spec)
     .flatMap((node) => [...settingsOf(node).values()])
     .filter(({ key, value }) => key.endsWith(".replication.factor") && Number(value) > racks);
   if (excess !== undefined)

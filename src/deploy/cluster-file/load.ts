@@ -11,6 +11,7 @@ import { checkLayout } from "./check-layout.ts";
 import { checkSettings } from "./check-settings.ts";
 import { checkSharedHosts } from "./check-shared-hosts.ts";
 import { namesOwnHost, OWN_ADDRESS } from "./own-address.ts";
+import { hasTwoRooms, TWO_ROOM_REPLICAS, withVoters } from "./racks.ts";
 import { clusterFileSchema, type ClusterFile } from "./schema.ts";
 import { isPassword, joinItems } from "./setting-lists.ts";
 import { YamlSource, type KeyPath } from "./source.ts";
@@ -34,6 +35,8 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
   const local = (path: string | undefined): string | undefined =>
     path === undefined ? undefined : resolve(dirname(file), expandHome(path));
   const { ssh, ports, environment } = content;
+  const nodes = readNodes(content, source, file);
+  const isStretched = hasTwoRooms(nodes) && nodes.some(({ brokers }) => brokers === 0);
   const spec: ClusterSpec = {
     file,
     engine: content.engine ?? "odradek",
@@ -57,7 +60,8 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
     },
     zookeeperIdOffset: content.zookeeperIdOffset,
     unset: content.unset,
-    nodes: readNodes(content, source, file),
+    nodes,
+    replicas: content.replicas ?? (isStretched ? TWO_ROOM_REPLICAS : undefined),
     ...(content.hosts.some(({ brokers = 1 }) => brokers > 1) && { sharesHosts: true }),
     environment: {
       kafka: new Map(Object.entries(environment?.kafka ?? {})),
@@ -122,28 +126,22 @@ function readNodes(content: ClusterFile, source: YamlSource, file: string): Host
     settings: properties(["settings"], content.settings),
     zookeeperSettings: properties(["zookeeperSettings"], content.zookeeperSettings),
   };
-  const { hosts } = content;
-  const kraft = content.kraft === true;
-  const wishOf = (host: (typeof hosts)[number]): boolean | undefined => host.controller ?? host.zookeeper;
-  // Two members tolerate no more failures than one, and four no more than three.
-  let vacancies = (hosts.length >= 3 ? 3 : 1) - hosts.filter((host) => wishOf(host) === true).length;
-  return hosts.map((host, index) => {
+  const hosts = content.hosts.map((host, index) => {
     const merged = (key: "settings" | "zookeeperSettings"): Properties =>
       withOwnAddress(mergeProperties(common[key], properties(["hosts", index, key], host[key])), host.address);
-    const votes = wishOf(host) ?? vacancies-- > 0;
     return {
       id: host.id ?? index + 1,
       address: host.address,
       sshHost: host.ssh ?? host.address,
       rack: host.rack,
       brokers: host.brokers ?? 1,
-      isMember: votes && !kraft,
-      isController: votes && kraft,
+      votes: host.controller ?? host.zookeeper ?? (host.brokers === 0 ? true : undefined),
       settings: merged("settings"),
       zookeeperSettings: merged("zookeeperSettings"),
       line: source.lineOf(["hosts", index]),
     };
   });
+  return withVoters(hosts, { usesKraft: content.kraft === true });
 }
 
 function withOwnAddress(settings: Properties, address: string): Properties {

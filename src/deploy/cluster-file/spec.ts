@@ -35,6 +35,8 @@ export interface ClusterSpec {
   readonly ports: PortsSpec;
   /** In the file's order. At least one is a member, or with KRaft a controller. */
   readonly nodes: readonly HostSpec[];
+  /** The default for all topics, including the internal ones. Undefined if it follows the number of hosts. */
+  readonly replicas?: number | undefined;
   /** A member's myid is its host's id plus this. */
   readonly zookeeperIdOffset?: number | undefined;
   /** The settings and variables that an adopted cluster is not to keep. */
@@ -152,13 +154,15 @@ export interface HostSpec {
   /** Where ssh reaches it. */
   readonly sshHost: string;
   readonly rack: string | undefined;
-  /** How many brokers it runs. */
+  /** How many brokers it runs. With none, it is only a member or a controller. */
   readonly brokers: number;
   /** From its server: the ODRADEK_MEMORY of each of several brokers, unless the file sets one. */
   readonly brokerMemory?: string;
-  /** Whether it runs a ZooKeeper member beside its broker. */
+  /** Whether the file makes it a member or a controller. Undefined if it leaves that to `chooseVoters`. */
+  readonly votes: boolean | undefined;
+  /** Whether it runs a ZooKeeper member. */
   readonly isMember: boolean;
-  /** Whether it runs a KRaft controller beside its broker. */
+  /** Whether it runs a KRaft controller. */
   readonly isController: boolean;
   /** The cluster's settings with this node's own on top, each with its line in the file. */
   readonly settings: Properties;

@@ -1,7 +1,7 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { isLaterApiVersion } from "../../kafka/config/api-version.ts";
 import { someOf } from "../../lib/text/wording.ts";
-import { isBroker } from "../cluster-file/brokers.ts";
+import { isBroker, isMemberOnly } from "../cluster-file/brokers.ts";
 import { membersOf, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
 import { progressOf, protocolIn, settingOf } from "../kraft/progress.ts";
 import { PROTOCOL } from "../kraft/settings.ts";
@@ -47,7 +47,10 @@ export function stopForProtocol(draft: Draft): void {
     draft.stop(service, ids, "protocol");
   };
   // The way back has no such gate, since it may be the cure.
-  const isUntouched = listed.every(({ release, running }) => release?.engine === "apache" && running.has("kafka"));
+  const isUntouched = listed.every(
+    ({ place, release, running }) =>
+      release?.engine === "apache" && running.has(isMemberOnly(spec, place.id) ? "zookeeper" : "kafka"),
+  );
   if (isUntouched) draft.push({ kind: "check", gate: draft.whole() });
   for (const service of ALL_SERVICES.filter(isBroker).toReversed()) stop(service);
   if (spec.engine === "apache" && hasQuorum(survey)) draft.push({ kind: "store-topic-ids" });

@@ -13,7 +13,7 @@ import type { ConfigTable } from "../../lib/config/key.ts";
 import { maxOf } from "../../lib/collections/lists.ts";
 import { mergeProperties, placeOf, quoteProperty, type Properties, type Property } from "../../lib/java/properties.ts";
 import { commandLineKeys, memberKeys } from "../../zookeeper/config/member-keys.ts";
-import { hostOfBroker } from "../cluster-file/brokers.ts";
+import { brokerHosts, hostOfBroker, usesBrokerSettings } from "../cluster-file/brokers.ts";
 import { membersOf, type BaseService, type ClusterSpec, type Engine } from "../cluster-file/spec.ts";
 import { hasZooKeeper, isOlder, lineOf, SHARED_PROTOCOL, TESTED_LINES } from "../kraft/versions.ts";
 import { brokerSettings, memberSettings } from "../node-files/settings.ts";
@@ -118,7 +118,7 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
   };
 
   const members = membersOf(spec);
-  for (const node of spec.nodes) {
+  for (const node of spec.nodes.filter(usesBrokerSettings)) {
     const file = brokerSettings(spec, node, members);
     judgeBroker(node.settings, file);
     for (const [broker, config] of stored?.brokers ?? [])
@@ -133,8 +133,10 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
         listeners,
         warning("Apache advertises the canonical host name, Odradek the plain one: set advertised.listeners"),
       );
+  }
+  for (const node of spec.nodes.filter(({ isMember }) => isMember)) {
     const context = { all: memberSettings(spec, node, members), jvmOptions: jvmOptions(spec, "zookeeper") };
-    for (const property of node.isMember ? node.zookeeperSettings.values() : []) {
+    for (const property of node.zookeeperSettings.values()) {
       const always =
         engine === "apache"
           ? (apacheMemberSecurity(property, context) ?? unusableByApacheMember(spec, property))
@@ -148,7 +150,7 @@ export function engineProblems(spec: ClusterSpec, stored?: StoredSettings, versi
   if (stored === undefined) return problems();
 
   const isApache27 = engine === "apache" && isOlder(version, "2.8");
-  for (const node of isApache27 ? spec.nodes : []) {
+  for (const node of isApache27 ? brokerHosts(spec) : []) {
     const problem = idempotentWriteProblem(brokerSettings(spec, node, members), stored.acls ?? []);
     if (problem !== undefined) found.set(problem.message, problem);
   }
@@ -182,7 +184,7 @@ function jvmOptions({ environment }: ClusterSpec, service: BaseService): string 
 const MIN_ISR = "min.insync.replicas";
 
 function highestMinIsr(spec: ClusterSpec, { brokers }: StoredSettings): string {
-  const values = spec.nodes.map(
+  const values = brokerHosts(spec).map(
     (node) =>
       brokers.get(String(node.id))?.[MIN_ISR] ??
       brokers.get("<default>")?.[MIN_ISR] ??

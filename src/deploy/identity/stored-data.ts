@@ -53,6 +53,8 @@ export function storedId({ place, facts }: Visit): number {
   if (facts === undefined) return place.id;
   const [owner] = facts.directories.flatMap((directory) => directory.owner ?? []);
   const brokerId = owner?.brokerId ?? (hasData(facts, "kafka") ? facts.setup.brokerId : undefined);
+  const hasOnlyMember = brokerId === undefined && !facts.units.kafka.isLoaded && hasData(facts, "zookeeper");
+  if (hasOnlyMember) return facts.setup.memberId ?? place.id;
   return brokerId === undefined || brokerId === place.id ? place.id : hostOfBroker(brokerId);
 }
 

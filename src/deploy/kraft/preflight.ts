@@ -1,6 +1,7 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { minOf } from "../../lib/collections/lists.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
+import { brokerHosts } from "../cluster-file/brokers.ts";
 import { CONTROLLER, controllersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { checkFullStop, needsFullStop } from "../engine/full-stop.ts";
 import { unitPath } from "../layout.ts";
@@ -236,7 +237,7 @@ function checkMigration(subject: Subject, hasOtherStages: boolean): Finding[] {
   const members = withMembers(spec);
   const chrootOf = (connect: string | undefined): string => /\/.+/.exec(connect ?? "")?.[0] ?? "";
   const others = Object.entries({
-    hosts: survey.departed.length > 0 || (!progress.usesQuorum && brokers.length < spec.nodes.length),
+    hosts: survey.departed.length > 0 || (!progress.usesQuorum && brokers.length < brokerHosts(spec).length),
     "hosts that run ZooKeeper": differingIds(ensembleOf(members, survey).members, controllersOf(spec)).length > 0,
     tarball: brokers.some(({ facts }) => facts.release !== undefined && !isSameRelease(facts.release, release)),
     "security or secrets":

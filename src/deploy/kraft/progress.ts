@@ -1,4 +1,5 @@
 import { maxOf } from "../../lib/collections/lists.ts";
+import { brokerHosts } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type MigrationStage, type Service } from "../cluster-file/spec.ts";
 import { hasData } from "../identity/stored-data.ts";
 import { settingsPath } from "../layout.ts";
@@ -37,8 +38,8 @@ export function settingOf(spec: ClusterSpec, facts: ServerFacts, service: Servic
 }
 
 /** The protocol that the cluster file asks for. */
-export function protocolIn({ nodes }: ClusterSpec): string {
-  return lineOf(nodes[0]?.settings.get(PROTOCOL)?.value ?? SHARED_PROTOCOL);
+export function protocolIn(spec: ClusterSpec): string {
+  return lineOf(brokerHosts(spec)[0]?.settings.get(PROTOCOL)?.value ?? SHARED_PROTOCOL);
 }
 
 export function controllerOwner({ paths }: ClusterSpec, facts: ServerFacts | undefined): ServerDirectory["owner"] {

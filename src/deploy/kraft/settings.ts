@@ -4,6 +4,7 @@ import { mergeProperties, type Properties, type Property } from "../../lib/java/
 import type { Value } from "../../node/config/kinds.ts";
 import { derivedSettings } from "../../node/config/settings.ts";
 import { SECURE_LISTENER } from "../../node/security/settings.ts";
+import { defaultReplicas } from "../cluster-file/brokers.ts";
 import {
   CONTROLLER,
   controllersOf,
@@ -102,7 +103,7 @@ function inRole(spec: ClusterSpec, node: HostSpec, base: Properties, role: "brok
   const values = {
     "process.roles": role,
     "node.id": role === "broker" ? node.id : controllerId(node.id),
-    ...(role === "broker" && shareStateSettings(spec.nodes.length, base)),
+    ...(role === "broker" && shareStateSettings(defaultReplicas(spec), base)),
     ...(isZooKeeperAuthorizer(base.get(AUTHORIZER)?.value) && {
       [AUTHORIZER]: "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
     }),

@@ -62,7 +62,7 @@ export function nodeFiles(
       settings(service, furtherSettings(spec, node, service, own), mark),
       unit(service, brokerEnvironment(spec, node, service)),
     ]),
-    ...jaasCopy(node, "kafka"),
+    ...(node.brokers > 0 ? jaasCopy(node, "kafka") : []),
   ];
   if (!members.some((member) => member.id === node.id && member.address === node.address)) return broker;
   return [

@@ -112,8 +112,8 @@ test.each([
 const TWO = "hosts: [{ address: a, brokers: 2 }]\n";
 
 test.each([
-  ["hosts: [{ address: a, brokers: 17 }]", "hosts.brokers: expected a number of brokers from 1 to 16"],
-  ["hosts: [{ address: a, brokers: 0 }]", "from 1 to 16"],
+  ["hosts: [{ address: a, brokers: 17 }]", "hosts.brokers: expected a number of brokers from 0 to 16"],
+  ["hosts: [{ address: a, brokers: 0 }]", "no host runs a broker"],
   [withRacks("x", "y", "x"), "default.replication.factor is 3 with 2 racks"],
   [`${TWO}settings: { default.replication.factor: 2 }`, "expected at most 1, the number of hosts"],
   [`${TWO}ports: { metrics: 9192 }`, "broker 2 of this host would need port 9192, which is taken by broker 1"],

@@ -6,7 +6,7 @@ import { nodeSettings } from "../../node/config/settings.ts";
 import type { NodeSpec } from "../../node/config/spec.ts";
 import { secureBrokerSettings, securityIn } from "../../node/security/settings.ts";
 import { memberKeys } from "../../zookeeper/config/member-keys.ts";
-import { rackOf } from "../cluster-file/brokers.ts";
+import { brokerHosts, rackOf } from "../cluster-file/brokers.ts";
 import { separatorOf } from "../cluster-file/setting-lists.ts";
 import { myIdOf, type ClusterSpec, type HostSpec, type MemberSpec, type Service } from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
@@ -51,7 +51,7 @@ export function brokerSettings(spec: ClusterSpec, node: HostSpec, members: reado
       servers: members.map(({ address }) => ({ host: address, port: ports.zookeeper })),
       chroot: paths.chroot,
     },
-    replication: { brokers: spec.nodes.length },
+    replication: { brokers: brokerHosts(spec).length, replicas: spec.replicas },
     metrics: spec.engine === "odradek" && ports.metrics !== undefined ? { port: ports.metrics } : undefined,
     settings: ownSettings(spec, node, new Map(common.security && secureBrokerSettings(common.security))),
   };

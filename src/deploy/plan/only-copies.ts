@@ -1,7 +1,7 @@
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { brokersAmong, brokersOf, hostOfBroker, serviceOfBroker } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
-import { identify } from "../identity/identify.ts";
+import { hasUnits, identify } from "../identity/identify.ts";
 import { emptyDirectories, hasData } from "../identity/stored-data.ts";
 import { ALL_SERVICES } from "../layout.ts";
 import { commonView, installedBrokers, isRunning, type Survey, type Visit } from "../survey/facts.ts";
@@ -40,13 +40,21 @@ function losesData(spec: ClusterSpec, survey: Survey, id: number): boolean {
   return hasOlderCopy || !hasData(visit.facts, service) || emptyDirectories(visit.facts, service).length > 0;
 }
 
+function mayHaveHadBroker(spec: ClusterSpec, visit: Visit): boolean {
+  const { place, facts } = visit;
+  if (facts?.units.kafka.isLoaded === true) return true;
+  const node = spec.nodes.find(({ id }) => id === place.id);
+  if (node !== undefined) return node.brokers > 0;
+  return facts === undefined || !hasUnits(visit) || hasData(facts, "kafka");
+}
+
 /** While no broker responds, the lost brokers, any of which may have had only copies. */
 export function possibleHolders(spec: ClusterSpec, survey: Survey): number[] {
   if (survey.cluster.brokers.size > 0 || !isEstablished(survey)) return [];
   const roster = survey.servers.flatMap(({ facts }) => facts?.roster ?? []);
   // A cluster that was set up by hand has no roster, so a new server can't be told from an emptied one.
   const known = survey.servers.filter(({ place }) => roster.length === 0 || roster.some(({ id }) => id === place.id));
-  const visits = [...survey.departed, ...known];
+  const visits = [...survey.departed, ...known].filter((visit) => mayHaveHadBroker(spec, visit));
   const lostHosts = visits.map(({ place }) => place.id).filter((id) => losesData(spec, survey, id));
   // A further broker without a unit is new, unless its whole server is.
   const further = [...visits.flatMap(installedBrokers).map(({ id }) => id), ...furtherIdsOn(lostHosts, spec, survey)];

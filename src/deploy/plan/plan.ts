@@ -139,7 +139,8 @@ function repair(draft: Draft, moving: readonly number[], heldBrokers: readonly n
       server.runningBrokers.length === 0 &&
       (draft.formerServers(node.id).length > 0 || (moving.includes(node.id) && !draft.isMember(node)));
     const isDue = (service: Service): boolean => {
-      if (isBroker(service)) return !isArriving && !heldBrokers.includes(brokerAt(node, service).id);
+      if (isBroker(service))
+        return node.brokers > 0 && !isArriving && !heldBrokers.includes(brokerAt(node, service).id);
       return service === CONTROLLER ? draft.voters.has(node) : isMember;
     };
     const services = servicesWith(draft.brokerServices(node)).filter(isDue);
@@ -196,7 +197,7 @@ function move(draft: Draft, id: number): void {
     if (isNeeded) new SeatChange(draft, id, undefined).plan();
   }
   seatChange(draft, id)?.plan();
-  if (node === undefined) return;
+  if (node === undefined || node.brokers === 0) return;
   const server = serverOf(draft.listed, id);
   if (server.runningBrokers.length > 0) return;
   const gate = { ...draft.asItRuns(true), vacant: id };

@@ -7,6 +7,7 @@ import { OperationalError } from "../../lib/error.ts";
 import { maxOf, minOf } from "../../lib/collections/lists.ts";
 import { decodeProperties } from "../../lib/java/properties.ts";
 import { someOf } from "../../lib/text/wording.ts";
+import { brokerHosts, defaultReplicas } from "../cluster-file/brokers.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { hasData } from "../identity/stored-data.ts";
 import { SHARE_STATE_DEFAULTS, SHARE_STATE_TOPIC, shareStateSettings } from "../kraft/groups/state-topic.ts";
@@ -34,9 +35,9 @@ const isNarrower = ({ partitions }: TopicFacts, factor: number): boolean =>
   partitions.some((partition) => replicationFactor(partition) < factor);
 
 function valuesOf(spec: ClusterSpec, key: string): number[] {
-  return spec.nodes.map((node) => {
+  return brokerHosts(spec).map((node) => {
     const settings = brokerSettings(spec, node, membersOf(spec));
-    const defaults = { ...SHARE_STATE_DEFAULTS, ...shareStateSettings(spec.nodes.length, settings) };
+    const defaults = { ...SHARE_STATE_DEFAULTS, ...shareStateSettings(defaultReplicas(spec), settings) };
     return Number(settings.get(key)?.value ?? defaults[key] ?? 1);
   });
 }
@@ -44,26 +45,34 @@ function valuesOf(spec: ClusterSpec, key: string): number[] {
 /** The internal topics that were created when there were fewer brokers. */
 export function widenings(spec: ClusterSpec, survey: Survey): ReplicaChange[] {
   if (skippedIds(survey).length > 0) return [];
-  return INTERNAL_TOPICS.flatMap(({ topic, factorKey, minKey }) => {
+  const internal = INTERNAL_TOPICS.flatMap(({ topic, factorKey, minKey }) => {
     const found = topicsOf(survey).find(({ name }) => name === topic);
     if (found === undefined) return [];
-    const factor = minOf(valuesOf(spec, factorKey), spec.nodes.length);
+    const factor = minOf(valuesOf(spec, factorKey), brokerHosts(spec).length);
     if (!isNarrower(found, factor)) return [];
     const minIsr = minKey && minOf(valuesOf(spec, minKey), factor);
     return { topic, factor, ...(minIsr !== undefined && minIsr > (survey.topicMinIsr?.get(topic) ?? 1) && { minIsr }) };
   });
+  return [...internal, ...schemaWidening(spec, survey)];
+}
+
+function schemaWidening({ replicas, ports }: ClusterSpec, survey: Survey): ReplicaChange[] {
+  const found = topicsOf(survey).find(({ name }) => name === "_schemas");
+  if (replicas === undefined || ports.registry === undefined || found === undefined) return [];
+  return isNarrower(found, replicas) ? [{ topic: found.name, factor: replicas }] : [];
 }
 
 /** The topics that have more replicas than there will be hosts. */
-export function tooWide({ nodes }: ClusterSpec, survey: Survey): string[] {
+export function tooWide(spec: ClusterSpec, survey: Survey): string[] {
+  const hostCount = brokerHosts(spec).length;
   return topicsOf(survey)
-    .filter(({ partitions }) => partitions.some((partition) => replicationFactor(partition) > nodes.length))
+    .filter(({ partitions }) => partitions.some((partition) => replicationFactor(partition) > hostCount))
     .map(({ name }) => name);
 }
 
 /** Lets those topics take writes with the replicas that remain, and while one of them restarts. */
-export function narrowedMinIsr({ nodes }: ClusterSpec): number {
-  return Math.max(1, nodes.length - 1);
+export function narrowedMinIsr(spec: ClusterSpec): number {
+  return Math.max(1, brokerHosts(spec).length - 1);
 }
 
 export function narrowings(spec: ClusterSpec, survey: Survey): ReplicaChange[] {
@@ -128,7 +137,7 @@ export function belowMinIsr(spec: ClusterSpec, survey: Survey): string[] {
   const wanted = maxOf(values);
   const rises = present !== undefined && (wanted > present.highest || minOf(values) > present.lowest);
   const widened = widenings(spec, survey).filter(({ factor = 0 }) => factor >= wanted);
-  const narrowed = wanted > spec.nodes.length ? tooWide(spec, survey) : [];
+  const narrowed = wanted > brokerHosts(spec).length ? tooWide(spec, survey) : [];
   return topics
     .filter((topic) => (rises && isNarrower(topic, wanted)) || narrowed.includes(topic.name))
     .map(({ name }) => name)
@@ -136,9 +145,9 @@ export function belowMinIsr(spec: ClusterSpec, survey: Survey): string[] {
 }
 
 /** It names a broker, because servers with Apache's engine have no odradek command. */
-export function alterCommand({ nodes, ports }: ClusterSpec, brokers: number = nodes.length): string {
-  const bootstrap = formatAddress({ host: must(nodes[0], "node").address, port: ports.kafka });
-  return `odradek topics alter TOPIC --replication-factor ${Math.min(3, nodes.length, brokers)} --bootstrap ${bootstrap}`;
+export function alterCommand(spec: ClusterSpec, brokers: number = Infinity): string {
+  const bootstrap = formatAddress({ host: must(brokerHosts(spec)[0], "node").address, port: spec.ports.kafka });
+  return `odradek topics alter TOPIC --replication-factor ${Math.min(defaultReplicas(spec), brokers)} --bootstrap ${bootstrap}`;
 }
 
 /** Early builds of Odradek 0.1.0 have no reassignment, and can't be told from later ones. */

@@ -16,7 +16,7 @@ export function hasFurtherBrokers({ servers, departed, cluster }: Survey): boole
   );
 }
 
-/** The further brokers that the listed servers have, and the file no longer asks for. */
+/** The brokers that the listed servers have, and the file no longer asks for. */
 export function surplusBrokers(spec: ClusterSpec, { servers }: Survey): Broker[] {
   const wanted = new Set(brokersOf(spec).map(({ id }) => id));
   return servers.flatMap(installedBrokers).filter(({ id }) => !wanted.has(id));
@@ -38,7 +38,7 @@ export function withMemoryShares(spec: ClusterSpec, { servers }: Survey): Cluste
   if (spec.engine !== "odradek" || spec.environment.kafka.has("ODRADEK_MEMORY")) return spec;
   const withShare = (node: HostSpec, index: number): HostSpec => {
     const bytes = servers[index]?.facts?.memoryBytes;
-    if (node.brokers === 1 || bytes === undefined) return node;
+    if (node.brokers <= 1 || bytes === undefined) return node;
     const steps = Math.floor(bytes / MIB / 2 / node.brokers / SHARE_MIB.step);
     return { ...node, brokerMemory: `${Math.min(Math.max(steps, 1) * SHARE_MIB.step, SHARE_MIB.max)}m` };
   };

@@ -55,6 +55,7 @@ function checkOwnAddress({ file }: ClusterSpec, { node: { address }, facts }: Se
 function bindsAddress(spec: ClusterSpec, { node }: Server): boolean {
   const listensOnAll = node.zookeeperSettings.get("quorumListenOnAllIPs")?.value.trim().toLowerCase() === "true";
   if (node.isMember && membersOf(spec).length > 1 && !listensOnAll) return true;
+  if (node.brokers === 0) return node.isController;
   return listenersOf(brokerSettings(spec, node, [])).some(({ host }) => host === node.address);
 }
 

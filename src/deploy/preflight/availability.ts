@@ -1,6 +1,6 @@
 import { warning, type Finding } from "../../admin/finding.ts";
 import { someOf } from "../../lib/text/wording.ts";
-import { brokersAmong } from "../cluster-file/brokers.ts";
+import { brokerHosts, brokersAmong } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { alterCommand, canMoveReplicas, presentMinIsr, widenings } from "../plan/replicas.ts";
 import { updatesOf, type Step } from "../plan/steps.ts";
@@ -75,7 +75,7 @@ function checkSingleReplicas(spec: ClusterSpec, survey: Survey, steps: readonly 
     warning(
       "single-replica",
       `A partition with one replica is unavailable while its broker restarts: ${someOf(single)}.`,
-      spec.nodes.length > 1 ? advice : "",
+      brokerHosts(spec).length > 1 ? advice : "",
     ),
   ];
 }

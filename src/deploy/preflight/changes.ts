@@ -9,6 +9,7 @@ import { differingIds, ensembleOf, hasEnoughData, isEstablished, keepersOf, size
 import { isAmong } from "../plan/member-change.ts";
 import { isRunning, isServing, quorumIn, type Survey, type Visit } from "../survey/facts.ts";
 import { checkMoves, checkRenames } from "./addresses.ts";
+import { checkMemberOnlyHosts } from "./member-only.ts";
 import { checkOutdatedFile } from "./outdated-file.ts";
 import { checkOnlyCopies, checkRoom } from "./replicas.ts";
 import { on } from "./servers.ts";
@@ -27,6 +28,7 @@ export function checkChanges(spec: ClusterSpec, survey: Survey): Finding[] {
     ...survey.departed.flatMap((visit) => on(visit.place, checkLeaver(spec, survey, visit))),
     ...checkSkipped(spec, survey),
     ...checkBrokerCounts(spec, survey),
+    ...checkMemberOnlyHosts(spec, survey),
     ...checkOnlyCopies(spec, survey),
     ...checkRoom(spec, survey),
   ];

@@ -3,6 +3,7 @@ import { shellWord } from "../../lib/text/shell-word.ts";
 import { brokerServices, portOf } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, HostSpec } from "../cluster-file/spec.ts";
 import { isStarted, unitOf, type ServerFacts } from "../survey/facts.ts";
+import { servicesOf } from "./servers.ts";
 
 /** What RHEL and its relatives turn on by default: firewalld and SELinux. */
 
@@ -11,7 +12,8 @@ const RUNNABLE_TYPES = ["usr_t", "bin_t"];
 
 /** Rules other than ports may admit the cluster too, so this only warns, and only until the node runs. */
 export function checkFirewall(spec: ClusterSpec, node: HostSpec, facts: ServerFacts): Finding[] {
-  const commands = brokerServices(node).every((service) => isStarted(unitOf(facts, service)))
+  const services = node.brokers > 0 ? brokerServices(node) : servicesOf(node);
+  const commands = services.every((service) => isStarted(unitOf(facts, service)))
     ? []
     : firewallCommands(spec, node, facts);
   if (commands.length === 0) return [];
@@ -28,7 +30,7 @@ export function firewallCommands(spec: ClusterSpec, node: HostSpec, { firewalldP
       portOf(ports.kafka, service),
       securing && portOf(securing.securePort, service),
     ]),
-    ports.registry,
+    ...(node.brokers > 0 ? [ports.registry] : []),
     ...(node.isMember ? [ports.zookeeper] : []),
     ...(node.isMember && spec.nodes.length > 1 ? [ports.quorum, ports.election] : []),
     ...(node.isController ? [ports.controller] : []),
@@ -43,7 +45,8 @@ export function firewallCommands(spec: ClusterSpec, node: HostSpec, { firewalldP
 }
 
 export function checkSelinux({ paths: { install } }: ClusterSpec, { selinux, units }: ServerFacts): Finding[] {
-  if (selinux === undefined || isStarted(units.kafka) || RUNNABLE_TYPES.includes(selinux.installType ?? "")) return [];
+  const hasStarted = units.kafka.isLoaded ? isStarted(units.kafka) : Object.values(units).some(isStarted);
+  if (selinux === undefined || hasStarted || RUNNABLE_TYPES.includes(selinux.installType ?? "")) return [];
   const pattern = `${install.replace(/[^\w/-]/g, String.raw`\$&`)}(/.*)?`;
   return [
     warning(

@@ -106,7 +106,7 @@ function checkClone(spec: ClusterSpec, survey: Survey, visit: Visit): Finding[] 
 }
 
 /** `odradek fresh` knows only the first broker, and only directories inside the installation. */
-function freshCommands({ paths: { install } }: ClusterSpec, facts: ServerFacts): string[] {
+export function freshCommands({ paths: { install } }: ClusterSpec, facts: ServerFacts): string[] {
   const units = servicesOn(facts).filter((service) => unitOf(facts, service).isLoaded);
   const services = servicesOn(facts).filter((service) => hasData(facts, service));
   const paths = [...new Set(services.flatMap((service) => directoriesOf(facts, service)).map(({ path }) => path))];

@@ -1,7 +1,7 @@
 import { problem, warning, type Finding } from "../../admin/finding.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
-import { hostOfBroker } from "../cluster-file/brokers.ts";
+import { brokerHosts, hostOfBroker } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { hasMoved } from "../identity/addresses.ts";
 import { onlyCopies, possibleHolders } from "../plan/only-copies.ts";
@@ -64,7 +64,7 @@ export function checkRoom(spec: ClusterSpec, survey: Survey): Finding[] {
     ];
   const topics = tooWide(spec, survey);
   if (topics.length === 0) return [];
-  const { length } = spec.nodes;
+  const { length } = brokerHosts(spec);
   return [
     warning(
       "too-few-brokers",

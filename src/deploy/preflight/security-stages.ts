@@ -3,6 +3,7 @@ import { formatAddress } from "../../lib/network/address.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
 import { brokerServices, portOf } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, Securing } from "../cluster-file/spec.ts";
+import { identityPath } from "../layout.ts";
 import { hasReached } from "../node-files/securing.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
 import type { PlaintextClient, PlaintextUse } from "../security/plaintext-clients.ts";
@@ -10,7 +11,7 @@ import { belongs, ownSecurity, usesTls } from "../security/securing.ts";
 import type { SecurityGoal, SecurityState } from "../security/stages.ts";
 import { vaultDirectory } from "../security/vault.ts";
 import type { Survey } from "../survey/facts.ts";
-import { on } from "./servers.ts";
+import { on, servicesOf } from "./servers.ts";
 
 /** The checks of turning security on, and of replacing its secrets, while the cluster runs. */
 export function checkSecurityStages(
@@ -124,7 +125,11 @@ export function rotationPending(spec: ClusterSpec): Finding {
 function checkRotation({ spec, vault, rotation }: SecurityState, survey: Survey, goal: SecurityGoal): Finding[] {
   if (rotation?.stage !== "trusting") return [];
   const cannotIssue = vault?.previous?.authority === undefined && !rotation.isAccepted && usesTls(spec);
-  const keyless = spec.nodes.filter(({ address }) => rotation.brokers.get(address)?.identity === undefined);
+  const keyless = spec.nodes.filter((node, index) => {
+    if (node.brokers > 0) return rotation.brokers.get(node.address)?.identity === undefined;
+    const files = survey.servers[index]?.facts?.files;
+    return servicesOf(node).some((service) => files?.has(identityPath(spec, service)) !== true);
+  });
   if (cannotIssue && keyless.length > 0 && survey.cluster.brokers.size > 0)
     return keyless.flatMap((node) =>
       on(node, [

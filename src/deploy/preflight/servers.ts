@@ -7,7 +7,7 @@ import { shellWord } from "../../lib/text/shell-word.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { furtherBrokers, isBroker, isFurther, portOf } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type HostSpec, type Service } from "../cluster-file/spec.ts";
-import { hasData } from "../identity/stored-data.ts";
+import { hasAnyData, hasData } from "../identity/stored-data.ts";
 import { dataDirectories, SERVICES } from "../layout.ts";
 import { placeText, type Place } from "../remote/fleet.ts";
 import { isStarted, unitOf, type Failure, type ServerFacts, type Visit } from "../survey/facts.ts";
@@ -26,7 +26,7 @@ export function on(place: Pick<Place, "id" | "address">, findings: readonly Find
 }
 
 export function servicesOf({ isMember, isController, brokers }: HostSpec): readonly Service[] {
-  const runs = { kafka: true, zookeeper: isMember, [CONTROLLER]: isController };
+  const runs = { kafka: brokers > 0, zookeeper: isMember, [CONTROLLER]: isController };
   return [...SERVICES.filter((service) => runs[service]), ...furtherBrokers(brokers)];
 }
 
@@ -118,7 +118,11 @@ export function checkFreePorts(spec: ClusterSpec, { node, facts }: Server): Find
       const opened = [...(isOwn ? [] : own), ...(opensMetrics ? [ports[name]] : [])];
       return isFurther(service) ? opened.map((port) => port && portOf(port, service)) : opened;
     })
-    .concat(facts.registry?.unit.includes(` --port ${ports.registry} `) === true ? [] : [ports.registry])
+    .concat(
+      node.brokers === 0 || facts.registry?.unit.includes(` --port ${ports.registry} `) === true
+        ? []
+        : [ports.registry],
+    )
     .filter((port) => port !== undefined && facts.listeningPorts.includes(port))
     .map((port) =>
       problem(
@@ -161,10 +165,11 @@ export function checkDisks(spec: ClusterSpec, { node, facts }: Server): Finding[
   const paths = [spec.paths.install, ...servicesOf(node).flatMap((service) => dataDirectories(spec, service))];
   const used = facts.directories.filter(({ path }) => paths.includes(path));
   const oneForEachDisk = new Map(used.map((directory) => [directory.space?.device, directory]));
+  const isInUse = node.brokers > 0 ? hasData(facts, "kafka") : hasAnyData(facts);
   // On a server that has filled up, this run may be the remedy.
   const space = [...oneForEachDisk.values()]
     .flatMap(checkSpace)
-    .map((finding): Finding => (hasData(facts, "kafka") ? { ...finding, severity: "warning" } : finding));
+    .map((finding): Finding => (isInUse ? { ...finding, severity: "warning" } : finding));
   // A problem would also stop the recovery that the restore may need first.
   const restores = used.flatMap(checkRestore).map((finding): Finding => ({ ...finding, severity: "warning" }));
   return [...used.flatMap(checkMounted), ...restores, ...temporary, ...space];

@@ -3,9 +3,10 @@ import { partitionsWhere } from "../../admin/health/predicates.ts";
 import { memorySetting } from "../../host/memory.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { counted, someOf } from "../../lib/text/wording.ts";
-import { furtherBrokers, hostOfBroker, isFurther, numberOf } from "../cluster-file/brokers.ts";
+import { furtherBrokers, hostOfBroker, isFurther, isMemberOnly, numberOf } from "../cluster-file/brokers.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { changesEngine, hasPartitions } from "../identity/stored-data.ts";
+import { progressOf } from "../kraft/progress.ts";
 import { dataDirectories } from "../layout.ts";
 import { differingIds, ensembleOf } from "../plan/ensemble.ts";
 import { hasFurtherBrokers, surplusBrokers } from "../plan/shared-hosts.ts";
@@ -84,7 +85,10 @@ export function checkBrokerCounts(spec: ClusterSpec, survey: Survey): Finding[] 
       problem(
         "brokers-and-more",
         `Broker ${someOf(surplus.map(({ id }) => id))} can't be removed in a run that also ${other}.`,
-        `Lower "brokers" in ${file} in a deploy of its own, with every node up.`,
+        `Lower "brokers" in ${file} in a deploy of its own, with every node up.` +
+          (surplus.some(({ id }) => isMemberOnly(spec, id))
+            ? ' Give a host "zookeeper: true" in one deploy, and "brokers: 0" in the next.'
+            : ""),
       ),
     );
   return findings;
@@ -93,7 +97,7 @@ export function checkBrokerCounts(spec: ClusterSpec, survey: Survey): Finding[] 
 /** A broker that is to be removed keeps its files and its programs until then. */
 function otherChange(spec: ClusterSpec, survey: Survey): string | undefined {
   if (skippedIds(survey).length > 0) return "skips a node";
-  if (spec.kraft !== undefined) return "moves to KRaft";
+  if (spec.kraft !== undefined && progressOf(spec, survey).migration !== undefined) return "moves to KRaft";
   if (changesEngine(spec.engine, survey.servers)) return "changes the engine";
   const changesMembers = differingIds(ensembleOf(spec, survey).members, membersOf(spec)).length > 0;
   return changesMembers || survey.departed.length > 0

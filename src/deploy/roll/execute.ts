@@ -7,7 +7,7 @@ import { joined, multiline, printable, type Printable } from "../../lib/text/pri
 import { sizeText, someOf } from "../../lib/text/wording.ts";
 import { expectBackups, expectNoBackups } from "../backup-timer/expectation.ts";
 import { installTimerScript, removeTimerScript, stopTimerScript } from "../backup-timer/scripts.ts";
-import { brokersAmong, type Broker } from "../cluster-file/brokers.ts";
+import { brokerHosts, brokersAmong, type Broker } from "../cluster-file/brokers.ts";
 import { keepTopicIds } from "../engine/topic-ids.ts";
 import { attemptAction } from "../kraft/actions.ts";
 import { carryGroupsOver } from "../kraft/groups/carry-over.ts";
@@ -21,7 +21,7 @@ import type { Script } from "../remote/script.ts";
 import type { RunOptions } from "../remote/ssh.ts";
 import { closeZnodes } from "../security/znodes.ts";
 import { viewCluster, withBrokers } from "../survey/cluster-view.ts";
-import { isStarted, unitOf, type ClusterView } from "../survey/facts.ts";
+import { isSameNode, isStarted, unitOf, type ClusterView } from "../survey/facts.ts";
 import { missingBytes } from "../survey/missing-bytes.ts";
 import { registeredBrokers } from "../survey/registrations.ts";
 import { unitStates } from "../survey/server.ts";
@@ -138,9 +138,7 @@ export class Executor {
       case "abandon":
         return this.#options.moveReplicas(this.#site, step);
       case "retire":
-        if (step.gate !== undefined) await this.#pass(step.gate);
-        await this.#change(step.place, "stopping", dismissScript(spec, step.services));
-        return this.#drainAgain(brokersAmong(step.place, step.services));
+        return this.#retire(step);
       case "quorum":
         return this.#askControllers(step);
       case "save-group-configs":
@@ -183,6 +181,14 @@ export class Executor {
       case "check":
         return this.#pass(step.gate);
     }
+  }
+
+  async #retire({ place, services, gate }: Step & { readonly kind: "retire" }): Promise<void> {
+    const { spec } = this.#site;
+    const staysMember = spec.nodes.some((node) => isSameNode(node, place) && node.brokers === 0);
+    if (gate !== undefined) await this.#pass(gate);
+    await this.#change(place, "stopping", dismissScript(spec, services, { staysMember }));
+    await this.#drainAgain(brokersAmong(place, services));
   }
 
   /** ZooKeeper changes first, because only the timer tells the next run whether this step is done. */
@@ -333,7 +339,7 @@ export class Executor {
   async #askBrokers(step: Step, attempt: (client: KafkaClient) => Promise<void>): Promise<void> {
     const reason = await this.#wait("waiting", async () => {
       try {
-        await withBrokers(this.#site, await this.#view(this.#site.spec.nodes), attempt);
+        await withBrokers(this.#site, await this.#view(brokerHosts(this.#site.spec)), attempt);
         return { reason: undefined, isFinal: true };
       } catch (error) {
         if (!isOperational(error)) throw error;

@@ -1,7 +1,7 @@
 import { posix } from "node:path";
 import { formatMetaProperties, type DirectoryOwner } from "../../kafka/config/meta-properties.ts";
 import { must } from "../../lib/assert.ts";
-import { brokerServices, isFurther } from "../cluster-file/brokers.ts";
+import { brokerServices, isBroker, isFurther } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
 import {
   ALL_SERVICES,
@@ -407,12 +407,17 @@ export function retireScript(spec: ClusterSpec, ...services: readonly Service[])
 }
 
 /** For services that have left the cluster, whose keys and passwords would still open it. */
-export function dismissScript(spec: ClusterSpec, services: readonly Service[]): Script {
+export function dismissScript(spec: ClusterSpec, services: readonly Service[], { staysMember = false } = {}): Script {
+  const settings = settingsPath(spec, "kafka");
   const directories = services.map((service) => securityDirectory(spec, service));
   return step(spec, [
     ...services.toReversed().map(retire),
     claimInstallation(spec),
-    bash`for unit in ${services.filter(isFurther)}; do rm -f "$undo/restart-$unit" "$undo/started-$unit"; done`,
+    bash`for unit in ${services.filter(staysMember ? isBroker : isFurther)}; do rm -f "$undo/restart-$unit" "$undo/started-$unit"; done`,
+    // The commands on the server would otherwise look for its broker.
+    staysMember &&
+      services.includes("kafka") &&
+      bash`[ ! -e ${settings} ] || mv -fT ${settings} ${`${settings}.removed`}`,
     bash`rm -rf ${directories}; systemctl daemon-reload`,
   ]);
 }

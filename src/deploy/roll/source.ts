@@ -2,6 +2,7 @@ import { problem, type Finding } from "../../admin/finding.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { architectureOfMachine, type Architecture } from "../bare-server.ts";
+import { isMemberOnly } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { inspectTarball } from "../engine/inspect-tarball.ts";
 import { tarballProblems } from "../engine/problems.ts";
@@ -55,7 +56,8 @@ export async function sourceOf(
   };
   const registry = await sourceFor({
     name: "the schema registry",
-    servers: spec.ports.registry === undefined ? [] : survey.servers,
+    servers:
+      spec.ports.registry === undefined ? [] : survey.servers.filter(({ place }) => !isMemberOnly(spec, place.id)),
     releasesOn: (facts) => facts.registryReleases,
   });
   const backup = await sourceFor({

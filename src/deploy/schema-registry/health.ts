@@ -4,6 +4,7 @@ import { portErrorText } from "../../admin/health/wording.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import { errorCode, isOperational } from "../../lib/error.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
+import { brokerHosts, isMemberOnly } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { REGISTRY_UNIT } from "../layout.ts";
 import { on } from "../preflight/servers.ts";
@@ -20,7 +21,7 @@ export async function probeRegistries({ spec, fleet }: Site): Promise<RegistryFa
   const port = spec.ports.registry;
   if (port === undefined) return undefined;
   return Promise.all(
-    spec.nodes.map(async ({ id, address: host }) => {
+    brokerHosts(spec).map(async ({ id, address: host }) => {
       const address = { host, port };
       try {
         return { id, address, error: (await probePorts(fleet.routeTo(host), [address]))[0]?.error };
@@ -33,10 +34,11 @@ export async function probeRegistries({ spec, fleet }: Site): Promise<RegistryFa
 }
 
 /** The findings are warnings, because the cluster works without its registries. */
-export function checkRegistries({ file }: ClusterSpec, survey: Survey, probed: readonly RegistryFacts[]): CheckResult {
+export function checkRegistries(spec: ClusterSpec, survey: Survey, probed: readonly RegistryFacts[]): CheckResult {
+  const { file } = spec;
   const deploy = `odradek deploy -f ${shellWord(file)}`;
   const findings = survey.servers.flatMap(({ place, facts }) => {
-    if (facts === undefined) return [];
+    if (facts === undefined || isMemberOnly(spec, place.id)) return [];
     if (facts.registry === undefined)
       return on(place, [warning("registry-missing", "the schema registry is not installed.", "Deploy it:", deploy)]);
     const logs = `odradek logs -f ${shellWord(file)} ${place.id}`;

@@ -1,4 +1,5 @@
 import { formatAddress } from "../../lib/network/address.ts";
+import { brokerHosts, isMemberOnly } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { registryHome } from "../layout.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
@@ -21,14 +22,14 @@ export function withRegistries(
       ? []
       : [{ place: { id, address, sshHost }, found: facts.registry, releases: facts.registryReleases ?? [] }],
   );
-  if (port === undefined) {
-    const places = servers
-      .filter(({ found, releases }) => found !== undefined || releases.length > 0)
-      .map(({ place }) => place);
-    return places.length === 0 ? [...steps] : [{ kind: "remove-registry", places }, ...steps];
-  }
+  const unwanted = servers
+    .filter(({ place }) => port === undefined || isMemberOnly(spec, place.id))
+    .filter(({ found, releases }) => found !== undefined || releases.length > 0)
+    .map(({ place }) => place);
+  const removal: Step[] = unwanted.length === 0 ? [] : [{ kind: "remove-registry", places: unwanted }];
+  if (port === undefined) return [...removal, ...steps];
   const due = servers.flatMap(({ place, found, releases }) => {
-    const node = spec.nodes.find((one) => isSameNode(one, place));
+    const node = brokerHosts(spec).find((one) => isSameNode(one, place));
     const unit = node && registryUnitText(spec, node, port, units, fingerprint);
     if (unit === undefined) return [];
     // It restarts with its broker anyway, but only this step checks that it comes back.
@@ -44,6 +45,7 @@ export function withRegistries(
   const places = due.filter(({ lacksPrograms }) => lacksPrograms).map(({ instance }) => instance.place);
   const switched = due.filter(({ losesPrograms }) => losesPrograms).map(({ instance }) => instance);
   return [
+    ...removal,
     ...(places.length > 0 ? [{ kind: "stage-registry", places } as const] : []),
     ...(switched.length > 0 ? [{ kind: "registry-unit", instances: switched } as const] : []),
     ...steps,
@@ -52,8 +54,11 @@ export function withRegistries(
 }
 
 /** Undefined without a registry. */
-export function registryUrls({ nodes, ports, security }: ClusterSpec): string[] | undefined {
+export function registryUrls(spec: ClusterSpec): string[] | undefined {
+  const { ports, security } = spec;
   const port = ports.registry;
   if (port === undefined) return undefined;
-  return nodes.map(({ address: host }) => `${security ? "https" : "http"}://${formatAddress({ host, port })}`);
+  return brokerHosts(spec).map(
+    ({ address: host }) => `${security ? "https" : "http"}://${formatAddress({ host, port })}`,
+  );
 }

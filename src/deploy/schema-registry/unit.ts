@@ -1,3 +1,4 @@
+import { defaultReplicas } from "../cluster-file/brokers.ts";
 import type { ClusterSpec, HostSpec } from "../cluster-file/spec.ts";
 import { REGISTRY_UNIT, registryHome, settingsPath } from "../layout.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
@@ -20,7 +21,7 @@ export function registryUnitText(
   const command = [
     `${programs}/bin/odradek registry --server-config ${settingsPath(spec, "kafka")}`,
     `--host ${listener?.host || (node.address.includes(":") ? "::" : "0.0.0.0")} --port ${port}`,
-    `--replication-factor ${Math.min(3, spec.nodes.length)}`,
+    `--replication-factor ${defaultReplicas(spec)}`,
   ];
   return unitText({ ...spec, engine: "odradek" }, node, "kafka", templates)
     .replace(/^(?:#|Environment=ODRADEK_DETAILED|RestartPreventExitStatus=|TimeoutStopSec=).*\n/gm, "")

@@ -14,6 +14,7 @@ import { errorCode, OperationalError, plainMessage, toError } from "../../lib/er
 import { clientFiles, ZOOKEEPER_IDENTITY_FILE } from "../../node/security/client-files.ts";
 import { createReplacement, createSecrets, usersOf, type ClusterSecrets } from "../../node/security/credentials.ts";
 import { authorityFile, type SecureFile } from "../../node/security/settings.ts";
+import { brokerHosts } from "../cluster-file/brokers.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { clientPort } from "../node-files/securing.ts";
 import type { Access } from "../survey/reach.ts";
@@ -123,7 +124,7 @@ export async function rotatedVault(old: Vault | undefined, nowMs: number): Promi
  */
 export function writeVault(spec: ClusterSpec, { secrets, admin, previous }: Vault, isAccepted = true): void {
   const directory = resolve(vaultDirectory(spec));
-  const brokers = spec.nodes.map(({ address }) => formatAddress({ host: address, port: clientPort(spec) }));
+  const brokers = brokerHosts(spec).map(({ address }) => formatAddress({ host: address, port: clientPort(spec) }));
   writeToVault(spec, [
     { name: SECRETS_FILE, text: `${JSON.stringify({ ...secrets, previous }, undefined, 2)}\n`, mode: 0o600 },
     ...(isAccepted

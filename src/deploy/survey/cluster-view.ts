@@ -31,7 +31,9 @@ export async function viewCluster(
   const controllers = kraft && viewControllers(reach, addresses);
   const askMember = (host: string): Promise<MemberState> =>
     memberState(reach.host, { host, port: ports.zookeeper }, RESPONSE_MS_MAX, reach.access?.zookeeper);
-  const asked = new Map([...addresses.map((address) => ({ address })), ...brokers].map((one) => [brokerKey(one), one]));
+  const brokerless = reach.spec.nodes.filter((node) => node.brokers === 0).map(({ address }) => address);
+  const first = addresses.filter((address) => !brokerless.includes(address)).map((address) => ({ address }));
+  const asked = new Map([...first, ...brokers].map((one) => [brokerKey(one), one]));
   const [members, views] = await Promise.all([
     Promise.all([...new Set(addresses)].map(async (address) => [address, await askMember(address)] as const)),
     Promise.all([...asked].map(async ([key, broker]) => ({ key, view: await brokerView(reach, broker) }))),

@@ -173,6 +173,10 @@ export interface Setup {
   readonly listenerHosts: readonly string[];
   /** Those of the broker's zookeeper.connect. */
   readonly connectHosts: readonly string[];
+  /** Those of its controller.quorum.bootstrap.servers. */
+  readonly controllerHosts: readonly string[];
+  /** The node's id, as the file myid has it. */
+  readonly memberId: number | undefined;
   readonly memberListensOnAll: boolean;
   /** Empty for a standalone member, and undefined without a file. */
   readonly members: readonly MemberSpec[] | undefined;

@@ -28,6 +28,7 @@ import {
   REGISTRY_UNIT_PATH,
   registryHome,
   RELEASE_FILE,
+  servicePaths,
   servicesWith,
   settingsPath,
   STEP_LOCK,
@@ -168,6 +169,8 @@ export async function surveyServer(
     files.set(settingsPath(spec, service), bytes);
     relocated.push(service);
   }
+  // A sample file, or that of a former broker, says nothing about the cluster.
+  if (brokers === 0 && !units.kafka.isLoaded) for (const path of servicePaths(spec, "kafka")) files.delete(path);
   const setup = setupOf(spec, files);
   const directories = new Set([
     install,

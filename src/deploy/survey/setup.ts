@@ -5,7 +5,7 @@ import { decodeProperties, type Properties } from "../../lib/java/properties.ts"
 import { parseAddress } from "../../lib/network/address.ts";
 import { FURTHER_BROKERS } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
-import { securityDirectory, settingsPath } from "../layout.ts";
+import { myIdPath, securityDirectory, settingsPath } from "../layout.ts";
 import { SECURED_LATER } from "../node-files/securing.ts";
 import { listenersOf } from "../node-files/settings.ts";
 import type { Setup } from "./facts.ts";
@@ -57,6 +57,7 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
     zookeeperMetrics: value(member, "metricsProvider.httpPort"),
   });
   const [connect = ""] = (value(broker, "zookeeper.connect") ?? "").split("/");
+  const myId = files.get(myIdPath(spec))?.toString().trim() ?? "";
   const brokerId = value(broker, "broker.id") ?? "";
   return {
     errors,
@@ -69,12 +70,18 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
     },
     brokerId: /^\d+$/.test(brokerId) ? Number(brokerId) : undefined,
     listenerHosts: broker === undefined ? [] : listenersOf(broker).flatMap(({ host }) => host || []),
-    connectHosts: splitList(connect).flatMap((server) => parseAddress(server)?.host ?? []),
+    connectHosts: hostsIn(connect),
+    controllerHosts: hostsIn(value(broker, "controller.quorum.bootstrap.servers") ?? ""),
+    memberId: /^\d+$/.test(myId) ? Number(myId) - (spec.zookeeperIdOffset ?? 0) : undefined,
     memberListensOnAll: value(member, "quorumListenOnAllIPs")?.toLowerCase() === "true",
     myIdOffset: spec.zookeeperIdOffset ?? 0,
     members: member && servers.map(({ id, address }) => ({ id: id - (spec.zookeeperIdOffset ?? 0), address })),
     ports: Object.fromEntries(ports.flatMap(([name, port]) => (port === undefined ? [] : [[name, Number(port)]]))),
   };
+}
+
+function hostsIn(list: string): string[] {
+  return splitList(list).flatMap((server) => parseAddress(server)?.host ?? []);
 }
 
 interface ServerLine {

@@ -12,6 +12,7 @@ import {
 import type { ClusterSpec, HostSpec, MemberSpec } from "../cluster-file/spec.ts";
 import { mayBeAsked, needsConfirmation, placesToVisit, withDeparted } from "../identity/departed.ts";
 import { haveAllMoved } from "../identity/identify.ts";
+import { withPresentMembers } from "../identity/present-members.ts";
 import { changesEngine } from "../identity/stored-data.ts";
 import { isCopied } from "../kraft/actions.ts";
 import { hasZooKeeper } from "../kraft/versions.ts";
@@ -125,10 +126,11 @@ export async function visitServers(
   await requireOwnNames(given.fleet, given.spec, found);
   // Without the login no broker responds. A command that needs their response then reports why.
   const loggedIn = await withBrokerLogin(given, found).catch(ignoreOperational);
-  const site = asFound(loggedIn ?? given, found);
+  const site = asFound(withPresentMembers(loggedIn ?? given, found), found);
+  const hasOtherPorts = site.spec.securing !== undefined || site.spec.nodes !== given.spec.nodes;
   const probeAgain = async (one: Visit): Promise<Visit> => {
     const { place, facts } = one;
-    if (facts === undefined || site.spec.securing === undefined) return one;
+    if (facts === undefined || !hasOtherPorts) return one;
     const peers = await probePorts(await site.fleet.login(place), peersOf(site.spec, place));
     return { ...one, facts: { ...facts, peers } };
   };

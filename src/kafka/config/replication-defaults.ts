@@ -3,8 +3,11 @@ import { mergeProperties, type Properties } from "../../lib/java/properties.ts";
 const REPLICAS_MAX = 3;
 
 /** The five settings that let a cluster of this size survive a failure, given the factors that `properties` sets. */
-export function replicationDefaults(brokers: number, properties: Properties): Record<string, number> {
-  const replicas = Math.min(Math.max(brokers, 1), REPLICAS_MAX);
+export function replicationDefaults(
+  brokers: number,
+  properties: Properties,
+  replicas: number = Math.min(Math.max(brokers, 1), REPLICAS_MAX),
+): Record<string, number> {
   const factor = (key: string): number => Number(properties.get(key)?.value ?? replicas);
   // One replica may always be down.
   const inSync = (factorKey: string): number => (factor(factorKey) >= REPLICAS_MAX ? 2 : 1);

@@ -36,7 +36,9 @@ function brokerValues(spec: NodeSpec): Values {
   const { listener, advertised, zookeeper, replication, metrics, settings = new Map() } = broker;
   const protocol = security === undefined ? "PLAINTEXT" : SECURE_LISTENER;
   // Written out, because Apache ignores odradek.replication.auto.
-  const factors = Object.entries(replication === undefined ? {} : replicationDefaults(replication.brokers, settings));
+  const factors = Object.entries(
+    replication === undefined ? {} : replicationDefaults(replication.brokers, settings, replication.replicas),
+  );
   return {
     "broker.id": broker.id,
     "broker.rack": broker.rack,

@@ -27,8 +27,10 @@ export interface BrokerSpec {
   readonly logDirs?: readonly string[];
   /** The members of the broker's own cluster. */
   readonly zookeeper?: { readonly servers: readonly Address[]; readonly chroot: string } | undefined;
-  /** `isInternalOnly` leaves the users' topics to Kafka's defaults. */
-  readonly replication?: { readonly brokers: number; readonly isInternalOnly?: boolean } | undefined;
+  /** `isInternalOnly` leaves the users' topics to Kafka's defaults. `replicas` replaces the number that suits the brokers. */
+  readonly replication?:
+    | { readonly brokers: number; readonly replicas?: number | undefined; readonly isInternalOnly?: boolean }
+    | undefined;
   /** Whether it is known to stay the only broker. */
   readonly isAlone?: boolean;
   readonly metrics?: Port | undefined;

@@ -86,7 +86,7 @@ export function requireTarget(base: Source | undefined, ranked: readonly Source[
 
 /** A server that is silent may have the newest data. */
 export function requireAccounted(
-  { reports, lost, roster }: Situation,
+  { reports, lost, roster, memberOnlyHosts = [] }: Situation,
   voters: readonly number[],
   brokers: readonly number[],
 ): void {
@@ -94,9 +94,8 @@ export function requireAccounted(
   const silentVoters = voters.filter((id) => !reports.some(({ member }) => member?.id === id) && !lost.includes(id));
   const silentBrokers = brokers.filter((id) => !reports.some(({ broker }) => broker?.id === id));
   const offset = memberIdOffset(reports, minOf(voters));
-  const silent = ascending([...silentVoters.map((id) => id - offset), ...silentBrokers]).filter(
-    (id) => !isAccounted(id),
-  );
+  const silentHosts = silentVoters.map((id) => id - offset).filter((id) => !memberOnlyHosts.includes(id));
+  const silent = ascending([...silentHosts, ...silentBrokers]).filter((id) => !isAccounted(id));
   if (silent.length === 0) return;
   const include =
     roster === undefined

@@ -81,6 +81,15 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
 
   addSudoOption(command("init", "write a cluster file for odradek deploy; asks unless --hosts is given"))
     .option("--hosts <address,...>", "the servers")
+    .addOption(
+      new Option("--racks <name,...>", "the room or zone of each server, in the same order").conflicts("adopt"),
+    )
+    .addOption(
+      new Option(
+        "--zookeeper-only <address,...>",
+        "those of the servers that run a ZooKeeper member and no broker",
+      ).conflicts("adopt"),
+    )
     .option("--ssh-user <user>", "the user that ssh logs in as")
     .option("--ssh-key <file>", "the private key that ssh logs in with")
     .addOption(

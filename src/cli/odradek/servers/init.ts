@@ -9,6 +9,7 @@ import { lookalikeIn } from "../../../lib/config/mistakes.ts";
 import { errorCode, OperationalError, plainMessage, toError, UsageError } from "../../../lib/error.ts";
 import { printable } from "../../../lib/text/printable.ts";
 import { repeated } from "../../../lib/repeated.ts";
+import { counted } from "../../../lib/text/wording.ts";
 import type { AdminIo } from "../../connection/admin-session.ts";
 import { readExistingCluster } from "../../deploy/existing-cluster.ts";
 import { ExitCode } from "../../io/command-io.ts";
@@ -16,6 +17,8 @@ import { ExitCode } from "../../io/command-io.ts";
 export interface InitOptions {
   readonly file: string;
   readonly hosts?: string;
+  readonly racks?: string;
+  readonly zookeeperOnly?: string;
   readonly sshUser?: string;
   readonly sshKey?: string;
   readonly sshOption?: readonly string[];
@@ -88,6 +91,7 @@ export async function init(options: InitOptions, io: AdminIo, terminal: Terminal
 
   const asking = options.hosts === undefined ? terminal : undefined;
   const hosts = hostList((await answerTo(HOSTS, options.hosts, asking)) ?? "");
+  const layout = { racks: racksOf(options, hosts), memberOnly: memberOnlyOf(options, hosts) };
   const sshUser = await answerTo(USER, options.sshUser, asking);
   const key = await answerTo(KEY, options.sshKey, asking);
   // The file's paths are relative to the file.
@@ -96,7 +100,7 @@ export async function init(options: InitOptions, io: AdminIo, terminal: Terminal
   const adopts = options.adopt === true;
   const asksSecurity = asking !== undefined && !adopts;
   const security = options.secure ?? (asksSecurity && unlessCancelled(await confirm({ ...SECURE, ...asking })));
-  const answers = { hosts, sshUser, sshKey, sshOptions: options.sshOption ?? [], security };
+  const answers = { hosts, ...layout, sshUser, sshKey, sshOptions: options.sshOption ?? [], security };
   const blank = { text: clusterFileText(answers), problems: [] };
   const spec = parseClusterFile(blank.text, file);
   const { text: content, problems } = adopts ? await readExistingCluster(spec, answers, options, io) : blank;
@@ -115,6 +119,29 @@ export async function init(options: InitOptions, io: AdminIo, terminal: Terminal
   if (hosts.length < 3) io.out("A cluster needs three servers to go on without one of them.");
   io.out(`Read it, then run: odradek deploy${file === "cluster.yaml" ? "" : ` -f ${file}`}${adopts ? " --plan" : ""}`);
   return ExitCode.ok;
+}
+
+function racksOf({ racks }: InitOptions, hosts: readonly string[]): string[] {
+  if (racks === undefined) return [];
+  const names = racks.split(",").map((name) => name.trim());
+  if (names.length !== hosts.length)
+    throw new UsageError(
+      `--racks: expected ${counted(hosts.length, "name")} separated by commas, one for each server, and got ${names.length}`,
+    );
+  const wrong = names.findIndex((name) => !/^\P{Cc}{1,255}$/u.test(name));
+  if (wrong >= 0)
+    throw new UsageError(`--racks: expected a name of 1 to 255 characters on one line for ${hosts[wrong]}`);
+  return names;
+}
+
+function memberOnlyOf({ zookeeperOnly = "" }: InitOptions, hosts: readonly string[]): string[] {
+  const addresses = hostList(zookeeperOnly);
+  const unknown = addresses.find((address) => !hosts.includes(address));
+  if (unknown !== undefined)
+    throw new UsageError(`--zookeeper-only: ${unknown} is not one of the servers: add it to --hosts`);
+  if (hosts.every((host) => addresses.includes(host)))
+    throw new UsageError("--zookeeper-only: no server is left for a broker: name fewer");
+  return addresses;
 }
 
 async function answerTo(

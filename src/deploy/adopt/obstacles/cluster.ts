@@ -1,6 +1,7 @@
+import { ID_MAX } from "../../cluster-file/schema.ts";
 import { serverLinesOf } from "../../survey/setup.ts";
 import { sharedValuesOn } from "../describe.ts";
-import { brokerIdOf, memberIdOf, settingIn, type FoundServer } from "../found.ts";
+import { brokerIdOf, hasBothServices, memberIdOf, nodeIdOf, settingIn, type FoundServer } from "../found.ts";
 import { oldProtocolOf } from "../by-hand.ts";
 import { allowingFile, byHand, deadEnd, IN_PLACE, type Obstacle } from "./obstacle.ts";
 
@@ -9,9 +10,17 @@ export function clusterObstacles(servers: readonly FoundServer[]): Obstacle[] {
   const members = servers.filter(({ member }) => member !== undefined);
   if (members.length === 0)
     return [deadEnd("None of these servers has ZooKeeper, and deploy runs it on the brokers' servers.", IN_PLACE)];
+  if (!members.some(hasBothServices))
+    return [
+      deadEnd(
+        "No server has both ZooKeeper and a broker, so their ids can't be matched.",
+        `If a broker is stopped, start it. Otherwise: ${IN_PLACE}`,
+      ),
+    ];
   return [
     ...members.flatMap((one) => checkEnsemble(one, members)),
-    ...checkIds(members),
+    ...checkIds(members.filter(hasBothServices)),
+    ...servers.flatMap((one) => checkMemberOnlyId(one, servers)),
     ...checkShared(servers),
     ...checkVersions(servers),
   ];
@@ -50,6 +59,18 @@ function checkIds(members: readonly FoundServer[]): Obstacle[] {
     byHand(
       `myid must differ from broker.id by the same number on every server, but ${each}.`,
       "Stop all members, renumber their myid files and server.N lines, and start them.",
+    ),
+  ];
+}
+
+function checkMemberOnlyId(server: FoundServer, all: readonly FoundServer[]): Obstacle[] {
+  const id = nodeIdOf(server, all);
+  const isFree = id >= 0 && id <= ID_MAX && all.every((other) => other === server || nodeIdOf(other, all) !== id);
+  if (server.broker !== undefined || isFree) return [];
+  return [
+    byHand(
+      `${server.sshHost} has only ZooKeeper, and its myid would give it the id ${id}, which is taken or out of range.`,
+      "Stop all members, give it another number in its myid file and in the server.N lines, and start them.",
     ),
   ];
 }

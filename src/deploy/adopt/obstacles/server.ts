@@ -38,17 +38,18 @@ export function serverObstacles(server: FoundServer): Obstacle[] {
       ...checkCommand(server, service),
       ...checkPrivateTmp(server, service),
     ]),
-    ...(hasKnownSettings(server) ? [...checkBroker(server), ...checkMember(server)] : []),
+    ...(hasKnownSettings(server) ? [...(server.broker ? checkBroker(server) : []), ...checkMember(server)] : []),
     ...checkPaths(server),
     ...server.exposed.map(exposure),
   ];
 }
 
-/** Whether it has a broker, and its services' files hold all of their settings. */
+/** Whether it has a broker or a known installation, and its services' files hold all of their settings. */
 export function hasKnownSettings(server: FoundServer): boolean {
   const isKnown = ({ launch }: NamedService): boolean =>
     launch.settings !== undefined && !launch.command.includes("--override");
-  return server.broker !== undefined && servicesFoundOn(server).every(isKnown);
+  const isInstalled = server.broker !== undefined || (server.member !== undefined && server.release !== undefined);
+  return isInstalled && servicesFoundOn(server).every(isKnown);
 }
 
 export function usesKraft({ broker }: FoundServer): boolean {
@@ -63,10 +64,11 @@ function checkSystem({ glibc }: FoundServer): Obstacle[] {
 
 function checkPrograms(server: FoundServer): Obstacle[] {
   const { broker, release } = server;
+  if (broker === undefined && release !== undefined) return [];
   if (broker === undefined)
     return [
       deadEnd(
-        "it runs ZooKeeper and no broker, and deploy runs ZooKeeper on the brokers' servers.",
+        "it runs ZooKeeper and no broker, and not from Apache's download of Kafka or from Odradek.",
         `If it has a broker, start that. Otherwise: ${IN_PLACE}`,
       ),
     ];

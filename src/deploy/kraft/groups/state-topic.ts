@@ -12,9 +12,9 @@ const DEFAULT_FACTOR = 3;
 
 export const SHARE_STATE_DEFAULTS: Readonly<Record<string, number>> = { [factorKey]: DEFAULT_FACTOR, [minKey]: 2 };
 
-/** With Apache's defaults, fewer than three brokers could not create the topic. Returns the settings to add. */
-export function shareStateSettings(brokers: number, given: Properties): Record<string, number> {
-  if (brokers >= DEFAULT_FACTOR) return {};
-  const lowered = Object.entries({ [factorKey]: brokers, [minKey]: 1 });
-  return Object.fromEntries(lowered.filter(([key]) => !given.has(key)));
+/** The settings to add where the cluster's topics have more or fewer replicas than Apache's default. */
+export function shareStateSettings(replicas: number, given: Properties): Record<string, number> {
+  if (replicas === DEFAULT_FACTOR) return {};
+  const settings = Object.entries({ [factorKey]: replicas, ...(replicas < DEFAULT_FACTOR && { [minKey]: 1 }) });
+  return Object.fromEntries(settings.filter(([key]) => !given.has(key)));
 }
