@@ -263,7 +263,7 @@ export const SUITES = [
     name: "servers",
     about: "the guide and odradek deploy on bare servers, from upgrades to the way to Kafka 4",
     files: {
-      release: ["test/servers/{guide,deploy-{upgrade,adopt,engine},disaster}.test.ts", PEAK_LOAD],
+      release: ["test/servers/{guide,deploy-{upgrade,adopt,engine},disaster,sites}.test.ts", PEAK_LOAD],
       full: ["test/servers/**/*.test.ts"],
     },
     vitest: { testTimeout: 900_000, hookTimeout: 600_000 },

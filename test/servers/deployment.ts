@@ -151,9 +151,8 @@ export class Deployment {
   }
 
   /** On a topic with a replica on each of the first servers. */
-  async startClients(replicas = 3): Promise<void> {
-    const servers = replicas < 3 ? this.network.servers.slice(0, replicas) : this.network.servers;
-    const bootstrap = servers.map(({ address }) => `${address}:9092`).join();
+  async startClients(replicas = 3, brokers = this.network.servers.map(({ address }) => address)): Promise<void> {
+    const bootstrap = (replicas < 3 ? brokers.slice(0, replicas) : brokers).map((address) => `${address}:9092`).join();
     const topic = ["orders", "--partitions", String(PARTITIONS), "--replication-factor", String(replicas)];
     await this.succeed("topics", "create", ...topic, "--bootstrap", bootstrap);
     this.#clients = {

@@ -38,7 +38,8 @@ export class TestNetwork {
     const root = await rootFilesystem();
     const authorizedKey = await this.#setUpSsh(root);
     await this.#addNamespace(this.#name);
-    await this.#ip("link", "add", "switch", "type", "bridge");
+    // A bridge otherwise takes the address of one of its ports, and changes it when that port leaves.
+    await this.#ip("link", "add", "switch", "address", "02:00:00:00:00:01", "type", "bridge");
     await this.#ip("address", "add", `${ADMIN_ADDRESS}/24`, "dev", "switch");
     await this.#ip("link", "set", "switch", "up");
     for (const [index, address] of addresses.entries()) {
@@ -70,10 +71,26 @@ export class TestNetwork {
     return ["nsenter", `--net=/run/netns/${this.#name}`, ...command];
   }
 
+  /** Moves these servers to a switch of their own, on which they reach only each other. */
+  async isolate(servers: readonly BareServer[]): Promise<void> {
+    await this.#ip("link", "add", "island", "up", "type", "bridge");
+    await this.#plug(servers, "island");
+  }
+
+  async rejoin(servers: readonly BareServer[]): Promise<void> {
+    await this.#plug(servers, "switch");
+    await this.#ip("link", "delete", "island");
+  }
+
   async remove(): Promise<void> {
     await Promise.all(this.servers.map((server) => server.remove()));
     for (const name of this.#namespaces) await succeed(["ip", "netns", "delete", name]);
     this.#directory.remove();
+  }
+
+  async #plug(servers: readonly BareServer[], bridge: string): Promise<void> {
+    for (const server of servers)
+      await this.#ip("link", "set", `port${this.servers.indexOf(server) + 1}`, "master", bridge);
   }
 
   /** Returns the public key. */

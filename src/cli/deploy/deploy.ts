@@ -15,6 +15,7 @@ import { progressOf } from "../../deploy/kraft/progress.ts";
 import { withKraft } from "../../deploy/kraft/stages.ts";
 import { readUnitTemplates } from "../../deploy/node-files/units.ts";
 import { planDeploy } from "../../deploy/plan/plan.ts";
+import { rackReport } from "../../deploy/plan/rack-report.ts";
 import { withSafeMinIsr } from "../../deploy/plan/replicas.ts";
 import { withMemoryShares } from "../../deploy/plan/shared-hosts.ts";
 import { checkGroupTypes } from "../../deploy/preflight/groups.ts";
@@ -94,8 +95,10 @@ export async function prepareDeploy(
     skipped: undefined,
     findings: checkBackupHost(spec, backupHost, release),
   };
+  const racks = rackReport(spec, survey);
   return {
     site,
+    racks,
     security,
     survey,
     source,
@@ -103,6 +106,9 @@ export async function prepareDeploy(
       ...preflight(target, survey, source, findings, upgrade, groups),
       ...(isAdopted || adoption.findings.length > 0 ? [adoption] : []),
       ...(backups ? [backups] : []),
+      ...(racks
+        ? [{ name: "planned-racks", title: `Racks in ${spec.file}`, skipped: undefined, findings: racks.findings }]
+        : []),
     ],
     // The settings of a skipped server are only a guess.
     state: skippedIds(survey).length > 0 ? undefined : stateOf(target.spec),

@@ -1,5 +1,5 @@
 import { diagnose } from "../../admin/doctor/diagnose.ts";
-import type { Finding } from "../../admin/finding.ts";
+import { type CheckResult, type Finding } from "../../admin/finding.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { withBrokerLogin } from "../../deploy/adopt/login.ts";
@@ -18,6 +18,7 @@ import type { Host } from "../../host/host.ts";
 import type { ConnectOptions, Connection } from "../../host/net.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import { OperationalError, relayed, toError } from "../../lib/error.ts";
+import { chosenRack } from "../../lib/network/racks.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { reportLines } from "../../admin/doctor/report.ts";
 import { ExitCode } from "../io/command-io.ts";
@@ -87,8 +88,12 @@ export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
     const isNew = ({ code }: Finding): boolean => code !== "plaintext-listener" || !security?.report.json.plaintext;
     const diagnosed = diagnose(facts).map((check) => ({ ...check, findings: check.findings.filter(isNew) }));
     const registries = canBeAsked ? await probeRegistries(site) : undefined;
+    // What the running cluster shows about its racks is not repeated for the cluster file.
+    const codes = new Set(findingsOf(diagnosed).map(({ code }) => code));
+    const isRepeated = ({ name, findings }: CheckResult): boolean =>
+      name === "planned-racks" && findings.every(({ code }) => codes.has(code));
     const checks = [
-      ...preflight,
+      ...preflight.filter((check) => !isRepeated(check)),
       ...diagnosed.filter(({ skipped }) => skipped === undefined),
       ...(registries === undefined ? [] : [checkRegistries(site.spec, survey, registries)]),
     ];
@@ -124,6 +129,12 @@ function targetOf({ spec, access, vault }: Site): ClusterTarget {
     zookeeper: servers.length === 0 ? undefined : { servers, chroot: paths.chroot },
     ...(access && { security: access.kafka, zookeeperSecurity: access.zookeeper }),
     brokerIds: brokersOf(spec).map(({ id }) => id),
+    memberRacks: new Map(
+      spec.nodes.flatMap(({ id, address, rack }) => {
+        const name = chosenRack(id, rack);
+        return name === undefined ? [] : [[address, name]];
+      }),
+    ),
     renewer: "deploy",
     storedCertificates: vault?.storedCertificates ?? [],
   };

@@ -4,6 +4,7 @@ import type { ClusterSpec } from "../../deploy/cluster-file/spec.ts";
 import { hasData } from "../../deploy/identity/stored-data.ts";
 import { clientPort } from "../../deploy/node-files/securing.ts";
 import { installedJson, installedLines, planJson, planLines } from "../../deploy/plan/describe.ts";
+import type { RackReport } from "../../deploy/plan/rack-report.ts";
 import { riskLines, riskReminder, risksOf } from "../../deploy/plan/risks.ts";
 import type { Step } from "../../deploy/plan/steps.ts";
 import { checkAvailability } from "../../deploy/preflight/availability.ts";
@@ -50,6 +51,7 @@ export interface Prepared {
   readonly plan: () => Step[];
   readonly source: Source | undefined;
   readonly security?: SecurityPlan | undefined;
+  readonly racks?: RackReport | undefined;
   /** To save once the servers match the cluster file. */
   readonly state?: SavedState | undefined;
   /** What the plan does that can never be undone. */
@@ -86,6 +88,7 @@ export function runPlan(
       source,
       security,
       state,
+      racks,
       irreversible: warned,
     } = await prepare(surveyed);
     let report = security?.report;
@@ -135,6 +138,7 @@ export function runPlan(
             irreversible,
             clientFiles: clients,
             registry,
+            racks: racks?.losses,
             ...report?.json,
           }),
         );
@@ -145,6 +149,7 @@ export function runPlan(
       say("Nothing was changed.");
       return result(false);
     }
+    if (racks !== undefined && racks.lines.length > 0) for (const line of [...racks.lines, ""]) say(line);
     const installed = installedLines(survey.servers);
     if (installed.length > 0) for (const line of [...installed, ""]) say(line);
     if (changesNothing) {

@@ -7,6 +7,7 @@ import { OperationalError } from "../../lib/error.ts";
 import { maxOf, minOf } from "../../lib/collections/lists.ts";
 import { decodeProperties } from "../../lib/java/properties.ts";
 import { someOf } from "../../lib/text/wording.ts";
+import { SCHEMAS_TOPIC } from "../../schemas/topic.ts";
 import { brokerHosts, defaultReplicas } from "../cluster-file/brokers.ts";
 import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
 import { hasData } from "../identity/stored-data.ts";
@@ -34,7 +35,8 @@ const topicsOf = ({ cluster }: Survey): readonly TopicFacts[] => commonView(clus
 const isNarrower = ({ partitions }: TopicFacts, factor: number): boolean =>
   partitions.some((partition) => replicationFactor(partition) < factor);
 
-function valuesOf(spec: ClusterSpec, key: string): number[] {
+/** A replication setting, as each host's brokers are to have it. */
+export function valuesOf(spec: ClusterSpec, key: string): number[] {
   return brokerHosts(spec).map((node) => {
     const settings = brokerSettings(spec, node, membersOf(spec));
     const defaults = { ...SHARE_STATE_DEFAULTS, ...shareStateSettings(defaultReplicas(spec), settings) };
@@ -57,7 +59,7 @@ export function widenings(spec: ClusterSpec, survey: Survey): ReplicaChange[] {
 }
 
 function schemaWidening({ replicas, ports }: ClusterSpec, survey: Survey): ReplicaChange[] {
-  const found = topicsOf(survey).find(({ name }) => name === "_schemas");
+  const found = topicsOf(survey).find(({ name }) => name === SCHEMAS_TOPIC);
   if (replicas === undefined || ports.registry === undefined || found === undefined) return [];
   return isNarrower(found, replicas) ? [{ topic: found.name, factor: replicas }] : [];
 }

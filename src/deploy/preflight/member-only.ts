@@ -1,4 +1,4 @@
-import { problem, type Finding } from "../../admin/doctor/finding.ts";
+import { problem, type Finding } from "../../admin/finding.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { CONTROLLER, type ClusterSpec } from "../cluster-file/spec.ts";
 import { hasUnits } from "../identity/identify.ts";

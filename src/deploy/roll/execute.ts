@@ -21,7 +21,7 @@ import type { Script } from "../remote/script.ts";
 import type { RunOptions } from "../remote/ssh.ts";
 import { closeZnodes } from "../security/znodes.ts";
 import { viewCluster, withBrokers } from "../survey/cluster-view.ts";
-import { isSameNode, isStarted, unitOf, type ClusterView } from "../survey/facts.ts";
+import { isStarted, unitOf, type ClusterView } from "../survey/facts.ts";
 import { missingBytes } from "../survey/missing-bytes.ts";
 import { registeredBrokers } from "../survey/registrations.ts";
 import { unitStates } from "../survey/server.ts";
@@ -38,6 +38,7 @@ import {
   removeRegistryScript,
   stageOwnReleaseScript,
   stageScript,
+  staysMemberOnly,
   undoScript,
   updateScript,
 } from "./scripts.ts";
@@ -185,7 +186,7 @@ export class Executor {
 
   async #retire({ place, services, gate }: Step & { readonly kind: "retire" }): Promise<void> {
     const { spec } = this.#site;
-    const staysMember = spec.nodes.some((node) => isSameNode(node, place) && node.brokers === 0);
+    const staysMember = staysMemberOnly(spec, place);
     if (gate !== undefined) await this.#pass(gate);
     await this.#change(place, "stopping", dismissScript(spec, services, { staysMember }));
     await this.#drainAgain(brokersAmong(place, services));

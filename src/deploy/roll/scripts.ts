@@ -203,6 +203,16 @@ function setMemberDataAside(spec: ClusterSpec): Script {
     done`;
 }
 
+export function staysMemberOnly({ nodes }: ClusterSpec, place: Place): boolean {
+  return nodes.some((node) => isSameNode(node, place) && node.brokers === 0);
+}
+
+/** For a host without a broker, where commands would otherwise look for the one that the file describes. */
+function setBrokerFileAside(spec: ClusterSpec): Script {
+  const path = settingsPath(spec, "kafka");
+  return bash`if [ -e ${path} ] && [ ! -e ${unitPath("kafka")} ] && ! started kafka; then mv -fT ${path} ${`${path}.unused`}; fi`;
+}
+
 /** The services of its server, as far as an update has to know them. */
 function servicesIn({ nodes }: ClusterSpec, { place, stop, start }: Update): Service[] {
   return servicesWith([...nodes.filter((node) => isSameNode(node, place)).flatMap(brokerServices), ...stop, ...start]);
@@ -245,6 +255,7 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
     ),
     ...files.map(({ file }) => writeFile(file, user)),
     ...reowned.map((service) => shareFiles(spec, service)),
+    changes && staysMemberOnly(spec, update.place) && setBrokerFileAside(spec),
     start.includes("kafka") && hideSetAside(spec),
     ...start.map((service) => formatScript(spec, service)),
     ...start.flatMap((service) => [changes && saveDisks(service), requireDisks(spec, service)]),
@@ -408,16 +419,12 @@ export function retireScript(spec: ClusterSpec, ...services: readonly Service[])
 
 /** For services that have left the cluster, whose keys and passwords would still open it. */
 export function dismissScript(spec: ClusterSpec, services: readonly Service[], { staysMember = false } = {}): Script {
-  const settings = settingsPath(spec, "kafka");
   const directories = services.map((service) => securityDirectory(spec, service));
   return step(spec, [
     ...services.toReversed().map(retire),
     claimInstallation(spec),
     bash`for unit in ${services.filter(staysMember ? isBroker : isFurther)}; do rm -f "$undo/restart-$unit" "$undo/started-$unit"; done`,
-    // The commands on the server would otherwise look for its broker.
-    staysMember &&
-      services.includes("kafka") &&
-      bash`[ ! -e ${settings} ] || mv -fT ${settings} ${`${settings}.removed`}`,
+    staysMember && setBrokerFileAside(spec),
     bash`rm -rf ${directories}; systemctl daemon-reload`,
   ]);
 }

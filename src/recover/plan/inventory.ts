@@ -55,7 +55,8 @@ export function takeInventory(situation: Situation): Inventory {
   const lost = lostBrokers(situation);
   const starting = roster ?? brokers.map(({ id }) => id);
   const assigned = metadata?.partitions.flatMap(({ replicas }) => replicas) ?? [];
-  const allBrokers = ascending([...starting, ...assigned, ...lost]);
+  const lostWithBroker = lost.filter((id) => situation.memberOnlyHosts?.includes(id) !== true);
+  const allBrokers = ascending([...starting, ...assigned, ...lostWithBroker]);
   return {
     ...situation,
     lost,

@@ -48,7 +48,7 @@ function preparationSteps(server: FoundServer, all: readonly FoundServer[]): Fin
         'If it fails halfway, "systemctl start zookeeper kafka" starts them again.',
       commands,
     ),
-    healthStep([server], all),
+    healthStep(server.broker ? [server] : all, all),
   ];
 }
 
@@ -88,7 +88,11 @@ function connectionOptions(brokers: readonly FoundServer[], all: readonly FoundS
     port === undefined ? [] : [formatAddress({ host: addressOf(server, all), port })];
   const portOf = (server: FoundServer): number | undefined =>
     (checkedListener(server) ?? listenersOf(server.broker?.properties ?? new Map())[0])?.port;
-  const bootstrap = brokers.flatMap((server) => at(server, portOf(server))).join() || "BROKER:9092";
+  const bootstrap =
+    brokers
+      .filter(({ broker }) => broker !== undefined)
+      .flatMap((server) => at(server, portOf(server)))
+      .join() || "BROKER:9092";
   const members = all.flatMap((server) => at(server, clientPortOf(server))).join();
   const chroot = brokers.map(chrootOf).find((path) => path !== "/") ?? "";
   const zookeeper = members === "" ? settingIn(brokers[0]?.broker, "zookeeper.connect") : members + chroot;
