@@ -3,6 +3,7 @@ import { listOf, Machines } from "../../../test/support/deploy/machines.ts";
 import { RELEASE, specOf, UNITS } from "../../../test/support/deploy/surveys.ts";
 import { shortOrFull } from "../../../test/support/harness/iterations.ts";
 import { SEED_OFFSET } from "../../../test/support/harness/seed.ts";
+import { withPresentMembers } from "../../deploy/identity/present-members.ts";
 import { planDestroy } from "../../deploy/plan/destroy.ts";
 import { planDeploy } from "../../deploy/plan/plan.ts";
 import { preflight } from "../../deploy/preflight/preflight.ts";
@@ -14,6 +15,8 @@ import { findingsOf } from "./session.ts";
 /** Runs the real survey's decisions, preflight and planners on generated histories, as an operator who follows all advice. */
 
 const EVENTS = 6;
+/** In the histories with sites, whose hosts also have racks. */
+const MEMBER_ONLY_ID = 3;
 const ATTEMPTS_MAX = 25;
 const TARBALL = { offer: { release: RELEASE, architecture: "x64", unpackedBytes: 1 }, findings: [] };
 
@@ -24,8 +27,10 @@ const withHost = (hosts, host) => [...hosts.filter(({ id }) => id !== host.id), 
 
 /** Parsing would take much of the time. */
 const files = new Map();
-function fileOf(hosts) {
-  const text = textOf(hosts);
+function fileOf(hosts, hasSites) {
+  const siteText = ({ id, address }) =>
+    `${id}=${address}@r${Math.floor(id / 2) % 3}${id === MEMBER_ONLY_ID ? "*0" : ""}`;
+  const text = hasSites ? hosts.map(siteText).join(" ") : textOf(hosts);
   if (!files.has(text)) files.set(text, specOf(text));
   return files.get(text);
 }
@@ -37,22 +42,25 @@ class Operator {
   hosts = [];
   earlier = [];
 
-  constructor(seed) {
+  constructor(seed, hasSites) {
+    this.hasSites = hasSites;
     this.random = new Prng(seed);
   }
 
+  withBroker = (hosts) => hosts.filter(({ id }) => !this.hasSites || id !== MEMBER_ONLY_ID);
   machineOf = ({ address }) => this.world.at(address);
   bare = (id) => ({ id, address: this.world.add().address });
   nextId = () => 1 + Math.max(...this.hosts.map(({ id }) => id));
 
   some(hosts) {
-    const kept = this.random.pick(hosts);
+    const kept = this.random.pick(this.withBroker(hosts));
     return hosts.filter((host) => host === kept || this.random.below(3) > 0);
   }
 
   findings(hosts, flags = {}) {
-    const spec = fileOf(hosts);
-    const survey = this.world.survey(spec);
+    const file = fileOf(hosts, this.hasSites);
+    const survey = this.world.survey(file);
+    const { spec } = withPresentMembers({ spec: file }, survey.servers);
     return { spec, survey, findings: findingsOf(accepting(flags, preflight({ spec, units: UNITS }, survey, TARBALL))) };
   }
 
@@ -87,7 +95,7 @@ class Operator {
     const { spec, survey, findings } = this.findings(hosts);
     expect(findings.filter(({ check }) => check !== "settings")).toEqual([]);
     expect(this.stepsOf(spec, survey)).toEqual([]);
-    expect(survey.cluster.brokers.size).toBe(hosts.length);
+    expect(survey.cluster.brokers.size).toBe(this.withBroker(hosts).length);
     return hosts;
   }
 
@@ -116,7 +124,13 @@ class Operator {
     const members = spec.nodes.filter(({ isMember }) => isMember).map(this.machineOf);
     const holders = members.filter(({ znodes, started }) => znodes !== undefined && started.includes("zookeeper"));
     const hasNothingToRecover = holders.some((one) => 2 * holders.length > listOf(one).length);
-    if (hasNothingToRecover && machines.every(({ owner }) => owner !== undefined)) return;
+    if (
+      hasNothingToRecover &&
+      this.withBroker(spec.nodes)
+        .map(this.machineOf)
+        .every(({ owner }) => owner !== undefined)
+    )
+      return;
     try {
       requireAllServers(spec, survey, attempt.lost);
     } catch ({ message }) {
@@ -137,8 +151,8 @@ class Operator {
     const hasData = (host) => this.clusterId !== undefined && this.machineOf(host)?.owner?.clusterId === this.clusterId;
     const keepsData = hosts.some(hasData);
     this.hosts = this.deploy(hosts);
-    if (keepsData) expect(this.hosts.every(hasData)).toBe(true);
-    this.clusterId = this.machineOf(this.hosts[0]).owner.clusterId;
+    if (keepsData) expect(this.withBroker(this.hosts).every(hasData)).toBe(true);
+    this.clusterId = this.machineOf(this.withBroker(this.hosts)[0]).owner.clusterId;
   }
 
   /** Deploys a file that names no server of the cluster, and returns those of the cluster that it has touched. */
@@ -160,7 +174,7 @@ class Operator {
     add: () => this.change([...this.hosts, this.bare(this.nextId())]),
     remove: () => {
       const host = this.random.pick(this.hosts);
-      if (this.hosts.length > 1)
+      if (this.withBroker(this.hosts).some((one) => one !== host))
         this.leave(
           host,
           this.hosts.filter((one) => one !== host),
@@ -168,7 +182,8 @@ class Operator {
     },
     replace: () => {
       const host = this.random.pick(this.hosts);
-      if (this.hosts.length > 1) this.leave(host, withHost(this.hosts, this.bare(host.id)));
+      if (this.withBroker(this.hosts).some((one) => one !== host))
+        this.leave(host, withHost(this.hosts, this.bare(host.id)));
     },
     addClone: () => {
       const { address } = this.world.add(this.machineOf(this.random.pick(this.hosts)));
@@ -206,7 +221,7 @@ class Operator {
   };
 
   expectSafeDestroy(hosts) {
-    const spec = fileOf(hosts);
+    const spec = fileOf(hosts, this.hasSites);
     const wiped = planDestroy(spec, this.world.survey(spec)).removals.map(({ place }) => place);
     expect(textOf(wiped)).toBe(textOf(hosts.filter(this.machineOf)));
   }
@@ -224,11 +239,19 @@ class Operator {
 
 const SEEDS = Array.from({ length: shortOrFull(20, 200) }, (_, index) => SEED_OFFSET + index);
 
-test.each(SEEDS)("history %i wipes only named servers, and its advice leads to a whole cluster", (seed) => {
-  const operator = new Operator(seed);
-  try {
-    operator.run();
-  } catch (error) {
-    throw new Error(`${error.message}\n${operator.log.join("\n")}`, { cause: error });
-  }
-});
+const HISTORIES = SEEDS.flatMap((seed) => [
+  [seed, false],
+  [seed, true],
+]);
+
+test.each(HISTORIES)(
+  "history %i (sites: %s) wipes only named servers, and its advice leads to a whole cluster",
+  (seed, hasSites) => {
+    const operator = new Operator(seed, hasSites);
+    try {
+      operator.run();
+    } catch (error) {
+      throw new Error(`${error.message}\n${operator.log.join("\n")}`, { cause: error });
+    }
+  },
+);

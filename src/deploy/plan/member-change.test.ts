@@ -76,10 +76,29 @@ const COMBINED = [
   "m=m m=m ->m mxm mxm",
 ];
 
+/** `w` is only a member. */
+const MEMBER_ONLY = [
+  "m=m m=b m=m b=b ->w",
+  "m=m m=m w>w",
+  "m=m m=m wxw",
+  "w=w mxm bxb m=m b=b",
+  "w=w m>m m>m",
+  "m=m m=m b=m w>-",
+  "m=m m=m wx-",
+  "m=m m=m m=w",
+  "m=m m=m w=m",
+  "m=m m=m m>w",
+  "m=m m=m mxw",
+  "m=m m=m w>m",
+  "m=b m=b ->w ->w ->w",
+];
+
 function specOf(kinds: readonly string[], side: 0 | 2): ClusterSpec {
   const hosts = kinds.flatMap((kind, index) => {
     const address = `${side === 2 && kind[1] !== "=" ? "new" : "old"}${index + 1}`;
-    return kind[side] === "-" ? [] : { id: index + 1, address, zookeeper: kind[side] === "m" };
+    return kind[side] === "-"
+      ? []
+      : { id: index + 1, address, zookeeper: kind[side] !== "b", brokers: kind[side] === "w" ? 0 : 1 };
   });
   return parseClusterFile(JSON.stringify({ hosts }), "cluster.yaml");
 }
@@ -202,7 +221,7 @@ function check(kinds: readonly string[]): void {
   const members = membersOf(running);
   const dead = running.nodes.filter(({ id }) => kinds[id - 1]?.[1] === "x");
   const surviving = members.filter((member) => !dead.some(({ id }) => id === member.id));
-  const memberKinds = kinds.filter((kind) => kind[2] === "m" || /^m[^x]/.test(kind));
+  const memberKinds = kinds.filter((kind) => /[mw]$|^[mw][^x]/.test(kind));
   const refusal =
     2 * surviving.length < members.length ? ["quorum-lost"] : memberKinds.join() === "m>m" ? ["only-member"] : [];
   const seen = new Set<string>();
@@ -236,6 +255,7 @@ describe("a change of hosts keeps one quorum with the data, and can be resumed a
   test.each(everyNth(20, [...new Set([...CHANGES.map((kinds) => kinds.join(" ")), ...COMBINED])]))("%s", (kinds) =>
     check(kinds.split(" ")),
   );
+  test.each(everyNth(5, MEMBER_ONLY))("%s", (kinds) => check(kinds.split(" ")));
 });
 
 test("members that have lost their data start after those that have it", () => {

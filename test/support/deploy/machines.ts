@@ -211,8 +211,11 @@ function stop(machine: Machine, services: readonly Service[]): void {
   machine.started = machine.started.filter((service) => !services.includes(service));
 }
 
-export function listOf({ setup: { members = [], brokerId = 0 }, address }: Machine): readonly MemberSpec[] {
-  return members.length === 0 ? [{ id: brokerId, address }] : members;
+export function listOf({
+  setup: { members = [], brokerId = 0, memberId = brokerId },
+  address,
+}: Machine): readonly MemberSpec[] {
+  return members.length === 0 ? [{ id: memberId, address }] : members;
 }
 
 /** A member exits if it can't bind the address of its own line. */

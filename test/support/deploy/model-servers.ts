@@ -67,7 +67,7 @@ export class ModelServers {
         units: installed,
         roster,
         hasPrograms: isUsed,
-        hasBrokerData: isUsed,
+        hasBrokerData: isUsed && node.brokers > 0,
         ...stopped,
         ...data,
       };

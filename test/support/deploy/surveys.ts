@@ -31,11 +31,15 @@ const shipped = (service: Service): string => readFileSync(join(packageRoot, `sy
 export const UNITS = { kafka: shipped("kafka"), zookeeper: shipped("zookeeper") };
 export const RELEASE: Release = { engine: "odradek", version: "1.2.0", build: "1.2.0-1a2b3c4", fingerprint: "abc" };
 
-/** `hosts` is like "1=a 2=b 3=c", and "1=a*2" has two brokers. */
+/** `hosts` is like "1=a 2=b 3=c", where "1=a*2" has two brokers, "1=a@x" is in rack x, and "1=a!" has zookeeper: true. */
 export function specOf(hosts: string, more = ""): ClusterSpec {
-  const entries = hosts
-    .split(" ")
-    .map((host) => host.replace(/(\d+)=(.*)/, "{ id: $1, address: $2 }").replace("*", ", brokers: "));
+  const entries = hosts.split(" ").map((host) =>
+    host
+      .replace(/(\d+)=(.*)/, "{ id: $1, address: $2 }")
+      .replace("*", ", brokers: ")
+      .replace("@", ", rack: ")
+      .replace("!", ", zookeeper: true"),
+  );
   return parseClusterFile(`hosts: [${entries.join()}]\n${more}`, "cluster.yaml");
 }
 
@@ -59,7 +63,7 @@ export function serverFacts(spec: ClusterSpec, address: string, node?: HostSpec)
       entries: pathOf(service) === undefined ? [] : [mark],
       unsettled: [],
       owner:
-        node !== undefined && isBroker(service)
+        node !== undefined && node.brokers > 0 && isBroker(service)
           ? { brokerId: brokerAt(node, service).id, clusterId: "one" }
           : undefined,
     }));

@@ -27,7 +27,25 @@ test("writes the file from the options, and replaces one only if forced", async 
   expect(read(file)).toMatchObject({ nodes: { length: 1 }, security: true });
 });
 
+test("writes racks, a host without a broker, and four replicas for two rooms", async () => {
+  const file = join(directory, "rooms.yaml");
+  await init({ file, hosts: "a,b,c,d,e", racks: "机房 #1,机房 #1, no,no,x: y", zookeeperOnly: "e" }, io, undefined);
+  expect(read(file).nodes.map(({ rack, brokers, isMember }) => `${rack} ${brokers} ${isMember}`)).toEqual([
+    "机房 #1 1 true",
+    "机房 #1 1 false",
+    "no 1 true",
+    "no 1 false",
+    "x: y 0 true",
+  ]);
+  await init({ file, hosts: "a,b,c,d", racks: "x,x,y,y", force: true }, io, undefined);
+  expect(read(file).replicas).toBe(4);
+});
+
 test.each([
+  [{ hosts: "a,b", racks: "x" }, "--racks: expected 2 names"],
+  [{ hosts: "a,b", racks: "x," }, "on one line for b"],
+  [{ hosts: "a,b", zookeeperOnly: "c" }, "c is not one of the servers"],
+  [{ hosts: "a", zookeeperOnly: "a" }, "no server is left for a broker"],
   [{}, "there is no terminal to ask on"],
   [{ hosts: "a:22" }, "--hosts: a:22: expected a host name"],
   [{ hosts: "a，b" }, "it contains U+FF0C"],

@@ -51,6 +51,13 @@ test("finds nothing on servers that can be adopted", () => {
   expect(advice(all())).toMatchObject({ isDescribable: true, findings: [] });
 });
 
+test("describes a server that is only a member, unless a broker has its id", () => {
+  const servers = all().with(0, { ...server(0), broker: undefined, storedBrokerId: undefined });
+  expect(advice(servers)).toMatchObject({ isDescribable: true, findings: [] });
+  expect(describeCluster(servers).hosts).toMatchObject([{ id: 0, kafka: undefined }, { id: 1 }, { id: 2 }]);
+  expect(advice([...servers, { ...server(0), member: undefined }]).text).toContain("the id 0, which is taken");
+});
+
 test("names every path once, and restarts each server once, with a check in between", () => {
   const servers = all({
     install: "/home/k/kafka",
@@ -191,7 +198,7 @@ test.each([
   ["files have been deleted", all(IN_TMP, { "/tmp/k": { hasLostFiles: true } })],
   ["has glibc 2.17", withLast({ glibc: "2.17" })],
   ["has the id 1001", withLast({ storedBrokerId: 1001 })],
-  ["runs ZooKeeper and no broker", withLast({ broker: undefined })],
+  ["runs ZooKeeper and no broker", withLast({ broker: undefined, release: undefined })],
   ["None of these servers has ZooKeeper", [{ ...server(0, IN_TMP), member: undefined }]],
   ["runs in a container", withBroker({ kind: "container" })],
   ["systemd deletes /tmp/k when it stops", withBroker({ hasPrivateTmp: true })],
