@@ -183,6 +183,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "zookeeper/client",
     "admin",
     "backup/prune",
+    "schemas",
     "node/config",
     "node/security",
   ],

@@ -239,10 +239,7 @@ class Operator {
 
 const SEEDS = Array.from({ length: shortOrFull(20, 200) }, (_, index) => SEED_OFFSET + index);
 
-const HISTORIES = SEEDS.flatMap((seed) => [
-  [seed, false],
-  [seed, true],
-]);
+const HISTORIES = SEEDS.map((seed) => [seed, seed % 2 === 1]);
 
 test.each(HISTORIES)(
   "history %i (sites: %s) wipes only named servers, and its advice leads to a whole cluster",

@@ -3,6 +3,7 @@ import { counted } from "../../lib/text/wording.ts";
 import { furtherSettings, PORT_SETTINGS } from "../node-files/further-brokers.ts";
 import { brokerSettings, listenersOf } from "../node-files/settings.ts";
 import { brokerHosts, brokerServices, numberOf, portOf, rackOf } from "./brokers.ts";
+import { hasTwoRoomReplicas, hasTwoRooms, TWO_ROOM_REPLICAS } from "./racks.ts";
 import type { YamlSource } from "./source.ts";
 import { membersOf, type ClusterSpec, type HostSpec } from "./spec.ts";
 
@@ -15,11 +16,12 @@ export function checkSharedHosts(spec: ClusterSpec, source: YamlSource): void {
   const [excess] = brokerHosts(spec)
     .flatMap((node) => [...settingsOf(node).values()])
     .filter(({ key, value }) => key.endsWith(".replication.factor") && Number(value) > racks);
-  if (excess !== undefined)
+  if (excess !== undefined && !hasTwoRoomReplicas(spec))
     source.addProblem(
       ["hosts", first, "brokers"],
       `only racks keep a partition's replicas off one host, and ${excess.key} is ${excess.value} with ` +
-        `${counted(racks, "rack")}: give the hosts at least ${excess.value} different racks, or remove their racks`,
+        `${counted(racks, "rack")}: give the hosts at least ${excess.value} different racks, or remove their racks` +
+        (hasTwoRooms(spec.nodes) ? `, or set replicas: ${TWO_ROOM_REPLICAS} for two in each rack` : ""),
     );
   for (const [index, node] of spec.nodes.entries()) {
     const problem = node.brokers > 1 ? portProblem(spec, node, settingsOf(node)) : undefined;

@@ -1,5 +1,5 @@
 import { grouped, minOf } from "../../lib/collections/lists.ts";
-import type { HostSpec } from "./spec.ts";
+import type { ClusterSpec, HostSpec } from "./spec.ts";
 
 /** The defaults that follow from the hosts' racks. */
 
@@ -16,6 +16,11 @@ export function hasTwoRooms(hosts: readonly Pick<HostSpec, "rack" | "brokers">[]
   const withBrokers = hosts.filter(({ brokers }) => brokers > 0);
   const rooms = [...grouped(withBrokers, ({ rack = "" }) => rack).values()];
   return rooms.length === 2 && rooms.every(({ length }) => length >= TWO_ROOM_REPLICAS / 2);
+}
+
+/** Whether racks are meant to hold several replicas of a partition. Odradek then tells a rack's hosts apart by the brokers' ids. */
+export function hasTwoRoomReplicas({ nodes, replicas = 0 }: ClusterSpec): boolean {
+  return replicas >= TWO_ROOM_REPLICAS && hasTwoRooms(nodes);
 }
 
 /**

@@ -7,6 +7,7 @@ import type { NodeSpec } from "../../node/config/spec.ts";
 import { secureBrokerSettings, securityIn } from "../../node/security/settings.ts";
 import { memberKeys } from "../../zookeeper/config/member-keys.ts";
 import { brokerHosts, rackOf } from "../cluster-file/brokers.ts";
+import { hasTwoRoomReplicas } from "../cluster-file/racks.ts";
 import { separatorOf } from "../cluster-file/setting-lists.ts";
 import { myIdOf, type ClusterSpec, type HostSpec, type MemberSpec, type Service } from "../cluster-file/spec.ts";
 import { securityDirectory } from "../layout.ts";
@@ -44,7 +45,7 @@ export function brokerSettings(spec: ClusterSpec, node: HostSpec, members: reado
   const broker = {
     id: node.id,
     rack: rackOf(spec, node),
-    oneReplicaPerRack: spec.sharesHosts === true && spec.engine === "odradek",
+    oneReplicaPerRack: spec.sharesHosts === true && spec.engine === "odradek" && !hasTwoRoomReplicas(spec),
     listener: { host: node.address, port: ports.kafka },
     logDirs: paths.logDirs,
     zookeeper: {

@@ -10,6 +10,7 @@ import { checkChanges } from "../preflight/changes.ts";
 import { registryUrls, withRegistries } from "../schema-registry/plan.ts";
 import { planDeploy } from "./plan.ts";
 import { rackReport } from "./rack-report.ts";
+import { widenings } from "./replicas.ts";
 import { updatesOf } from "./steps.ts";
 
 const SIX = "1=a@x 2=b@x 3=c@y 4=d@y 5=e@z 6=f@z";
@@ -139,6 +140,23 @@ test.each([
   ]);
   const shareState = kraftBrokerSettings(kraft, kraft.nodes[0]).get("share.coordinator.state.topic.replication.factor");
   expect(Number(shareState?.value ?? 3)).toBe(factor);
+});
+
+test("two rooms may have several brokers on a host, once they have four replicas", () => {
+  const hosts = ROOMS.replace("@x", "@x*2");
+  const onePerRack = (spec) => brokerSettings(spec, spec.nodes[0], []).has("odradek.one.replica.per.rack");
+  expect(() => specOf(hosts)).toThrow("or set replicas: 4");
+  expect([4, 2].map((count) => onePerRack(specOf(hosts, `replicas: ${count}`)))).toEqual([false, true]);
+});
+
+test("two rooms that get a third member get four replicas of their internal topics", () => {
+  const spec = specOf(STRETCHED, "registry: true");
+  const survey = surveyOf(spec, { running: specOf(ROOMS) });
+  const { topics } = survey.cluster.brokers.get("a");
+  const internal = ["__consumer_offsets", "__transaction_state", "_schemas"];
+  for (const name of internal) topics.push({ ...topics[0], name });
+  expect(widenings(spec, survey)).toMatchObject(internal.map((topic) => ({ topic, factor: 4 })));
+  expect(widenings(specOf(ROOMS, "registry: true"), survey)).toEqual([]);
 });
 
 describe("the plan's report on racks", () => {

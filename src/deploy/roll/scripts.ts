@@ -210,7 +210,7 @@ export function staysMemberOnly({ nodes }: ClusterSpec, place: Place): boolean {
 /** For a host without a broker, where commands would otherwise look for the one that the file describes. */
 function setBrokerFileAside(spec: ClusterSpec): Script {
   const path = settingsPath(spec, "kafka");
-  return bash`if [ -e ${path} ] && [ ! -e ${unitPath("kafka")} ] && ! started kafka; then mv -fT ${path} ${`${path}.unused`}; fi`;
+  return bash`if [ -e ${path} ] && ! loaded kafka; then mv -fT ${path} ${`${path}.unused`}; fi`;
 }
 
 /** The services of its server, as far as an update has to know them. */
@@ -424,8 +424,8 @@ export function dismissScript(spec: ClusterSpec, services: readonly Service[], {
     ...services.toReversed().map(retire),
     claimInstallation(spec),
     bash`for unit in ${services.filter(staysMember ? isBroker : isFurther)}; do rm -f "$undo/restart-$unit" "$undo/started-$unit"; done`,
-    staysMember && setBrokerFileAside(spec),
     bash`rm -rf ${directories}; systemctl daemon-reload`,
+    staysMember && setBrokerFileAside(spec),
   ]);
 }
 
