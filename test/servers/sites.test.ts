@@ -151,7 +151,9 @@ describe.runIf(missing === undefined).each(shortOrFull([TWO_ROOMS], [THREE_ROOMS
       expect(JSON.parse(await site.succeed("recover", "-f", "cluster.yaml", "--yes", "--json"))).toMatchObject({
         kind: "nothing",
       });
-      await without("a", "cut off", () => expect.poll(() => hasQuorum("a"), POLLING).toBe(false));
+      await without("a", "cut off", async () => {
+        await expect.poll(() => hasQuorum("a"), POLLING).toBe(false);
+      });
     },
   );
 

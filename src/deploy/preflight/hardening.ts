@@ -1,9 +1,8 @@
 import { warning, type Finding } from "../../admin/finding.ts";
 import { shellWord } from "../../lib/text/shell-word.ts";
 import { brokerServices, portOf } from "../cluster-file/brokers.ts";
-import type { ClusterSpec, HostSpec } from "../cluster-file/spec.ts";
+import { CONTROLLER, type ClusterSpec, type HostSpec, type Service } from "../cluster-file/spec.ts";
 import { isStarted, unitOf, type ServerFacts } from "../survey/facts.ts";
-import { servicesOf } from "./servers.ts";
 
 /** What RHEL and its relatives turn on by default: firewalld and SELinux. */
 
@@ -12,7 +11,8 @@ const RUNNABLE_TYPES = ["usr_t", "bin_t"];
 
 /** Rules other than ports may admit the cluster too, so this only warns, and only until the node runs. */
 export function checkFirewall(spec: ClusterSpec, node: HostSpec, facts: ServerFacts): Finding[] {
-  const services = node.brokers > 0 ? brokerServices(node) : servicesOf(node);
+  const voter = node.isController ? CONTROLLER : "zookeeper";
+  const services: Service[] = node.brokers > 0 ? brokerServices(node) : [voter];
   const commands = services.every((service) => isStarted(unitOf(facts, service)))
     ? []
     : firewallCommands(spec, node, facts);
