@@ -2,9 +2,10 @@ import { assert } from "../../lib/assert.ts";
 import { brokerAt, brokersAmong, isBroker, type Broker } from "../cluster-file/brokers.ts";
 import { CONTROLLER, type MemberSpec, type Service } from "../cluster-file/spec.ts";
 import { ALL_SERVICES, unitPath } from "../layout.ts";
-import { isRunning, isSameNode, unitOf, type Survey, type Visit } from "../survey/facts.ts";
+import { installedBrokers, isRunning, isSameNode, unitOf, type Survey, type Visit } from "../survey/facts.ts";
 import { differingIds, isEstablished } from "./ensemble.ts";
 import { isAmong, isMajority } from "./member-change.ts";
+import { hasOnlyUnusedBrokers } from "./shared-hosts.ts";
 import type { Gate, Step, Update } from "./steps.ts";
 
 type Retirement = Extract<Step, { kind: "retire" }>;
@@ -27,6 +28,8 @@ export class Invariants {
     this.#changing = changing;
     this.#listed = survey.servers.map(({ place }) => place);
     this.#isEstablished = isEstablished(survey);
+    const unused = survey.servers.filter((visit) => hasOnlyUnusedBrokers(survey.cluster, visit));
+    for (const { id } of unused.flatMap(installedBrokers)) this.#drained.add(id);
     this.#servers = [...survey.servers, ...leaving].map((visit) => {
       const { place, facts } = visit;
       const running = ALL_SERVICES.filter((service) => isRunning(survey.cluster, visit, service));

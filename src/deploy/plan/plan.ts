@@ -1,5 +1,5 @@
 import { pushAll } from "../../lib/collections/lists.ts";
-import { brokerAt, brokersAmong, brokersOf, hostOfBroker, isBroker } from "../cluster-file/brokers.ts";
+import { brokerAt, brokersAmong, brokersOf, hostOfBroker, isBroker, isMemberOnly } from "../cluster-file/brokers.ts";
 import { CONTROLLER, membersOf, type BrokerService, type MemberSpec, type Service } from "../cluster-file/spec.ts";
 import { stopForProtocol } from "../engine/full-stop.ts";
 import { formerPlaces, isRosterConfirmed, wasContacted } from "../identity/departed.ts";
@@ -15,6 +15,7 @@ import { onlyCopies, possibleHolders } from "./only-copies.ts";
 import { rewriteOwnerFiles } from "./owner-files.ts";
 import { isSameRelease, serverOf, type PlannedServer } from "./planned-server.ts";
 import { canMoveReplicas, narrowings, tooWide, widenings } from "./replicas.ts";
+import { hasOnlyUnusedBrokers } from "./shared-hosts.ts";
 import { withoutSkipped } from "./skip.ts";
 import { updatesOf, type Step } from "./steps.ts";
 
@@ -52,6 +53,9 @@ export function planDeploy(target: Target, survey: Survey): Step[] {
 /** Stops the services that have no part in the cluster, either as it is or as it is to be. */
 function retireStrays(draft: Draft): void {
   if (!isEstablished(draft.survey)) for (const server of draft.leaving) draft.retire(server, ALL_SERVICES, undefined);
+  for (const visit of draft.survey.servers.filter(({ place }) => isMemberOnly(draft.spec, place.id)))
+    if (hasOnlyUnusedBrokers(draft.survey.cluster, visit))
+      draft.retire(serverOf(draft.listed, visit.place.id), BROKERS, undefined);
   const members = [...draft.members, ...membersOf(draft.spec)];
   for (const server of draft.servers)
     if (!isAmong(members, server.place)) draft.retire(server, ["zookeeper"], undefined);

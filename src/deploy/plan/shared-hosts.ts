@@ -1,6 +1,22 @@
-import { brokerAt, brokersOf, FURTHER_BROKERS, hostOfBroker, type Broker } from "../cluster-file/brokers.ts";
+import {
+  brokerAt,
+  brokersOf,
+  FURTHER_BROKERS,
+  hostOfBroker,
+  isMemberOnly,
+  type Broker,
+} from "../cluster-file/brokers.ts";
 import type { ClusterSpec, HostSpec } from "../cluster-file/spec.ts";
-import { installedBrokers, knownBrokerIds, unitOf, type Survey } from "../survey/facts.ts";
+import { hasData } from "../identity/stored-data.ts";
+import {
+  installedBrokers,
+  isStarted,
+  knownBrokerIds,
+  unitOf,
+  type ClusterView,
+  type Survey,
+  type Visit,
+} from "../survey/facts.ts";
 
 /** How the hosts' several brokers differ between the servers and the cluster file. */
 
@@ -17,9 +33,22 @@ export function hasFurtherBrokers({ servers, departed, cluster }: Survey): boole
 }
 
 /** The brokers that the listed servers have, and the file no longer asks for. */
-export function surplusBrokers(spec: ClusterSpec, { servers }: Survey): Broker[] {
+export function surplusBrokers(spec: ClusterSpec, { servers, cluster }: Survey): Broker[] {
   const wanted = new Set(brokersOf(spec).map(({ id }) => id));
-  return servers.flatMap(installedBrokers).filter(({ id }) => !wanted.has(id));
+  const inUse = servers.filter(
+    (visit) => !(isMemberOnly(spec, visit.place.id) && hasOnlyUnusedBrokers(cluster, visit)),
+  );
+  return inUse.flatMap(installedBrokers).filter(({ id }) => !wanted.has(id));
+}
+
+/** Whether its brokers are mere units with nothing to drain, as on a clone that has been emptied. */
+export function hasOnlyUnusedBrokers(cluster: ClusterView, visit: Visit): boolean {
+  const { facts } = visit;
+  if (facts === undefined) return false;
+  return installedBrokers(visit).every(
+    ({ id, service = "kafka" as const }) =>
+      !isStarted(unitOf(facts, service)) && !hasData(facts, service) && !knownBrokerIds(cluster).includes(id),
+  );
 }
 
 /** The ids of these hosts' further brokers, as far as the file or the cluster has them. */

@@ -118,6 +118,18 @@ describe("a host with brokers: 0", () => {
     expect(problems(spec, { running, facts })).toEqual(["brokers-stopped"]);
   });
 
+  test("may be an emptied clone, whose broker needs no drain", () => {
+    const running = specOf(ROOMS);
+    const { units } = serverFacts(spec, "e");
+    const kafka = { ...serverFacts(running, "a", running.nodes[0]).units.kafka, state: "inactive" };
+    const situation = { running, facts: { e: { units: { ...units, kafka } } } };
+    expect(problems(spec, situation)).toEqual([]);
+    expect(plan(spec, situation).find(({ kind }) => kind === "drain" || kind === "retire")).toMatchObject({
+      place: { id: 5 },
+      services: ["kafka"],
+    });
+  });
+
   test("brings no old metadata into a new cluster", () => {
     const replaced = specOf("1=p@x 2=q@x 3=r@y 4=s@y 5=e@z*0");
     expect(problems(replaced, { running: spec, dead: ["a", "b", "c", "d"] })).toEqual(["brokers-lost"]);
