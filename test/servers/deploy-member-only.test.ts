@@ -30,20 +30,18 @@ describe.runIf(missing === undefined)("a secured cluster whose first host is onl
     await deployment().expectNoChange();
   }
 
-  test("drains that host's broker", async () => {
+  test("is deployed and backed up", async () => {
     const site = deployment();
-    await site.init("--secure", "--racks", "c,a,b");
+    await site.init("--secure", "--racks", "c,a,b", "--zookeeper-only", ADDRESSES[0]);
     site.edit((file) => Object.assign(file, { registry: true, settings: SETTINGS }));
     await site.deploy();
     await site.shell(`echo first | ${KCAT} -P`);
-    site.edit((file) => (file.hosts[0].brokers = 0));
-    await site.deploy();
     expect(await unitsOn(site.server(1))).toEqual(["zookeeper"]);
     expect(await site.server(1).succeed("ls /opt/kafka/config/security")).toBe("zookeeper\n");
-    await expectWhole();
+    await site.succeed("backup", "copy", ...FILE);
   });
 
-  test("is inspected, restarted and backed up", async () => {
+  test("is inspected and restarted", async () => {
     const site = deployment();
     const { findings } = JSON.parse(await site.succeed("doctor", ...FILE, "--json"));
     expect(findings.filter(({ code, message }) => message.includes(ADDRESSES[0]) && !code.includes("disk"))).toEqual(
@@ -51,7 +49,19 @@ describe.runIf(missing === undefined)("a secured cluster whose first host is onl
     );
     await site.succeed("restart", "1");
     expect(await site.succeed("logs", "--file", "cluster.yaml", "1")).toContain("zookeeper");
-    await site.succeed("backup", "copy", ...FILE);
+  });
+
+  test("gives that host a broker, and drains it again", async () => {
+    const site = deployment();
+    const revert = site.edit((file) => (file.hosts[0].brokers = 1));
+    await site.deploy();
+    await site.shell(
+      "odradek topics alter notes --replication-factor 3 --command-config cluster-secrets/admin.properties",
+    );
+    revert();
+    await site.deploy();
+    expect(await unitsOn(site.server(1))).toEqual(["zookeeper"]);
+    await expectWhole();
   });
 
   test("is recovered after the loss of that host and of all ZooKeeper data", async () => {

@@ -4,6 +4,7 @@ import { haveAllMoved } from "../../../src/deploy/identity/identify.ts";
 import { settingsPath, unitPath } from "../../../src/deploy/layout.ts";
 import type { Step, Update } from "../../../src/deploy/plan/steps.ts";
 import type { Place } from "../../../src/deploy/remote/fleet.ts";
+import { staysMemberOnly } from "../../../src/deploy/roll/scripts.ts";
 import {
   failedVisit,
   type BrokerView,
@@ -83,7 +84,11 @@ export class Machines {
     if (step.kind === "retire") {
       const machine = this.#change(step.place);
       stop(machine, step.services);
-      machine.files = new Map([...machine.files].filter(([path]) => !step.services.map(unitPath).includes(path)));
+      const removed = step.services.map(unitPath);
+      if (step.services.includes("kafka") && staysMemberOnly(spec, step.place))
+        removed.push(settingsPath(spec, "kafka"));
+      machine.files = new Map([...machine.files].filter(([path]) => !removed.includes(path)));
+      machine.setup = setupOf(LAYOUT, machine.files);
     }
     if ("updates" in step) for (const update of step.updates) this.#update(update);
     this.#settle();
