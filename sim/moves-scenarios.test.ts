@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { Input } from "../src/codec/schema.ts";
+import { BrokerConnection } from "../src/kafka/client/connection/broker-connection.ts";
 import { segmentFileName } from "../src/kafka/log/files/names.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { alterReplicaLogDirs } from "../src/kafka/protocol/messages/alter-replica-log-dirs.ts";
@@ -232,7 +233,7 @@ describe("fetching from the closest replica", () => {
     return [result?.preferredReadReplica, Buffer.concat(result?.records ?? []).length > 0];
   };
 
-  test("a consumer is sent to the in-sync follower in its rack, which learns of commits at once", async () => {
+  test("a consumer is sent to the in-sync follower in its rack, which learns of commits promptly", async () => {
     const c = await Cluster.of(3, [`${SELECTOR}RackAwareReplicaSelector`, "replica.lag.time.max.ms=2000"]);
     await c.topic("t", [1, 2, 3]);
     await c.write("t", 1);
@@ -250,6 +251,42 @@ describe("fetching from the closest replica", () => {
     c.world.net.partition([c.node(1)], [c.node(2)]);
     await c.write("t", 1);
     expect(await ask(c, 1, "r2")).toEqual([-1, true]);
+  });
+
+  test.each([2, 60])("%i ms apart, replication takes one round trip, and the last record is pushed", async (tripMs) => {
+    const c = await Cluster.of(3, [`${SELECTOR}RackAwareReplicaSelector`, "replica.fetch.wait.max.ms=2000"]);
+    await c.topic("t", [1, 2, 3]);
+    const connect = (id: number) =>
+      c.world.settle(
+        BrokerConnection.connect(c.node(id).host, {
+          host: `kafka${id}`,
+          port: 9092,
+          clientId: "nearby",
+          connectTimeoutMs: 1000,
+          requestTimeoutMs: 10_000,
+        }),
+      );
+    const [producer, consumer] = [await connect(1), await connect(2)];
+    Object.assign(c.world.net.options, { latencyMs: [tripMs / 2, tripMs / 2], spikesPerMille: 0 });
+    const tripsOf = async (response: Promise<unknown>) => {
+      const startMs = c.nowMs;
+      await c.world.settle(response);
+      return (c.nowMs - startMs) / tripMs;
+    };
+    const write = () => {
+      const records = [buildBatch([{ key: null, value: Buffer.from("x"), timestamp: 0 }])];
+      const topicData = [{ name: "t", partitionData: [{ index: 0, records }] }];
+      return tripsOf(producer.send(produce, 8, { transactionalId: null, acks: -1, timeoutMs: 5000, topicData }));
+    };
+    await write();
+    for (const idleTrips of [0, 0, 0.5, 1, 2, 10, 0]) {
+      await c.run(idleTrips * tripMs);
+      expect(await write()).toBeCloseTo(1, 0);
+    }
+
+    const last = consumer.send(fetch, 11, request("r2", 7));
+    expect(await tripsOf(last)).toBeLessThan(5);
+    expect((await last).responses[0]?.partitions[0]?.highWatermark).toBe(8);
   });
 
   test.each([[[]], [[`${SELECTOR}LeaderSelector`]], [["replica.selector.class=com.example.Mine"]]])(

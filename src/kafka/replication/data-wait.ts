@@ -6,6 +6,8 @@ export interface DataWaitOptions<T> {
   readonly maxWaitMs: number;
   /** The number of bytes that a read of the target would return; Infinity if the fetch should not wait. */
   availableIn(target: T): number;
+  /** How much longer the fetch may wait, if the target has something other than records to send. */
+  dueInMs?(target: T): number | undefined;
 }
 
 /** A few targets cost less to check than to put off, or to rid of repetitions. */
@@ -17,6 +19,7 @@ export class DataWait<T> {
   readonly done: Promise<void>;
   readonly #options: DataWaitOptions<T>;
   readonly #timer: Timer;
+  #dueTimer: Timer | undefined;
   /** May list a target more than once. */
   #changed: T[] = [];
   /** The targets that have data, and the sum of their bytes. */
@@ -48,6 +51,7 @@ export class DataWait<T> {
 
   finish(): void {
     this.#timer.cancel();
+    this.#dueTimer?.cancel();
     this.#resolve?.();
     this.#resolve = undefined;
   }
@@ -55,6 +59,9 @@ export class DataWait<T> {
   #check(targets: readonly T[]): void {
     for (const target of targets) {
       if (this.#resolve === undefined) return;
+      const dueMs = this.#options.dueInMs?.(target);
+      if (dueMs !== undefined && dueMs < this.#options.maxWaitMs)
+        this.#dueTimer ??= this.#options.timers.after(dueMs, () => this.finish());
       const bytes = this.#options.availableIn(target);
       const before = this.#available?.get(target) ?? 0;
       if (bytes === before) continue;

@@ -204,13 +204,14 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
     if (first === undefined || this.isClosed) return undefined;
     const minBytes = minBytesOf(options);
     const bytes = first.reduce((sum, { fetched }) => sum + fetched.bytes, 0);
-    if (options.maxWaitMs <= 0 || bytes >= minBytes || first.some((result) => this.isDue(result))) return first;
+    if (options.maxWaitMs <= 0 || bytes >= minBytes || first.some(({ fetched }) => isUrgent(fetched))) return first;
     for (const { entry } of first) this.dirty.add(entry);
     this.#wait = new DataWait([...this.dirty], {
       timers: this.#timers,
       minBytes,
       maxWaitMs: this.waitMsOf(options),
       availableIn: (entry) => this.availableIn(entry, options),
+      dueInMs: (entry) => this.dueInMs(entry),
     });
     await this.#wait.done;
     this.#wait = undefined;
@@ -224,9 +225,9 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
     this.#wait = undefined;
   }
 
-  /** Whether the result is sent at once, regardless of `minBytes`. */
-  protected isDue({ fetched }: EntryResult<E>): boolean {
-    return isUrgent(fetched);
+  /** See `DataWaitOptions`. */
+  protected dueInMs(_entry: E): number | undefined {
+    return undefined;
   }
 
   /** Returns a promise only if it has to read a file. */

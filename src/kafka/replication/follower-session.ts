@@ -14,6 +14,12 @@ import type { ReplicaThrottle } from "./throttle.ts";
 /** Proposing a new ISR, and sending that, takes about as long as so many items of a request. */
 const ISR_CHANGE_ITEMS = 4;
 
+/**
+ * A response without records leaves the leader without a waiting fetch for a round trip, which delays the next write.
+ * So a new high watermark first waits this many round trips for records, enough for a producer in another site.
+ */
+const PUSH_AFTER_ROUND_TRIPS = 3;
+
 export interface FollowerPartition extends TopicPartition, PartitionFetch {
   readonly logStartOffset: number;
 }
@@ -23,7 +29,7 @@ export interface FollowerSessionOptions {
   readonly timers: Timers;
   /** leader.replication.throttled.rate */
   readonly throttle?: ReplicaThrottle | undefined;
-  /** Consumers may read from followers, so a new high watermark ends a follower's wait. */
+  /** Consumers may read from followers, so a new high watermark shortens a follower's wait. */
   readonly pushesHighWatermark?: boolean | undefined;
   /** Returns the partition, or the error to return for it. */
   find(topic: string, partition: number): Partition | ErrorCode;
@@ -61,6 +67,9 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
   readonly #speed = new FetchSpeed();
   /** How long the next fetch gives way to a follower that catches up. */
   #pauseMs = 0;
+  #respondedMs = Number.NEGATIVE_INFINITY;
+  /** From the last response until the next fetch. Infinite in a session's first fetch. */
+  #roundTripMs = Infinity;
 
   constructor(id: number, follower: Follower, options: FollowerSessionOptions) {
     super(id, options.timers);
@@ -100,6 +109,7 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
 
   #respond(arrivedMs: number, options: FetchOptions): Promise<EntryResult<Entry>[] | undefined> {
     this.#clock.ms = arrivedMs;
+    this.#roundTripMs = arrivedMs - this.#respondedMs;
     return this.#pauseMs >= 1 ? this.#readAfterPause(options) : this.readOrWait(options);
   }
 
@@ -153,6 +163,7 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
 
   /** Call with the results of each fetch. */
   responded(results: readonly EntryResult<Entry>[], maxBytes: number): void {
+    if (this.#options.pushesHighWatermark === true) this.#respondedMs = this.#options.clock.monotonicMs();
     const bytes = bytesOf(results);
     const mayBeFull = 2 * bytes >= maxBytes;
     if (mayBeFull) this.#first = this.#first === "awaited" ? "lagging" : "awaited";
@@ -215,13 +226,12 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
     return change === "end" || change === "role" || this.#options.pushesHighWatermark === true;
   }
 
-  protected override isDue(result: EntryResult<Entry>): boolean {
-    return super.isDue(result) || this.#owesHighWatermark(result.entry);
+  protected override dueInMs(entry: Entry): number | undefined {
+    return this.#owesHighWatermark(entry) ? PUSH_AFTER_ROUND_TRIPS * this.#roundTripMs : undefined;
   }
 
   protected availableIn(entry: Entry, options: FetchOptions): number {
     const { requested, found } = entry;
-    if (this.#owesHighWatermark(entry)) return Infinity;
     if (typeof found !== "number" && this.allowanceOf(entry, 0) === 0) return canServe(found, requested) ? 0 : Infinity;
     return availableBytes(found, requested, options);
   }
