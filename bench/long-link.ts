@@ -1,14 +1,14 @@
-import { execFileSync } from "node:child_process";
 import process from "node:process";
 import { parseArgs } from "node:util";
 import { must } from "../src/lib/assert.ts";
 import { shippedNode } from "../test/support/harness/shipped-node.ts";
 import type { Engine, Server } from "../test/support/outages/engines.ts";
-import { SERVERS, ThreeServers, TOPIC } from "../test/support/outages/three-servers.ts";
+import { ThreeServers, TOPIC } from "../test/support/outages/three-servers.ts";
 import { ROUNDS } from "./case.ts";
 import { writeGenerated } from "./docs/generated.ts";
 import { whatIsMissing } from "./drivers/build.ts";
 import { drive } from "./drivers/run.ts";
+import { choices } from "./flags.ts";
 import { originLine } from "./origin.ts";
 import { HEADINGS } from "./outages/tables.ts";
 import { markdownTable, spreadText } from "./report.ts";
@@ -17,7 +17,7 @@ import { aboutThisRun } from "./saved-run.ts";
 import { spread } from "./statistics.ts";
 
 const ROUND_TRIP_MS = 60;
-const ROUND_SECONDS = 5;
+const ROUND_SECONDS = 3;
 const BATCHES = [
   { title: "Batches of 64 KiB", bytes: 65_536 },
   { title: "Batches of 1 MB", bytes: 1_000_000 },
@@ -44,11 +44,18 @@ const SIDES: readonly Side[] = [
   ]),
 ];
 
+const ENGINES = [...new Set(SIDES.map(({ engine }) => engine))];
+const OPTIONS = {
+  engines: { type: "string", default: ENGINES.join() },
+  docs: { type: "boolean", default: false },
+} as const;
+
 const ending = new AbortController();
 let measuring: Promise<string[]> | undefined;
 
 async function main(): Promise<number> {
-  const { values } = parseArgs({ options: { docs: { type: "boolean", default: false } } });
+  const { values } = parseArgs({ options: OPTIONS });
+  const engines = choices("engines", values.engines, ENGINES);
   const obstacle = whatIsMissing() ?? (await ThreeServers.unavailableReason());
   if (obstacle !== undefined) throw new Error(`The benchmark cannot run: ${obstacle}`);
   const node = await shippedNode();
@@ -56,7 +63,7 @@ async function main(): Promise<number> {
   const origin = await aboutThisRun(node.version);
 
   const rows: string[][] = [];
-  for (const side of SIDES) {
+  for (const side of SIDES.filter(({ engine }) => engines.includes(engine))) {
     measuring = measure(side);
     const cells = await measuring;
     console.log(`${side.title}: ${cells.join(", ")}`);
@@ -70,9 +77,8 @@ async function main(): Promise<number> {
 
 /** A cell for each size of batch. */
 async function measure({ engine, settings }: Side): Promise<string[]> {
-  const servers = await ThreeServers.start(engine, { settings, signal: ending.signal });
+  const servers = await ThreeServers.start(engine, { settings, roundTripMs: ROUND_TRIP_MS, signal: ending.signal });
   try {
-    for (const id of SERVERS) await delayLink(servers, id);
     const cells: string[] = [];
     for (const { bytes } of BATCHES) {
       // TCP's windows grow during the first round.
@@ -85,13 +91,6 @@ async function measure({ engine, settings }: Side): Promise<string[]> {
   } finally {
     await servers.remove();
   }
-}
-
-async function delayLink({ network }: ThreeServers, id: number): Promise<void> {
-  await network.delay(id, ROUND_TRIP_MS / 2);
-  // The relay's default queue would drop a part of each large burst.
-  const [command, namespace] = network.on(id);
-  execFileSync(command, [namespace, "ip", "link", "set", "delay", "txqueuelen", "10000"]);
 }
 
 async function megabytesPerSecond({ bootstrap, signal }: ThreeServers, batch: number): Promise<number> {

@@ -9,6 +9,7 @@ const PROGRAMS = new Map<string, () => Promise<unknown>>([
   ["large", () => import("./large/run.ts")],
   ["wide", () => import("./wide/run.ts")],
   ["long-link", () => import("./long-link.ts")],
+  ["sites", () => import("./sites.ts")],
   ["releases", () => import("./ab/releases.ts")],
 ]);
 

@@ -149,7 +149,7 @@ async function phase(name: string, tasks: readonly Promise<void>[]): Promise<voi
   console.log(`${name} in ${Math.round(ms / 1000)} s, with the machine ${Math.round(100 * idle)} % idle`);
 }
 
-async function warmUp({ signal }: ThreeServers, writers: Writers): Promise<void> {
+export async function warmUp({ signal }: ThreeServers, writers: Writers): Promise<void> {
   let successes = 0;
   await eventually("ten probes succeed before the fault", async () => {
     signal.throwIfAborted();

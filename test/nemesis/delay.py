@@ -8,7 +8,8 @@ tun = os.open("/dev/net/tun", os.O_RDWR)
 fcntl.ioctl(tun, TUNSETIFF, struct.pack("16sH22x", b"delay", IFF_TUN | IFF_NO_PI))
 out = socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_RAW)
 out.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, b"eth0")
-subprocess.check_call(["ip", "link", "set", "delay", "up"])
+# The default queue would drop a part of each large burst.
+subprocess.check_call(["ip", "link", "set", "delay", "txqueuelen", "10000", "up"])
 for address in sys.argv[2:]:
     subprocess.check_call(["ip", "route", "add", address, "dev", "delay"])
 print("ready", flush=True)

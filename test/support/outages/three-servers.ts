@@ -40,6 +40,8 @@ interface StartOptions {
   readonly logs?: string | undefined;
   readonly signal?: AbortSignal;
   readonly settings?: Server["settings"];
+  /** Between any two servers, until `heal`. */
+  readonly roundTripMs?: number;
 }
 
 const host = realHost({ logLevel: "silent" });
@@ -71,11 +73,16 @@ export class ThreeServers {
   }
 
   /** Resolves when TOPIC is in sync. The processes' output goes to the directory `logs`, which `remove` leaves. */
-  static async start(engine: Engine, { logs, signal, settings = {} }: StartOptions = {}): Promise<ThreeServers> {
+  static async start(
+    engine: Engine,
+    { logs, signal, settings = {}, roundTripMs }: StartOptions = {},
+  ): Promise<ThreeServers> {
     signal?.throwIfAborted();
     const servers = new ThreeServers(engine, await ServerNetwork.create(SERVERS.length), signal);
     try {
       await servers.#install(logs ?? servers.#directory.path, settings);
+      // Before any connection opens: BBR would pace it by the short round trip that it first measured.
+      if (roundTripMs !== undefined) for (const id of SERVERS) await servers.network.delay(id, roundTripMs / 2);
       await servers.#boot();
       return servers;
     } catch (error) {
