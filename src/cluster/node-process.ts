@@ -13,6 +13,7 @@ import { NO_HOST_FAULTS, type FaultState } from "./faults/fault-state.ts";
 import type { NodeFaults } from "./faults/node-faults.ts";
 import { MemberThread } from "./member-thread.ts";
 import { DISPOSABLE_DIRECTORY, WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
+import { diagnoseOnSignal } from "./signal-diagnosis.ts";
 
 /**
  * A node's process: a broker in the main thread and a ZooKeeper member in a worker. It stops when the channel to its
@@ -22,6 +23,7 @@ const [serverProperties, zookeeperProperties, mode] = process.argv.slice(2);
 const disposable = process.env[DISPOSABLE_DIRECTORY];
 if (disposable !== undefined) markDisposable(disposable);
 const host = realHost({ logLevel: logLevelOf(process.env), foldsLogLines: true });
+const diagnosed = diagnoseOnSignal(host.log);
 const SAME_SIGNAL_MS = 100;
 /** How long a stopping node may still take after it loses its supervisor. */
 const ABANDONED_MS_MAX = 5000;
@@ -114,8 +116,12 @@ async function start(): Promise<void> {
       return ObservedBroker.start(faults?.host ?? host, configPath, [], [thread], signal, faults?.hooks);
     },
   });
-  node.broker.then(() => isStopping || report({ kind: "serving" }), failStart);
+  node.broker.then(({ broker }) => {
+    diagnosed.push({ name: "broker", observe: () => broker });
+    if (!isStopping) report({ kind: "serving" });
+  }, failStart);
   member = await node.member;
+  diagnosed.push(member);
   // The log has the reason.
   void member.ended.then((code) => isStopping || process.exit(code === 0 ? 1 : code));
 }

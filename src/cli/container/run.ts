@@ -2,6 +2,7 @@ import process from "node:process";
 import { getHeapStatistics } from "node:v8";
 import { MemberThread } from "../../cluster/member-thread.ts";
 import type { Brokers } from "../../cluster/readiness.ts";
+import { diagnoseOnSignal } from "../../cluster/signal-diagnosis.ts";
 import { hostClientTest, withHostAddresses } from "../../container/host-clients.ts";
 import { HOST_LISTENER } from "../../container/listeners.ts";
 import { podReadiness } from "../../container/pod-readiness.ts";
@@ -61,6 +62,7 @@ export async function runContainer(signal: AbortSignal, askedAgain: AbortSignal)
   const real = serverHost();
   const host = { ...real, threads: { ...real.threads, cores: Math.min(real.threads.cores, coreLimit()) } };
   const log = host.log.child("container");
+  const diagnosed = diagnoseOnSignal(log);
   log.info("Starting", {
     roles: [plan.broker && "broker", plan.member && "member"].filter(Boolean).join(","),
     data: plan.dataDirectories.join(","),
@@ -90,6 +92,8 @@ export async function runContainer(signal: AbortSignal, askedAgain: AbortSignal)
   const node = runNode({
     member: () => startMember(host, plan, checks),
     async broker(member) {
+      if (member !== undefined)
+        diagnosed.push(member instanceof MemberThread ? member : { name: "member", observe: () => member.member });
       if (broker === undefined || loaded === undefined) return undefined;
       if (broker.scramUsers.length > 0) await storeScramUsers(host, loaded, broker.scramUsers);
       const { path, sharedListener: shared } = broker;
@@ -116,6 +120,7 @@ export async function runContainer(signal: AbortSignal, askedAgain: AbortSignal)
   try {
     const running = (await node.broker)?.broker;
     if (running !== undefined && broker !== undefined && loaded !== undefined) {
+      diagnosed.push({ name: "broker", observe: () => running });
       checks.push(() => running.unready && `the broker: ${running.unready}`);
       if (broker.isPod) asPod = podReadiness(running);
       publishRedirects(plan.runDirectory, loaded.config);

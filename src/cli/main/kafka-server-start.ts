@@ -1,4 +1,5 @@
 import process from "node:process";
+import { diagnoseOnSignal } from "../../cluster/signal-diagnosis.ts";
 import { JAAS_FILE_PROPERTY } from "../../lib/java/jaas-file.ts";
 import { systemProperties, TRUST_STORE_PROPERTY } from "../../lib/java/java-options.ts";
 import { isProxyProperty } from "../../lib/java/java-proxy.ts";
@@ -28,4 +29,9 @@ const used = systemProperties(process.env).filter(
 );
 warnOfJavaSettings(new Set(used.map(({ origin }) => origin)), "ssl.keystore.location");
 const host = serverHost();
-void runServer((signal) => ObservedBroker.start(host, configPath, args, [], signal));
+const diagnosed = diagnoseOnSignal(host.log);
+void runServer(async (signal) => {
+  const running = await ObservedBroker.start(host, configPath, args, [], signal);
+  diagnosed.push({ name: "broker", observe: () => running.broker });
+  return running;
+});

@@ -1,4 +1,5 @@
 import process from "node:process";
+import { diagnoseOnSignal } from "../../cluster/signal-diagnosis.ts";
 import { quoteProperty } from "../../lib/java/properties.ts";
 import { ObservedMember } from "../../node/observed-member.ts";
 import { memberArguments } from "../../zookeeper/config/arguments.ts";
@@ -10,8 +11,10 @@ const options = readJavaOptions(process.env);
 for (const option of options.values()) tell("info", `${quoteProperty(option)}, from ${option.origin}`);
 warnOfJavaSettings(new Set(Array.from(options.values(), ({ origin }) => origin)), "ssl.keyStore.location");
 const host = serverHost();
+const diagnosed = diagnoseOnSignal(host.log);
 void runServer(async () => {
   const given = memberArguments(serverArguments(process.argv), options);
   const member = await ObservedMember.start(host, given.path, given.options);
+  diagnosed.push({ name: "member", observe: () => member.member });
   return { stop: () => member.close() };
 });
