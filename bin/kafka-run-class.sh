@@ -17,11 +17,11 @@ while [ $# -gt 0 ]; do
       shift
       if [ $# -eq 0 ]; then break; fi
       ;;
-    -D*)
+    -D* | -javaagent:* | -agentpath:*)
       export ODRADEK_JAVA_OPTIONS="${ODRADEK_JAVA_OPTIONS:-} '$(printf %s "$1" | sed "s/'/'\"'\"'/g")'"
       ;;
     -X* | @?*) export ODRADEK_JAVA_OPTIONS="${ODRADEK_JAVA_OPTIONS:-} $1" ;;
-    -server | -ea | -verbose:* | -javaagent:* | -agentlib:* | --add-*=*) ;;
+    -server | -ea | -verbose:* | -agentlib:* | --add-*=*) ;;
     *) break ;;
   esac
   shift

@@ -15,6 +15,7 @@ import type { Broker } from "../../kafka/broker/broker.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../../kafka/config/load.ts";
 import type { Address } from "../../lib/network/address.ts";
 import { isOperational, toError } from "../../lib/error.ts";
+import { monitoringWarnings } from "../../lib/java/java-monitoring.ts";
 import { ObservedBroker } from "../../node/observed-broker.ts";
 import { ObservedMember } from "../../node/observed-member.ts";
 import { runNode } from "../../node/run-node.ts";
@@ -72,6 +73,8 @@ export async function runContainer(signal: AbortSignal, askedAgain: AbortSignal)
   });
   for (const notice of plan.notices) log.info(notice);
   for (const warning of plan.warnings) log.warn(warning);
+  for (const warning of monitoringWarnings(process.env, plan.broker === undefined ? "member" : "broker"))
+    log.warn(warning);
   const loaded = await prepare(host, plan);
   await holdControllerPorts(host, plan);
 

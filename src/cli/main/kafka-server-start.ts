@@ -27,7 +27,7 @@ const used = systemProperties(process.env).filter(
     name.startsWith("zookeeper.") ||
     isProxyProperty(name),
 );
-warnOfJavaSettings(new Set(used.map(({ origin }) => origin)), "ssl.keystore.location");
+warnOfJavaSettings(new Set(used.map(({ origin }) => origin)), "broker");
 const host = serverHost();
 const diagnosed = diagnoseOnSignal(host.log);
 void runServer(async (signal) => {

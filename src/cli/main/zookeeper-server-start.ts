@@ -9,7 +9,7 @@ import { runServer, serverArguments, serverHost, tell, warnOfJavaSettings } from
 /** zookeeper-server-start.sh zookeeper.properties */
 const options = readJavaOptions(process.env);
 for (const option of options.values()) tell("info", `${quoteProperty(option)}, from ${option.origin}`);
-warnOfJavaSettings(new Set(Array.from(options.values(), ({ origin }) => origin)), "ssl.keyStore.location");
+warnOfJavaSettings(new Set(Array.from(options.values(), ({ origin }) => origin)), "member");
 const host = serverHost();
 const diagnosed = diagnoseOnSignal(host.log);
 void runServer(async () => {

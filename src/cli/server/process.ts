@@ -6,6 +6,7 @@ import { PRIORITY } from "../../host/log-text.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
 import { isJournal, logLevelOf, logStyleOf } from "../../host/real/log-settings.ts";
 import { errorText, toError, UsageError } from "../../lib/error.ts";
+import { monitoringWarnings } from "../../lib/java/java-monitoring.ts";
 import { heapOptionAdvice, keyStoreOptionWarning } from "../../lib/java/java-options.ts";
 import { printable, type Printable } from "../../lib/text/printable.ts";
 import { permissionAdvice } from "../container/permission-advice.ts";
@@ -92,12 +93,13 @@ const JAVA_SETTINGS = [
   "KAFKA_JVM_PERFORMANCE_OPTS",
   "KAFKA_OPTS",
   "KAFKA_LOG4J_OPTS",
-  "JMX_PORT",
   "SERVER_JVMFLAGS",
 ];
 
 /** Warns of JVM variables left in units and scripts, except those in `read`, which were used, and those that name a file. */
-export function warnOfJavaSettings(read: ReadonlySet<string>, keyStoreSetting: string): void {
+export function warnOfJavaSettings(read: ReadonlySet<string>, server: "broker" | "member"): void {
+  for (const warning of monitoringWarnings(process.env, server)) tell("warn", warning);
+  const keyStoreSetting = server === "broker" ? "ssl.keystore.location" : "ssl.keyStore.location";
   const warning = keyStoreOptionWarning(process.env, keyStoreSetting);
   if (warning !== undefined) tell("warn", warning);
   for (const name of JAVA_SETTINGS)

@@ -7,6 +7,7 @@ import { nodeFiles } from "../node-files/files.ts";
 import { planDeploy } from "../plan/plan.ts";
 import { risksOf } from "../plan/risks.ts";
 import { updatesOf } from "../plan/steps.ts";
+import { launchOf } from "../survey/launch.ts";
 import { withKeptSettings } from "./keep.ts";
 import { withNamedFiles } from "./named-files.ts";
 import { valuesOf } from "./original.ts";
@@ -239,6 +240,24 @@ test.each([
   const { spec, survey } = deploy(BARE, byHand(undefined, launch));
   const { findings } = await withNamedFiles(spec, survey, async () => "denied");
   expect(findings[0]).toMatchObject({ severity: "problem", message: expect.stringContaining(message) });
+});
+
+test("names the monitoring that ends with the JVM, also if a start script adds it", async () => {
+  const shown = "LoadState=loaded\nEnvironment=JMX_PORT=9999";
+  const options = "-javaagent:/opt/exporter.jar=7071:/rules.yml\n-Dcom.sun.management.jmxremote.port=9999";
+  const { monitoring } = await launchOf({ shown, unit: "", dropIns: "", options }, async () => undefined);
+  const { spec, survey } = deploy(BARE, byHand(undefined, launchWith({}, { monitoring })));
+  const findingsFor = async (engine) =>
+    (await withNamedFiles({ ...spec, engine }, survey, async () => "missing")).findings;
+  expect((await findingsFor("odradek")).slice(0, 2)).toMatchObject([
+    {
+      severity: "warning",
+      message: expect.stringContaining("-javaagent:/opt/exporter.jar ends"),
+      fix: expect.stringContaining("ports.metrics to 7071"),
+    },
+    { severity: "warning", message: expect.stringContaining("JMX_PORT ends") },
+  ]);
+  expect(await findingsFor("apache")).toEqual([]);
 });
 
 test("names an environment file in the unit, which all may read, and does not copy its variables", () => {

@@ -11,6 +11,7 @@ import { on } from "../preflight/servers.ts";
 import type { Fleet } from "../remote/fleet.ts";
 import type { ServerFacts, Survey, Visit } from "../survey/facts.ts";
 import { readAs, type FoundFile } from "../survey/launch.ts";
+import { checkEndedMonitoring } from "./ended-monitoring.ts";
 import type { CheckedSpec } from "./keep.ts";
 import { isWrittenByDeploy } from "./original.ts";
 
@@ -45,6 +46,7 @@ export async function withNamedFiles(spec: ClusterSpec, survey: Survey, read: Re
         const environment = environmentOf(spec, survey, node, service);
         pushAll(findings, checkDroppedOptions(spec, visit.facts, service, environment));
         pushAll(findings, checkOverruled(spec, service, environment));
+        pushAll(findings, checkEndedMonitoring(spec, visit.facts, service));
         for (const file of files) {
           const found = await read(visit, file.path);
           const needsCopy = file.kind === "jaas" && found === "missing";

@@ -1,5 +1,6 @@
 import { posix } from "node:path";
 import { JAAS_FILE_PROPERTY } from "../../lib/java/jaas-file.ts";
+import { javaMonitoring, type JavaMonitoring } from "../../lib/java/java-monitoring.ts";
 import { systemProperties, type Environment } from "../../lib/java/java-options.ts";
 import { ENVIRONMENT_PROPERTIES, unitEnvironment } from "../../lib/unit-environment.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
@@ -30,6 +31,8 @@ export interface Launch {
   readonly scriptOptions: readonly string[];
   /** All of these together, with `scriptOptions` at the end of KAFKA_OPTS. */
   readonly environment: Environment;
+  /** From the unit and the running JVM. */
+  readonly monitoring?: readonly JavaMonitoring[];
 }
 
 /** Undefined if the server has no such unit. */
@@ -45,7 +48,9 @@ export async function readLaunch(
       value() { systemctl show -p "$1" $unit | cut -d= -f2-; }
       options() {
         group=$(value ControlGroup); [ -n "$group" ] || return
-        for pid in $(cat /sys/fs/cgroup{,/systemd}"$group"/cgroup.procs); do tr '\0' '\n' <"/proc/$pid/cmdline" | grep ^-D; done
+        for pid in $(cat /sys/fs/cgroup{,/systemd}"$group"/cgroup.procs); do
+          tr '\0' '\n' <"/proc/$pid/cmdline" | grep -E '^-(D|javaagent:|agentpath:)'
+        done
         true
       }
       say shown systemctl show -p ${`LoadState,User,ExecStart,WorkingDirectory,${ENVIRONMENT_PROPERTIES}`} $unit
@@ -87,6 +92,7 @@ export async function launchOf(
     environmentFiles: unit.match(/(?<=^\s*EnvironmentFile\s*=\s*)-?\/.*\S/gm) ?? [],
     fileVariables,
     scriptOptions,
+    monitoring: javaMonitoring(ofUnit, traces.options.split("\n")),
     environment: { ...ofUnit, KAFKA_OPTS: [ofUnit["KAFKA_OPTS"] ?? "", ...scriptOptions].join(" ").trim() },
   };
 }

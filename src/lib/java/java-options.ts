@@ -46,6 +46,11 @@ export function systemProperties(environment: Environment): SystemProperty[] {
   );
 }
 
+/** Every option that Apache's scripts would pass to the JVM. */
+export function javaOptions(environment: Environment): string[] {
+  return VARIABLES.flatMap((variable) => wordsOf(environment[variable] ?? "", QUOTED.includes(variable)));
+}
+
 /** The one that counts, unless it is empty. */
 export function systemProperty(environment: Environment, name: string): SystemProperty | undefined {
   const last = systemProperties(environment).findLast((property) => property.name === name);

@@ -15,6 +15,7 @@ import { apiVersionCheck, latestApiVersion } from "../api-version.ts";
 /** Also the reason for the topic config message.format.version. */
 export const oneFormat =
   "records are always stored in format 2, and converted for consumers whose Fetch version requires it";
+const noReporters = "Java classes can't be loaded, so scrape odradek.metrics.port instead";
 const policyClass = "Java classes can't be loaded, and ignoring the policy would allow requests that it should reject";
 
 export const RACK_AWARE_SELECTOR = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
@@ -345,7 +346,7 @@ export const metricKeys = {
     importance: "low",
     update: "cluster-wide",
     doc: "Java classes that report metrics",
-    noEffect: "Java classes can't be loaded",
+    noEffect: noReporters,
   }),
   "metrics.recording.level": string("INFO", {
     importance: "low",
@@ -355,7 +356,7 @@ export const metricKeys = {
   "kafka.metrics.reporters": list([], {
     importance: "low",
     doc: "Java classes that report the legacy (Yammer) metrics",
-    noEffect: "Java classes can't be loaded",
+    noEffect: noReporters,
   }),
   "kafka.metrics.polling.interval.secs": int(10, {
     importance: "low",
