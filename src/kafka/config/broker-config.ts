@@ -123,6 +123,11 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     parseApiVersion(values.interBrokerProtocolVersion),
     "inter.broker.protocol.version",
   );
+  if (recordVersion(parseApiVersion(values.logMessageFormatVersion) ?? latestApiVersion) < 2)
+    reading.warn(
+      properties.get("log.message.format.version"),
+      "records are stored in format 2 regardless, and converted for old consumers. Raise this before a swap to Apache Kafka",
+    );
   if (compareApiVersions(interBrokerProtocolVersion, latestApiVersion) < 0) {
     reading.warn(
       properties.get("inter.broker.protocol.version"),

@@ -195,9 +195,8 @@ export const topicKeys = {
   "message.format.version": from(
     "log.message.format.version",
     string(latestApiVersion, {
-      doc: "Kafka version whose record format the topic uses; ignored if above inter.broker.protocol.version",
+      doc: `Kafka version whose record format the topic uses; ignored if above inter.broker.protocol.version. ${oneFormat}`,
       check: apiVersionCheck,
-      noEffect: oneFormat,
     }),
   ),
   "message.timestamp.type": from(

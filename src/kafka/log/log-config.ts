@@ -1,4 +1,5 @@
 import { longMax } from "../../lib/config/key.ts";
+import { latestApiVersion, recordVersion, type ApiVersion } from "../config/api-version.ts";
 import { Codec, type TimestampType } from "../records/batch.ts";
 import type { ProduceRules } from "../records/validate.ts";
 
@@ -17,6 +18,7 @@ export interface LogConfig {
   readonly flushMessages: number;
   readonly flushMs: number;
   readonly maxMessageBytes: number;
+  readonly messageFormatVersion: ApiVersion;
   readonly compressionType: keyof typeof STORED_CODECS;
   readonly messageTimestampType: TimestampType;
   readonly messageTimestampDifferenceMaxMs: number;
@@ -50,6 +52,7 @@ export const defaultLogConfig: LogConfig = {
   flushMessages: longMax,
   flushMs: longMax,
   maxMessageBytes: 1024 * 1024 + 12,
+  messageFormatVersion: latestApiVersion,
   compressionType: "producer",
   messageTimestampType: "CreateTime",
   messageTimestampDifferenceMaxMs: longMax,
@@ -75,6 +78,7 @@ export function produceRules(config: LogConfig, origin: ProduceRules["origin"]):
   return {
     origin,
     maxMessageBytes: config.maxMessageBytes,
+    hasOldFormat: config.messageFormatVersion !== latestApiVersion && recordVersion(config.messageFormatVersion) < 2,
     compacted: config.cleanupPolicy.includes("compact"),
     timestampType: config.messageTimestampType,
     timestampBeforeMaxMs: before === longMax ? config.messageTimestampDifferenceMaxMs : before,

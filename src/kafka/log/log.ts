@@ -10,6 +10,7 @@ import {
   setBatchOffsetAndEpoch,
   setBatchTimestamp,
 } from "../records/batch.ts";
+import { stampSplitBatches } from "../records/produced.ts";
 import { checkReplicated, refused, validateRecords, type Refusal } from "../records/validate.ts";
 import {
   includesRange,
@@ -237,7 +238,9 @@ export class PartitionLog {
     }
     const byAppend = config.messageTimestampType === "LogAppendTime";
     setBatchOffsetAndEpoch(batch, 0, this.endOffset, append.leaderEpoch);
-    setBatchTimestamp(batch, 0, valid.size, config.messageTimestampType, byAppend ? wallMs : valid.maxTimestamp);
+    if (valid.isSplit === true)
+      stampSplitBatches(batch, this.endOffset, append.leaderEpoch, byAppend ? wallMs : undefined);
+    else setBatchTimestamp(batch, 0, valid.size, config.messageTimestampType, byAppend ? wallMs : valid.maxTimestamp);
     return this.#append(
       batch,
       wallMs,

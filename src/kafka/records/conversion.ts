@@ -55,13 +55,13 @@ const WRAPPED_BYTES_MAX = 1024 * 1024;
  */
 export function upConvert(
   records: Buffer,
-  limits: ConversionLimits,
+  limits: ConversionLimits & { readonly messageBytesMax?: number },
   codec?: number,
   level?: number,
 ): { readonly kind: "batch"; readonly batch: Buffer } | NoBatch | Refusal {
   const size = wholeBatchSize(records, 0, records.length);
   if (size === 0) return { kind: "empty" };
-  const outer = checkMessages(records, limits.bytesMax);
+  const outer = checkMessages(records, limits.messageBytesMax ?? limits.bytesMax);
   if (outer.kind === "refused") return outer;
   const builder = new BatchBuilder(codec ?? outer.codec, codec === undefined ? undefined : level);
   let messages = records.subarray(0, outer.size);
@@ -172,7 +172,7 @@ function invalid(message: string): Refusal {
   return refused(ErrorCode.INVALID_RECORD, message);
 }
 
-function tooLarge(what: string, bytesMax: number): Refusal {
+export function tooLarge(what: string, bytesMax: number): Refusal {
   return refused(ErrorCode.MESSAGE_TOO_LARGE, `${what}; the limit is ${bytesMax} bytes.`);
 }
 

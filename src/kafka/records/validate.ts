@@ -30,6 +30,8 @@ export interface ProduceRules {
   /** Coordinators of this broker write control batches and batches without sequence numbers; clients may not. */
   readonly origin: "client" | "coordinator";
   readonly maxMessageBytes: number;
+  /** The topic's message.format.version has no batches, so `maxMessageBytes` applies to each uncompressed record. */
+  readonly hasOldFormat?: boolean;
   readonly compacted: boolean;
   readonly timestampType: TimestampType;
   readonly timestampBeforeMaxMs: number;
@@ -64,6 +66,8 @@ export interface ValidBatch {
   readonly kind: "batch";
   /** The batch to store, if it differs from the produced one in format or codec. */
   readonly rewritten?: Buffer;
+  /** `rewritten` holds several batches, which have no producer id. */
+  readonly isSplit?: true;
   /** The size of the batch to store. A truncated batch may follow it in the produced records, and must be ignored. */
   readonly size: number;
   readonly recordCount: number;

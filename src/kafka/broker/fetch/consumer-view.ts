@@ -1,4 +1,5 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
+import { recordVersion } from "../../config/api-version.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
 import { onTopic, orAsBroker, permits } from "../../network/authorizer.ts";
 import type { RequestContext } from "../../network/request.ts";
@@ -30,7 +31,9 @@ export interface ViewServices {
   readonly metadata: MetadataCache;
   readonly replicas: Pick<ReplicaManager, "find" | "isRackAware">;
   readonly topicIds: Pick<TopicIds, "learn" | "nameOf" | "version">;
-  configOf(topic: string): Pick<TopicConfig, "compressionType" | "messageDownconversionEnable">;
+  configOf(
+    topic: string,
+  ): Pick<TopicConfig, "compressionType" | "messageDownconversionEnable" | "messageFormatVersion">;
 }
 
 export interface ViewRequest {
@@ -88,17 +91,18 @@ export class ConsumerView {
   targetOf(requested: FetchPartition): MessageTarget {
     const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes } = requested;
     let partition = this.#find(requested);
-    let convertible = true;
+    let oldestMagic = 0;
     if (typeof partition !== "number" && this.#context.apiVersion < ZSTD_FROM) {
       const config = this.#services.configOf(partition.topic);
-      convertible = config.messageDownconversionEnable;
+      // Apache Kafka stores the topic's format, so it serves that without a conversion.
+      if (!config.messageDownconversionEnable) oldestMagic = recordVersion(config.messageFormatVersion);
       if (config.compressionType === "zstd") partition = ErrorCode.UNSUPPORTED_COMPRESSION_TYPE;
     }
     const preferredReplica =
       this.#usesRack && typeof partition !== "number"
         ? closestFollower(partition, fetchOffset, (id) => this.#isInRack(id))
         : undefined;
-    return { partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes, convertible, preferredReplica };
+    return { partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes, oldestMagic, preferredReplica };
   }
 
   /** Whether a follower may become the preferred replica by catching up, which the partition does not report. */

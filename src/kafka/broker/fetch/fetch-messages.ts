@@ -14,8 +14,8 @@ import {
 import { fetchFrom } from "../../replication/sessionless-fetch.ts";
 
 export interface MessageTarget extends FetchTarget {
-  /** message.downconversion.enable */
-  readonly convertible: boolean;
+  /** The oldest format to which message.downconversion.enable allows a conversion. */
+  readonly oldestMagic: number;
 }
 
 export interface MessageOptions extends FetchOptions {
@@ -113,7 +113,7 @@ async function convert(
   let { chunks } = result;
   let nextOffset = from.fetchOffset;
   if (!needsDownConversion(chunks, magic)) return { result, nextOffset };
-  if (!from.convertible) return { result: failedFetch(ErrorCode.UNSUPPORTED_VERSION), nextOffset };
+  if (magic < from.oldestMagic) return { result: failedFetch(ErrorCode.UNSUPPORTED_VERSION), nextOffset };
   for (let reads = 1; ; reads++) {
     const converted = await work.run("downConvert", { chunks, magic, fetchOffset: requested.fetchOffset, bytesMax });
     if (converted.kind === "refused") return { result: failedFetch(converted.error), nextOffset };

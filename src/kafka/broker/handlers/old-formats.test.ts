@@ -67,6 +67,7 @@ class Fixture {
         configOf: (topic) => ({
           compressionType: "producer",
           messageDownconversionEnable: true,
+          messageFormatVersion: "2.7-IV2",
           ...setUp.settings.get(topic),
         }),
         fetchBytesMax: FETCH_BYTES_MAX,
@@ -264,6 +265,55 @@ function write(partition: Partition, ...batches: readonly Buffer[]): void {
     if (appended.kind === "refused") throw new Error(appended.message);
   }
 }
+
+describe("a topic with an old message.format.version", () => {
+  const OLD = { messageFormatVersion: "0.10.2-IV0", maxMessageBytes: 1000 } as const;
+  const values = Array.from({ length: 10 }, (_, index) => `${index}`.padEnd(400));
+  const messages = (magic: LegacyMagic) => Buffer.concat(values.map((value) => message(magic, value)));
+  const TOO_LARGE = [[ErrorCode.MESSAGE_TOO_LARGE, -1]];
+  const UNCOMPRESSED = { compressionType: "uncompressed" } as const;
+
+  test.each([
+    ["format 0", 0, messages(0), {}],
+    ["format 1", 2, messages(1), {}],
+    ["the append time", 2, messages(1), { messageTimestampType: "LogAppendTime" }],
+    ["a decompressed wrapper", 2, wrapped(1, Codec.gzip, ...values), UNCOMPRESSED],
+    ["a decompressed batch", 7, batch(10, Codec.gzip, 0, 400), UNCOMPRESSED],
+  ] as const)("limits each message, and stores batches within the limit: %s", async (_, version, records, config) => {
+    const setUp = await Fixture.start();
+    const partition = setUp.topic("old", { ...OLD, ...config, segmentBytes: 6000 });
+    for (const offset of [0, 10]) expect(await setUp.produce(version, { old: records })).toEqual([[0, offset]]);
+    expect(partition.log.segments).toHaveLength(2);
+    for (let offset = 0; offset < 20; offset += 2)
+      for (const fetchVersion of [2, 11])
+        expect(await setUp.fetch(fetchVersion, { old: offset }, { partitionMaxBytes: 1000 })).toMatchObject([
+          { error: 0, offsets: [offset, offset + 1], values: values.slice(offset % 10, (offset % 10) + 2) },
+        ]);
+    setUp.topic("new", { ...config, maxMessageBytes: 1000 });
+    expect(await setUp.produce(version, { new: records })).toEqual(TOO_LARGE);
+  });
+
+  test("takes a message of exactly the limit, and nothing of a set with a larger one", async () => {
+    const setUp = await Fixture.start();
+    setUp.topic("t", { ...OLD, ...UNCOMPRESSED });
+    const sized = (bytes: number) => message(0, "x".repeat(bytes - message(0, "").length));
+    expect(await setUp.produce(0, { t: Buffer.concat([sized(100), sized(1001)]) })).toEqual(TOO_LARGE);
+    expect(await setUp.produce(0, { t: wrapped(0, Codec.gzip, "a", "x".repeat(1000)) })).toEqual(TOO_LARGE);
+    expect(await setUp.produce(7, { t: batch(10, Codec.none, 0, 400) })).toEqual(TOO_LARGE);
+    expect(await setUp.produce(0, { t: Buffer.concat([sized(100), sized(1000)]) })).toEqual([[0, 0]]);
+    const wrapper = wrapped(0, Codec.gzip, "a");
+    setUp.topic("wrapped", { ...OLD, maxMessageBytes: wrapper.length });
+    expect(await setUp.produce(0, { wrapped: wrapper })).toEqual([[0, 0]]);
+  });
+
+  test("serves that format even if down-conversion is disabled, but no older one", async () => {
+    const setUp = await Fixture.start();
+    write(setUp.topic("t", OLD), batch(1));
+    setUp.settings.set("t", { ...OLD, messageDownconversionEnable: false });
+    expect(await setUp.fetch(2, { t: 0 })).toMatchObject([{ error: 0, magics: [1], values: ["0"] }]);
+    expect(await setUp.fetch(1, { t: 0 })).toMatchObject([{ error: ErrorCode.UNSUPPORTED_VERSION }]);
+  });
+});
 
 describe("Produce 0 to 2", () => {
   for (const version of [0, 1, 2]) {

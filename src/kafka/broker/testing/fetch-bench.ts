@@ -61,7 +61,11 @@ export class FetchBench extends PartitionBench {
       timers,
       buffers,
       work: new RecordWork(host),
-      configOf: () => ({ compressionType: this.compressionType, messageDownconversionEnable: true }),
+      configOf: () => ({
+        compressionType: this.compressionType,
+        messageDownconversionEnable: true,
+        messageFormatVersion: "2.7-IV2",
+      }),
       fetchBytesMax: 1e6,
     });
   }

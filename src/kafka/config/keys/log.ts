@@ -14,7 +14,7 @@ import { apiVersionCheck, latestApiVersion } from "../api-version.ts";
 
 /** Also the reason for the topic config message.format.version. */
 export const oneFormat =
-  "records are always stored in format 2, and converted for consumers whose Fetch version requires it";
+  "Records are always stored in format 2; an older one only affects the size limit and old consumers";
 const noReporters = "Java classes can't be loaded, so scrape odradek.metrics.port instead";
 const policyClass = "Java classes can't be loaded, and ignoring the policy would allow requests that it should reject";
 
@@ -185,9 +185,8 @@ export const logKeys = {
     doc: "Minimum number of in-sync replicas needed to accept a write with acks=all",
   }),
   "log.message.format.version": string(latestApiVersion, {
-    doc: "Kafka version whose record format topics use; must not be above inter.broker.protocol.version",
+    doc: `Kafka version whose record format topics use; must not be above inter.broker.protocol.version. ${oneFormat}`,
     check: apiVersionCheck,
-    noEffect: oneFormat,
   }),
   "log.message.timestamp.type": oneOf(["CreateTime", "LogAppendTime"], "CreateTime", {
     update: "cluster-wide",

@@ -3,9 +3,10 @@ import { must } from "../../../lib/assert.ts";
 import type { Long } from "../../../lib/bytes/long.ts";
 import { BATCH_PREFIX_BYTES, Codec, batchCodec, batchMagic, wholeBatchSize } from "../../records/batch.ts";
 import { decompress } from "../../records/compression.ts";
-import { downConvert, upConvert } from "../../records/conversion.ts";
+import { downConvert } from "../../records/conversion.ts";
 import { buildDeadLetters } from "../../records/dead-letter-batch.ts";
 import type { LegacyMagic } from "../../records/legacy.ts";
+import { validateProduced } from "../../records/produced.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 import { validateRecords, type ProduceRules, type Validated } from "../../records/validate.ts";
 import { retainRecords, type Retained } from "../cleaner/retain.ts";
@@ -37,23 +38,12 @@ function totalBytes(chunks: readonly Buffer[]): number {
 const RECORD_COPY_COST_BYTES = 64;
 
 const table = {
-  /** Validates produced records, and rewrites them if their format or codec is not the one to store. */
   produce: job({
     run(
       { records, rules, wallMs }: { records: Buffer; rules: ProduceRules; wallMs: number },
       decompressedBytesMax,
     ): Validated {
-      if (wholeBatchSize(records, 0, records.length) === 0 || batchMagic(records, 0) >= 2)
-        return validateRecords(records, rules, wallMs, decompressedBytesMax);
-      const converted = upConvert(
-        records,
-        { bytesMax: rules.maxMessageBytes, decompressedBytesMax },
-        rules.codec,
-        rules.level,
-      );
-      if (converted.kind !== "batch") return converted;
-      const valid = validateRecords(converted.batch, rules, wallMs, decompressedBytesMax);
-      return valid.kind === "batch" ? { ...valid, rewritten: converted.batch } : valid;
+      return validateProduced(records, rules, wallMs, decompressedBytesMax);
     },
     inputBytes: ({ records }) => records.length,
     isSlow({ records, rules }) {
