@@ -210,6 +210,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has lost records that no other replica has"
           runbook: docs/operate/alerts.md#odradekrecordslost
+      - alert: OdradekUncleanElection
+        expr: |
+          kafka_controller_controllerstats_uncleanleaderelections_total{job=~"odradek.*"} > 0
+          unless kafka_controller_controllerstats_uncleanleaderelections_total{job=~"odradek.*"}
+            == kafka_controller_controllerstats_uncleanleaderelections_total{job=~"odradek.*"} offset 1d
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has elected out-of-sync leaders, so acknowledged records may be lost"
+          runbook: docs/operate/alerts.md#odradekuncleanelection
       - alert: OdradekRecordsSetAside
         expr: odradek_set_aside_logs{job=~"odradek.*"} > 0
         for: 5m

@@ -113,6 +113,7 @@ const CASES: Readonly<Record<string, Case>> = {
   ReplicaDamaged: aboveZero("odradek_damaged_replicas", 15),
   TransactionUndecided: aboveZero("odradek_undecided_replicas", 1),
   RecordsLost: event("odradek_repair_losses_total"),
+  UncleanElection: event("kafka_controller_controllerstats_uncleanleaderelections_total"),
   RecordsSetAside: aboveZero("odradek_set_aside_logs", 5),
   ScrubberFoundDamage: event("odradek_scrubber_damage_total"),
   ScrubberCannotRepair: aboveZero("odradek_scrubber_unrepaired_segments", 5),

@@ -3,9 +3,11 @@ import { metadataFrom } from "../../admin/health/snapshot.ts";
 import { partitionName } from "../../admin/partitions.ts";
 import { perTopic } from "../../kafka/client/group-offsets.ts";
 import type { ClusterMetadata, KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { ClusterAdmin } from "../../kafka/client/admin/cluster-admin.ts";
 import { isFullDirectory, logDirsOf } from "../../kafka/client/admin/log-dirs.ts";
 import { movesInProgress, type Reassignment } from "../../kafka/client/admin/reassignments.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+import { UNCLEAN_ELECTIONS_CONFIG } from "../../kafka/protocol/extensions.ts";
 import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import type { Address } from "../../lib/network/address.ts";
@@ -76,6 +78,14 @@ export class BrokerReader {
       this.#configClient = undefined;
       await client.close();
     }
+  }
+
+  async uncleanElections(id: number): Promise<string | undefined> {
+    if (this.#client === undefined) return undefined;
+    const results = await new ClusterAdmin(this.#client)
+      .describeConfigs([{ type: "broker", name: String(id) }], { synonyms: false, keys: [UNCLEAN_ELECTIONS_CONFIG] })
+      .catch(ignoreOperational);
+    return results?.[0]?.entries.find(({ name }) => name === UNCLEAN_ELECTIONS_CONFIG)?.value ?? undefined;
   }
 
   async storage(id: number, led: readonly TopicPartition[]): Promise<StorageReading | undefined> {

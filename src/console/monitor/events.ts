@@ -1,13 +1,20 @@
 import { partitionName } from "../../admin/partitions.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { formatAddress } from "../../lib/network/address.ts";
-import { pushAll } from "../../lib/collections/lists.ts";
+import { grouped, pushAll } from "../../lib/collections/lists.ts";
 import { epochOf } from "./members.ts";
 import { healthOf, responds, type BrokerState, type MemberRole, type ClusterSample } from "./sample.ts";
 
-const PARTITION_CHANGES = ["leaders-moved", "leaders-lost", "leaders-restored", "isr-left", "isr-joined"] as const;
+const PARTITION_CHANGES = [
+  "unclean-election",
+  "leaders-moved",
+  "leaders-lost",
+  "leaders-restored",
+  "isr-left",
+  "isr-joined",
+] as const;
 
-/** The same change to many partitions. `broker` is the old leader, the restored one, or the ISR's member. */
+/** The same change to many partitions. `broker` is the old leader, the restored or unclean one, or the ISR's member. */
 export interface PartitionsChange {
   readonly kind: (typeof PARTITION_CHANGES)[number];
   readonly broker: number;
@@ -51,6 +58,10 @@ export function changesBetween(before: ClusterSample, after: ClusterSample): Cha
   if (after.controller !== null && after.controller !== before.controller)
     changes.push({ kind: "controller", broker: after.controller });
   if (after.brokers.some(responds)) pushAll(changes, partitionChanges(before, after));
+  for (const [broker, elected] of grouped(after.uncleanElections ?? [], ({ leader }) => String(leader))) {
+    const partitions = elected.slice(0, EXAMPLES_MAX).map(({ topic, partition }) => ({ topic, partition }));
+    changes.push({ kind: "unclean-election", broker: Number(broker), count: elected.length, partitions, to: [] });
+  }
   if (healthOf(after).level === "healthy" && healthOf(before).level !== "healthy") changes.push({ kind: "healthy" });
   return changes;
 }

@@ -83,6 +83,33 @@ test("follows traffic, a failover, the loss of every broker, and their return", 
   await world.settle(monitor.close());
 });
 
+test.each([
+  ["unclean, after a sample without a leader", true, true],
+  ["unclean, between two samples", true, false],
+  ["clean, because the follower caught up between two samples", false, false],
+])("the timeline, the log and the counter tell an election that is %s", async (_, isUnclean, seesOffline) => {
+  const { brokers, world, create, until } = await watched(["unclean.leader.election.enable=true"]);
+  await create("orders", "2:3");
+  await brokers.stop(3);
+  await until(({ sample }) => sample.partitions[0]?.isr.length === 1);
+  // With no page open, the samples become rare.
+  await world.run({ forMs: 6000 });
+  if (isUnclean) await brokers.stop(2);
+  if (seesOffline) await until(({ sample }) => sample.partitions[0].leader < 0);
+  await brokers.start(3);
+  await world.run({ forMs: 1500 });
+  if (!isUnclean) await brokers.stop(2);
+
+  const { timeline } = await until(({ sample }) => sample.partitions[0].leader === 3);
+  expect(timeline.some(({ kind }) => kind === "leaders-lost")).toBe(seesOffline);
+  expect(timeline.filter(({ kind }) => kind === "unclean-election")).toMatchObject(
+    isUnclean ? [{ broker: 3, count: 1, partitions: [{ topic: "orders", partition: 0 }] }] : [],
+  );
+  expect(/Unclean leader election.*orders-0/.test(brokers.node(1).log.lines().join("\n"))).toBe(isUnclean);
+  const counter = brokers.broker(1).families.find(({ name }) => name.endsWith("_uncleanleaderelections_total"));
+  expect([...counter.lines()]).toEqual([`${counter.name} ${Number(isUnclean)}`]);
+});
+
 test("a broker that hangs holds back neither the samples nor the others", async () => {
   const { brokers, create, level, until } = await watched();
   await create("orders", "1:2:3,2:3:1,3:1:2");

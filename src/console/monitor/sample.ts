@@ -25,6 +25,8 @@ export interface ClusterSample {
   readonly minIsrs?: ReadonlyMap<string, number> | undefined;
   /** Those with a full log directory. */
   readonly fullBrokers?: readonly number[];
+  /** Those found since the last sample. */
+  readonly uncleanElections?: readonly (TopicPartition & { readonly leader: number })[];
 }
 
 /**

@@ -11,6 +11,7 @@ import { BrokerReader, type Connect, type StorageReading } from "./broker-reader
 import { readMember, readMemberId, type MemberReading } from "./members.ts";
 import { Probe } from "./probe.ts";
 import type { BrokerSample, PartitionSample, ClusterSample } from "./sample.ts";
+import { confirmedElections, suspectElections, type SuspectElection } from "./unclean-elections.ts";
 
 export interface SamplerOptions {
   readonly host: Host;
@@ -63,6 +64,7 @@ export class Sampler {
   #known: ClusterMetadata | undefined;
   #partitions: readonly PartitionSample[] = [];
   #racks: ReadonlyMap<number, string | undefined> = new Map();
+  #uncleanElections: SuspectElection[] = [];
   #isFirst = true;
 
   constructor(options: SamplerOptions) {
@@ -115,6 +117,7 @@ export class Sampler {
       })),
       partitions: this.#partitions,
       minIsrs: this.#minIsrs.value?.values,
+      uncleanElections: this.#uncleanElections.splice(0),
       fullBrokers: [...this.#brokers].flatMap(([id, { storage }]) => (storage.value?.isFull === true ? id : [])),
     };
   }
@@ -192,10 +195,12 @@ export class Sampler {
     }
     const { value } = broker.view;
     if (value === undefined || value === this.#known) return;
+    const suspects = this.#known === undefined ? [] : suspectElections(this.#known, value);
     this.#known = value;
     this.#partitions = await this.#withMoves(value, broker.reader);
     const added = await this.#register(value);
     const asked = [...this.#brokers].filter(([id]) => added.includes(id)).map(([id, one]) => this.#askBroker(id, one));
+    if (suspects.length > 0) asked.push(this.#confirmElections(suspects, value.controllerId));
     await within(this.#options.host.timers, PATIENCE_MS, Promise.all([...asked, this.#askMinIsrs(broker.reader)]));
   }
 
@@ -209,6 +214,11 @@ export class Sampler {
       asked: new Set(topics),
       values: (await reader.minIsrs(topics)) ?? last?.values,
     }));
+  }
+
+  async #confirmElections(suspects: readonly SuspectElection[], controller: number): Promise<void> {
+    const reported = await this.#brokers.get(controller)?.reader.uncleanElections(controller);
+    this.#uncleanElections = this.#uncleanElections.concat(confirmedElections(suspects, reported));
   }
 
   async #withMoves(view: ClusterMetadata, reader: BrokerReader): Promise<PartitionSample[]> {

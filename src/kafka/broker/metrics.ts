@@ -26,7 +26,7 @@ export interface BrokerSources {
   readonly logLatencies: LogLatencies;
   readonly logs: Pick<LogManager, "cleaner" | "directories" | "maintenance" | "setAside">;
   readonly offlineLogDirectories: () => number;
-  readonly controller: Pick<Controller, "active" | "context">;
+  readonly controller: Pick<Controller, "active" | "context" | "uncleanElections">;
   readonly groups: Pick<GroupCoordinator, "core">;
   readonly scheduler: Scheduler;
   /** By listener. */
@@ -321,6 +321,12 @@ function controllerFamilies({ controller }: BrokerSources): Family[] {
       "odradek_demoted_brokers",
       "Brokers that give up the roles that they cannot serve, because of a cut link, or a stalled or full disk",
       () => brokersWithFaults(controller.context.faults).length,
+    ),
+    single(
+      "counter",
+      "kafka_controller_controllerstats_uncleanleaderelections_total",
+      "Elections of a replica outside the ISR that this broker has held as the controller",
+      () => controller.uncleanElections.total,
     ),
     gauge("offlinepartitionscount", "Partitions without a leader; 0 unless this broker is the controller", (context) =>
       countUndeleted(context, (partition) => partition.state === "offline"),

@@ -2,7 +2,7 @@ import { PRESSURE_CONFIG } from "../../host/memory-pressure.ts";
 import { SATURATION_CONFIG } from "../../host/saturation.ts";
 import { must } from "../../lib/assert.ts";
 import { ABSENT_RACKS_CONFIG } from "../protocol/absent-racks.ts";
-import { LOST_LOGS_CONFIG } from "../protocol/extensions.ts";
+import { LOST_LOGS_CONFIG, UNCLEAN_ELECTIONS_CONFIG } from "../protocol/extensions.ts";
 import { BUILD, BUILD_CONFIG } from "../../lib/build.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { brokerKeys } from "./broker-keys.ts";
@@ -72,6 +72,10 @@ const STRAIN_KEYS = {
   [SATURATION_CONFIG]: { type: "string", doc: "How busy the broker's event loop is, while cores beside it are idle" },
   [LOST_LOGS_CONFIG]: { type: "string", doc: "The partitions whose only replica the broker has lost" },
   [ABSENT_RACKS_CONFIG]: { type: "string", doc: "The racks of the brokers that have replicas but are down" },
+  [UNCLEAN_ELECTIONS_CONFIG]: {
+    type: "string",
+    doc: "The partitions and leader epochs of the latest unclean elections",
+  },
 } as const;
 
 /** What a broker is short of. Each is described only while it has a value. */
@@ -82,13 +86,9 @@ export function describeBroker(layers: BrokerLayers, options: DescribeOptions, s
   const properties = effectiveProperties(layers);
   const names = new Set([...Object.keys(brokerKeys), ...properties.keys(), BUILD_CONFIG]);
   for (const [name, value] of Object.entries(strain)) if (value !== undefined) names.add(name);
+  if (options.keys?.includes(UNCLEAN_ELECTIONS_CONFIG) !== true) names.delete(UNCLEAN_ELECTIONS_CONFIG);
   return wanted(names, options).map((name) => {
-    if (
-      name === PRESSURE_CONFIG ||
-      name === SATURATION_CONFIG ||
-      name === LOST_LOGS_CONFIG ||
-      name === ABSENT_RACKS_CONFIG
-    )
+    if (isStrainKey(name))
       return entry(name, strain[name] ?? null, STRAIN_KEYS[name], [], { readOnly: true, options });
     if (name === BUILD_CONFIG) return entry(name, BUILD.build, BUILD_KEY, [], { readOnly: true, options });
     const spec = specOf(name);
@@ -239,4 +239,8 @@ function shown(spec: ConfigKey<unknown>, text: string | undefined): string | nul
 function inherited(defaults: TopicConfig, name: string, spec: ConfigKey<unknown>): string | null {
   const value = (defaults as Readonly<Record<string, unknown>>)[camelCase(name)];
   return spec.show(value);
+}
+
+function isStrainKey(name: string): name is keyof typeof STRAIN_KEYS {
+  return Object.hasOwn(STRAIN_KEYS, name);
 }

@@ -29,6 +29,7 @@ import type {
 } from "./effects.ts";
 import type { BrokerLinks, ZooKeeperPort } from "./ports.ts";
 import { ControllerState, SessionLostError, type ControllerConfig } from "./state.ts";
+import type { UncleanElections } from "./unclean-elections.ts";
 import { eventOfWatch, takeEvent } from "./watches.ts";
 
 export interface ControllerOptions {
@@ -99,6 +100,10 @@ export class Controller {
   /** For reading only. Empty if this broker is not the controller. */
   get context(): ControllerContext {
     return this.#state.context;
+  }
+
+  get uncleanElections(): Pick<UncleanElections, "total" | "text"> {
+    return this.#state.uncleanElections;
   }
 
   /** Topics that are being deleted; undefined if this broker is not the controller. */

@@ -185,6 +185,8 @@ function* elect(
   failures: Map<ControllerPartition, Error>,
 ): Step<void> {
   const { context } = state;
+  // Kept across retries: a write whose reply was lost looks like a conflict, and its repetition like a clean election.
+  const outOfSync = new Map<ControllerPartition, { readonly leader: number; readonly formerIsr: readonly number[] }>();
   for (let remaining = partitions; remaining.length > 0;) {
     const current = yield* readUsableStates(state, remaining, failures);
     const unclean = strategy === "offline" ? yield* readUncleanAllowed(state, current, failures) : new Set<string>();
@@ -203,6 +205,9 @@ function* elect(
         );
         return;
       }
+      const { leader } = outcome.leadership;
+      if (!leadership.isr.includes(leader)) outOfSync.set(partition, { leader, formerIsr: leadership.isr });
+      else if (leadership.leader !== leader) outOfSync.delete(partition);
       writes.push({ partition, leadership: outcome.leadership });
       recipients.set(partition, outcome.recipients);
     });
@@ -210,6 +215,15 @@ function* elect(
     yield* state.slices.forEach(written, ({ partition, leadership }) => {
       context.setLeadership(partition, leadership);
       state.batch.addLeaderAndIsr(recipients.get(partition) ?? [], partition, false);
+      const election = outOfSync.get(partition);
+      if (election?.leader !== leadership.leader) return;
+      state.uncleanElections.add(nameOf(partition), leadership.leaderEpoch);
+      state.log("warn", "Unclean leader election: acknowledged records may be lost", {
+        partition: nameOf(partition),
+        ...election,
+        reason: strategy === "unclean" ? "an administrator requested it" : "unclean.leader.election.enable is true",
+        action: "Keep the disks of the former ISR: see docs/operate/alerts.md#odradekuncleanelection",
+      });
     });
     for (const { partition, error } of failed) failures.set(partition, error);
     remaining = retry;

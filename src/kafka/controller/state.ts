@@ -5,6 +5,7 @@ import { ControllerContext } from "./context.ts";
 import type { ControllerEffect } from "./effects.ts";
 import { RequestBatch } from "./request-batch.ts";
 import { Slices } from "./slices.ts";
+import { UncleanElections } from "./unclean-elections.ts";
 
 /** Read on every use, so that dynamic config changes take effect. */
 export interface ControllerConfig {
@@ -56,6 +57,7 @@ export class ControllerState {
   readonly effects: ControllerEffect[] = [];
   readonly batch: RequestBatch;
   readonly slices: Slices;
+  readonly uncleanElections = new UncleanElections();
   /** This broker is the controller, in this session. */
   active = false;
   /** The controller's broker id as last read; -1 if there is none. */

@@ -102,3 +102,6 @@ export const PAUSE_REST_FACTOR = 4;
 
 /** A read-only broker config that names some of the partitions whose only replica the broker has lost. */
 export const LOST_LOGS_CONFIG = "odradek.lost.partitions";
+
+/** A read-only broker config, described only by name, with the latest unclean elections that the broker has held. */
+export const UNCLEAN_ELECTIONS_CONFIG = "odradek.unclean.elections";

@@ -8,7 +8,7 @@ import { ParallelValidation } from "../../log/work/parallel-validation.ts";
 import type { Route } from "../../network/request.ts";
 import { RESPONSE_BYTES_MAX } from "../../network/unsent-responses.ts";
 import { ABSENT_RACKS_CONFIG, formatAbsentRacks } from "../../protocol/absent-racks.ts";
-import { LOST_LOGS_CONFIG } from "../../protocol/extensions.ts";
+import { LOST_LOGS_CONFIG, UNCLEAN_ELECTIONS_CONFIG } from "../../protocol/extensions.ts";
 import { desanitizeName } from "../../znodes/names.ts";
 import { anyTopicInMetadata } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
@@ -279,6 +279,7 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
         [SATURATION_CONFIG]: context.saturation.text,
         [LOST_LOGS_CONFIG]: replicas.lostLogs.text,
         [ABSENT_RACKS_CONFIG]: formatAbsentRacks(metadata.absentRacks),
+        [UNCLEAN_ELECTIONS_CONFIG]: membership.controller?.uncleanElections.text,
       }),
     }),
     listConfigResourcesRoute({

@@ -98,6 +98,8 @@ export const useOverviewText = messages({
         `${plural(count, "leader")} moved from broker ${from} to ${brokers(to)}`,
       "leaders-lost": (count: number, from: number) => `${plural(count, "partition")} of broker ${from} went offline`,
       "leaders-restored": (count: number, id: number) => `${plural(count, "partition")} came online on broker ${id}`,
+      "unclean-election": (count: number, id: number) =>
+        `Unclean election: broker ${id} took over ${plural(count, "partition")} while out of sync. Records may be lost`,
       "isr-left": (count: number, id: number) => `Broker ${id} left the ISR of ${plural(count, "partition")}`,
       "isr-joined": (count: number, id: number) => `Broker ${id} joined the ISR of ${plural(count, "partition")}`,
     },
@@ -248,6 +250,7 @@ export const useOverviewText = messages({
       "leaders-moved": (count, from, to) => `${count} 个 leader 从 broker ${from} 转移到 broker ${to.join("、")}`,
       "leaders-lost": (count, from) => `Broker ${from} 的 ${count} 个分区已离线`,
       "leaders-restored": (count, id) => `${count} 个分区在 broker ${id} 上恢复`,
+      "unclean-election": (count, id) => `Unclean 选举：未同步的 broker ${id} 接管了 ${count} 个分区，记录可能已丢失`,
       "isr-left": (count, id) => `Broker ${id} 退出了 ${count} 个分区的 ISR`,
       "isr-joined": (count, id) => `Broker ${id} 加入了 ${count} 个分区的 ISR`,
     },

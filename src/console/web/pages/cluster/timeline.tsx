@@ -10,6 +10,7 @@ const TONES = {
   "leaders-moved": "info",
   "leaders-lost": "bad",
   "leaders-restored": "good",
+  "unclean-election": "bad",
   "isr-left": "warn",
   "isr-joined": "good",
 } as const;
