@@ -26,7 +26,7 @@ export interface BrokerSources {
   readonly logLatencies: LogLatencies;
   readonly logs: Pick<LogManager, "cleaner" | "directories" | "maintenance" | "setAside">;
   readonly offlineLogDirectories: () => number;
-  readonly controller: Pick<Controller, "active" | "context" | "uncleanElections">;
+  readonly controller: Pick<Controller, "active" | "context" | "uncleanElections" | "brokerChangeMs" | "queuedEvents">;
   readonly groups: Pick<GroupCoordinator, "core">;
   readonly scheduler: Scheduler;
   /** By listener. */
@@ -38,7 +38,7 @@ export interface BrokerSources {
 }
 
 /** The percentiles of Kafka's histograms, as the exporter's rules write them. */
-const QUANTILES = ["0.50", "0.75", "0.95", "0.98", "0.99", "0.999"];
+export const QUANTILES = ["0.50", "0.75", "0.95", "0.98", "0.99", "0.999"];
 
 const TOPIC_COUNTERS: readonly (readonly [name: string, field: keyof TopicTraffic, help: string])[] = [
   ["messagesin", "messagesIn", "Records appended by producers"],
@@ -49,11 +49,13 @@ const TOPIC_COUNTERS: readonly (readonly [name: string, field: keyof TopicTraffi
   ["failedproducerequests", "produceFailures", "Failed produce requests, counted per partition"],
   ["totalfetchrequests", "fetchRequests", "Consumer fetch requests, counted per partition"],
   ["failedfetchrequests", "fetchFailures", "Failed consumer fetch requests, counted per partition"],
+  ["producemessageconversions", "produceConversions", "Produced records converted from format 0 or 1"],
+  ["fetchmessageconversions", "fetchConversions", "Fetched records converted to format 0 or 1"],
 ];
 
 const REQUEST_TIMES: readonly (readonly [
   name: string,
-  part: Exclude<keyof ApiMetrics, "requests" | "record">,
+  part: Exclude<keyof ApiMetrics, "requests" | "record" | "outcomes">,
   help: string,
 ])[] = [
   ["totaltimems", "total", "Time from a request's arrival until its response is passed to the socket, in ms"],
@@ -306,7 +308,7 @@ function logFamilies({ logLatencies, clock, logs, offlineLogDirectories }: Broke
   ];
 }
 
-function controllerFamilies({ controller }: BrokerSources): Family[] {
+function controllerFamilies({ controller, clock }: BrokerSources): Family[] {
   const gauge = (name: string, help: string, read: (context: ControllerContext) => number): Family =>
     single("gauge", `kafka_controller_kafkacontroller_${name}`, help, () => read(controller.context));
   return [
@@ -327,6 +329,18 @@ function controllerFamilies({ controller }: BrokerSources): Family[] {
       "kafka_controller_controllerstats_uncleanleaderelections_total",
       "Elections of a replica outside the ISR that this broker has held as the controller",
       () => controller.uncleanElections.total,
+    ),
+    summary(
+      "kafka_controller_controllerstats_leaderelectionrateandtimems",
+      "Time for the controller to handle brokers that join or leave, with their elections, in ms",
+      { nowMs: () => clock.monotonicMs(), quantiles: QUANTILES },
+      () => [["", controller.brokerChangeMs]],
+    ),
+    single(
+      "gauge",
+      "kafka_controller_controllereventmanager_eventqueuesize",
+      "Events that wait for the controller",
+      () => controller.queuedEvents,
     ),
     gauge("offlinepartitionscount", "Partitions without a leader; 0 unless this broker is the controller", (context) =>
       countUndeleted(context, (partition) => partition.state === "offline"),
@@ -375,13 +389,17 @@ function countUndeleted(context: ControllerContext, test: (partition: Controller
 /** The idle ratios of Kafka's thread pools are not here: the process metrics derive them from the event loop. */
 function serverFamilies({ groups, scheduler, connections, state }: BrokerSources): Family[] {
   let byState = new Map<string, number>();
+  let offsets = 0;
   const prepare = async (): Promise<void> => {
     const counts = new Map<string, number>();
+    let offsetCount = 0;
     await scheduler.background().forEach(groups.core.groups(), (group) => {
+      offsetCount += group.offsets.size;
       const { state: name } = group;
       counts.set(name, (counts.get(name) ?? 0) + 1);
     });
     byState = counts;
+    offsets = offsetCount;
   };
   return [
     single(
@@ -407,6 +425,12 @@ function serverFamilies({ groups, scheduler, connections, state }: BrokerSources
         () => [...byState.values()].reduce((sum, count) => sum + count, 0),
       ),
     },
+    single(
+      "gauge",
+      "kafka_coordinator_group_groupmetadatamanager_numoffsets",
+      "Committed offsets of the groups that this broker coordinates",
+      () => offsets,
+    ),
     ...GROUP_STATES.map(([name, of]) =>
       single(
         "gauge",

@@ -488,3 +488,12 @@ function produceRequest() {
     topicData: [{ name: "t", partitionData: [{ index: 0, records }] }],
   };
 }
+
+test("counts a listener's failed logins", async () => {
+  const family = brokers.broker(1).families.find(({ name }) => name.endsWith("_failed_authentication_total"));
+  const failures = () => Number([...family.lines()].find((line) => line.includes('"USERS"')).split(" ")[1]);
+  const before = failures();
+  await login(password("PLAIN", "pat"));
+  await expect(login(password("PLAIN", "pat", "wrong"))).rejects.toThrow(/password/);
+  expect(failures()).toBe(before + 1);
+});

@@ -5,6 +5,7 @@ import { WORK_KINDS } from "../../host/scheduler/work-kinds.ts";
 import { nextTurn } from "../../host/wait.ts";
 import { assertNever, must } from "../../lib/assert.ts";
 import { TaskGroup } from "../../lib/async/task-group.ts";
+import { fineBounds, Histogram } from "../../lib/metrics.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { alterIsrRequest, alterIsrResponse } from "../protocol/messages/alter-isr.ts";
 import type {
@@ -51,6 +52,8 @@ const handOverMsMax = 1000;
 
 /** The driver of the controller's core: handles events one at a time and performs the ZooKeeper and broker I/O. */
 export class Controller {
+  /** The time to handle brokers that have joined or left, which Kafka reports as its leader elections. */
+  readonly brokerChangeMs = new Histogram(fineBounds(0.1, 600_000));
   readonly #options: ControllerOptions;
   readonly #state: ControllerState;
   readonly #tasks: TaskGroup;
@@ -100,6 +103,10 @@ export class Controller {
   /** For reading only. Empty if this broker is not the controller. */
   get context(): ControllerContext {
     return this.#state.context;
+  }
+
+  get queuedEvents(): number {
+    return this.#queue.length;
   }
 
   get uncleanElections(): Pick<UncleanElections, "total" | "text"> {
@@ -279,8 +286,10 @@ export class Controller {
     this.#sliceStartMs = clock.monotonicMs();
     try {
       for (let event = takeEvent(this.#queue); event !== undefined; event = takeEvent(this.#queue)) {
+        const startMs = clock.monotonicMs();
         try {
           await this.#run(handleEvent(this.#state, event, clock.wallMs()));
+          if (event.kind === "brokerChange" && this.active) this.brokerChangeMs.observe(clock.monotonicMs() - startMs);
         } finally {
           this.#reject(event);
         }

@@ -110,6 +110,7 @@ export class Dispatcher {
     const context = this.#contextOf(request, pace);
     const purpose = body && route.purposeOf?.(body);
     const exchange = new Exchange(slot, request, context, metrics.of(route.api, purpose), begunMs);
+    exchange.metrics.outcomes.pending++;
     try {
       const reply = pace.isLong ? pace.run(this.#callInSteps(exchange, context)) : this.#call(exchange, context);
       exchange.handledMs = host.clock.monotonicMs();
@@ -173,6 +174,7 @@ export class Dispatcher {
     exchange.completedMs = completedMs;
     if (releaseResponse !== undefined && typeof reply !== "symbol")
       exchange.onSent = this.#owner.trackRelease((wasSent) => releaseResponse(reply, responseVersion, wasSent));
+    countOutcome(exchange, reply);
     const response = this.#throttled(exchange, reply);
     if (!pace.isLong || typeof response === "symbol") return this.#succeed(exchange, this.#encode(exchange, response));
     const onEncoded = (chunks: readonly Chunk[]): void => {
@@ -203,6 +205,7 @@ export class Dispatcher {
 
   #succeed(exchange: Exchange, encoded: Encoded): void {
     exchange.encoded = encoded;
+    exchange.metrics.outcomes.pending--;
     if (exchange.route.releasesFrame) this.#services.host.buffers.release(exchange.slot.frame);
     this.#owner.respond(exchange);
   }
@@ -213,6 +216,7 @@ export class Dispatcher {
     // With the response already there, the error came from the connection, whose state can no longer be trusted.
     if (exchange.encoded !== undefined) return host.fail(error);
     exchange.encoded = this.#encodeFailure(exchange, error);
+    exchange.metrics.outcomes.pending--;
     exchange.completedMs = host.clock.monotonicMs();
     this.#owner.respond(exchange);
   }
@@ -230,11 +234,17 @@ export class Dispatcher {
     log.error("Request failed with an unexpected error", { api: route.api.name, connection, error });
     try {
       const reply = errorReply(route.api, body, version, ErrorCode.UNKNOWN_SERVER_ERROR);
+      countOutcome(exchange, reply);
       return this.#encode(exchange, this.#throttled(exchange, reply));
     } catch {
       return closeConnection;
     }
   }
+}
+
+function countOutcome({ metrics: { outcomes }, route, body, responseVersion }: Exchange, reply: Reply<Api>): void {
+  if (typeof reply !== "symbol") outcomes.errors.add(reply, responseVersion);
+  else if (reply === closeConnection && route.isOneWay?.(body) === true) outcomes.refusedOneWay++;
 }
 
 function sizeOf(chunks: readonly Chunk[]): number {

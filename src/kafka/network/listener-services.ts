@@ -7,7 +7,7 @@ import type { Authorizer, Principal } from "./authorizer.ts";
 import type { LargeLogins } from "./large-logins.ts";
 import type { MissingFeatures } from "./missing-features.ts";
 import type { NewerProtocol } from "./newer-protocol.ts";
-import type { RequestMetrics } from "./request-metrics.ts";
+import type { ListenerCounts, RequestMetrics } from "./request-metrics.ts";
 import type { RequestQueueLimit } from "./request-queue-limit.ts";
 import type { RequestMeters, Route } from "./request.ts";
 import type { ListenerSasl } from "./sasl-session.ts";
@@ -30,6 +30,7 @@ export interface ListenerServices {
   readonly authorizer: Authorizer;
   readonly meters: RequestMeters | undefined;
   readonly metrics: RequestMetrics;
+  readonly counts: ListenerCounts;
   readonly onClient: ClientObserver | undefined;
 }
 

@@ -1,5 +1,6 @@
 import { fineBounds, Histogram } from "../../lib/metrics.ts";
 import type { Api } from "../protocol/api.ts";
+import { ErrorCounts } from "./error-counts.ts";
 
 /** The timestamps of a request, in ms of the monotonic clock. */
 export interface RequestTimes {
@@ -8,6 +9,20 @@ export interface RequestTimes {
   readonly begunMs: number;
   readonly handledMs: number;
   readonly completedMs: number;
+}
+
+/** What is counted only under an API's general name. */
+export interface ApiOutcomes {
+  readonly errors: ErrorCounts;
+  /** Requests that have begun and have no response yet. */
+  pending: number;
+  /** Requests without a response that were refused by closing their connection. */
+  refusedOneWay: number;
+}
+
+export interface ListenerCounts {
+  accepted: number;
+  failedAuthentications: number;
 }
 
 /** From a microsecond to just over a minute. */
@@ -23,6 +38,7 @@ const BOUNDS_MS = { least: 0.001, most: 65_000 };
  * Source: RequestChannel.scala, updateRequestMetrics.
  */
 export class ApiMetrics {
+  readonly outcomes: ApiOutcomes;
   /** By version. */
   readonly requests: Float64Array;
   readonly total: Histogram;
@@ -34,8 +50,9 @@ export class ApiMetrics {
   /** Records the same requests under the API's general name. */
   readonly #general: ApiMetrics | undefined;
 
-  constructor(versionLast: number, bounds: Float64Array, general: ApiMetrics | undefined) {
-    this.requests = new Float64Array(versionLast + 1);
+  constructor(api: Api, bounds: Float64Array, general: ApiMetrics | undefined) {
+    this.outcomes = general?.outcomes ?? { errors: new ErrorCounts(api), pending: 0, refusedOneWay: 0 };
+    this.requests = new Float64Array(api.request.versions.last + 1);
     this.total = new Histogram(bounds);
     this.queue = new Histogram(bounds);
     this.local = new Histogram(bounds);
@@ -62,6 +79,8 @@ export class ApiMetrics {
 
 /** The request metrics of a broker, across all listeners. */
 export class RequestMetrics {
+  /** By API. */
+  readonly outcomes = new Map<string, ApiOutcomes>();
   readonly #bounds = fineBounds(BOUNDS_MS.least, BOUNDS_MS.most);
   readonly #byName = new Map<string, ApiMetrics>();
 
@@ -70,12 +89,9 @@ export class RequestMetrics {
     const name = purpose ?? api.name;
     const known = this.#byName.get(name);
     if (known !== undefined) return known;
-    const created = new ApiMetrics(
-      api.request.versions.last,
-      this.#bounds,
-      purpose === undefined ? undefined : this.of(api, undefined),
-    );
+    const created = new ApiMetrics(api, this.#bounds, purpose === undefined ? undefined : this.of(api, undefined));
     this.#byName.set(name, created);
+    this.outcomes.set(api.name, created.outcomes);
     return created;
   }
 

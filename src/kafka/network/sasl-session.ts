@@ -58,6 +58,7 @@ export interface SessionOwner {
   /** Discards what the client has sent and will send. */
   dropInput(): void;
   onAuthenticated(principal: Principal): void;
+  onFailed(): void;
   /** The session is no longer busy. */
   onReady(): void;
   /** Closes the connection after the responses that it owes. */
@@ -291,6 +292,7 @@ export class SaslSession {
     if (exchanging?.isRefused === true) return;
     if (exchanging !== undefined) exchanging.isRefused = true;
     const { log, fields } = this.#owner;
+    this.#owner.onFailed();
     log.info("Failed authentication", { ...fields, mechanism: exchanging?.mechanism, user, reason });
   }
 

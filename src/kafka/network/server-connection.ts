@@ -310,6 +310,7 @@ export class ServerConnection implements DispatchOwner, Conditions {
         this.client.principal = principal;
         this.account.client = nameOf(this.client);
       },
+      onFailed: () => this.#services.counts.failedAuthentications++,
       onReady: () => this.advance(),
       end: () => this.end(),
     });

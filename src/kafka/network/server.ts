@@ -17,7 +17,7 @@ import { LargeLogins } from "./large-logins.ts";
 import type { ListenerServices } from "./listener-services.ts";
 import { MissingFeatures } from "./missing-features.ts";
 import { NewerProtocol } from "./newer-protocol.ts";
-import { RequestMetrics } from "./request-metrics.ts";
+import { RequestMetrics, type ListenerCounts } from "./request-metrics.ts";
 import { RequestQueueLimit } from "./request-queue-limit.ts";
 import type { RequestMeters, Route } from "./request.ts";
 import type { ListenerSasl } from "./sasl-session.ts";
@@ -66,6 +66,7 @@ const LEAKED_IDLE_MS = 1000;
 
 /** One listener: accepts connections within its limits, secures them, and closes idle ones. */
 export class Server {
+  readonly counts: ListenerCounts = { accepted: 0, failedAuthentications: 0 };
   readonly #host: Host;
   readonly #log: Logger;
   readonly #options: ServerOptions;
@@ -100,6 +101,7 @@ export class Server {
       authorizer: options.authorizer ?? allowAll,
       meters: options.meters,
       metrics,
+      counts: this.counts,
       onClient: options.onClient,
     };
   }
@@ -158,6 +160,7 @@ export class Server {
       connection.destroy();
       return;
     }
+    this.counts.accepted++;
     const acceptedMs = this.#host.clock.monotonicMs();
     const counted: CountedConnection = {
       address: remoteHost,
@@ -198,7 +201,9 @@ export class Server {
     const secured = await acceptTls(this.#host, accepted, tls, handshake).catch((error: unknown) => {
       this.#options.quotas?.release(counted);
       // Health checks connect and leave without a word.
-      this.#log[errorCode(error) === "ECONNRESET" ? "debug" : "info"]("Failed authentication", {
+      const hasLeft = errorCode(error) === "ECONNRESET";
+      if (!hasLeft) this.counts.failedAuthentications++;
+      this.#log[hasLeft ? "debug" : "info"]("Failed authentication", {
         listener: this.#options.listenerName,
         from: accepted.remoteHost,
         reason: toError(error).message,

@@ -39,6 +39,8 @@ export interface Messages {
   readonly kind: "messages";
   readonly chunks: readonly Buffer[];
   readonly bytes: number;
+  /** How many records were converted. */
+  readonly converted: number;
   /** The offset after the last batch processed. */
   readonly nextOffset: number;
   /** The output ended early, at the limit on decompressed bytes. */
@@ -277,6 +279,7 @@ function convertBatch(
       key: reader.key(),
       value: reader.value(),
     };
+    if (message.offset >= to.fetchOffset) out.converted++;
     if (wrapper !== undefined) wrapper.add(message);
     else if (message.offset >= to.fetchOffset) out.add(message);
     if (wrapper !== undefined && wrapper.messages.length >= WRAPPED_BYTES_MAX) {
@@ -339,6 +342,7 @@ class Wrapper {
 /** The output. It is full once it reaches the limit, but always accepts the first message. */
 class MessageSet {
   bytes = 0;
+  converted = 0;
   readonly #bytesMax: number;
   readonly #chunks: Buffer[] = [];
   #plain: MessageBuffer | undefined;
@@ -366,7 +370,7 @@ class MessageSet {
 
   finish(nextOffset: number): Messages {
     this.#flush();
-    return { kind: "messages", chunks: this.#chunks, bytes: this.bytes, nextOffset };
+    return { kind: "messages", chunks: this.#chunks, bytes: this.bytes, converted: this.converted, nextOffset };
   }
 
   #flush(): void {

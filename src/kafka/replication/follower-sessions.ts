@@ -43,6 +43,7 @@ interface Expected {
 
 /** Serves follower fetches, each in its fetcher's session or in one that lasts for the request. */
 export class FollowerSessions {
+  evictions = 0;
   readonly #options: FollowerSessionsOptions;
   readonly #cache: FetchSessionCache<FollowerSession>;
   readonly #byOwner = new Map<string, FollowerSession>();
@@ -162,6 +163,7 @@ export class FollowerSessions {
     if (!this.#cache.isFull) return true;
     for (const session of this.#cache.sessions) {
       if (!session.isIdle) continue;
+      this.evictions++;
       this.#drop(session);
       return true;
     }

@@ -2,6 +2,7 @@ import type { Timers } from "../../host/clock.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import type { Appended } from "../log/log-context.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import { batchMagic } from "../records/batch.ts";
 import type { RecordError, Refusal, Validated } from "../records/validate.ts";
 import type { Partition } from "./partition.ts";
 
@@ -88,6 +89,7 @@ export function produceTo(
   }
   const messages = appended.duplicate || appended.firstOffset < 0 ? 0 : appended.lastOffset - appended.firstOffset + 1;
   partition.traffic.appended(messages, records.length);
+  if (messages > 0 && batchMagic(records, 0) < 2) partition.traffic.converted("produceConversions", messages);
   if (written !== undefined) return afterWrite(partition, appended, written, options, inSyncMin, timers);
   return new Promise((resolve) => {
     settle = (error) => resolve(afterWrite(partition, appended, error, options, inSyncMin, timers));

@@ -2,6 +2,7 @@ import type { Host } from "../../host/host.ts";
 import { javaAbs, javaHash } from "../../lib/java/java-hash.ts";
 import type { TaskGroup } from "../../lib/async/task-group.ts";
 import { partitionName } from "../log/files/names.ts";
+import type { TopicPartition } from "../protocol/topic-partition.ts";
 import type { FetcherConfig, Followed } from "./fetcher-core.ts";
 import type { FollowedReplica, Followers } from "./ports.ts";
 import { ReplicaFetcher, type ReplicaFetcherOptions } from "./replica-fetcher.ts";
@@ -14,6 +15,13 @@ export interface FetcherOptions {
   readonly fetchersPerLeader: number;
   /** Opens one fetcher's link, which follows the leader's address. */
   open(leader: number, fetcher: number): ReplicaFetcherOptions["link"];
+}
+
+export interface ReplicaLag extends TopicPartition {
+  readonly leader: number;
+  readonly fetcher: number;
+  /** The offsets below the high watermark of the leader's last response that the replica lacks. */
+  readonly lag: number;
 }
 
 /** The ID of the fetcher that replicates a partition. Source: AbstractFetcherManager.getFetcherId. */
@@ -43,6 +51,17 @@ export class ReplicaFetchers implements Followers {
   /** The number of running or closing fetchers. */
   get size(): number {
     return this.#running.size;
+  }
+
+  *lags(): Generator<ReplicaLag> {
+    // A copy, so that a partition whose leader changes during a scrape is listed once.
+    const fetchers = Array.from(this.#fetchers.values(), ({ leader, followed }) => ({ leader, followed }));
+    for (const { leader, followed } of fetchers)
+      for (const { replica, leaderHighWatermark } of followed) {
+        const { topic, partition, log } = replica;
+        const fetcher = fetcherOf(topic, partition, this.#fetchersPerLeader);
+        yield { topic, partition, leader, fetcher, lag: Math.max(0, leaderHighWatermark - log.endOffset) };
+      }
   }
 
   follow(

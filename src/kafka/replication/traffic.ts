@@ -13,6 +13,9 @@ export class TopicTraffic {
   produceFailures = 0;
   fetchRequests = 0;
   fetchFailures = 0;
+  /** Records converted from or to the formats 0 and 1. */
+  produceConversions = 0;
+  fetchConversions = 0;
 }
 
 /** A broker's traffic counters. Partitions hold direct references to them, so the data path does no lookups. */
@@ -85,6 +88,11 @@ export class PartitionTraffic {
     if (!failed) return;
     topic.produceFailures++;
     all.produceFailures++;
+  }
+
+  converted(counter: "produceConversions" | "fetchConversions", records: number): void {
+    this.topic[counter] += records;
+    this.broker.all[counter] += records;
   }
 
   fetched(bytes: number, failed: boolean): void {

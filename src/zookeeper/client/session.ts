@@ -36,6 +36,8 @@ export interface SessionOptions {
   readonly resend?: boolean;
   /** Whether to leave a member that does not reach the leader in time to keep the session. It costs regular syncs. */
   readonly heartbeat?: boolean;
+  /** Gets the time from each request's submission to its response. */
+  readonly onResponse?: (latencyMs: number) => void;
 }
 
 export type SessionState = "connecting" | "connected" | "authFailed" | "closed";
@@ -46,6 +48,8 @@ export interface SessionListener {
   disconnected?(): void;
   /** The session and its ephemeral nodes are gone. The client opens a new session automatically. */
   expired?(): void;
+  /** A server has refused the client's login. */
+  loginFailed?(): void;
 }
 
 /** Error codes such as NoNode, NodeExists and BadVersion are returned, not thrown. */
@@ -214,12 +218,15 @@ export class ClientSession {
       if (this.#state === "authFailed") return fail(ErrorCode.authFailed);
       // The server would close the connection and the client would resend the request, forever.
       if (body.length > REQUEST_BYTES_MAX) return fail(ErrorCode.badArguments);
+      const { clock } = this.#host;
+      const submittedMs = clock.monotonicMs();
       this.#requests.add({
         type,
         body,
         watch,
         xid: 0,
         complete: (code, reader) => {
+          this.#options.onResponse?.(clock.monotonicMs() - submittedMs);
           if (code !== ErrorCode.ok) {
             fail(code);
             return true;
@@ -317,6 +324,7 @@ export class ClientSession {
         return true;
       case "loginFailed":
         this.#failures.set(server, step.reason);
+        this.#notify((listener) => listener.loginFailed?.());
         // A refusal is final, unless a session has worked with this login before.
         if (this.#hasConnected) link.end(step.reason);
         else this.#stop("authFailed");
@@ -385,6 +393,7 @@ export class ClientSession {
     if (header.zxid > 0) this.#lastZxidSeen = header.zxid;
     if (header.err === ErrorCode.sessionClosedRequireSaslAuth) {
       for (const server of this.address.servers) this.#failures.set(server, NEEDS_SASL);
+      this.#notify((listener) => listener.loginFailed?.());
       this.#stop("authFailed");
       return false;
     }

@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { TestAuthority } from "../../../test/support/security/certificates.ts";
 import { replaceTextFile } from "../../host/durable-file.ts";
 import { World } from "../../host/sim/world.ts";
+import { zookeeperFamilies, ZooKeeperStats } from "../../kafka/broker/zookeeper-metrics.ts";
 import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
 import { Secret } from "../../lib/config/key.ts";
 import { parseProperties } from "../../lib/java/properties.ts";
@@ -133,7 +134,12 @@ describe("clients", () => {
     const site = new Site();
     await site.start(1, settings);
     const client = site.client("m1:2181", security);
+    const stats = new ZooKeeperStats();
+    client.listen(stats);
     expect(await site.code(client.create("/a", null))).toBe(ErrorCode.authFailed);
+    expect(zookeeperFamilies(stats, site.host("laptop").clock).flatMap((family) => [...family.lines()])).toContain(
+      "kafka_server_sessionexpirelistener_zookeeperauthfailures_total 1",
+    );
     expect(client.failures).toContain(reason);
     const witness = site.client("m1:2181", settings === "" ? {} : login("ada", "a"));
     expect(await site.code(witness.exists("/a"))).toBe(ErrorCode.noNode);

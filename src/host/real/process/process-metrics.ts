@@ -73,6 +73,19 @@ export function loopFamilies(loop: string, callbacks: CallbackTimes, memory: Mem
             "Same as the request handler idle ratio: one event loop does both jobs",
             share,
           ),
+          gauge(
+            "kafka_network_socketserver_networkprocessoravgidlepercent",
+            "The same ratio, under its name in the JMX exporter's example rules",
+            share,
+          ),
+          family(
+            "counter",
+            "kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_count",
+            "Time that the event loop has been idle, in nanoseconds",
+            () => [[label, Math.round(performance.eventLoopUtilization().idle * 1e6)]],
+          ),
+          diskBytes("read", "Bytes that the broker's process has read from disks (Linux only)"),
+          diskBytes("write", "Bytes that the broker's process has written for disks (Linux only)"),
         ]
       : []),
     ...DELAYS.map((each) =>
@@ -115,6 +128,19 @@ export function loopFamilies(loop: string, callbacks: CallbackTimes, memory: Mem
     gauge("odradek_heap_limit_bytes", "The heap's part of the server's memory", () => memory.heapBytes),
     heap("nodejs_external_memory_bytes", "Off-heap memory, including buffers", ({ external }) => external),
   ];
+}
+
+/** A gauge, as under the JMX exporter, although it only grows. Source: LinuxIoMetricsCollector.scala. */
+function diskBytes(direction: "read" | "write", help: string): Family {
+  const pattern = new RegExp(String.raw`^${direction}_bytes: (\d+)$`, "m");
+  return single("gauge", `kafka_server_kafkaserver_linux_disk_${direction}_bytes`, help, () => {
+    try {
+      const bytes = pattern.exec(fs.readFileSync("/proc/self/io", "latin1"))?.[1];
+      return bytes === undefined ? undefined : Number(bytes);
+    } catch {
+      return undefined;
+    }
+  });
 }
 
 type GcEntry = PerformanceEntry & { readonly detail: { readonly kind: number } };

@@ -41,6 +41,7 @@ const EVICTION_MS = 120_000;
  * pay nothing for them. Source: FetchManager and FetchSessionCache in kafka/server/FetchSession.scala.
  */
 export class ConsumerSessions {
+  evictions = 0;
   readonly #options: Options;
   readonly #cache: FetchSessionCache<ConsumerSession>;
 
@@ -120,7 +121,7 @@ export class ConsumerSessions {
     for (const session of this.#cache.sessions) {
       if (excess <= 0 || nowMs - session.lastUsedMs <= EVICTION_MS) break;
       excess -= SESSION_BYTES + session.size * PARTITION_BYTES;
-      this.#cache.drop(session);
+      this.#evict(session);
     }
   }
 
@@ -133,8 +134,13 @@ export class ConsumerSessions {
   #reserveSlot(request: ConsumerSessionRequest): boolean {
     if (!this.#cache.isFull) return true;
     const victim = this.#victim(request);
-    if (victim !== undefined) this.#cache.drop(victim);
+    if (victim !== undefined) this.#evict(victim);
     return victim !== undefined;
+  }
+
+  #evict(session: ConsumerSession): void {
+    this.evictions++;
+    this.#cache.drop(session);
   }
 
   /** Picks an idle session, or else the smallest old session with fewer partitions than the request. */

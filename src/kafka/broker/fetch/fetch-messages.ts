@@ -117,6 +117,7 @@ async function convert(
   for (let reads = 1; ; reads++) {
     const converted = await work.run("downConvert", { chunks, magic, fetchOffset: requested.fetchOffset, bytesMax });
     if (converted.kind === "refused") return { result: failedFetch(converted.error), nextOffset };
+    if (typeof from.partition !== "number") from.partition.traffic.converted("fetchConversions", converted.converted);
     if (converted.bytes > 0)
       return { result: { ...result, chunks: converted.chunks, bytes: converted.bytes }, nextOffset };
     ({ nextOffset } = converted);

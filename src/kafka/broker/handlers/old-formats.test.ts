@@ -52,6 +52,7 @@ class Fixture {
       produceRoute({
         ...shared,
         inSyncMin: () => 1,
+        refusedWrites: { report: () => undefined },
         verifier: {} as PartitionVerifier,
         leadership: { verdict: () => "waitForFollowers" },
       }),

@@ -42,6 +42,7 @@ import {
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { PartitionVerifier, TransactionOwner } from "../producers/partition-verifier.ts";
+import type { RefusedWrites } from "../producers/refused-writes.ts";
 import { TransactionalProduce } from "../producers/transactional-produce.ts";
 
 export interface ProduceServices {
@@ -54,6 +55,7 @@ export interface ProduceServices {
   readonly producerLimit: StateLimit;
   readonly parallel: ParallelValidation;
   readonly verifier: Pick<PartitionVerifier, "verify" | "keepsOrder">;
+  readonly refusedWrites: Pick<RefusedWrites, "report">;
   readonly leadership: Pick<LeadershipPort, "verdict">;
 }
 
@@ -219,10 +221,11 @@ class Appends {
       responses.push({ name, partitionResponses });
     }
     if (this.#request.acks !== 0) return { responses };
+    if (responses.every((topic) => topic.partitionResponses.every(({ errorCode }) => errorCode === ErrorCode.NONE)))
+      return noResponse;
+    this.#services.refusedWrites.report({ responses }, this.#context);
     // With acks=0 there is no response, so closing the connection is the only way to report an error.
-    return responses.some((topic) => topic.partitionResponses.some(({ errorCode }) => errorCode !== ErrorCode.NONE))
-      ? closeConnection
-      : noResponse;
+    return closeConnection;
   }
 
   async #finish(first: Promise<void>): Promise<void> {

@@ -7,6 +7,7 @@ import type { ClientSecurity } from "../../client/connection/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { Controller } from "../../controller/controller.ts";
 import type { Authorizer } from "../../network/authorizer.ts";
+import type { RequestMetrics } from "../../network/request-metrics.ts";
 import type { AclStore } from "../../security/acl/acl-store.ts";
 import type { Faults } from "../../znodes/demotion-policy.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -46,6 +47,7 @@ export interface StartupContext {
   /** Undefined without authorizer.class.name. */
   readonly acls: AclStore | undefined;
   /** Each phase adds the kinds of state that it keeps for clients. */
+  readonly requests: RequestMetrics;
   readonly statePool: StatePool;
   readonly saturation: SaturationWatch;
   readonly leadership: LeadershipGuard;

@@ -2,7 +2,6 @@ import type { DiskWatch } from "../../../host/disk-watch.ts";
 import { scaledTo } from "../../../host/memory.ts";
 import { RequestBudget } from "../../../host/request-budget.ts";
 import { ConnectionQuotas } from "../../network/connection-quotas.ts";
-import { RequestMetrics } from "../../network/request-metrics.ts";
 import { RequestQueueLimit } from "../../network/request-queue-limit.ts";
 import type { Route } from "../../network/request.ts";
 import { Server, type ServerOptions } from "../../network/server.ts";
@@ -17,7 +16,7 @@ import type { ShutdownSteps } from "./shutdown-steps.ts";
 
 export interface Listeners {
   readonly listeners: ListenerSet;
-  readonly requests: RequestMetrics;
+  readonly queueLimit: RequestQueueLimit;
   readonly unsent: UnsentResponses;
 }
 
@@ -34,8 +33,7 @@ export async function bindListeners(
   diskWatch: DiskWatch,
   shutdown: ShutdownSteps,
 ): Promise<Listeners> {
-  const { host, config, settings } = context;
-  const requests = new RequestMetrics();
+  const { host, config, settings, requests } = context;
   let connectionCount = 0;
   host.scheduler.allowLongSlicesWhile(() => !diskWatch.hasRunningSteps);
   const shared: SharedOptions = {
@@ -59,7 +57,7 @@ export async function bindListeners(
   });
   shutdown.add(() => listeners.close());
   await listeners.bind();
-  return { listeners, requests, unsent: shared.unsent };
+  return { listeners, queueLimit: shared.queueLimit, unsent: shared.unsent };
 }
 
 function serverOptions(

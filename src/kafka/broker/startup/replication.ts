@@ -19,6 +19,7 @@ import { LeaderWatch } from "../health/leader-watch.ts";
 import { healthTiming } from "../health/timing.ts";
 import type { Generations } from "../lifecycle/generations.ts";
 import { addressOf } from "../metadata/endpoints.ts";
+import { replicaLagFamilies } from "../fetch/metrics.ts";
 import { moveFamilies } from "../move-metrics.ts";
 import type { StartupContext } from "./context.ts";
 import { findController, openControlLink } from "./links.ts";
@@ -73,6 +74,7 @@ export function createReplication(
   const leaders = new LeaderWatch(config, metadata, inSyncMin);
   const listeners = new Map<string, LeadershipListener>();
   const throttles = createThrottles(context);
+  const followers = createFetchers(context, tasks, throttles);
   const replicas = new ReplicaManager({
     host: { ...host, disk: storage.disk },
     brokerId,
@@ -86,7 +88,7 @@ export function createReplication(
       isUnregistered: (id) => config.fastFailoverEnable && metadata.broker(id) === undefined,
       handOverMs: config.fastFailoverEnable ? healthTiming(config.zookeeperSessionTimeoutMs).handOverMs : 0,
     },
-    followers: createFetchers(context, tasks, throttles),
+    followers,
     throttle: throttles.leader,
     isRackAware: config.replicaSelectorClass === RACK_AWARE_SELECTOR,
     cluster: createRepairCluster(context),
@@ -116,7 +118,10 @@ export function createReplication(
     leaders,
     isr,
     moves,
-    families: moveFamilies(throttles, storage.logs),
+    families: [
+      ...moveFamilies(throttles, storage.logs),
+      ...replicaLagFamilies(followers, context.config.metricsCompact),
+    ],
     inSyncMin,
     onLeadershipChange: (topic, listener) => void listeners.set(topic, listener),
     close: async () => {

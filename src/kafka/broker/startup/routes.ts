@@ -3,6 +3,7 @@ import { scaledTo } from "../../../host/memory.ts";
 import { SATURATION_CONFIG } from "../../../host/saturation.ts";
 import { SpaceProbe } from "../../../host/space-probe.ts";
 import type { StateLimit } from "../../../host/state-limits.ts";
+import type { Family } from "../../../lib/metrics.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import { ParallelValidation } from "../../log/work/parallel-validation.ts";
 import type { Route } from "../../network/request.ts";
@@ -15,6 +16,7 @@ import { paths } from "../../znodes/paths.ts";
 import { listChildren } from "../../znodes/requests.ts";
 import { ConsumerSessions } from "../fetch/consumer-sessions.ts";
 import { FetchMemory } from "../fetch/fetch-memory.ts";
+import { fetchSessionFamilies } from "../fetch/metrics.ts";
 import { aclRoutes } from "../handlers/acls.ts";
 import { addOffsetsToTxnRoute } from "../handlers/add-offsets-to-txn.ts";
 import { addPartitionsToTxnRoute } from "../handlers/add-partitions-to-txn.ts";
@@ -77,6 +79,7 @@ import { MissedTopicDeletions } from "../lifecycle/missed-deletions.ts";
 import { gateUntilMetadata, isFromReplica } from "../lifecycle/start-gate.ts";
 import { StrayReplicas } from "../lifecycle/stray-replicas.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
+import { RefusedWrites } from "../producers/refused-writes.ts";
 import { ConfigAdmin } from "../settings/config-admin.ts";
 import type { ShareServices } from "../share-fetch/share-view.ts";
 import type { TopicAdmin } from "../topics/topic-admin.ts";
@@ -96,6 +99,7 @@ export interface RouteServices {
 
 export interface Routes {
   readonly all: readonly Route[];
+  readonly families: readonly Family[];
   /** False while client requests are held back until the controller has sent metadata. */
   servesClients(): boolean;
   close(): void;
@@ -128,9 +132,11 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     tasks,
     log: context.log,
   });
+  const sessions = createSessions(context, services.replication);
+  const refusedWrites = new RefusedWrites(host, context.log, context.requests);
   const gate = gateUntilMetadata(
     refuseLateRequests(host, [
-      ...dataRoutes(context, services, topicIds),
+      ...dataRoutes(context, services, sessions, refusedWrites),
       ...adminRoutes(context, services, topicIds),
       ...groupRoutes(context, services),
       ...shareGroupRoutes(context, services),
@@ -154,9 +160,11 @@ export async function createRoutes(context: StartupContext, services: RouteServi
   ];
   return {
     all,
+    families: fetchSessionFamilies(sessions, services.replication.replicas.sessions),
     servesClients: () => gate.isOpen(),
     close: () => {
       gate.close();
+      refusedWrites.close();
       missedDeletions.close();
       strayReplicas.close();
     },
@@ -188,12 +196,8 @@ function controlRoutes(
   ];
 }
 
-function dataRoutes(context: StartupContext, services: RouteServices, topicIds: TopicIds): Route[] {
-  const { host, clusterId, config, topicConfigs, metadata } = context;
-  const { topics } = services;
-  const { work } = services.logs;
-  const { replicas, inSyncMin } = services.replication;
-  const { offsetsTopic, transactionTopic, verifier } = services.coordinators;
+function createSessions(context: StartupContext, { replicas }: Replication): ConsumerSessions {
+  const { host, config } = context;
   const limit: StateLimit = context.statePool.add("fetch_sessions", { bytes: () => sessions.bytes });
   const sessions = new ConsumerSessions({
     slots: config.maxIncrementalFetchSessionCacheSlots,
@@ -203,6 +207,20 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
     localPartitions: () => replicas.size,
     limit,
   });
+  return sessions;
+}
+
+function dataRoutes(
+  context: StartupContext,
+  services: RouteServices,
+  sessions: ConsumerSessions,
+  refusedWrites: RefusedWrites,
+): Route[] {
+  const { host, clusterId, config, topicConfigs, metadata, topicIds } = context;
+  const { topics } = services;
+  const { work } = services.logs;
+  const { replicas, inSyncMin } = services.replication;
+  const { offsetsTopic, transactionTopic, verifier } = services.coordinators;
   const fetchMemory = new FetchMemory(scaledTo(host.memory, RESPONSE_BYTES_MAX));
   return [
     metadataRoute({
@@ -227,6 +245,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       producerLimit: services.logs.producers.limit,
       parallel: new ParallelValidation(host),
       verifier,
+      refusedWrites,
       leadership: context.leadership,
     }),
     fetchRoute(

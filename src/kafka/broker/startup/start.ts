@@ -17,6 +17,7 @@ import type { GroupCoordinator } from "../../coordinators/group/group-coordinato
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import { ProducerMemory } from "../../log/producers/producer-memory.ts";
 import type { Authorizer } from "../../network/authorizer.ts";
+import { RequestMetrics } from "../../network/request-metrics.ts";
 import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { NO_FAULTS } from "../../znodes/demotion-policy.ts";
@@ -32,9 +33,11 @@ import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { TopicIds } from "../metadata/topic-ids.ts";
 import { oneRackFamily } from "../rack-metrics.ts";
 import { brokerFamilies } from "../metrics.ts";
+import { networkFamilies } from "../network-metrics.ts";
 import { PartitionLimit } from "../topics/partition-limit.ts";
 import { shareFetchFamilies } from "../share-fetch/metrics.ts";
 import { transactionFamilies } from "../transaction-metrics.ts";
+import { zookeeperFamilies } from "../zookeeper-metrics.ts";
 import { startAuthorizer } from "./authorizer.ts";
 import { createConfigWatcher, loadConfigs } from "./configs.ts";
 import type { Membership, StartupContext } from "./context.ts";
@@ -134,6 +137,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     topicIds: new TopicIds(zookeeper, clusterId),
     ...(await startAuthorizer(options, { zookeeper, zookeeperTasks: connection.tasks, statePool }, shutdown)),
     membership,
+    requests: new RequestMetrics(),
     statePool,
     saturation: new SaturationWatch(options.host.cpuTimes),
     leadership: new LeadershipGuard({
@@ -188,7 +192,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
 
   const quotas = createQuotas(context);
   const served = options.hooks?.wrapRoutes(routes.all, (id) => context.topicIds.nameOf(id)) ?? routes.all;
-  const { listeners, requests, unsent } = await bindListeners(context, served, quotas, diskWatch, shutdown);
+  const { listeners, queueLimit, unsent } = await bindListeners(context, served, quotas, diskWatch, shutdown);
   const advertiser = new Advertiser(context, listeners);
   const registered = await register(context, { membership, logs, registration: advertiser.registration, owners });
   signal?.throwIfAborted();
@@ -267,7 +271,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const families = brokerFamilies({
     clock: host.clock,
     scheduler: host.scheduler,
-    requests,
+    requests: context.requests,
     replicas,
     inSyncMin: replication.inSyncMin,
     logLatencies: logs.times,
@@ -279,6 +283,9 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     state: () => state.code,
     isCompact: context.config.metricsCompact,
   }).concat(
+    networkFamilies(context.requests, queueLimit, listeners),
+    zookeeperFamilies(connection.stats, host.clock),
+    routes.families,
     replication.families,
     quotas.families,
     groupLag,

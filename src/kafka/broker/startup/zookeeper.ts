@@ -8,12 +8,14 @@ import type { BrokerConfig } from "../../config/broker-config.ts";
 import { createPersistentPaths } from "../../znodes/operations.ts";
 import { secureAcl } from "../../znodes/security.ts";
 import { throwIfSessionLost, ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import { ZooKeeperStats } from "../zookeeper-metrics.ts";
 
 /** Short enough to tell an operator soon why the broker is not serving, longer than a whole cluster takes to start. */
 const SILENT_WAIT_MS = 2000;
 
 export interface ZooKeeperConnection {
   readonly client: ZooKeeperClient;
+  readonly stats: ZooKeeperStats;
   /** Background tasks that wait for ZooKeeper. Closing the client ends them. */
   readonly tasks: TaskGroup;
   /** From now on an outage fails all requests, so that no later shutdown step waits for ZooKeeper to return. */
@@ -33,8 +35,10 @@ export function connectToZooKeeper(
       "zookeeper.set.acl=true, but this broker does not authenticate to ZooKeeper: set zookeeper.ssl.client.enable " +
         "and zookeeper.ssl.keystore.location, or name a JAAS file with a Client section in KAFKA_OPTS",
     );
+  const stats = new ZooKeeperStats();
   const client = new ZooKeeperClient(host, {
     heartbeat: true,
+    onResponse: (ms) => stats.latencyMs.observe(ms),
     connect: config.zookeeperConnect,
     sessionTimeoutMs: config.zookeeperSessionTimeoutMs,
     requestsInFlightMax: config.zookeeperMaxInFlightRequests,
@@ -43,10 +47,12 @@ export function connectToZooKeeper(
   });
   const tasks = new TaskGroup((error) => host.fail(error));
   const outage = reportOutages(host, config, client);
+  client.listen(stats);
   client.start();
   let cancelAbandon: (() => void) | undefined;
   return {
     client,
+    stats,
     tasks,
     abandonWhenStalled: () => {
       cancelAbandon = client.whenStalled(() => tasks.run(() => client.abandon()));
