@@ -523,6 +523,7 @@ describe("large batches", () => {
     expect(within(3500)).toEqual({
       kind: "messages",
       nextOffset: 3,
+      converted: 3,
       chunks: expect.anything(),
       bytes: expect.anything(),
     });
