@@ -116,14 +116,16 @@ async function start(): Promise<void> {
       return ObservedBroker.start(faults?.host ?? host, configPath, [], [thread], signal, faults?.hooks);
     },
   });
-  node.broker.then(({ broker }) => {
-    diagnosed.push({ name: "broker", observe: () => broker });
-    if (!isStopping) report({ kind: "serving" });
-  }, failStart);
+  node.broker.then(brokerStarted, failStart);
   member = await node.member;
   diagnosed.push(member);
   // The log has the reason.
   void member.ended.then((code) => isStopping || process.exit(code === 0 ? 1 : code));
+}
+
+function brokerStarted({ broker }: ObservedBroker): void {
+  diagnosed.push({ name: "broker", observe: () => broker });
+  if (!isStopping) report({ kind: "serving" });
 }
 
 function failStart(thrown: unknown): void {
