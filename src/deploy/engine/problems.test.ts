@@ -17,6 +17,7 @@ test.each(["apache", "odradek"])("the defaults suit %s", (engine) => {
 test.each([
   ["apache", "settings: {odradek.metrics.port: 9404}", /^warning c.yaml:1: odradek.metrics.port=9404: Apache ignores/],
   ["apache", "settings: {metric.reporters: com.example.R}", /^warning .* unless this class is in/],
+  ["odradek", "settings: {metric.reporters: com.example.R}", /^warning .* scrape odradek.metrics.port instead/],
   ["apache", "zookeeperSettings: {jute.maxbuffer: 4000000}", /^error .* add -Djute.maxbuffer=4000000 to KAFKA_OPTS/],
   [
     "apache",

@@ -244,7 +244,7 @@ const metricsKeys = {
       text,
       ...(text === PROMETHEUS_PROVIDER || BUILT_IN_PROVIDERS.some((name) => name === text)
         ? {}
-        : { warning: `has no effect: ${onlyJvm}` }),
+        : { warning: `has no effect: ${onlyJvm}. For metrics, use ${PROMETHEUS_PROVIDER}` }),
     }),
     (value) => value,
     { doc: "Metrics provider; the Prometheus provider opens an HTTP port that serves /metrics and /ready" },
