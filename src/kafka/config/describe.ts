@@ -111,7 +111,8 @@ export function describeClusterDefaults(layers: BrokerLayers, options: DescribeO
   });
 }
 
-const DESCRIBED_TOPIC_KEYS = Object.keys(topicKeys).filter((name) => !name.startsWith("internal."));
+/** The others are listed only for a topic that has them. */
+const DESCRIBED_TOPIC_KEYS = Object.keys(topicKeys).filter((name) => !/^(internal|odradek)\./.test(name));
 
 /**
  * Every config of a topic. `overrides` is the content of its znode under /config/topics, and `defaults` are the topic

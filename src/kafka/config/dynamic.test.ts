@@ -224,7 +224,7 @@ describe("describing a topic", () => {
         all,
       ).map((entry) => [entry.name, entry]),
     );
-    expect(entries.size).toBe(Object.keys(topicKeys).filter((name) => name !== "internal.segment.bytes").length + 1);
+    expect(entries.size).toBe(Object.keys(topicKeys).filter((name) => !/^(internal|odradek)\./.test(name)).length + 1);
     expect(brief(entries.get("segment.bytes"))).toEqual([
       "6000",
       1,

@@ -92,6 +92,13 @@ const topicOnlyKeys = {
       doc: "Whether share groups may use the topic as their dead-letter topic",
     }),
   ),
+  "odradek.standby": from(
+    undefined,
+    string("", {
+      importance: "low",
+      doc: "Set by odradek standby follow: the topic refuses other writes, and keeps records as long as its source does",
+    }),
+  ),
   "internal.segment.bytes": from(
     undefined,
     int(null, {

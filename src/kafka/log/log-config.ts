@@ -39,6 +39,7 @@ export interface LogConfig {
   readonly deleteRetentionMs: number;
   readonly uncleanLeaderElectionEnable: boolean;
   readonly minInsyncReplicas: number;
+  readonly odradekStandby: string;
 }
 
 /** The defaults of Kafka 2.7.1 (kafka.server.Defaults). */
@@ -71,6 +72,7 @@ export const defaultLogConfig: LogConfig = {
   deleteRetentionMs: 24 * 3600_000,
   uncleanLeaderElectionEnable: false,
   minInsyncReplicas: 1,
+  odradekStandby: "",
 };
 
 export function produceRules(config: LogConfig, origin: ProduceRules["origin"]): ProduceRules {

@@ -8,6 +8,7 @@ import type { Slots } from "../../lib/async/slots.ts";
 import type { TaskGroup } from "../../lib/async/task-group.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import type { Validated } from "../records/validate.ts";
+import type { CopyCondition } from "./append/followed.ts";
 import type { LogLatencies } from "./log-latencies.ts";
 import type { DiskReserve } from "./files/disk-reserve.ts";
 import type { LeaderEpochs } from "./files/leader-epochs.ts";
@@ -104,6 +105,8 @@ export interface LeaderAppend {
   readonly origin: "client" | "coordinator";
   /** The result of RecordWork's produce job for these records. Without it, they are validated on the event loop. */
   readonly validated?: Validated | undefined;
+  /** For batches that keep their offsets. `validated` must then be the result of the copy job. */
+  readonly copy?: CopyCondition | undefined;
 }
 
 /** Options for the segment at `baseOffset`. `sizeBytes` is the size of its `.log` file if that already exists. */

@@ -5,6 +5,7 @@ import {
   NO_PRODUCER_ID,
   NO_TIMESTAMP,
   batchBaseOffset,
+  batchIsControl,
   batchMagic,
   batchProducerId,
   setBatchOffsetAndEpoch,
@@ -12,6 +13,7 @@ import {
 } from "../records/batch.ts";
 import { stampSplitBatches } from "../records/produced.ts";
 import { checkReplicated, refused, validateRecords, type Refusal } from "../records/validate.ts";
+import { isFollowed, refuseCopy, refuseOtherWriter, setLeaderEpochs } from "./append/followed.ts";
 import {
   includesRange,
   type Damage,
@@ -70,7 +72,7 @@ export class PartitionLog {
   onTruncated: ((activeBase: number) => boolean) | undefined;
   /** Called when a read finds a corrupt batch or a wrong index entry, with the base offset of its segment. */
   onCorrupt: ((baseOffset: number, suspect?: "index") => void) | undefined;
-  /** Called when a follower's next batches start beyond its end. */
+  /** Called when a follower's next batches start beyond its end. A followed topic has such gaps for every transaction, and is exempt. */
   onGap: ((gap: OffsetRange) => void) | undefined;
   /** Set while readers wait at the suspect gaps for the other replicas' answers. */
   gapCheck: Promise<void> | undefined;
@@ -222,7 +224,15 @@ export class PartitionLog {
     const wallMs = this.#state.context.clock.wallMs();
     const valid = append.validated ?? validateRecords(records, produceRules(config, append.origin), wallMs);
     if (valid.kind === "refused") return valid;
+    if (append.copy !== undefined)
+      return refuseCopy(this, records, append.copy) ?? this.#appendCopy(records, append.leaderEpoch, wallMs, onWritten);
     if (valid.kind === "empty") return this.#appendNothing(-1, -1, NO_TIMESTAMP, false, onWritten);
+    if (isFollowed(config)) {
+      if (append.origin === "client") return refuseOtherWriter(this.topic);
+      // A transaction whose writes were refused still ends with a marker, which would take an offset of the source.
+      const endsNothing = batchIsControl(records, 0) && !this.producers.has(batchProducerId(records, 0));
+      if (endsNothing) return this.#appendNothing(-1, -1, NO_TIMESTAMP, false, onWritten);
+    }
     if (valid.size > config.segmentBytes) {
       return refused(
         ErrorCode.RECORD_LIST_TOO_LARGE,
@@ -250,6 +260,12 @@ export class PartitionLog {
     );
   }
 
+  #appendCopy(batches: Buffer, leaderEpoch: number, wallMs: number, onWritten: WriteDone): Appended | Refusal {
+    if (batches.length === 0) return this.#appendNothing(-1, -1, NO_TIMESTAMP, false, onWritten);
+    setLeaderEpochs(batches, leaderEpoch);
+    return this.#append(batches, wallMs, NO_TIMESTAMP, onWritten, "leader");
+  }
+
   /** Appends any number of complete batches fetched from the leader, keeping their offsets and epochs. */
   appendAsFollower(records: Buffer, onWritten: WriteDone): Appended | Refusal | UnexpectedOffset {
     const unusable = this.#unusable();
@@ -260,7 +276,7 @@ export class PartitionLog {
     const firstOffset = batchBaseOffset(records, 0);
     if (firstOffset < this.endOffset) return { kind: "unexpected-offset", firstOffset, lastOffset: checked.lastOffset };
     this.#appender.producers.ledFromOffset = Infinity;
-    if (firstOffset > this.endOffset && batchMagic(records, 0) >= 2)
+    if (firstOffset > this.endOffset && batchMagic(records, 0) >= 2 && !isFollowed(this.config))
       this.onGap?.({ from: this.endOffset, to: firstOffset });
     return this.#append(
       checked.size === records.length ? records : records.subarray(0, checked.size),

@@ -1,3 +1,4 @@
+import { isFollowed } from "./append/followed.ts";
 import type { LogConfig } from "./log-config.ts";
 import type { SegmentList } from "./segments/segment-list.ts";
 import type { Segment } from "./segments/segment.ts";
@@ -38,7 +39,8 @@ export function deletableSegments(view: RetentionView, rule: RetentionRule, coun
 /** The topic's rules for time, size and log start offset. Reads the timestamps of the candidate segments. */
 export async function retentionRules(config: LogConfig, view: RetentionView, wallMs: number): Promise<RetentionRule[]> {
   const rules: RetentionRule[] = [];
-  const deletes = config.cleanupPolicy.includes("delete");
+  // A followed log starts where its source does, whose retention may have been raised meanwhile.
+  const deletes = config.cleanupPolicy.includes("delete") && !isFollowed(config);
   if (deletes && config.retentionMs >= 0) {
     const oldest = wallMs - config.retentionMs;
     const old = new Set<Segment>();

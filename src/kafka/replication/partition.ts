@@ -283,7 +283,7 @@ export class Partition implements FollowedReplica, IsrSubject {
    */
   append(
     records: Buffer,
-    options: Pick<LeaderAppend, "origin" | "validated" | "gathers"> & { readonly inSyncMin: number },
+    options: Pick<LeaderAppend, "origin" | "validated" | "gathers" | "copy"> & { readonly inSyncMin: number },
     onWritten: (error: ErrorCode) => void,
   ): Appended | Refusal {
     const state = this.#leaderState();
@@ -306,13 +306,13 @@ export class Partition implements FollowedReplica, IsrSubject {
         `${this.log.name} has ${state.inSyncCount} in-sync replicas, and min.insync.replicas is ${options.inSyncMin}.`,
       );
     }
-    const { origin, validated, gathers } = options;
+    const { origin, validated, gathers, copy } = options;
     const { writes } = this;
     const { clock } = this.#options;
     writes.appending(clock.monotonicMs());
     const appended = this.log.appendAsLeader(
       records,
-      { leaderEpoch: this.#leaderEpoch, origin, validated, gathers },
+      { leaderEpoch: this.#leaderEpoch, origin, validated, gathers, copy },
       (failure) => {
         writes.written(clock.monotonicMs());
         if (failure === undefined) this.onWritten();

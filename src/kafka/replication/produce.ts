@@ -1,5 +1,6 @@
 import type { Timers } from "../../host/clock.ts";
 import type { Long } from "../../lib/bytes/long.ts";
+import type { CopyCondition } from "../log/append/followed.ts";
 import type { Appended } from "../log/log-context.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { batchMagic } from "../records/batch.ts";
@@ -13,6 +14,7 @@ export interface ProduceOptions {
   readonly origin: "client" | "coordinator";
   /** See `LeaderAppend`. */
   readonly gathers?: boolean;
+  readonly copy?: CopyCondition;
 }
 
 /** The result for one partition. */
@@ -75,8 +77,8 @@ export function produceTo(
   let settle: ((written: ErrorCode) => void) | undefined;
   let written: ErrorCode | undefined;
   const minimum = options.acks === -1 ? inSyncMin(partition) : 0;
-  const { origin, gathers } = options;
-  const appended = partition.append(records, { origin, inSyncMin: minimum, validated, gathers }, (error) => {
+  const { origin, gathers, copy } = options;
+  const appended = partition.append(records, { origin, inSyncMin: minimum, validated, gathers, copy }, (error) => {
     written = error;
     settle?.(error);
   });
@@ -87,7 +89,8 @@ export function produceTo(
     );
     return refusedProduce(appended, partition.log.startOffset);
   }
-  const messages = appended.duplicate || appended.firstOffset < 0 ? 0 : appended.lastOffset - appended.firstOffset + 1;
+  const offsets = appended.duplicate || appended.firstOffset < 0 ? 0 : appended.lastOffset - appended.firstOffset + 1;
+  const messages = copy !== undefined && validated?.kind === "batch" ? validated.recordCount : offsets;
   partition.traffic.appended(messages, records.length);
   if (messages > 0 && batchMagic(records, 0) < 2) partition.traffic.converted("produceConversions", messages);
   if (written !== undefined) return afterWrite(partition, appended, written, options, inSyncMin, timers);

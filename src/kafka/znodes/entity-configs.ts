@@ -11,8 +11,8 @@ export interface AllConfigs {
   readonly errors: readonly Error[];
 }
 
-/** Reads the config of every user and user's client, of every client, address or group. */
-export function* readAllConfigs(type: "users" | "clients" | "ips" | "groups"): Step<AllConfigs> {
+/** Reads the config of every user and user's client, of every client, address, group or topic. */
+export function* readAllConfigs(type: "users" | "clients" | "ips" | "groups" | "topics"): Step<AllConfigs> {
   const list = getChildren(`/config/${type}`);
   const names = expectCode(list, must((yield* sendAfterSync([list]))[0], "reply"), ZkCode.NO_NODE).children.toSorted();
   const parents = type === "users" ? names.map((user) => `${user}/clients`) : [];

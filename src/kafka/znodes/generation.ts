@@ -1,3 +1,4 @@
+import type { Host } from "../../host/host.ts";
 import { must } from "../../lib/assert.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { decodeProducerIdBlock, encodeProducerIdBlock } from "./cluster.ts";
@@ -19,6 +20,16 @@ import {
 import { decodePartitionState, encodePartitionState } from "./topic.ts";
 
 /** A broker's generation in ZooKeeper, and what it does if that is too old. See broker/lifecycle/generations.ts. */
+
+/** Covers the elections that only other replicas know of. */
+export const LEADER_EPOCH_MARGIN = 1000;
+const PRODUCER_ID_STRIDE = 2 ** 24;
+const PRODUCER_ID_STRIDES = 2 ** 12;
+
+/** The number is random, so that two clusters with one origin end up with different ids. */
+export function producerIdsToSkip(random: Host["random"]): number {
+  return (PRODUCER_ID_STRIDES + random.below(PRODUCER_ID_STRIDES)) * PRODUCER_ID_STRIDE;
+}
 
 export function encodeGeneration(generation: number): Buffer {
   return encodeJson({ version: 1, generation });

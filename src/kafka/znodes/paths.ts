@@ -26,6 +26,8 @@ export const paths = {
   restore: "/brokers/restore",
   /** Odradek's own; see backup.ts. */
   backup: "/brokers/backup",
+  /** Odradek's own; see standby.ts. */
+  standby: "/brokers/standby",
   health: (id: number, epoch: number): string => `/brokers/health-${id}-${epoch}`,
   topic: (topic: string): string => `/brokers/topics/${topic}`,
   partitions: (topic: string): string => `/brokers/topics/${topic}/partitions`,

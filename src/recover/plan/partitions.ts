@@ -1,4 +1,4 @@
-import { LEADER_EPOCH_MARGIN } from "../../kafka/broker/lifecycle/generations.ts";
+import { LEADER_EPOCH_MARGIN } from "../../kafka/znodes/generation.ts";
 import { must } from "../../lib/assert.ts";
 import { maxOf } from "../../lib/collections/lists.ts";
 import { counted, lineIf } from "../../lib/text/wording.ts";

@@ -5,6 +5,7 @@ import { CLUSTER_NAME, type Acl } from "../../../src/kafka/protocol/acls.ts";
 import type { Api } from "../../../src/kafka/protocol/api.ts";
 import { apis } from "../../../src/kafka/protocol/apis.ts";
 import { errorName } from "../../../src/kafka/protocol/error-codes.ts";
+import { COPY_ACKS } from "../../../src/kafka/protocol/extensions.ts";
 import { toBrokerId } from "../../../src/kafka/protocol/ids.ts";
 import { buildBatch, type BatchOptions } from "../../../src/kafka/records/build.ts";
 import { errorCode } from "../../../src/lib/error.ts";
@@ -146,6 +147,11 @@ export function produceOf(
   const records = [buildBatch([{ key: null, value: Buffer.from("v"), timestamp: 1 }], options)];
   const topicData = topics.map((name) => ({ name, partitionData: [{ index: 0, records }] }));
   return { transactionalId, acks: -1, timeoutMs: 20_000, topicData };
+}
+
+function copyOf(topic: string): Input<typeof apis.produce.request> {
+  const request = produceOf([topic]);
+  return { ...request, acks: COPY_ACKS, topicData: request.topicData.map((one) => ({ ...one, standbyMark: "m" })) };
 }
 
 export function fetchOf(
@@ -434,6 +440,10 @@ export const ROWS: readonly Row[] = [
 
 /** APIs, versions and rules that 2.7.1 lacks. Source: KafkaApis.scala of 3.8.0. */
 export const NEWER_ROWS: readonly Row[] = [
+  row(apis.produce, 9, copyOf("missing"), `missing ${CLUSTER}`, {
+    "ClusterAction Cluster": `missing ${TOPIC}`,
+    "Write Topic:missing": `missing ${UNKNOWN}`,
+  }),
   // KIP-679 applies to the versions of 2.7.1 too.
   ...[3, 8, 9].map((version) =>
     row(apis.produce, version, produceOf(["t", "u"], { ...producer, producerId: 7_000_000 + version }), both(TOPIC), {

@@ -6,7 +6,7 @@ import { produceRules } from "../../log/log-config.ts";
 import { RETAINED_BATCHES } from "../../log/producers/producer-entry.ts";
 import { ParallelValidation, type ProducedBatch } from "../../log/work/parallel-validation.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";
-import { onTopic, onTransactionalId, type Action } from "../../network/authorizer.ts";
+import { onCluster, onTopic, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import {
   closeConnection,
   eachItem,
@@ -41,6 +41,7 @@ import {
 } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import { appendCopies, isCopy } from "../producers/copied-produce.ts";
 import type { PartitionVerifier, TransactionOwner } from "../producers/partition-verifier.ts";
 import type { RefusedWrites } from "../producers/refused-writes.ts";
 import { TransactionalProduce } from "../producers/transactional-produce.ts";
@@ -81,7 +82,7 @@ export const produceRequirement = eachItem(produce, {
   items: "topicData",
   results: "responses",
   actionOf: ({ name }) => onTopic("Write", name),
-  whole: producerActions,
+  whole: (request) => (isCopy(request) ? [onCluster("ClusterAction")] : producerActions(request)),
 });
 
 /**
@@ -98,6 +99,7 @@ export function produceRoute(services: ProduceServices): Route {
     produce,
     produceRequirement,
     (request, context) => {
+      if (isCopy(request)) return appendCopies(services, request, context);
       const refusesReplicated = services.leadership.verdict({ kind: "replicated" }) === "refuse";
       // After an error, the client might ask this broker for the leader again. After a disconnect it asks another.
       if (refusesReplicated && needsFollowers(request, services)) return closeConnection;

@@ -19,7 +19,14 @@ import type { PartitionLog } from "../../log/log.ts";
 import type { LogManager } from "../../log/manager/log-manager.ts";
 import { markOutdated } from "../../log/recovery/repair-log.ts";
 import { RESTORED_FILE } from "../../log/set-aside/entry.ts";
-import { raiseLeaderEpochs, readGeneration, skipProducerIds, writeGeneration } from "../../znodes/generation.ts";
+import {
+  LEADER_EPOCH_MARGIN,
+  producerIdsToSkip,
+  raiseLeaderEpochs,
+  readGeneration,
+  skipProducerIds,
+  writeGeneration,
+} from "../../znodes/generation.ts";
 import { paths } from "../../znodes/paths.ts";
 import { isGivenUp, readRecovery } from "../../znodes/recovery.ts";
 import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -28,11 +35,6 @@ import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.
 export const GENERATION_FILE = ".generation";
 /** A copy of a running node is recognized once it lacks changes that are this old. */
 export const GENERATION_MS = 30_000;
-/** Covers the elections that only other replicas know of. */
-export const LEADER_EPOCH_MARGIN = 1000;
-/** Ids are skipped in a random number of these, so that two restores of one copy end up with different ids. */
-const PRODUCER_ID_STRIDE = 2 ** 24;
-const PRODUCER_ID_STRIDES = 2 ** 12;
 const LOGS_AT_ONCE = 100;
 
 export interface GenerationsOptions {
@@ -274,7 +276,6 @@ async function catchUpZooKeeper(
   { host, brokerId, zookeeper }: GenerationsOptions,
   logs: readonly PartitionLog[],
 ): Promise<void> {
-  const strides = PRODUCER_ID_STRIDES + host.random.below(PRODUCER_ID_STRIDES);
-  await zookeeper.run(skipProducerIds(brokerId, strides * PRODUCER_ID_STRIDE));
+  await zookeeper.run(skipProducerIds(brokerId, producerIdsToSkip(host.random)));
   await zookeeper.run(raiseLeaderEpochs(logs, LEADER_EPOCH_MARGIN));
 }

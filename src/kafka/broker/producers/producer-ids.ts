@@ -15,8 +15,12 @@ export class ProducerIds {
   /** The unused ids, oldest block first. */
   readonly #blocks: { next: number; readonly last: number }[] = [];
   #claiming: Promise<void> | undefined;
+  readonly #isStandby: () => boolean;
+  #wasStandby: boolean;
 
-  constructor(zookeeper: ZooKeeperSession, brokerId: number) {
+  constructor(zookeeper: ZooKeeperSession, brokerId: number, isStandby: () => boolean) {
+    this.#isStandby = isStandby;
+    this.#wasStandby = isStandby();
     this.#zookeeper = zookeeper;
     this.#brokerId = brokerId;
   }
@@ -29,6 +33,11 @@ export class ProducerIds {
 
   /** Rejects if a new block is needed and ZooKeeper is unavailable. */
   async next(): Promise<number> {
+    if (!this.#wasStandby && this.#isStandby()) {
+      // The source's producers may have the reserved ids. The follower has moved ZooKeeper's counter past theirs.
+      this.#wasStandby = true;
+      this.#blocks.length = 0;
+    }
     while (this.#blocks[0] === undefined) await this.#claim();
     const block = this.#blocks[0];
     const id = block.next++;

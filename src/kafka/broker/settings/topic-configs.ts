@@ -4,6 +4,7 @@ import { batchesOf } from "../../../lib/collections/lists.ts";
 import { recordVersion } from "../../config/api-version.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { withOverrides, type TopicConfig } from "../../config/topic-config.ts";
+import { isFollowed } from "../../log/append/followed.ts";
 import { decodeConfig, type EntityConfig } from "../../znodes/config.ts";
 import { paths } from "../../znodes/paths.ts";
 import { ZNODES_AT_ONCE } from "../../znodes/batches.ts";
@@ -17,6 +18,8 @@ export interface TopicConfigsOptions extends Pick<BrokerConfig, "interBrokerProt
 
 /** A cache of the topic configs in ZooKeeper. */
 export class TopicConfigs {
+  /** Whether any topic has followed another cluster since the broker started. */
+  hasSeenStandby = false;
   readonly #config: TopicConfigsOptions;
   readonly #log: Logger;
   readonly #overrides = new Map<string, EntityConfig>();
@@ -88,6 +91,7 @@ export class TopicConfigs {
         { topic, messageFormatVersion: config.messageFormatVersion },
       );
     }
+    if (isFollowed(config)) this.hasSeenStandby = true;
     this.#overrides.set(topic, overrides);
     this.#effective.set(topic, config);
   }

@@ -59,7 +59,7 @@ export function createCoordinators(
 
   const { requestTimeoutMs } = config;
   const peers = peersOf(context);
-  const producerIds = new ProducerIds(zookeeper, brokerId);
+  const producerIds = new ProducerIds(zookeeper, brokerId, () => context.topicConfigs.hasSeenStandby);
   const markerWriter = new MarkerWriter({ host, replicas, inSyncMin, groups, timeoutMs: requestTimeoutMs });
   const markerSender = new MarkerSender({ peers, writer: markerWriter, zookeeper });
   const transactionTopic = new CoordinatorTopic({

@@ -4,6 +4,7 @@ import type { Long } from "../../../lib/bytes/long.ts";
 import { BATCH_PREFIX_BYTES, Codec, batchCodec, batchMagic, wholeBatchSize } from "../../records/batch.ts";
 import { decompress } from "../../records/compression.ts";
 import { downConvert } from "../../records/conversion.ts";
+import { validateCopied } from "../../records/copied-batches.ts";
 import { buildDeadLetters } from "../../records/dead-letter-batch.ts";
 import type { LegacyMagic } from "../../records/legacy.ts";
 import { validateProduced } from "../../records/produced.ts";
@@ -51,6 +52,12 @@ const table = {
       const codec = batchCodec(records, 0);
       return batchMagic(records, 0) < 2 || codec === Codec.gzip || (rules.codec ?? codec) !== codec;
     },
+  }),
+
+  copy: job({
+    run: ({ records }: { records: Buffer }, decompressedBytesMax) => validateCopied(records, decompressedBytesMax),
+    inputBytes: ({ records }) => records.length,
+    isSlow: () => false,
   }),
 
   /** For ParallelValidation. The limit applies to each batch, and none may need rewriting. */

@@ -1,5 +1,6 @@
 import { array, int16, int32, long, message, records, string, struct, text } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
+import { CopyTag } from "../extensions.ts";
 import { brokerId, leaderEpoch, offset } from "../ids.ts";
 
 export const produceRequest = message(
@@ -14,7 +15,9 @@ export const produceRequest = message(
       partitionData: array("0+", "PartitionProduceData", {
         index: int32("0+"),
         records: records("0+", { nullable: "0+" }),
+        expectedEnd: offset("9+", { tag: CopyTag.expectedEnd, default: -1 }),
       }),
+      standbyMark: string("9+", { tag: CopyTag.standbyMark, default: "" }),
     }),
   },
 );

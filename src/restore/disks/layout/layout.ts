@@ -1,8 +1,8 @@
 import type { Contents } from "../../../backup/check.ts";
 import { offsetPath } from "../../../backup/zookeeper-offsets.ts";
-import { LEADER_EPOCH_MARGIN } from "../../../kafka/broker/lifecycle/generations.ts";
 import { afterRestore, decodeBackupRecord, encodeBackupRecord } from "../../../kafka/znodes/backup.ts";
 import { encodeConfig } from "../../../kafka/znodes/config.ts";
+import { LEADER_EPOCH_MARGIN } from "../../../kafka/znodes/generation.ts";
 import { paths } from "../../../kafka/znodes/paths.ts";
 import { encodeRestore } from "../../../kafka/znodes/restore.ts";
 import { encodePartitionState, encodeTopic } from "../../../kafka/znodes/topic.ts";
