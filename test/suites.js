@@ -46,7 +46,7 @@ const EXHAUSTIVE = {
 };
 /** Most of their tests start a broker or a cluster. */
 const INTEGRATION = [
-  "src/{admin,backup,cli,cluster,console,deploy,node,recover,registry,restore}/**/*.test.ts",
+  "src/{admin,backup,cli,cluster,console,deploy,node,recover,registry,restore,standby}/**/*.test.ts",
   "src/kafka/{broker,log/recovery}/**/*.test.ts",
 ];
 /** It saturates the machine, so it runs alone. */

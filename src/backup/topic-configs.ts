@@ -6,8 +6,9 @@ import type { TopicCopy } from "./format/manifest.ts";
 
 export type Configs = Readonly<Record<string, string>>;
 
-/** They name the source's brokers, or would turn the restored batches into an old format. */
-const NEVER_RESTORED = /^((leader|follower)\.replication\.throttled\.replicas|message\.format\.version)$/;
+/** They name the source's brokers, or would turn the restored batches into an old format, or make the topic read-only. */
+const NEVER_RESTORED =
+  /^((leader|follower)\.replication\.throttled\.replicas|message\.format\.version|odradek\.standby)$/;
 
 export function restorableConfigs(copy: Pick<TopicCopy, "configs" | "replicationFactor">, replicas: number): Configs {
   const own = Object.fromEntries(Object.entries(copy.configs).filter(([key]) => !NEVER_RESTORED.test(key)));

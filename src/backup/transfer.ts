@@ -28,6 +28,8 @@ export interface TransferOptions {
   /** How long a partition may make no progress. */
   readonly timeoutMs: number;
   readonly zookeeper?: ZooKeeperAccess | undefined;
+  /** A managed cluster gives out no users, and perhaps no ACLs or quotas. With this, that is only a warning. */
+  readonly mayLackRights?: boolean;
   readonly onProgress?: (progress: Progress) => void;
   /** A restore has dealt with `done` of its groups. */
   readonly onGroups?: (done: number, groups: number) => void;

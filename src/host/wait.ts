@@ -85,3 +85,12 @@ export class Backoff {
     this.#nextMs = this.#firstMs;
   }
 }
+
+/** Whether any of the attempts succeeds within `ms`. */
+export async function anyWithin(timers: Timers, ms: number, attempts: readonly Promise<unknown>[]): Promise<boolean> {
+  const succeeded = Promise.any(attempts).then(
+    () => true,
+    () => false,
+  );
+  return (await within(timers, ms, succeeded)) === true;
+}

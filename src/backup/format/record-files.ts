@@ -2,6 +2,7 @@ import type { File } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import {
   BATCH_PREFIX_BYTES,
+  batchLeaderEpoch,
   batchMagic,
   declaredBatchSize,
   isBatchChecksumValid,
@@ -102,10 +103,23 @@ export function* batchesIn(bytes: Buffer): Generator<Buffer> {
 export async function readLastBatch(host: Host, directory: string, copy: PartitionCopy): Promise<Buffer | undefined> {
   const entry = copy.files.at(-1);
   if (entry === undefined || copy.last === undefined) return undefined;
-  const path = recordFilePath(directory, entry);
+  return readChunkAt(host, recordFilePath(directory, entry), entry.bytes - copy.last.bytes, entry.bytes);
+}
+
+/** The source's leader epoch of the last stored batch. */
+export async function readLastEpoch(host: Host, directory: string, stored: PartitionCopy): Promise<number> {
+  const batch = await readLastBatch(host, directory, stored);
+  if (batch === undefined) return 0;
+  const epoch = batchLeaderEpoch(batch, 0);
+  host.buffers.release(batch);
+  return epoch;
+}
+
+/** At least one whole batch from `position` on, and at most a chunk, in a pooled buffer. Throws a DamagedFile. */
+export async function readChunkAt(host: Host, path: string, position: number, end: number): Promise<Buffer> {
   const file = await host.disk.open(path, "read").catch(unreadable(path));
   try {
-    return await readBatches(host, file, entry.bytes - copy.last.bytes, entry.bytes);
+    return await readBatches(host, file, position, end);
   } finally {
     await file.close();
   }

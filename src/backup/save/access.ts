@@ -24,14 +24,17 @@ export interface Access {
   readonly users: readonly string[] | undefined;
 }
 
+const WITHHELD = new Set(["CLUSTER_AUTHORIZATION_FAILED", "ERR_UNSUPPORTED_VERSION", "UNSUPPORTED_VERSION"]);
+
 export async function readAccess(transfer: Transfer, manifest: Manifest): Promise<Access> {
   const read = async <T>(what: string, request: (admin: Admin) => Promise<T[]>): Promise<T[] | undefined> => {
     const result = await readApart(transfer, request);
     if (!(result instanceof Error)) return result;
     const line = `The ${what} were not copied: ${result.message}.`;
+    const isWithheld = transfer.options.mayLackRights === true && WITHHELD.has(errorCode(result) ?? "");
     // Whoever backs up single topics need not have rights on the cluster.
-    if (errorCode(result) === "CLUSTER_AUTHORIZATION_FAILED" && transfer.options.topics !== undefined)
-      transfer.warn(line);
+    const isExcused = errorCode(result) === "CLUSTER_AUTHORIZATION_FAILED" && transfer.options.topics !== undefined;
+    if (isWithheld || isExcused) transfer.warn(line);
     else if (errorCode(result) !== "SECURITY_DISABLED") transfer.problems.push(line);
     return undefined;
   };

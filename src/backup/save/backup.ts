@@ -44,6 +44,9 @@ interface BackupOptions extends TransferOptions, Upkeep {
 }
 
 export interface BackupResult {
+  readonly startedMs: number;
+  /** Whether the run has copied all records and groups that the cluster had when it began. */
+  readonly reachedCut: boolean;
   /** What this run added. */
   readonly copied: { readonly records: number; readonly bytes: number };
   /** Missing unless the run was complete and had `keepMs`. */
@@ -70,7 +73,7 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
     const { notices, problems } = transfer;
     const { keepMs } = options;
     const previousMs = manifest.startedMs;
-    const { copied, configs } = await copyCluster(
+    const { copied, configs, reachedCut } = await copyCluster(
       transfer,
       store,
       brokers.map(({ id }) => id),
@@ -93,6 +96,8 @@ export async function backUp(admin: Admin, options: BackupOptions): Promise<Back
     await options.ageReport?.reportHolds(held.map(({ copy }) => copy.name));
     const transactions = hasCopiedTransactions(manifest) ? manifest.transactions : undefined;
     return {
+      startedMs: manifest.startedMs,
+      reachedCut,
       copied,
       pruned,
       completeMs: manifest.completeMs,
@@ -118,7 +123,7 @@ async function copyCluster(
   store: Store,
   brokers: readonly number[],
   options: BackupOptions,
-): Promise<{ copied: BackupResult["copied"]; configs: TopicConfigs }> {
+): Promise<Pick<BackupResult, "copied" | "reachedCut"> & { configs: TopicConfigs }> {
   const { manifest } = store;
   const { disk, clock } = transfer.admin.client.host;
   const stored = await loadStoredVersion(disk, store);
@@ -163,7 +168,8 @@ async function copyCluster(
 
   const { copied, withGaps } = await copyRecords(transfer, store, work);
   const incomplete = copies.flatMap(incompleteLines);
-  if (isWhole && blocked.length === 0 && incomplete.length === 0) {
+  const hasAllRecords = isWhole && blocked.length === 0 && incomplete.length === 0;
+  if (hasAllRecords) {
     acceptOffsets();
     acceptZooKeeperGroups();
     if (doubt === undefined) {
@@ -175,7 +181,7 @@ async function copyCluster(
   }
   const fragments = currentFragments(manifest).filter((fragment) => copies.includes(fragment));
   pushAll(transfer.problems, [...incomplete, ...deferredOffsetsLine(copies), ...fragments.map(fragmentLine)]);
-  return { copied, configs };
+  return { copied, configs, reachedCut: hasAllRecords && cut.groups.problems.length === 0 };
 }
 
 async function takeRequestedCut(transfer: Transfer, manifest: Manifest, options: BackupOptions): Promise<WholeCut> {

@@ -55,7 +55,12 @@ export async function backup(
   const { uploaded: final, problems } = await upload(path, remote, options, io);
   const uploaded = final && { ...final, bytes: earlyBytes + final.bytes };
   if (uploaded?.completeMs !== undefined) await ageReport?.complete("remote", uploaded.completeMs);
-  const outcome = { ...result, uploaded, problems: [...result.problems, ...problems, ...(ageReport?.problems ?? [])] };
+  const { startedMs: _startedMs, reachedCut: _reachedCut, ...reported } = result;
+  const outcome = {
+    ...reported,
+    uploaded,
+    problems: [...result.problems, ...problems, ...(ageReport?.problems ?? [])],
+  };
   return conclude(outcome, options, io, summaryLines(path, result, uploaded));
 }
 

@@ -11,6 +11,7 @@ export { logs } from "../deploy/logs.ts";
 export { recover } from "../deploy/recover.ts";
 export { restart } from "../deploy/restart.ts";
 export { confirmSiteRetention } from "../deploy/retention.ts";
+export { standby } from "../deploy/standby.ts";
 export { init } from "../odradek/servers/init.ts";
 export { recoverHere } from "../recover/on-server.ts";
 export { restoreHere } from "../restore/restore-nodes.ts";

@@ -30,6 +30,8 @@ const DESTRUCTIVE: Readonly<Record<string, readonly string[]>> = {
   "transactions decide": ["outcome"],
   rebalance: ["execute", "cancel"],
   restore: [],
+  "standby follow": [],
+  "standby take-over": [],
   "retention confirm": [],
   "set-aside restore": ["topic"],
   "users delete": [],

@@ -159,11 +159,11 @@ export async function filesOf(subject: Subject): Promise<NodeFiles[]> {
   return subject.kind === "node" ? [subject.files] : [];
 }
 
-function connectOf(text: string): ConnectString {
+export function connectOf(text: string, option = "--zookeeper"): ConnectString {
   try {
     return parseConnectString(text);
   } catch (error) {
-    throw error instanceof OperationalError ? new UsageError(`--zookeeper: ${error.message}`) : error;
+    throw error instanceof OperationalError ? new UsageError(`${option}: ${error.message}`) : error;
   }
 }
 

@@ -48,7 +48,7 @@ export async function commitOffsets(
   return false;
 }
 
-function reasonOf(code: number): string {
+export function reasonOf(code: number): string {
   if (HAS_MEMBERS.has(code)) return GROUP_REFUSALS.hasMembers;
   if (code === ErrorCode.GROUP_ID_NOT_FOUND) return GROUP_REFUSALS.otherType;
   if (code === ErrorCode.UNSUPPORTED_VERSION) return GROUP_REFUSALS.unsupported;

@@ -20,7 +20,7 @@ const UNKNOWN: FoundDefaults = { defaults: {}, dynamicDefaults: undefined, refus
 /** The first broker that responds stands for all. */
 export async function surveyDefaults(
   admin: Admin,
-  { way, clusterDefaults = {} }: Selection,
+  { way, clusterDefaults = {} }: Pick<Selection, "way" | "clusterDefaults">,
   brokers: readonly number[],
 ): Promise<FoundDefaults> {
   if (POLICIES[way].defaults === "none") return UNKNOWN;

@@ -1,4 +1,4 @@
-import { restoreIdOf } from "../../marks/marks.ts";
+import { closingMarker } from "../../backup/closing-marker.ts";
 import { DECOMPRESSED_BYTES_MAX, readRecordFile } from "../../backup/format/record-files.ts";
 import { requireReadable } from "../select/selected-records.ts";
 import type { Host } from "../../host/host.ts";
@@ -11,15 +11,11 @@ import {
   batchTimestampType,
   declaredBatchSize,
   NO_TIMESTAMP,
-  setBatchOffsetAndEpoch,
 } from "../../kafka/records/batch.ts";
-import { buildEndTxnMarker } from "../../kafka/records/control.ts";
 import { RecordReader } from "../../kafka/records/record-reader.ts";
 import type { Long } from "../../lib/bytes/long.ts";
 import type { SourceLog } from "./selection.ts";
 import type { StepBody } from "./steps.ts";
-
-const CLOSING_PRODUCER_ID = restoreIdOf("closing marker");
 
 /** The batches of a restored partition. The last one ends at the partition's end. Throws a DamagedFile. */
 export async function* batchesOf(host: Host, partition: SourceLog): StepBody {
@@ -38,21 +34,8 @@ export async function* batchesOf(host: Host, partition: SourceLog): StepBody {
       yield selected;
     }
   }
+  // With the timestamp of the batch before it, the marker expires with that one.
   if (reached < endOffset) yield closingMarker(endOffset - 1, timestamp);
-}
-
-/**
- * Stands in for the markers and aborted records at a partition's end, so that consumers and followers reach that end. An
- * empty batch would crash kafka-python 2.0.2. It has the timestamp of the batch before it, and so expires with that one.
- */
-function closingMarker(offset: number, timestamp: Long): Buffer {
-  const marker = buildEndTxnMarker(CLOSING_PRODUCER_ID, 0, {
-    committed: true,
-    coordinatorEpoch: 0,
-    timestamp: Number(timestamp),
-  });
-  setBatchOffsetAndEpoch(marker, 0, offset, 0);
-  return marker;
 }
 
 function withinRange(chunk: Buffer, range: SourceLog): Buffer {

@@ -7,11 +7,11 @@ import {
   type RecordFile,
   type TopicCopy,
 } from "../../backup/format/manifest.ts";
-import { readLastBatch } from "../../backup/format/record-files.ts";
+import { readLastEpoch } from "../../backup/format/record-files.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
 import type { ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
 import type { Host } from "../../host/host.ts";
-import { BATCH_PREFIX_BYTES, batchBaseOffset, batchLeaderEpoch } from "../../kafka/records/batch.ts";
+import { BATCH_PREFIX_BYTES, batchBaseOffset } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";
 import { selectTopics } from "../select/select.ts";
 import { storedOffset, type RestoreOptions, type SelectedTopic, type Selection } from "../select/selection.ts";
@@ -110,12 +110,4 @@ async function readFirstOffset({ disk }: Host, directory: string, { files, next 
   } finally {
     await file.close();
   }
-}
-
-async function readLastEpoch(host: Host, directory: string, stored: PartitionCopy): Promise<number> {
-  const batch = await readLastBatch(host, directory, stored);
-  if (batch === undefined) return 0;
-  const epoch = batchLeaderEpoch(batch, 0);
-  host.buffers.release(batch);
-  return epoch;
 }

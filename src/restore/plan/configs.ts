@@ -20,7 +20,7 @@ import type { FoundTopic, Survey } from "./survey.ts";
 
 /** Decides which configs a topic has after a restore. */
 
-const NO_LIMITS: Configs = { "retention.ms": "-1", "retention.bytes": "-1" };
+export const NO_LIMITS: Configs = { "retention.ms": "-1", "retention.bytes": "-1" };
 
 /** `present` is undefined for a topic that has no configs of its own, because a restore creates it. */
 export function ownConfigs({ options }: Planning, way: Way, present: Configs | undefined, copied: Configs): Configs {

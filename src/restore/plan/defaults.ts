@@ -74,7 +74,11 @@ function defaultsToRaise({ way, survey, options, manifest, topics, clusterDefaul
   return raised;
 }
 
-function fitsCluster({ refusedDefaults, replicasMax }: Survey, key: string, value: string | undefined): boolean {
+export function fitsCluster(
+  { refusedDefaults, replicasMax }: Pick<Survey, "refusedDefaults" | "replicasMax">,
+  key: string,
+  value: string | undefined,
+): boolean {
   if (NEVER_RESTORED.test(key) || refusedDefaults.includes(key)) return false;
   return key !== "min.insync.replicas" || Number(value) <= replicasMax;
 }

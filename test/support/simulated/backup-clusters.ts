@@ -6,6 +6,7 @@ import { addBackup } from "../../../src/cli/odradek/maintenance/backup.ts";
 import { addRestore } from "../../../src/cli/odradek/maintenance/restore.ts";
 import { addQuotas } from "../../../src/cli/odradek/access/quotas.ts";
 import { addTopics } from "../../../src/cli/odradek/data/topics.ts";
+import { addStandby } from "../../../src/cli/odradek/maintenance/standby.ts";
 import { readFetched, type ConsumedRecord } from "../../../src/kafka/client/fetch/fetched-batches.ts";
 import type { KafkaClient } from "../../../src/kafka/client/kafka-client.ts";
 import { TransactionalProducer } from "../../../src/kafka/client/producer/transactional-producer.ts";
@@ -100,7 +101,7 @@ export async function backupClusters({ source = 1, target = 1, settings = [], ta
       const io = Object.assign(new PrintedIo(operator.up ? operator.host : operator.start()), { terminal });
       let code: number | string | undefined;
       const program = new Command("odradek").exitOverride().configureOutput({ writeErr: io.err });
-      for (const add of [addTopics, addBackup, addRestore, addAcls, addQuotas])
+      for (const add of [addTopics, addBackup, addRestore, addStandby, addAcls, addQuotas])
         add(program, "/nowhere", async (command) => void (code = await command(io)));
       return program
         .parseAsync([...line.split(" "), "--bootstrap", ids.map((id) => `kafka${id}:9092`).join()], { from: "user" })

@@ -1,0 +1,66 @@
+import { lagDeadlineOf, type StandbyRecord } from "../../kafka/znodes/standby.ts";
+import { durationText, lineIf } from "../../lib/text/wording.ts";
+
+/** How far a standby is behind its source. `status`, `standby status` and the console give this as JSON. */
+export interface StandbyLag extends Pick<StandbyRecord, "state" | "source" | "maxLagMs" | "problems" | "notices"> {
+  /** The time up to which the standby has all of the source. Null during the first copy. */
+  readonly cut: string | null;
+  /** Null during the first copy, and after a take-over. */
+  readonly lagMs: number | null;
+  readonly overdue: boolean;
+  readonly lastReport: string;
+  readonly followerGone: boolean;
+  /** Why transactions may be split. Null if they are whole. */
+  readonly doubt: string | null;
+  readonly progress: string | null;
+  readonly takeOver: { readonly offsetGap: number; readonly nothingLost: boolean } | null;
+}
+
+export function standbyLag(record: StandbyRecord, nowMs: number): StandbyLag {
+  const { state, source, maxLagMs, problems, notices, cutMs, reportedMs, takeOver } = record;
+  const isFollowing = state === "following";
+  return {
+    state,
+    source,
+    cut: cutMs === undefined ? null : new Date(cutMs).toISOString(),
+    // The follower's clock may be ahead of this one.
+    lagMs: isFollowing && cutMs !== undefined ? Math.max(0, Math.round(nowMs - cutMs)) : null,
+    maxLagMs,
+    overdue: isFollowing && nowMs > lagDeadlineOf(record),
+    lastReport: new Date(reportedMs).toISOString(),
+    followerGone: isFollowing && nowMs > reportedMs + maxLagMs,
+    doubt: record.doubt ?? null,
+    progress: record.progress ?? null,
+    takeOver: takeOver === undefined ? null : { offsetGap: takeOver.offsetGap, nothingLost: takeOver.isProven },
+    problems,
+    notices,
+  };
+}
+
+/** False while a take-over would lose more than usual, or is unfinished. */
+export function isStandbyHealthy({ state, cut, overdue, problems }: StandbyLag): boolean {
+  if (state !== "following") return state === "taken-over";
+  return cut !== null && !overdue && problems.length === 0;
+}
+
+export function standbyLines(lag: StandbyLag): string[] {
+  const { state, source, cut, doubt, progress } = lag;
+  const transactions =
+    doubt === null ? lineIf(cut !== null, "transactions: whole") : [`transactions: may be split, because ${doubt}`];
+  if (state === "taken-over")
+    return [`took over from cluster ${source} at its cut of ${cut ?? "an unknown time"}`, ...transactions];
+  if (state === "taking-over")
+    return [`taking over from cluster ${source}: if that has stopped, run odradek standby take-over again`];
+  return [
+    `standby of cluster ${source}: ${lagText(lag)}`,
+    ...lineIf(lag.followerGone, `the follower is gone: it last reported at ${lag.lastReport}`),
+    ...(progress === null || lag.followerGone ? [] : [progress]),
+    ...transactions,
+  ];
+}
+
+function lagText({ lagMs, overdue, maxLagMs }: StandbyLag): string {
+  if (lagMs === null) return "the first copy has not finished";
+  const behind = `${Math.round(lagMs / 1000)} s behind`;
+  return overdue ? `${behind}, which exceeds the limit of ${durationText(maxLagMs)}` : behind;
+}

@@ -1,0 +1,100 @@
+import { InvalidArgumentError, Option, type Command } from "commander";
+import { ignoreOperational } from "../../../lib/error.ts";
+import { installationDirectory } from "../../../node/installed/files.ts";
+import { backupDirectory } from "../../backup/transfer.ts";
+import { duration, durationWithUnit } from "../../options/quantities.ts";
+import { savedSourceName, sourceNameOf } from "../../standby/source.ts";
+import { runStandby, type StandbyArguments, type StandbyCommand } from "../../standby/standby.ts";
+import { addBootstrapOptions } from "../bootstrap-options.ts";
+import type { RunAdmin } from "../cluster-command.ts";
+import { addFileOptions, withDeployer } from "../servers/deploy-commands.ts";
+import { subjectOptions } from "../subject.ts";
+import { rate } from "./moves.ts";
+
+const TIMEOUT_MS = 10_000;
+const OFFSET_GAP = 1_000_000_000;
+const OFFSET_GAP_MAX = 2_000_000_000;
+const SOURCE_OPTIONS = ["from", "fromBootstrap", "fromZookeeper", "fromProfile", "fromCommandConfig"];
+
+export function addStandby(program: Command, directory: string, run: RunAdmin): void {
+  const standby = program
+    .command("standby")
+    .description("let a cluster at a second site follow another, and take over");
+  const command = (name: StandbyCommand, description: string): Command =>
+    addFileOptions(addBootstrapOptions(standby.command(`${name} <directory>`).description(description), directory))
+      .option("--zookeeper <host:port,.../chroot>", "the standby's ZooKeeper")
+      .addOption(
+        new Option("--server-config <file>", "connect and log in as the broker with this server.properties").conflicts([
+          "dir",
+          "zookeeper",
+        ]),
+      )
+      .option("--timeout <duration>", "how long to wait for either cluster", duration, TIMEOUT_MS)
+      .option("--json", "print JSON")
+      .action((path: string, _options, given: Command) =>
+        run(async (io) => {
+          const options = subjectOptions<StandbyArguments>(given, installationDirectory());
+          const source =
+            sourceNameOf(options) ??
+            (await savedSourceName(io.host.disk, backupDirectory(path)).catch(ignoreOperational));
+          if ((options.file ?? source?.file) === undefined) return runStandby(name, path, options, io);
+          return withDeployer((deployer) => deployer.standby(name, path, options, io));
+        }),
+      );
+
+  addSourceOptions(command("follow", "copy the source to the standby through a directory, until it takes over"))
+    .addOption(timeOption("--interval", "the time between two cuts", "5s", "100ms"))
+    .addOption(timeOption("--max-lag", "have the standby warn if it is further behind", "2m", "10s"))
+    .addOption(
+      timeOption("--keep", "keep records in the directory this long after the source deleted them", "1d", "1s"),
+    )
+    .addOption(
+      timeOption(
+        "--whole-timeout",
+        "wait this long for a cut with whole transactions, before taking others",
+        "1m",
+        "1s",
+      ),
+    )
+    .option("--throttle <rate>", "bytes per second from the source, such as 500K or 1G (default: no limit)", rate);
+  command("status", "show how far the standby is behind, and what it lacks");
+  addSourceOptions(command("take-over", "stop following, and let the standby take writes"))
+    .addOption(withoutSource("use the last cut, even if the source responds"))
+    .option("--force", "take over although the standby differs from the cut, or the directory is lost")
+    .option("--offset-gap <count>", "offsets that each partition skips if records may be lost", offsetGap, OFFSET_GAP);
+  addSourceOptions(command("rescue", "after a take-over, save the records that never reached the standby")).addOption(
+    withoutSource("export only what the directory already has"),
+  );
+}
+
+function addSourceOptions(command: Command): Command {
+  return command
+    .addOption(new Option("--from <file>", "the source's cluster file, over ssh").conflicts(SOURCE_OPTIONS.slice(1)))
+    .option("--from-bootstrap <host:port,...>", "the source's brokers")
+    .option("--from-zookeeper <host:port,.../chroot>", "the source's ZooKeeper, which holds the users' passwords")
+    .addOption(
+      new Option("--from-profile <name>", "the source, as saved with odradek profile").conflicts([
+        "fromBootstrap",
+        "fromCommandConfig",
+      ]),
+    )
+    .option("--from-command-config <file>", "client properties for the source's TLS and SASL");
+}
+
+function withoutSource(description: string): Option {
+  return new Option("--without-source", description).conflicts(SOURCE_OPTIONS);
+}
+
+function timeOption(flag: string, description: string, usual: string, least: string): Option {
+  const parse = (text: string): number => {
+    if (durationWithUnit(text) < duration(least)) throw new InvalidArgumentError(`expected at least ${least}.`);
+    return durationWithUnit(text);
+  };
+  return new Option(`${flag} <duration>`, description).argParser(parse).default(parse(usual), usual);
+}
+
+function offsetGap(text: string): number {
+  if (!/^\d+$/.test(text) || Number(text) > OFFSET_GAP_MAX)
+    throw new InvalidArgumentError(`expected 0 to ${OFFSET_GAP_MAX}.`);
+  return Number(text);
+}

@@ -1,0 +1,88 @@
+import { requireManifest, type TopicCopy } from "../../backup/format/manifest.ts";
+import type { File } from "../../host/disk.ts";
+import { makeDirectoryDurably } from "../../host/durable-directory.ts";
+import type { Host } from "../../host/host.ts";
+import { must } from "../../lib/assert.ts";
+import { counted, lineIf } from "../../lib/text/wording.ts";
+import { FOLLOWER_LOCK, readCuts, type Cut } from "../../standby/journal.ts";
+import { recordsBeyond } from "../../standby/rescue.ts";
+import { Link, standbyError } from "../../standby/site.ts";
+import { backUpSource } from "../../standby/source-run.ts";
+import { conclude, withProgress, type TransferArguments } from "../backup/transfer.ts";
+import { jsonLine } from "../records/record-json.ts";
+import { connectSource, type StandbyIo } from "./sites.ts";
+import { savedSourceName, sourceNameOf, type SourceArguments } from "./source.ts";
+
+/** `odradek standby rescue`: backs up a source that has returned, and exports what the standby never got. */
+
+interface Rescued {
+  readonly topic: string;
+  readonly records: number;
+  readonly file: string;
+}
+
+type Options = TransferArguments & SourceArguments & { readonly withoutSource?: boolean };
+
+/** Leaves room for the copy's number and the suffix in a file name of 255 bytes. */
+const NAME_LENGTH_MAX = 200;
+
+export async function rescue(directory: string, options: Options, io: StandbyIo): Promise<number> {
+  const { host } = io;
+  const { newest: cut } = await readCuts(host.disk, directory);
+  if (cut === undefined) throw standbyError(`${directory} has no cut of a standby. Name the follower's directory`);
+  const lock = await host.disk.lock(`${directory}/${FOLLOWER_LOCK}`);
+  if (lock === undefined)
+    throw standbyError(`a follower still uses ${directory}. This command is for after a take-over`);
+  try {
+    const problems = options.withoutSource === true ? [] : await copyRest(directory, cut, options, io);
+    const rescued: Rescued[] = [];
+    for (const copy of (await requireManifest(host.disk, directory)).topics) {
+      const exported = await exportRecords(host, directory, copy, cut);
+      if (exported.records > 0) rescued.push(exported);
+    }
+    const result = { rescued, problems };
+    return conclude(result, options, io, [
+      ...rescued.map(({ topic, records, file }) => `${counted(records, "record")} of ${topic}: ${file}`),
+      rescued.length === 0
+        ? "Found no record that the standby had not got."
+        : "The standby never got these records. To send a file's, run odradek produce TOPIC --json < FILE",
+      ...lineIf(problems.length > 0, "The source may have more. Keep it, and run this again when the above is fixed."),
+    ]);
+  } finally {
+    await lock.release();
+  }
+}
+
+/** Returns the run's problems. */
+async function copyRest(directory: string, cut: Cut, options: Options, io: StandbyIo): Promise<readonly string[]> {
+  const name = sourceNameOf(options) ?? (await savedSourceName(io.host.disk, directory));
+  const source = new Link(connectSource(name, options.timeout, io));
+  const run = withProgress(directory, options, io, async (common) =>
+    backUpSource(await source.get(), must(cut.clusterId ?? undefined, "the source's ID"), common),
+  );
+  return (await run.finally(() => source.close())).problems;
+}
+
+async function exportRecords(host: Host, directory: string, copy: TopicCopy, cut: Cut): Promise<Rescued> {
+  const folder = `${directory}/rescued`;
+  const path = `${folder}/${copy.number}-${copy.name.slice(0, NAME_LENGTH_MAX)}.jsonl`;
+  let [count, bytes] = [0, 0];
+  let file: File | undefined;
+  try {
+    for await (const records of recordsBeyond(host, directory, copy, cut)) {
+      if (file === undefined) {
+        await makeDirectoryDurably(host.disk, folder);
+        file = await host.disk.open(path, "private");
+        await file.truncate(0);
+      }
+      const lines = Buffer.concat(records.map((record) => jsonLine(record, undefined)));
+      await file.write([lines], bytes);
+      bytes += lines.length;
+      count += records.length;
+    }
+    await file?.sync();
+  } finally {
+    await file?.close();
+  }
+  return { topic: copy.name, records: count, file: path };
+}

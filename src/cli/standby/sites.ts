@@ -1,0 +1,142 @@
+import type { ClusterTarget } from "../../admin/health/target.ts";
+import type { Host } from "../../host/host.ts";
+import { anyWithin } from "../../host/wait.ts";
+import { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { must } from "../../lib/assert.ts";
+import { OperationalError, UsageError } from "../../lib/error.ts";
+import type { Connect, Source, Standby } from "../../standby/site.ts";
+import type { TransferArguments } from "../backup/transfer.ts";
+import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
+import { ExitCode } from "../io/command-io.ts";
+import { clusterOf } from "../odradek/maintenance/transfer-command.ts";
+import { LastingZooKeeper } from "./lasting-zookeeper.ts";
+import { sourceTarget, type SourceName } from "./source.ts";
+
+/** Connects `odradek standby` to its two clusters. */
+
+interface ClusterFile {
+  readonly file: string;
+  readonly sshOption?: readonly string[];
+}
+
+/** The part of the deployer that reaches the servers of a cluster file. */
+export interface Tunnels {
+  withCluster(
+    options: ClusterFile,
+    io: AdminIo,
+    work: (target: ClusterTarget, io: AdminIo) => Promise<number>,
+  ): Promise<number>;
+  anyServerResponds(options: ClusterFile, io: AdminIo, withinMs: number): Promise<boolean>;
+}
+
+export interface StandbyIo extends AdminIo {
+  /** Only in the deployer's program, which runs the commands that have a cluster file. */
+  readonly tunnels?: Tunnels;
+}
+
+const CLIENT_ID = "odradek-standby";
+
+export function connectStandby(options: TransferArguments, io: StandbyIo): Connect<Standby> {
+  return (work) =>
+    withTarget(
+      options,
+      io,
+      () => clusterOf(options, io),
+      (target, host) => {
+        if (target.zookeeper === undefined)
+          throw new UsageError("a standby keeps its state in ZooKeeper: add --zookeeper");
+        return withSite(target, { ...io, host }, options.timeout, ({ admin, zookeeper }) =>
+          work({ admin, zookeeper: must(zookeeper, "ZooKeeper") }),
+        );
+      },
+    );
+}
+
+/** With `probeMs`, rejects with ERR_UNREACHABLE unless a server and a broker each respond in that time. */
+export function connectSource(name: SourceName, timeoutMs: number, io: StandbyIo, probeMs?: number): Connect<Source> {
+  const { file, sshOption = [] } = name;
+  const silent = (): Error => new OperationalError("ERR_UNREACHABLE", "the source does not respond");
+  return async (work) => {
+    if (
+      probeMs !== undefined &&
+      file !== undefined &&
+      !(await tunnelsOf(io).anyServerResponds({ file, sshOption }, io, probeMs))
+    )
+      throw silent();
+    await withTarget(
+      { file, sshOption },
+      io,
+      () => sourceTarget(name, io),
+      async (target, host) => {
+        if (probeMs !== undefined && !(await anyBrokerResponds(host, target, probeMs))) throw silent();
+        await withSite(target, { ...io, host }, timeoutMs, work);
+      },
+    );
+  };
+}
+
+function tunnelsOf({ tunnels }: StandbyIo): Tunnels {
+  return must(tunnels, "the deployer");
+}
+
+async function withTarget(
+  options: Omit<ClusterFile, "file"> & { readonly file?: string | undefined },
+  io: StandbyIo,
+  withoutFile: () => Promise<ClusterTarget>,
+  work: (target: ClusterTarget, host: Host) => Promise<void>,
+): Promise<void> {
+  const { file } = options;
+  if (file === undefined) return work(await withoutFile(), io.host);
+  await tunnelsOf(io).withCluster({ ...options, file }, io, (target, { host }) =>
+    work(target, host).then(() => ExitCode.ok),
+  );
+}
+
+function withSite(
+  target: ClusterTarget,
+  io: AdminIo,
+  timeoutMs: number,
+  work: (site: Source) => Promise<void>,
+): Promise<void> {
+  const { bootstrap, security, zookeeperSecurity = {} } = target;
+  const session = {
+    bootstrap,
+    security,
+    clientId: CLIENT_ID,
+    requestTimeoutMs: timeoutMs,
+    totalTimeoutMs: timeoutMs,
+    poolResponses: true,
+  };
+  // A follower reports each failure once, and not every retry.
+  return withAdmin({ ...io, err: () => undefined }, session, async (admin) => {
+    const zookeeper = target.zookeeper && new LastingZooKeeper(io.host, target.zookeeper, zookeeperSecurity, timeoutMs);
+    await work({ admin, zookeeper }).finally(() => zookeeper?.close());
+  });
+}
+
+/** Asks all at once, so that one silent broker does not use up the time. A refused login is a response. */
+async function anyBrokerResponds(
+  host: Host,
+  { bootstrap, security }: ClusterTarget,
+  withinMs: number,
+): Promise<boolean> {
+  const clients = bootstrap.map(
+    (address) =>
+      new KafkaClient({
+        host,
+        bootstrap: [address],
+        security,
+        clientId: CLIENT_ID,
+        requestTimeoutMs: withinMs,
+        random: host.random,
+      }),
+  );
+  const responses = clients.map((client) =>
+    client.metadata([]).catch((error: unknown) => {
+      if (client.isRetriable(error)) throw error;
+    }),
+  );
+  const hasResponded = await anyWithin(host.timers, withinMs, responses);
+  await Promise.all(clients.map((client) => client.close()));
+  return hasResponded;
+}

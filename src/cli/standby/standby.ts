@@ -1,0 +1,142 @@
+import { isStandbyHealthy, standbyLag, standbyLines, type StandbyLag } from "../../admin/health/standby-lag.ts";
+import { readManifest } from "../../backup/format/manifest.ts";
+import { errorCode, isOperational, toError, UsageError } from "../../lib/error.ts";
+import { lineIf } from "../../lib/text/wording.ts";
+import { isOtherDirectory } from "../../standby/enrol.ts";
+import { follow } from "../../standby/follow.ts";
+import { Link, requireRecord, standbyError, type Source } from "../../standby/site.ts";
+import { takeOver } from "../../standby/take-over.ts";
+import { backupDirectory, conclude, type TransferArguments } from "../backup/transfer.ts";
+import { ExitCode } from "../io/command-io.ts";
+import { rescue } from "./rescue.ts";
+import { connectSource, connectStandby, type StandbyIo } from "./sites.ts";
+import { missingSource, savedSourceName, saveSourceName, sourceNameOf, type SourceArguments } from "./source.ts";
+
+/** The subcommands of `odradek standby`. Each has only its own of these options. */
+
+export interface StandbyArguments extends TransferArguments, SourceArguments {
+  readonly interval: number;
+  readonly wholeTimeout: number;
+  readonly keep: number;
+  readonly maxLag: number;
+  readonly offsetGap: number;
+  readonly withoutSource?: boolean;
+  readonly force?: boolean;
+}
+
+export type StandbyCommand = "follow" | "status" | "take-over" | "rescue";
+
+/** How long a take-over waits for a sign of a source that its options do not name. */
+const PROBE_MS = 4000;
+const INTERVAL_MS_MAX = 86_400_000;
+
+export function runStandby(
+  command: StandbyCommand,
+  path: string,
+  options: StandbyArguments,
+  io: StandbyIo,
+): Promise<number> {
+  const commands = { follow: runFollow, status, "take-over": runTakeOver, rescue };
+  return commands[command](backupDirectory(path), options, io);
+}
+
+async function runFollow(directory: string, options: StandbyArguments, io: StandbyIo): Promise<number> {
+  const { host } = io;
+  const name = sourceNameOf(options);
+  if (name === undefined) throw missingSource();
+  if (options.interval > INTERVAL_MS_MAX) throw new UsageError("--interval can be at most 1d");
+  if (options.maxLag < 2 * options.interval) throw new UsageError("--max-lag must be at least twice --interval");
+  await follow({
+    host,
+    directory,
+    source: connectSource(name, options.timeout, io),
+    standby: connectStandby(options, io),
+    intervalMs: options.interval,
+    wholeTimeoutMs: options.wholeTimeout,
+    keepMs: options.keep,
+    maxLagMs: options.maxLag,
+    timeoutMs: options.timeout,
+    bytesPerSecond: options.throttle,
+    onSource: () => saveSourceName(host.disk, directory, name),
+    log: (message) => {
+      const time = new Date(host.clock.wallMs()).toISOString();
+      io.out(options.json === true ? JSON.stringify({ time, message }) : `${time} ${message}`);
+    },
+  });
+  return ExitCode.ok;
+}
+
+async function status(directory: string, options: StandbyArguments, io: StandbyIo): Promise<number> {
+  const standby = new Link(connectStandby(options, io));
+  const record = await standby
+    .get()
+    .then(requireRecord)
+    .finally(() => standby.close());
+  const isElsewhere = isOtherDirectory(record, (await readManifest(io.host.disk, directory))?.id);
+  const misplaced = lineIf(isElsewhere, `${directory} is not the follower's directory, which a take-over needs.`);
+  const lag = standbyLag({ ...record, problems: [...record.problems, ...misplaced] }, io.host.clock.wallMs());
+  const ok = isStandbyHealthy(lag);
+  const lines = [...standbyLines(lag), ...lag.problems.map((line) => `problem: ${line}`), ...noteLines(lag)];
+  for (const line of options.json === true ? [JSON.stringify({ ok, ...lag })] : lines) io.out(line);
+  return ok ? ExitCode.ok : ExitCode.failed;
+}
+
+async function runTakeOver(directory: string, options: StandbyArguments, io: StandbyIo): Promise<number> {
+  const { host } = io;
+  const named = sourceNameOf(options);
+  const standby = new Link(connectStandby(options, io));
+  const source = new Link<Source>(async (work) => {
+    const name = named ?? (await savedSourceName(host.disk, directory));
+    await connectSource(name, options.timeout, io, named === undefined ? PROBE_MS : undefined)(work);
+  });
+  const reachSource = (): Promise<Source | undefined> =>
+    source.get().catch((error: unknown) => {
+      if (named === undefined && errorCode(error) === "ERR_UNREACHABLE") return undefined;
+      if (!isOperational(error)) throw error;
+      throw standbyError(
+        `failed to reach the source: ${toError(error).message}. If it is lost, take over with --without-source`,
+      );
+    });
+  try {
+    const { record, changed, problems } = await takeOver({
+      host,
+      directory,
+      standby: await standby.get(),
+      reachSource: options.withoutSource === true ? undefined : reachSource,
+      offsetGap: options.offsetGap,
+      force: options.force === true,
+      timeoutMs: options.timeout,
+      log: io.err,
+    });
+    const lag = standbyLag(
+      { ...record, problems, notices: [...record.problems, ...record.notices] },
+      host.clock.wallMs(),
+    );
+    const result = { ...lag, changed };
+    return conclude(result, options, io, [
+      ...standbyLines(lag),
+      ...noteLines(lag),
+      ...(problems.length === 0 ? outcomeLines(lag) : []),
+    ]);
+  } finally {
+    await Promise.all([standby.close(), source.close()]);
+  }
+}
+
+function noteLines({ notices }: StandbyLag): string[] {
+  return notices.map((line) => `note: ${line}`);
+}
+
+function outcomeLines({ takeOver: decision }: StandbyLag): string[] {
+  const { nothingLost = false, offsetGap = 0 } = decision ?? {};
+  return [
+    nothingLost
+      ? "Nothing was lost: the source stood still, and every partition ended at the same offset on both sides."
+      : "What the source took after the cut is not here. If it returns, save that with odradek standby rescue.",
+    ...lineIf(
+      offsetGap > 0,
+      `Each partition has skipped ${offsetGap} offsets, so that no lost record's offset is used again.`,
+    ),
+    "The topics take writes now. Point your applications at this cluster, and keep them away from the source.",
+  ];
+}

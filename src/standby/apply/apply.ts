@@ -1,0 +1,68 @@
+import { requireManifest, type MetadataVersion } from "../../backup/format/manifest.ts";
+import { newestVersion, readVersion } from "../../backup/format/metadata.ts";
+import type { StandbyRecord } from "../../kafka/znodes/standby.ts";
+import { must } from "../../lib/assert.ts";
+import { omissionsOf } from "../cuts.ts";
+import { finishCut, type Cut, type Cuts } from "../journal.ts";
+import type { SourceAccess } from "../plan/access.ts";
+import { standbyError } from "../site.ts";
+import { applyAccess } from "./access.ts";
+import { attempt, type Applying, type ApplyOptions, type Outcome } from "./context.ts";
+import { applyGroups } from "./groups.ts";
+import { fillTopics } from "./records.ts";
+import { applyTopics, stopDiverged } from "./topics.ts";
+import { trimTopics } from "./trim.ts";
+
+/** Makes the standby what the source was at the newest cut. It is safe to interrupt and to repeat. Needs APPLY_LOCK. */
+export async function applyCut(options: ApplyOptions, cuts: Cuts, record: StandbyRecord): Promise<Outcome> {
+  const applying = await prepareApplying(options, cuts);
+  const { outcome } = applying;
+  const access = await readSourceAccess(applying);
+  // First, so that no record is ever open to more users than at the source.
+  await applyAccess(applying, access, record.operators);
+  await attempt(outcome, "apply the cut", async () => {
+    const ready = await applyTopics(applying, access.history);
+    const { diverged } = await fillTopics(applying, ready);
+    for (const name of diverged) await stopDiverged(applying, name);
+    const copies = ready.filter(({ name }) => !diverged.has(name));
+    // A group must not get ahead of what it has written, in case the directory is lost too.
+    if (outcome.failures.length === 0) await applyGroups(applying, copies);
+    await trimTopics(applying, copies);
+  });
+  if (outcome.failures.length === 0) await finishCut(options.host.disk, options.directory, cuts);
+  return outcome;
+}
+
+export async function prepareApplying(options: ApplyOptions, { applied, newest }: Cuts): Promise<Applying> {
+  const cut = must(newest, "a cut to apply");
+  const manifest = await requireManifest(options.host.disk, options.directory);
+  const hasRecordsOfCut = cut.topics.every(({ partitions }, index) =>
+    partitions.every(({ next }, partition) => next <= (manifest.topics[index]?.partitions[partition]?.next ?? -1)),
+  );
+  if (manifest.id !== cut.id || !hasRecordsOfCut)
+    throw standbyError(
+      `the backup in ${options.directory} lacks the standby's last cut. Bring back its newest backup.json`,
+    );
+  return { ...options, cut, applied, manifest, outcome: { failures: [], problems: [], notices: omissionsOf(cut) } };
+}
+
+/** What only the versions before the applied cut had is already gone from the standby. */
+async function readSourceAccess({ host, directory, manifest, cut, applied }: Applying): Promise<SourceAccess> {
+  const versionsIn = (one: Cut | undefined): number => Math.max(1, one?.versions?.length ?? 0);
+  const history: MetadataVersion[] = [];
+  for (const sinceMs of manifest.versions?.slice(versionsIn(applied) - 1, versionsIn(cut)) ?? [])
+    history.push(await readVersion(host.disk, directory, manifest, sinceMs));
+  const wanted = newestVersion(cut, history.at(-1)?.credentials ?? []);
+  return { wanted, history: [...history, wanted] };
+}
+
+/** What the znode says once `applyCut` has ended. */
+export function reportOf(cut: Cut, { failures, problems, notices }: Outcome): Partial<StandbyRecord> {
+  const lacking = problems.length > 0 ? "some topics or groups do not follow" : undefined;
+  return {
+    ...(failures.length === 0 && { cutMs: cut.completeMs }),
+    doubt: cut.transactions?.reason ?? lacking,
+    problems: [...problems, ...failures],
+    notices,
+  };
+}

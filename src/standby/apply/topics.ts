@@ -1,0 +1,126 @@
+import { throwIfFailed } from "../../admin/admin.ts";
+import type { MetadataVersion, TopicCopy } from "../../backup/format/manifest.ts";
+import { configsText } from "../../backup/rules/defaults.ts";
+import type { Configs } from "../../backup/topic-configs.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { STANDBY_CONFIG } from "../../kafka/protocol/extensions.ts";
+import { announceConfigChange } from "../../kafka/znodes/operations.ts";
+import { grouped, pushAll } from "../../lib/collections/lists.ts";
+import { someOf } from "../../lib/text/wording.ts";
+import { CLUSTER_DEFAULTS, surveyDefaults } from "../../restore/client/survey-defaults.ts";
+import { changesBetween } from "../../restore/plan/configs.ts";
+import { currentCopies } from "../cuts.ts";
+import { planDefaults, topicConfigsOf, unsupportedConfigs } from "../plan/configs.ts";
+import { markIn, OTHER_RECORDS, planTopics, stoppedLine, type FollowedTopic, type FoundTopic } from "../plan/topics.ts";
+import { replaceConfigKeys } from "./config-znodes.ts";
+import { attempt, attemptEach, type Applying } from "./context.ts";
+import { surveyTopics } from "./survey.ts";
+
+/** Gives the standby the cut's topics and their configs. Returns the copies whose topics are ready for records. */
+export async function applyTopics(applying: Applying, history: readonly MetadataVersion[]): Promise<TopicCopy[]> {
+  const { standby, cut, outcome } = applying;
+  const { cluster } = standby.admin;
+  const found = await surveyTopics(
+    standby,
+    currentCopies(cut).map(({ name }) => name),
+  );
+  const brokers = (await cluster.cluster()).brokers.map(({ id }) => id);
+  const defaults = await applyDefaults(applying, history, brokers, found);
+  const { deletions, followed, stopped } = planTopics(cut, found);
+  pushAll(outcome.problems, stopped);
+
+  await attemptEach(
+    outcome,
+    deletions,
+    (name) => `delete topic ${name}`,
+    async (name) => {
+      for (const result of (await cluster.deleteTopics([name])).values()) throwIfFailed(result);
+    },
+  );
+  const ready = new Map<TopicCopy, number>();
+  await attemptEach(
+    outcome,
+    followed,
+    ({ copy }) => `set up topic ${copy.name}`,
+    async (topic) => {
+      if (topic.found !== undefined) await alterTopic(applying, topic.copy, topic.found, defaults);
+      ready.set(topic.copy, topic.found?.replicas ?? (await createTopic(applying, topic, brokers.length, defaults)));
+    },
+  );
+  pushAll(outcome.notices, differences(ready));
+  return followed.map(({ copy }) => copy).filter((copy) => ready.has(copy));
+}
+
+/** The mark keeps this finding, because a later cut may reach the same end. The topic stays read-only. */
+export async function stopDiverged({ standby, outcome }: Applying, name: string): Promise<void> {
+  await standby.zookeeper.run(
+    replaceConfigKeys({ type: "topics", name }, () => false, { [STANDBY_CONFIG]: "diverged" }),
+  );
+  outcome.problems.push(stoppedLine(name, OTHER_RECORDS));
+}
+
+/** Returns the defaults on which topics can rely. */
+async function applyDefaults(
+  { standby: { admin }, cut, outcome }: Applying,
+  history: readonly MetadataVersion[],
+  brokers: readonly number[],
+  topics: ReadonlyMap<string, FoundTopic>,
+): Promise<Configs> {
+  const found = await surveyDefaults(admin, { way: "restore", clusterDefaults: cut.clusterDefaults?.configs }, brokers);
+  const hasOtherTopics = [...topics.values()].some((one) => markIn(one) === undefined && one.isEmpty !== true);
+  const plan = planDefaults(cut, history, { ...found, hasOtherTopics, replicasMax: brokers.length });
+  pushAll(outcome.notices, plan.notices);
+  const changes = changesBetween(found.dynamicDefaults ?? {}, plan.dynamicDefaults);
+  if (changes.length > 0)
+    await attempt(outcome, "set the defaults", async () =>
+      throwIfFailed(await admin.cluster.alterConfigs(CLUSTER_DEFAULTS, changes)),
+    );
+  return plan.lasting;
+}
+
+/** Returns the number of replicas. Brokers that share a machine take only one, so there may be fewer than brokers. */
+async function createTopic(
+  { standby, cut }: Applying,
+  topic: FollowedTopic,
+  brokers: number,
+  defaults: Configs,
+): Promise<number> {
+  const { name, partitions, replicationFactor } = topic.copy;
+  for (let replicas = Math.min(replicationFactor, brokers); ; replicas--) {
+    const configs = new Map(Object.entries(topicConfigsOf(cut, topic, replicas, defaults)));
+    const result = await standby.admin.cluster.createTopic({
+      name,
+      partitions: partitions.length,
+      replicationFactor: replicas,
+      configs,
+    });
+    if (result.code === ErrorCode.INVALID_REPLICATION_FACTOR && replicas > 1) continue;
+    throwIfFailed(result);
+    // Brokers without a replica must also learn that they belong to a standby, and give up their producer IDs.
+    await standby.zookeeper.run(announceConfigChange({ type: "topics", name }));
+    return replicas;
+  }
+}
+
+async function alterTopic(
+  { standby, cut }: Applying,
+  copy: TopicCopy,
+  found: FoundTopic,
+  defaults: Configs,
+): Promise<void> {
+  const { cluster } = standby.admin;
+  const { name, partitions } = copy;
+  const changes = changesBetween(found.configs, topicConfigsOf(cut, { copy, found }, found.replicas, defaults));
+  if (changes.length > 0) throwIfFailed(await cluster.alterConfigs({ type: "topic", name }, changes));
+  if (found.partitions < partitions.length)
+    throwIfFailed(await cluster.createPartitions({ topic: name, count: partitions.length }));
+}
+
+function* differences(replicas: ReadonlyMap<TopicCopy, number>): Generator<string> {
+  const namesOf = (copies: readonly TopicCopy[]): string => someOf(copies.map(({ name }) => name).toSorted());
+  const reduced = [...replicas].filter(([copy, count]) => count < copy.replicationFactor).map(([copy]) => copy);
+  if (reduced.length > 0)
+    yield `The standby has fewer replicas of ${namesOf(reduced)} than the source. Add some with odradek topics alter --replication-factor.`;
+  for (const [text, copies] of grouped([...replicas.keys()], (copy) => configsText(unsupportedConfigs(copy))))
+    if (text !== "") yield `Odradek does not support ${text}, so the standby has ${namesOf(copies)} without that.`;
+}

@@ -1,0 +1,54 @@
+import { encodeJson, readManifestFile, writeJson, type Manifest } from "../backup/format/manifest.ts";
+import type { Disk, FileLock } from "../host/disk.ts";
+import type { Host } from "../host/host.ts";
+import { sleep } from "../host/wait.ts";
+
+/** The files that make a backup's directory the journal of a standby. */
+
+/**
+ * The manifest as a run left it. Its record files may have been pruned since, so records are read by the newest manifest.
+ * `completeMs` is when the source last had nothing more, and `transactions` also counts a source without any as whole.
+ */
+export type Cut = Manifest;
+
+export interface Cuts {
+  /** The last one that the standby has got completely. */
+  readonly applied: Cut | undefined;
+  /** The one that the standby has, or is getting. */
+  readonly newest: Cut | undefined;
+}
+
+const APPLIED = "standby-applied.json";
+const PENDING = "standby-pending.json";
+/** Held while the journal or the standby changes. A follower does not hold it while it waits for the source. */
+export const APPLY_LOCK = "standby-apply.lock";
+export const FOLLOWER_LOCK = "standby-follower.lock";
+const POLL_MS = 50;
+
+/** Throws a DamagedFile. */
+export async function readCuts(disk: Disk, root: string): Promise<Cuts> {
+  const read = async (path: string): Promise<Cut | undefined> =>
+    (await disk.stat(path)) === undefined ? undefined : readManifestFile(disk, path);
+  const applied = await read(`${root}/${APPLIED}`);
+  return { applied, newest: (await read(`${root}/${PENDING}`)) ?? applied };
+}
+
+/** The cut is durable before any of it reaches the standby, so an interrupted cycle can always be finished. */
+export function beginCut(disk: Disk, root: string, cut: Cut): Promise<void> {
+  return writeJson(disk, root, PENDING, encodeJson(cut));
+}
+
+/** Needs no sync, because applying a cut again changes nothing. */
+export async function finishCut(disk: Disk, root: string, { applied, newest }: Cuts): Promise<void> {
+  if (newest !== applied) await disk.rename(`${root}/${PENDING}`, `${root}/${APPLIED}`);
+}
+
+/** Undefined if another process holds the lock for all of `timeoutMs`. */
+export async function awaitLock(host: Host, path: string, timeoutMs: number): Promise<FileLock | undefined> {
+  const untilMs = host.clock.monotonicMs() + timeoutMs;
+  for (;;) {
+    const lock = await host.disk.lock(path);
+    if (lock !== undefined || host.clock.monotonicMs() >= untilMs) return lock;
+    await sleep(host.timers, POLL_MS);
+  }
+}

@@ -1,0 +1,92 @@
+import { isDeepStrictEqual } from "node:util";
+import { aclKey, quotaEntityText, without } from "../../backup/access-keys.ts";
+import type { Manifest, MetadataVersion } from "../../backup/format/manifest.ts";
+import { withKeys, type Values } from "../../backup/rules/merge.ts";
+import type { Acl } from "../../kafka/protocol/acls.ts";
+import type { QuotaEntity } from "../../kafka/protocol/quotas.ts";
+import { grouped } from "../../lib/collections/lists.ts";
+import { lineIf, someOf } from "../../lib/text/wording.ts";
+
+/**
+ * Decides the standby's users, ACLs and quotas. The source wins. Something is removed only if a version of the source's
+ * metadata had it, so whatever was made for the standby itself stays.
+ */
+
+export interface SourceAccess {
+  readonly wanted: MetadataVersion;
+  /** The versions of which the standby may have got something, including the wanted one. */
+  readonly history: readonly MetadataVersion[];
+}
+
+export function followValues<T>(present: Values<T>, wanted: Values<T>, earlier: readonly Values<T>[]): Values<T> {
+  const isOwn = (key: string): boolean => !earlier.some((values) => values[key] === present[key]);
+  return { ...withKeys(present, isOwn), ...wanted };
+}
+
+/**
+ * Returns the new credentials by user, which are empty for a removal. Credentials are salted, so only copied ones equal
+ * the source's. The standby's administrator and brokers thus keep their passwords, although the source has their names.
+ */
+export function planUsers(
+  { wanted, history }: SourceAccess,
+  present: ReadonlyMap<string, Values>,
+): { changes: Map<string, Values>; notices: string[] } {
+  const copied = new Set(history.flatMap((one) => one.credentials.flatMap((user) => Object.values(user.credentials))));
+  const isOwn = (name: string): boolean => Object.values(present.get(name) ?? {}).some((one) => !copied.has(one));
+  const names = new Set(wanted.users.map(({ name }) => name));
+  const changes = new Map<string, Values>();
+  for (const name of present.keys()) if (!names.has(name) && !isOwn(name)) changes.set(name, {});
+  for (const { name, credentials } of wanted.credentials)
+    if (!isOwn(name) && !isDeepStrictEqual(present.get(name), credentials)) changes.set(name, credentials);
+  const own = [...names].filter(isOwn);
+  const missing = [...names].filter((name) => !present.has(name) && !changes.has(name));
+  return {
+    changes,
+    notices: [
+      ...lineIf(own.length > 0, `These users keep the passwords that were set on the standby: ${someOf(own)}.`),
+      ...lineIf(
+        missing.length > 0,
+        `The standby lacks these users. Add --from-zookeeper, or create them with odradek users create: ${someOf(missing)}.`,
+      ),
+    ],
+  };
+}
+
+/** The principals that may act as brokers. The follower is one of them, unless it is a super user. */
+export function operatorsIn(acls: readonly Acl[]): string[] {
+  const onCluster = acls.filter(({ resourceType, permission }) => resourceType === "Cluster" && permission === "Allow");
+  const asBroker = onCluster.filter(({ operation }) => operation === "ClusterAction" || operation === "All");
+  return [...new Set(asBroker.map(({ principal }) => principal))];
+}
+
+/** The `operators` lose no right. */
+export function planAcls(
+  { wanted, history }: SourceAccess,
+  present: readonly Acl[],
+  operators: readonly string[],
+): { additions: Acl[]; removals: Acl[] } {
+  const copied = new Set(history.flatMap(({ acls }) => acls.map(aclKey)));
+  const isOfOperator = (acl: Acl, permission: Acl["permission"]): boolean =>
+    acl.permission === permission && operators.includes(acl.principal);
+  return {
+    additions: without(wanted.acls, present).filter((acl) => !isOfOperator(acl, "Deny")),
+    removals: without(present, wanted.acls).filter((acl) => copied.has(aclKey(acl)) && !isOfOperator(acl, "Allow")),
+  };
+}
+
+/** A value of null removes that quota. */
+export function planQuotas(
+  { wanted, history }: SourceAccess,
+  present: Manifest["quotas"],
+): { entity: QuotaEntity; changes: Map<string, number | null> }[] {
+  const byEntity = (quotas: Manifest["quotas"]) => grouped(quotas, ({ entity }) => quotaEntityText(entity));
+  const [ofStandby, ofSource] = [byEntity(present), byEntity(wanted.quotas)];
+  return [...byEntity(history.flatMap(({ quotas }) => quotas))].flatMap(([name, versions]) => {
+    const before: Values<number> = ofStandby.get(name)?.[0]?.values ?? {};
+    const earlier = versions.map(({ values }) => values);
+    const after = followValues<number>(before, ofSource.get(name)?.[0]?.values ?? {}, earlier);
+    const keys = Object.keys({ ...before, ...after }).filter((key) => before[key] !== after[key]);
+    if (keys.length === 0 || versions[0] === undefined) return [];
+    return { entity: versions[0].entity, changes: new Map(keys.map((key) => [key, after[key] ?? null])) };
+  });
+}

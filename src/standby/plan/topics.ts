@@ -1,0 +1,87 @@
+import type { TopicCopy } from "../../backup/format/manifest.ts";
+import { hasReliableConfigs } from "../../backup/prune/plan.ts";
+import type { Configs } from "../../backup/topic-configs.ts";
+import { STANDBY_CONFIG } from "../../kafka/protocol/extensions.ts";
+import { grouped } from "../../lib/collections/lists.ts";
+import type { Cut } from "../journal.ts";
+
+/** Decides which copy each topic of the standby follows. */
+
+export interface FoundTopic {
+  readonly partitions: number;
+  readonly replicas: number;
+  readonly configs: Configs;
+  /** Only known for a topic without a mark, whose name the source has too. */
+  readonly isEmpty?: boolean;
+}
+
+export interface FollowedTopic {
+  readonly copy: TopicCopy;
+  /** Undefined if the topic is to be created. */
+  readonly found: FoundTopic | undefined;
+}
+
+interface TopicsPlan {
+  /** These come first, because a followed topic may take the name. */
+  readonly deletions: string[];
+  readonly followed: FollowedTopic[];
+  /** A line for each topic that is not the source's, and waits for the operator. */
+  readonly stopped: string[];
+}
+
+export const OTHER_RECORDS = "it has records on the standby that the follower cannot account for";
+
+export function markOf(cut: Pick<Cut, "id">, copy: Pick<TopicCopy, "number">): string {
+  return `${cut.id}-${copy.number}`;
+}
+
+export function markIn({ configs }: FoundTopic): string | undefined {
+  return configs[STANDBY_CONFIG] || undefined;
+}
+
+export function planTopics(cut: Cut, standby: ReadonlyMap<string, FoundTopic>): TopicsPlan {
+  const plan: TopicsPlan = { deletions: [], followed: [], stopped: [] };
+  for (const [name, copies] of grouped(cut.topics, (copy) => copy.name)) {
+    const found = standby.get(name);
+    const current = copies.find(({ retiredMs }) => retiredMs === undefined);
+    const held = found && copies.find((copy) => markOf(cut, copy) === markIn(found));
+    const stop = (reason: string): void => void plan.stopped.push(stoppedLine(name, reason));
+
+    if (held !== undefined && held !== current) {
+      const reason = reasonToKeep(held, copies[copies.indexOf(held) + 1]);
+      if (reason === undefined) {
+        plan.deletions.push(name);
+        if (current !== undefined) plan.followed.push({ copy: current, found: undefined });
+      } else {
+        stop(reason);
+        if (held.prunedMs === undefined) plan.followed.push({ copy: held, found });
+      }
+    } else if (current !== undefined) {
+      const isOwn = found !== undefined && held === undefined && found.isEmpty !== true;
+      if (isOwn) stop(OTHER_RECORDS);
+      else if ((found?.partitions ?? 0) > current.partitions.length) stop("it has more partitions on the standby");
+      else plan.followed.push({ copy: current, found });
+    }
+  }
+  return plan;
+}
+
+export function stoppedLine(topic: string, reason: string): string {
+  return `Topic ${topic} has stopped following, because ${reason}. To get what the source has now, delete the topic on the standby.`;
+}
+
+/** Undefined if the source has provably deleted the retired copy's topic, and the directory still has its records. */
+function reasonToKeep(retired: TopicCopy, successor: TopicCopy | undefined): string | undefined {
+  if (successor !== undefined && !wasRecreated(retired, successor))
+    return "the source has lost records that the standby has, or was not seen to delete them";
+  return retired.prunedMs === undefined ? undefined : "the source has deleted it, and the directory no longer has it";
+}
+
+function wasRecreated(retired: TopicCopy, successor: TopicCopy): boolean {
+  const hasIds = retired.topicId !== null && successor.topicId !== null;
+  // A run that finds the topic absent releases its copy.
+  if (!hasIds) return retired.released === true;
+  // A recovery also gives a topic a new ID.
+  const wasRecovered = !hasReliableConfigs(successor);
+  return retired.topicId !== successor.topicId && !wasRecovered;
+}

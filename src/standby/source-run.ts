@@ -1,0 +1,13 @@
+import { backUp, type BackupResult } from "../backup/save/backup.ts";
+import type { Upkeep } from "../backup/save/store.ts";
+import type { TransferOptions } from "../backup/transfer.ts";
+import { requireSource, type Source } from "./site.ts";
+
+export type RunOptions = Omit<TransferOptions, "topics" | "zookeeper"> &
+  Pick<Upkeep, "keepMs"> & { readonly wholeTransactions?: boolean };
+
+/** Adds what is new at the source to the directory. */
+export async function backUpSource(source: Source, clusterId: string, options: RunOptions): Promise<BackupResult> {
+  await requireSource(source, clusterId);
+  return backUp(source.admin, { ...options, zookeeper: source.zookeeper, mayLackRights: true });
+}
