@@ -188,6 +188,7 @@ export const SUITES = [
       "git",
       "curl",
       "jq",
+      "nginx",
       "fonts-wqy-microhei",
       "e2fsprogs",
       "btrfs-progs",
@@ -306,6 +307,7 @@ export const SUITES = [
     packages: [
       ...CONTAINER_PACKAGES,
       ..."e2fsprogs btrfs-progs python3-venv jq".split(" "),
+      "nginx",
       ..."buildah podman-compose golang-github-containernetworking-plugin-dnsname".split(" "),
     ],
     conda: CONTAINER_TOOLS,

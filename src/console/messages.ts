@@ -20,6 +20,7 @@ export interface ConsoleSettings {
   readonly registry?: RegistryAddress | undefined;
   readonly readOnly: boolean;
   readonly allowedHosts: readonly string[];
+  readonly basePath: string;
   readonly token: string | undefined;
 }
 

@@ -1,8 +1,10 @@
 import { Hono } from "hono";
 import { bodyLimit } from "hono/body-limit";
+import { getPath } from "hono/utils/url";
 import { z } from "zod";
 import { toError } from "../../lib/error.ts";
-import { assetResponse, type Assets } from "./assets.ts";
+import { withoutBasePath } from "../base-path.ts";
+import { assetResponse, assetsAt, type Assets } from "./assets.ts";
 import type { ConsoleContext } from "./context.ts";
 import { describeError, HttpError } from "./errors.ts";
 import { checkHost, checkOrigin, securityHeaders } from "./guards.ts";
@@ -16,6 +18,7 @@ export interface AppOptions {
   readonly assets?: Assets;
   /** Host names besides localhost by which the console may be reached. */
   readonly allowedHosts?: readonly string[];
+  readonly basePath?: string;
   readonly token?: string | undefined;
 }
 
@@ -25,21 +28,22 @@ export const BODY_BYTES_MAX = 4 * 1024 * 1024;
 const readTicketInput = inputReader(z.object({ url: z.string().startsWith("/api/") }));
 
 export function createApp(context: ConsoleContext, options: AppOptions): Hono {
-  const { routes, assets = new Map(), allowedHosts = [], token } = options;
+  const { routes, allowedHosts = [], basePath = "", token } = options;
+  const assets = assetsAt(basePath, options.assets ?? new Map());
   const failure = (thrown: unknown, signal: AbortSignal): ReturnType<typeof describeError> => {
     const described = describeError(thrown);
     if (described.status === 500 && !signal.aborted)
       context.host.log.error("Console request failed", { error: toError(thrown) });
     return described;
   };
-  const app = new Hono();
+  const app = new Hono({ getPath: (request) => withoutBasePath(basePath, getPath(request)) });
   app.onError((error, c) => {
     const { status, body } = failure(error, c.req.raw.signal);
     return Response.json(body, { status });
   });
   app.use(securityHeaders, checkHost(allowedHosts));
   app.use("/api/*", checkOrigin);
-  const sessions = new Sessions(token, context.host.clock);
+  const sessions = new Sessions(token, context.host.clock, basePath);
   app.use("/api/*", sessions.guard);
   app.use("/api/*", bodyLimit({ maxSize: BODY_BYTES_MAX, onError: tooLarge }));
 

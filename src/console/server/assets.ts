@@ -16,6 +16,14 @@ export function readAssets(directory: string): Assets {
   return new Map(readdirSync(directory).map((name) => [name, readFileSync(join(directory, name))]));
 }
 
+/** Makes the page load its files from below the base path. */
+export function assetsAt(basePath: string, assets: Assets): Assets {
+  const page = assets.get("index.html");
+  if (page === undefined) return assets;
+  const text = new TextDecoder().decode(page).replaceAll('"/assets/', `"${basePath}/assets/`);
+  return new Map(assets).set("index.html", Buffer.from(text));
+}
+
 export function assetResponse(assets: Assets, name: string): Response | undefined {
   const body = assets.get(name);
   if (body === undefined) return undefined;

@@ -37,5 +37,9 @@ export const checkOrigin: MiddlewareHandler = (c, next) => {
   const [origin, site, host] = ["origin", "sec-fetch-site", "host"].map((name) => c.req.header(name)?.toLowerCase());
   const isOwn = origin === undefined || origin === `http://${host}` || origin === `https://${host}`;
   if (isOwn && (site === undefined || site === "same-origin" || site === "none")) return next();
-  throw new HttpError(403, "ERR_ORIGIN", "the console takes no requests from other sites' pages");
+  throw new HttpError(
+    403,
+    "ERR_ORIGIN",
+    "the console takes no requests from other sites' pages. A proxy must pass the Host header on unchanged, with its port",
+  );
 };

@@ -1,6 +1,7 @@
 import { createHash, createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import type { Context, HonoRequest, MiddlewareHandler } from "hono";
 import type { Clock } from "../../host/clock.ts";
+import { withoutBasePath } from "../base-path.ts";
 import { HttpError } from "./errors.ts";
 
 export const SESSION_MS = 12 * 3_600_000;
@@ -20,11 +21,13 @@ export class Sessions {
   readonly #key = randomBytes(32);
   readonly #token: string | undefined;
   readonly #clock: Clock;
+  readonly #basePath: string;
 
   /** Without a token, everyone is admitted. */
-  constructor(token: string | undefined, clock: Clock) {
+  constructor(token: string | undefined, clock: Clock, basePath = "") {
     this.#token = token;
     this.#clock = clock;
+    this.#basePath = basePath;
   }
 
   readonly guard: MiddlewareHandler = (c, next) => {
@@ -34,7 +37,8 @@ export class Sessions {
 
   /** Throws ERR_TOKEN. */
   check({ req }: Context): void {
-    const hasTicket = req.method === "GET" && this.#isValid(req.query(TICKET_PARAMETER), req, addressOf(req.url));
+    const address = addressOf(req.url, this.#basePath);
+    const hasTicket = req.method === "GET" && this.#isValid(req.query(TICKET_PARAMETER), req, address);
     if (!this.#hasToken(req) && !this.#isValid(req.header(SESSION_HEADER), req, "session") && !hasTicket) refuse();
   }
 
@@ -47,7 +51,7 @@ export class Sessions {
 
   /** Adds a ticket to a path with its query. */
   ticketed({ req }: Context, url: string): string {
-    const address = addressOf(url);
+    const address = addressOf(url, this.#basePath);
     return `${address}&${TICKET_PARAMETER}=${this.#sign(this.#clock.wallMs() + TICKET_MS, req, address)}`;
   }
 
@@ -69,11 +73,11 @@ export class Sessions {
   }
 }
 
-/** The path and the query, without a ticket. */
-function addressOf(url: string): string {
+/** The path and the query, without the base path and a ticket. */
+function addressOf(url: string, basePath: string): string {
   const { pathname, searchParams } = new URL(url, "http://console");
   searchParams.delete(TICKET_PARAMETER);
-  return `${pathname}?${searchParams.toString()}`;
+  return `${withoutBasePath(basePath, pathname)}?${searchParams.toString()}`;
 }
 
 function refuse(): never {

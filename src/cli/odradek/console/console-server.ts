@@ -18,6 +18,7 @@ export interface ConsoleServerOptions extends SecurityOptions, Controls {
   readonly host: string | undefined;
   readonly port: number | undefined;
   readonly allowHost: readonly string[] | undefined;
+  readonly basePath?: string | undefined;
   readonly readOnly: boolean | undefined;
   /** Names the file for a generated token. It is called only if one is needed. */
   readonly tokenFile: () => string;
@@ -36,7 +37,7 @@ const TOKEN = /^[\x21-\x7e]{16,256}$/;
 
 /** Listens on `port`, or else on the first free port from 8080. Off loopback, or with credentials, requests need a token. */
 export async function serveConsole(options: ConsoleServerOptions): Promise<ConsoleServer> {
-  const { host = "localhost", port, allowHost = [] } = options;
+  const { host = "localhost", port, allowHost = [], basePath = "" } = options;
   const given = process.env["ODRADEK_CONSOLE_TOKEN"] || undefined;
   if (given !== undefined && !TOKEN.test(given))
     throw new UsageError("ODRADEK_CONSOLE_TOKEN must be 16 to 256 ASCII characters without spaces");
@@ -61,6 +62,7 @@ export async function serveConsole(options: ConsoleServerOptions): Promise<Conso
       credentials: security?.settings,
       readOnly: options.readOnly === true,
       allowedHosts: [name, ...allowHost],
+      basePath,
       token,
     },
   });
@@ -81,7 +83,7 @@ export async function serveConsole(options: ConsoleServerOptions): Promise<Conso
     await close();
     throw error;
   }
-  return { url: `http://${formatAddress({ host: name, port: listener.port })}`, tokenFile, close };
+  return { url: `http://${formatAddress({ host: name, port: listener.port })}${basePath}`, tokenFile, close };
 }
 
 export function consoleLine(url: string, tokenFile: string | undefined): string {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { InvalidArgumentError, type Command } from "commander";
 import type { ClusterTarget } from "../../../admin/health/target.ts";
+import { BASE_PATH_LENGTH_MAX, parseBasePath } from "../../../console/base-path.ts";
 import { formatAddress } from "../../../lib/network/address.ts";
 import { errorCode, isOperational, OperationalError, toError, UsageError } from "../../../lib/error.ts";
 import type { RegistryAddress } from "../../../schemas/client.ts";
@@ -25,6 +26,7 @@ interface ConsoleOptions extends SubjectOptions, Pick<RegistryOptions, "registry
   readonly host?: string;
   readonly port?: number;
   readonly allowHost?: readonly string[];
+  readonly basePath?: string;
   readonly readOnly?: boolean;
   readonly json?: boolean;
 }
@@ -39,7 +41,20 @@ export function addConsoleOptions(command: Command, prefix: "" | "console-"): Co
     )
     .option(`--${prefix}host <host>`, "the console's address; off loopback it needs a token (default: localhost)")
     .option(`--${prefix}allow-host <name>`, "another host name by which the console is reached; repeatable", collect)
+    .option(
+      `--${prefix}base-path <path>`,
+      "the URL prefix at which a proxy shows the console, such as /kafka",
+      basePath,
+    )
     .option(`--${prefix}read-only`, "refuse every change from the console");
+}
+
+function basePath(text: string): string {
+  const path = parseBasePath(text);
+  if (path !== undefined) return path;
+  throw new InvalidArgumentError(
+    `expected a path such as /kafka, of up to ${BASE_PATH_LENGTH_MAX} ASCII letters, digits and "/._-", and outside /api and /assets.`,
+  );
 }
 
 export function port(text: string): number {
@@ -87,6 +102,7 @@ async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<
     host: options.host,
     port: options.port,
     allowHost: options.allowHost,
+    basePath: options.basePath,
     readOnly: options.readOnly,
     tokenFile: () => join(tmpdir(), `odradek-console-${randomUUID()}.token`),
     warn: io.err,

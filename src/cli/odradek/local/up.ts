@@ -49,6 +49,7 @@ export interface UpOptions extends UpRegistryOptions {
   readonly consolePort?: number;
   readonly consoleHost?: string;
   readonly consoleAllowHost?: readonly string[];
+  readonly consoleBasePath?: string;
   readonly consoleReadOnly?: boolean;
   readonly detach?: boolean;
   readonly json?: boolean;
@@ -238,6 +239,7 @@ async function openConsole(
       host: options.consoleHost,
       port: options.consolePort,
       allowHost: options.consoleAllowHost,
+      basePath: options.consoleBasePath,
       readOnly: options.consoleReadOnly,
       tokenFile: () => absolutePath(directory, "console.token"),
       warn: io.err,

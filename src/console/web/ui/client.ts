@@ -1,5 +1,6 @@
 import type { routes } from "../../routes/index.ts";
 import type { ErrorBody, FieldProblems } from "../../server/errors.ts";
+import { BASE_PATH } from "./base-path.ts";
 import { withStorage } from "./storage.ts";
 
 type Api = typeof routes;
@@ -37,13 +38,13 @@ function requestOf(key: string, input: unknown): { method: string; url: string; 
 }
 
 /** The origin's storage shares the session with other tabs. Where it is blocked, the session lasts until a reload. */
-const SESSION_KEY = "odradek.session";
+const SESSION_KEY = `odradek.session${BASE_PATH}`;
 let unstoredSession = "";
 
 async function send(key: string, input: unknown, signal?: AbortSignal, headers = {}): Promise<Response> {
   const { url, ...request } = requestOf(key, input);
   const session = unstoredSession || (withStorage((storage) => storage.getItem(SESSION_KEY)) ?? "");
-  const response = await fetch(url, {
+  const response = await fetch(BASE_PATH + url, {
     ...request,
     headers: { "content-type": "application/json", "odradek-session": session, ...headers },
     signal: signal ?? null,
@@ -78,7 +79,7 @@ export async function signIn(token: string): Promise<void> {
 
 /** An address of the API that works for a minute without the session's header. */
 export async function withTicket(url: string): Promise<string> {
-  return ((await (await send("POST /ticket", { url })).json()) as { url: string }).url;
+  return BASE_PATH + ((await (await send("POST /ticket", { url })).json()) as { url: string }).url;
 }
 
 export function downloadUrl<Key extends KeyOf<"download">>(key: Key, input: InputOf<Key>): string {

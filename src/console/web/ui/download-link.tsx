@@ -1,4 +1,5 @@
 import type { MouseEvent, ReactNode } from "react";
+import { BASE_PATH } from "./base-path.ts";
 import { downloadUrl, withTicket, type InputOf, type KeyOf } from "./client.ts";
 import { toast } from "./toast.tsx";
 
@@ -20,5 +21,5 @@ export function DownloadLink<Key extends KeyOf<"download">>({
     event.preventDefault();
     withTicket(url).then((href) => Object.assign(document.createElement("a"), { href, download: "" }).click(), toast);
   };
-  return <a {...rest} download href={url} onClick={start} />;
+  return <a {...rest} download href={BASE_PATH + url} onClick={start} />;
 }

@@ -1,5 +1,4 @@
 export { Link, useParams } from "wouter";
-export { navigate } from "wouter/use-browser-location";
 export { Chart } from "./chart.tsx";
 export { api, ApiError, type InputOf, type OutputOf } from "./client.ts";
 export * from "./controls.tsx";

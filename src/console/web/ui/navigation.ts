@@ -1,6 +1,7 @@
 import type { LucideIcon } from "lucide-react";
 import type { ComponentType } from "react";
-import { navigate, useSearch } from "wouter/use-browser-location";
+import { navigate as setLocation, useSearch } from "wouter/use-browser-location";
+import { BASE_PATH } from "./base-path.ts";
 import type { usePageNames } from "./messages.ts";
 
 export interface PageEntry {
@@ -39,9 +40,13 @@ export const links = {
   quotas: (user: string): string => withQuery("/quotas", { user }),
 };
 
+export function navigate(path: string, { replace = false } = {}): void {
+  setLocation(BASE_PATH + path, { replace });
+}
+
 /** Changes some parameters of the page's address. Undefined removes one. */
 export function setParams(query: Query, { push = false } = {}): void {
-  navigate(withQuery(location.pathname, query, location.search), { replace: !push });
+  setLocation(withQuery(location.pathname, query, location.search), { replace: !push });
 }
 
 /** Like useState, but kept in the page's address, so that a link shows the same view. */
