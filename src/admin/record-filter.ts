@@ -1,6 +1,7 @@
 import { isNumber, LosslessNumber, parse } from "lossless-json";
 import type { ConsumedRecord } from "../kafka/client/fetch/fetched-batches.ts";
 import { toError, UsageError } from "../lib/error.ts";
+import { isFoundInEitherForm } from "../lib/text/json-escapes.ts";
 import { compareDecimals, parseDecimal, type Decimal } from "../schemas/decimal.ts";
 import { digitsOf, isObject, own, parseJson, printJson, type Json } from "../schemas/exact-json.ts";
 import { chosenText, namesSchema, type Decoder } from "../schemas/record-decoder.ts";
@@ -242,7 +243,7 @@ function equals(found: Found, filter: RecordFilter): boolean {
 }
 
 function contains(found: Found, { text }: RecordFilter): boolean {
-  return found !== null && textOf(found).includes(text);
+  return found !== null && isFoundInEitherForm(textOf(found), (form) => form.includes(text));
 }
 
 /** NaN unless both are numbers or both are times. Digits in a string count as a number. */

@@ -1,9 +1,11 @@
+import { isUtf8 } from "node:buffer";
 import { frameworkOriginOf } from "../../admin/dead-letters/frameworks.ts";
 import { originOf } from "../../admin/dead-letters/origin.ts";
 import type { ConsumedRecord } from "../../kafka/client/consumer/consumer.ts";
+import { unescapedJson } from "../../lib/text/json-escapes.ts";
 import { printable } from "../../lib/text/printable.ts";
 import { PARTS, type Part } from "../../schemas/format-names.ts";
-import { chosenText, type Decoder } from "../../schemas/record-decoder.ts";
+import { chosenText, isPlainText, type Decoder } from "../../schemas/record-decoder.ts";
 import { withDates } from "../../schemas/times.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat } from "../print/records.ts";
 import { jsonLine, jsonPart } from "./record-json.ts";
@@ -18,6 +20,7 @@ export interface OutputOptions {
   readonly separator: string;
   readonly json?: boolean;
   readonly readable?: boolean;
+  readonly unescape?: boolean;
   readonly template?: string;
 }
 
@@ -27,19 +30,26 @@ export function printedParts({ print, json = false, template }: OutputOptions): 
   return template === undefined ? PARTS.filter((part) => json || print.includes(part)) : parseTemplate(template).parts;
 }
 
-export function formatter(
-  { print, separator, json = false, readable = false, template }: OutputOptions,
-  results: Results | undefined,
-): (record: ConsumedRecord) => Buffer {
+type Formatter = (record: ConsumedRecord) => Buffer;
+
+export function formatter(options: OutputOptions, results: Results | undefined): Formatter {
+  const { json = false, readable = false, unescape = false } = options;
   const decoder = readable ? results && readableResults(results) : results;
-  if (json) return (record) => jsonLine(record, decoder);
-  const show = (bytes: Buffer): Buffer => {
-    const decoded = decoder?.get(bytes);
-    if (decoded === undefined) return bytes;
-    const text = chosenText(bytes, decoded);
-    if (text !== undefined) return text;
-    return Buffer.from("json" in decoded ? printable(decoded.text ?? decoded.json) : jsonPart(bytes, decoder));
-  };
+  if (json) return (record) => (unescape ? unescapedJsonLine : jsonLine)(record, decoder);
+  if (!unescape) return textFormatter(options, (bytes) => decodedText(bytes, decoder));
+  const format = textFormatter(options, (bytes) => unescaped(decodedText(bytes, decoder)));
+  return (record) => format(withUnescapedHeaders(record));
+}
+
+function decodedText(bytes: Buffer, decoder: Results | undefined): Buffer {
+  const decoded = decoder?.get(bytes);
+  if (decoded === undefined) return bytes;
+  const text = chosenText(bytes, decoded);
+  if (text !== undefined) return text;
+  return Buffer.from("json" in decoded ? printable(decoded.text ?? decoded.json) : jsonPart(bytes, decoder));
+}
+
+function textFormatter({ print, separator, template }: OutputOptions, show: (bytes: Buffer) => Buffer): Formatter {
   if (template !== undefined) {
     const parsed = parseTemplate(template);
     return (record) => parsed.format(record, show);
@@ -67,4 +77,23 @@ function readableResults(results: Results): Results {
       return decoded && "json" in decoded ? { ...decoded, json: withDates(decoded) ?? decoded.json } : decoded;
     },
   };
+}
+
+function unescaped(bytes: Buffer): Buffer {
+  return bytes.includes("\\") && isUtf8(bytes) ? Buffer.from(unescapedJson(bytes.toString())) : bytes;
+}
+
+function withUnescapedHeaders(record: ConsumedRecord): ConsumedRecord {
+  return { ...record, headers: record.headers.map(({ key, value }) => ({ key, value: value && unescaped(value) })) };
+}
+
+/** Plain data becomes a string in the line, so it is unescaped first. Decoded data is a part of the line's own JSON. */
+function unescapedJsonLine(record: ConsumedRecord, decoder: Results | undefined): Buffer {
+  const prepared = (bytes: Buffer | null): Buffer | null => {
+    const decoded = decoder?.get(bytes);
+    const isPlain = decoded === undefined || isPlainText(decoded);
+    return bytes !== null && isPlain ? unescaped(bytes) : bytes;
+  };
+  const parts = { key: prepared(record.key), value: prepared(record.value) };
+  return unescaped(jsonLine({ ...withUnescapedHeaders(record), ...parts }, decoder));
 }

@@ -1,5 +1,6 @@
 import { applyFilters, type RecordFilter } from "../../admin/record-filter.ts";
 import type { ConsumedRecord } from "../../kafka/client/fetch/fetched-batches.ts";
+import { isFoundInEitherForm } from "../../lib/text/json-escapes.ts";
 import type { Decoder } from "../../schemas/record-decoder.ts";
 import { withDates } from "../../schemas/times.ts";
 
@@ -46,17 +47,18 @@ export function matcherOf({ filter = { text: "", field: "any" }, where = [], dec
 function textMatcher({ text, field }: TextFilter, decoder: Decoder | undefined): RecordMatcher["matches"] {
   if (text === "") return () => true;
   const pattern = new RegExp(text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&"), "iu");
+  const isIn = (data: string, prefix = ""): boolean => isFoundInEitherForm(data, (form) => pattern.test(prefix + form));
   const has = (bytes: Buffer | null): boolean => {
     if (bytes === null) return false;
     const decoded = decoder?.get(bytes);
-    if (decoded === undefined || "problem" in decoded) return pattern.test(bytes.toString());
-    return pattern.test(decoded.text ?? decoded.json) || pattern.test(withDates(decoded) ?? "");
+    if (decoded === undefined || "problem" in decoded) return isIn(bytes.toString());
+    return isIn(decoded.text ?? decoded.json) || pattern.test(withDates(decoded) ?? "");
   };
   const places = field === "any" ? (["key", "value", "header"] as const) : [field];
   return (record) =>
     places.some((place) =>
       place === "header"
-        ? record.headers.some(({ key, value }) => pattern.test(`${key}=${value?.toString() ?? ""}`))
+        ? record.headers.some(({ key, value }) => isIn(value?.toString() ?? "", `${key}=`))
         : has(record[place]),
     );
 }

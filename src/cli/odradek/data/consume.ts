@@ -331,6 +331,7 @@ export function addConsume(program: Command, directory: string, run: (command: T
     .option("--print <fields>", `comma-separated fields to print: ${FIELDS.join(",")}`, fields, ["value"] as Field[])
     .option("--separator <text>", "separator between printed fields", "\t")
     .option("--readable", "print Avro's dates, timestamps and UUIDs as text, as the console does")
+    .option("--unescape", "print JSON's escapes, such as \\u738b, as their characters")
     .option("--json", "print one JSON object per record, which produce --json can read")
     .addOption(
       new Option("-f, --template <text>", "print each record like this, as in '%k: %s\\n' (see below)").conflicts([

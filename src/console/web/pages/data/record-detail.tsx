@@ -1,4 +1,5 @@
 import { useMemo, useState, type ReactNode } from "react";
+import { unescapedJson } from "../../../../lib/text/json-escapes.ts";
 import type { FormatNames } from "../../../views/chosen-formats.ts";
 import type { HeaderView, Payload } from "../../../views/record-formats.ts";
 import {
@@ -120,7 +121,7 @@ function HeaderValue({ name, value, number }: HeaderView): ReactNode {
   if (!hasLines) return <Inline payload={value} />;
   return (
     <pre className="data-payload" tabIndex={0} role="group" aria-label={visible(name)}>
-      {textOf(value)}
+      {unescapedJson(textOf(value))}
       {value.truncated && "…"}
     </pre>
   );
@@ -162,7 +163,7 @@ function PayloadView({
   const problem = useDecodingProblem(payload);
   const readable = payload && (contentOf(payload)?.shown ?? payload);
   const tokens = useMemo(
-    () => (readable?.encoding === "utf8" && !readable.truncated ? jsonTokens(readable.data) : undefined),
+    () => (readable?.encoding === "utf8" && !readable.truncated ? jsonTokens(unescapedJson(readable.data)) : undefined),
     [readable],
   );
   const [view, setView] = useState(
@@ -179,7 +180,8 @@ function PayloadView({
   const shown = view === "hex" ? payload : (readable ?? payload);
   const content = (): ReactNode => {
     if (view === "hex") return hexDump(bytesOf(payload));
-    if (view === "text" || tokens === undefined) return textOf(shown);
+    if (view === "text") return textOf(shown);
+    if (tokens === undefined) return unescapedJson(textOf(shown));
     if (tokens.length > COLOURED_TOKENS_MAX) return tokens.map(({ text }) => text).join("");
     return tokens.map(({ kind, text }, index) => (
       <span key={index} className={`data-json-${kind}`}>

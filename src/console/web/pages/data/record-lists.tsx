@@ -1,5 +1,6 @@
 import { useInfiniteQuery } from "@tanstack/react-query";
 import { useEffect, useState, type ReactNode } from "react";
+import { unescapedJson } from "../../../../lib/text/json-escapes.ts";
 import type { Payload, RecordView } from "../../../views/record-formats.ts";
 import type { OffsetRange, PartitionProblem } from "../../../../admin/record-scan.ts";
 import type { FormatNames } from "../../../views/chosen-formats.ts";
@@ -308,7 +309,7 @@ export function Inline({ payload }: { readonly payload: Payload | null }): React
         ? hexOf(bytesOf(payload))
         : textOf(payload).trim() === ""
           ? visible(JSON.stringify(payload.data))
-          : textOf(payload)}
+          : unescapedJson(textOf(payload))}
       {payload.truncated && "…"}
     </span>
   );
