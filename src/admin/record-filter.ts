@@ -1,30 +1,35 @@
-import { isNumber, LosslessNumber, parse } from "lossless-json";
+import { isNumber, LosslessNumber } from "lossless-json";
 import type { ConsumedRecord } from "../kafka/client/fetch/fetched-batches.ts";
 import { toError, UsageError } from "../lib/error.ts";
 import { isFoundInEitherForm } from "../lib/text/json-escapes.ts";
 import { compareDecimals, parseDecimal, type Decimal } from "../schemas/decimal.ts";
-import { digitsOf, isObject, own, parseJson, printJson, type Json } from "../schemas/exact-json.ts";
+import { digitsOf, printJson, type Json } from "../schemas/exact-json.ts";
 import { chosenText, namesSchema, type Decoder } from "../schemas/record-decoder.ts";
 import { asDate, exactTime } from "../schemas/times.ts";
 import type { DecodeNotes } from "../schemas/types.ts";
 import { asUuid, isUuid } from "../schemas/uuid.ts";
 import { binaryNumberIn } from "./dead-letters/frameworks.ts";
+import {
+  fieldAt,
+  parseDocument,
+  parseTarget,
+  pathsIn,
+  unquote,
+  type DataTarget,
+  type Fail,
+  type Path,
+  type Target,
+} from "./field-paths.ts";
 
 /** Conditions on records, such as `value.items[0].price>=10`. The manual has the rules: reference/records.md#filters. */
 
 const FILTERS_MAX = 20;
 const FILTER_LENGTH_MAX = 1000;
+const FILTER_EXAMPLES = { field: "value.status=paid", header: "header.source=web" };
 
 /** Each operator comes before its own prefix. */
 const OPERATORS = ["==", "!=", "!~", "<=", ">=", "=", "~", "<", ">"] as const;
 type Operator = (typeof OPERATORS)[number];
-
-interface DataTarget {
-  readonly part: "key" | "value";
-  readonly path: readonly (string | number)[];
-}
-
-type Target = DataTarget | { readonly part: "header"; readonly name: string };
 
 export interface RecordFilter {
   readonly target: Target;
@@ -38,11 +43,6 @@ export interface RecordFilter {
   readonly isNull: boolean;
 }
 
-type Fail = (problem: string) => UsageError;
-
-const PART = /^(?:key|value|header)(?![\w-])/;
-/** `.name`, `."any name"` or `[index]`. */
-const STEP = /^(?:\.([^\s."[\]=!~<>]+)|\.("(?:[^"\\]|\\.)*")|\[(\d{1,9})\])/;
 /** As in `1 && value.b=2`, which other tools accept. */
 const SECOND_CONDITION = /^[^"]*(?:&&|\|\||\sand\s|\sor\s)\s*(?:key|value|header)\b\S*\s*[=!~<>]/i;
 
@@ -56,7 +56,7 @@ function parseFilter(source: string): RecordFilter {
   if (source.length > FILTER_LENGTH_MAX)
     throw new UsageError(`a filter is too long: it may have at most ${FILTER_LENGTH_MAX} characters`);
   const fail: Fail = (problem) => new UsageError(`invalid filter '${source}': ${problem}`);
-  const { target, rest } = parseTarget(source.trim(), fail);
+  const { target, rest } = parseTarget(source.trim(), fail, FILTER_EXAMPLES);
   const operator = OPERATORS.find((one) => rest.startsWith(one));
   if (operator === undefined) {
     const place = rest === "" ? "at its end" : `at '${rest}'`;
@@ -77,27 +77,6 @@ function parseFilter(source: string): RecordFilter {
   if (isOrdering && (number ?? time) === undefined)
     throw fail(`expected a number after ${operator}, or a time such as 2026-11-22T14:05Z`);
   return { target, operator, text, number, time, isNull: operand === "null" };
-}
-
-function parseTarget(source: string, fail: Fail): { target: Target; rest: string } {
-  const part = PART.exec(source)?.[0];
-  if (part === undefined) throw fail("start it with key, value or header, as in value.status=paid");
-  const path: (string | number)[] = [];
-  let rest = source.slice(part.length);
-  for (let step = STEP.exec(rest); step !== null; step = STEP.exec(rest)) {
-    const [whole, name, quoted, index] = step;
-    path.push(quoted === undefined ? (name ?? Number(index)) : unquote(quoted, fail));
-    rest = rest.slice(whole.length);
-  }
-  rest = rest.trimStart();
-  if (part === "key" || part === "value") return { target: { part, path }, rest };
-  const isName = path.length > 0 && path.every((step) => typeof step === "string");
-  if (!isName) throw fail("name the header, as in header.source=web");
-  return { target: { part: "header", name: path.join(".") }, rest };
-}
-
-function unquote(quoted: string, fail: Fail): string {
-  return parseJson(quoted, () => fail(`${quoted} is not a valid JSON string`)) as string;
 }
 
 /** What a filter looks at: plain bytes, or a piece of JSON. It is null if it is missing. */
@@ -168,16 +147,10 @@ class RecordJudge {
 
   #applyToJson(filter: RecordFilter, { part, path }: DataTarget, text: string, notes: DecodeNotes = {}): Verdict {
     try {
-      // As in JSON.parse, the last of a repeated key counts.
-      const document = (this.#documents[part] ??= parse(text, null, {
-        onDuplicateKey: ({ newValue }) => newValue,
-      }) as Json);
-      const namesField = path.length > 0 && !Number.isInteger(Number(path[0]));
-      const isInEachValue = notes.framing === "container" && Array.isArray(document) && namesField;
-      const paths = isInEachValue ? document.map((_, index) => [index, ...path]) : [path];
-      const valueAt = (steps: DataTarget["path"]): Json =>
-        comparable(steps.reduce(child, document), notes.logicalTypes?.[["", ...steps].join("/")], filter);
-      return holds(filter, paths.map(valueAt));
+      const document = (this.#documents[part] ??= parseDocument(text));
+      const valueAt = (steps: Path): Json =>
+        comparable(fieldAt(document, steps), notes.logicalTypes?.[["", ...steps].join("/")], filter);
+      return holds(filter, pathsIn(document, path, notes).map(valueAt));
     } catch (error) {
       if (error instanceof RangeError) return { problem: `the ${part} is nested too deeply` };
       return { problem: `the ${part} looks like JSON, but cannot be read: ${toError(error).message.slice(0, 200)}` };
@@ -200,11 +173,6 @@ function isSettledByBytes(filter: RecordFilter, bytes: Buffer): boolean {
 /** Only a filter with an index takes a text such as `[INFO] started` for JSON. */
 function mayHaveField(text: string, { path }: DataTarget): boolean {
   return text.startsWith("[") ? Number.isInteger(Number(path[0])) : text.startsWith("{");
-}
-
-function child(parent: Json, step: string | number): Json {
-  if (Array.isArray(parent)) return parent[Number(step)] ?? null;
-  return isObject(parent) ? (own(parent, String(step)) ?? null) : null;
 }
 
 /** There are several candidates for a repeated header, and for the values of an Avro container. */

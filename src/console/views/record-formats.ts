@@ -75,15 +75,6 @@ export function exactLong(value: Long): number | string {
   return typeof value === "bigint" ? String(value) : value;
 }
 
-export async function recordViews(
-  records: readonly ConsumedRecord[],
-  limits: ViewLimits,
-  decoder: Decoder | undefined,
-): Promise<RecordView[]> {
-  await decoder?.decode(records);
-  return records.map((record) => recordView(record, limits, decoder));
-}
-
 export function recordView(record: ConsumedRecord, limits: ViewLimits, decoder?: Decoder): RecordView {
   const { payloadBytesMax, headersMax } = limits;
   const decodedPayload = (bytes: Buffer | null): Payload | null => {
@@ -123,7 +114,7 @@ function headerView(header: ConsumedRecord["headers"][number], limits: ViewLimit
   };
 }
 
-function textPayload(bytes: Buffer, bytesMax: number): Payload {
+export function textPayload(bytes: Buffer, bytesMax: number): Payload {
   const payload = must(payloadOf(bytes, bytesMax) ?? undefined, "payload");
   return payload.encoding === "utf8" ? payload : { ...payload, isText: true };
 }
@@ -157,7 +148,7 @@ function decodedView(decoded: Decoded, bytesMax: number): Pick<Payload, "schema"
 /** Control characters other than tabs and line breaks mark data as binary, even if it is valid UTF-8. */
 const CONTROL = /[^\P{Cc}\t\n\r]/u;
 
-function payloadOf(bytes: Buffer | null, bytesMax = Infinity): Payload | null {
+export function payloadOf(bytes: Buffer | null, bytesMax = Infinity): Payload | null {
   if (bytes === null) return null;
   const truncated = bytes.length > bytesMax;
   let end = Math.min(bytes.length, bytesMax);

@@ -6,15 +6,8 @@ import { SCHEMA_LIMITS } from "../../../schemas/types.ts";
 import type { ConsoleContext } from "../../server/context.ts";
 import { download, route, stream } from "../../server/route.ts";
 import { encodeParts, rawBytes, topicSchemas } from "../../views/record-encoding.ts";
-import {
-  CSV_HEADER,
-  csvLines,
-  DETAIL,
-  jsonLines,
-  PREVIEW,
-  recordView,
-  recordViews,
-} from "../../views/record-formats.ts";
+import { CSV_HEADER, csvLines, DETAIL, jsonLines, recordView } from "../../views/record-formats.ts";
+import { parseColumns, recordRows } from "../../views/record-rows.ts";
 import {
   allRecords,
   allRecordsInOrder,
@@ -49,6 +42,7 @@ const query = selection.extend({
   from: z.enum(["newest", "oldest", "offset", "time"]).default("newest"),
   at: offset.default(0),
 });
+const columnFields = z.array(z.string()).readonly().optional();
 const place = z.object({ topic: topicName, partition: partitionNumber, offset });
 const range = z.object({ partition: partitionNumber, from: offset, to: offset });
 const data = z
@@ -90,20 +84,23 @@ export const recordRoutes = {
     input: query.extend({
       limit: z.int().min(1).max(1000).default(100),
       rest: z.array(range).max(PARTITIONS_MAX).readonly().optional(),
+      columns: columnFields,
     }),
     handle: async (input, context) => {
       const wanted = queryOf(input, context);
+      const columns = input.columns && parseColumns(input.columns);
       const page = await browseRecords(context.admin, { ...wanted, rest: input.rest });
-      return { ...page, records: await recordViews(page.records, PREVIEW, wanted.decoder) };
+      return { ...page, ...(await recordRows(page.records, columns, wanted.decoder)) };
     },
   }),
   "GET /topics/:topic/records/tail": stream({
     summary: "New records, newest first: up to 250 four times a second. `skipped` counts the offsets left out.",
-    input: selection,
+    input: selection.extend({ columns: columnFields }),
     async *handle(input, context) {
       const wanted = selectionOf(input, context);
+      const columns = input.columns && parseColumns(input.columns);
       for await (const step of tailRecords(context.admin, wanted))
-        yield { ...step, records: await recordViews(step.records, PREVIEW, wanted.decoder) };
+        yield { ...step, ...(await recordRows(step.records, columns, wanted.decoder)) };
     },
   }),
   "GET /topics/:topic/record": route({

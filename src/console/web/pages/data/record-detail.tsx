@@ -20,7 +20,7 @@ import { recordPath, timestampText } from "./parts.tsx";
 import { bytesOf, contentOf, hexDump, isBinary, jsonTokens, textOf, visible } from "./payload.ts";
 import { draftOf, type Draft } from "./produce-draft.ts";
 import { useShareText } from "./protocol-texts.ts";
-import { Inline, useDecodingProblem } from "./record-lists.tsx";
+import { Inline, useDecodingProblem } from "./record-table.tsx";
 import { useText } from "./texts.ts";
 
 interface Place {

@@ -1,0 +1,74 @@
+import { parse } from "lossless-json";
+import type { UsageError } from "../lib/error.ts";
+import { isObject, own, parseJson, type Json } from "../schemas/exact-json.ts";
+import type { DecodeNotes } from "../schemas/types.ts";
+
+/** How filters and the console's columns name a part of a record, such as `value.items[0].price` or `header.source`. */
+
+export type Path = readonly (string | number)[];
+
+export interface DataTarget {
+  readonly part: "key" | "value";
+  readonly path: Path;
+}
+
+export type Target = DataTarget | { readonly part: "header"; readonly name: string };
+
+export type Fail = (problem: string) => UsageError;
+
+const PART = /^(?:key|value|header)(?![\w-])/;
+/** `.name`, `."any name"` or `[index]`. */
+const STEP = /^(?:\.([^\s."[\]=!~<>]+)|\.("(?:[^"\\]|\\.)*")|\[(\d{1,9})\])/;
+
+/** Reads the start of `source`. The examples are for its errors. */
+export function parseTarget(
+  source: string,
+  fail: Fail,
+  examples: { readonly field: string; readonly header: string },
+): { target: Target; rest: string } {
+  const part = PART.exec(source)?.[0];
+  if (part === undefined) throw fail(`start it with key, value or header, as in ${examples.field}`);
+  const path: (string | number)[] = [];
+  let rest = source.slice(part.length);
+  for (let step = STEP.exec(rest); step !== null; step = STEP.exec(rest)) {
+    const [whole, name, quoted, index] = step;
+    path.push(quoted === undefined ? (name ?? Number(index)) : unquote(quoted, fail));
+    rest = rest.slice(whole.length);
+  }
+  rest = rest.trimStart();
+  if (part === "key" || part === "value") return { target: { part, path }, rest };
+  const isName = path.length > 0 && path.every((step) => typeof step === "string");
+  if (!isName) throw fail(`name the header, as in ${examples.header}`);
+  return { target: { part: "header", name: path.join(".") }, rest };
+}
+
+export function unquote(quoted: string, fail: Fail): string {
+  return parseJson(quoted, () => fail(`${quoted} is not a valid JSON string`)) as string;
+}
+
+/** One step of a path, as `parseTarget` reads it. */
+export function stepText(name: string): string {
+  return STEP.exec(`.${name}`)?.[1] === name ? `.${name}` : `.${JSON.stringify(name)}`;
+}
+
+/** As in JSON.parse, the last of a repeated key counts. Throws a RangeError if the JSON is nested too deeply. */
+export function parseDocument(text: string): Json {
+  return parse(text, null, { onDuplicateKey: ({ newValue }) => newValue }) as Json;
+}
+
+/** In an Avro container, a field's name stands for that field of each value. */
+export function pathsIn(document: Json, path: Path, { framing }: DecodeNotes): Path[] {
+  const namesField = path.length > 0 && !Number.isInteger(Number(path[0]));
+  const isInEachValue = framing === "container" && Array.isArray(document) && namesField;
+  return isInEachValue ? document.map((_, index) => [index, ...path]) : [path];
+}
+
+/** Null if it is missing. */
+export function fieldAt(document: Json, path: Path): Json {
+  return path.reduce(child, document);
+}
+
+function child(parent: Json, step: string | number): Json {
+  if (Array.isArray(parent)) return parent[Number(step)] ?? null;
+  return isObject(parent) ? (own(parent, String(step)) ?? null) : null;
+}
