@@ -67,8 +67,8 @@ export interface StateRow {
   readonly strategy: string;
   readonly state: string;
   readonly members: number;
-  /** These three are undefined for a classic group. */
-  readonly type?: "consumer" | "share";
+  /** These three are undefined for a classic group. A group in ZooKeeper has only the type. */
+  readonly type?: "consumer" | "share" | "zookeeper";
   readonly groupEpoch?: number;
   readonly assignmentEpoch?: number;
 }

@@ -1,7 +1,7 @@
 import { readBackupRecord, reportBackups, reportRestore, type BackupReport } from "../kafka/znodes/backup.ts";
+import { inCluster } from "../kafka/znodes/in-cluster.ts";
 import type { Step } from "../kafka/znodes/requests.ts";
 import { isOperational, toError } from "../lib/error.ts";
-import { inCluster } from "./cluster-reads.ts";
 import type { Transfer, ZooKeeperAccess } from "./transfer.ts";
 
 interface AgeReportOptions {

@@ -11,10 +11,7 @@ import {
   batchProducerId,
   wholeBatchSize,
 } from "../kafka/records/batch.ts";
-import { findClusterId } from "../kafka/znodes/operations.ts";
-import type { Step } from "../kafka/znodes/requests.ts";
 import { must } from "../lib/assert.ts";
-import { OperationalError } from "../lib/error.ts";
 import { fetchShared } from "./shared-fetches.ts";
 import type { Transfer } from "./transfer.ts";
 
@@ -149,16 +146,7 @@ export function valuesFrom(entries: readonly ConfigValue[], source?: ConfigValue
   return Object.fromEntries(wanted.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])));
 }
 
-/** Runs `step` only if the ensemble is that of the brokers. */
-export function* inCluster<T>(clusterId: string | null, step: Step<T>): Step<T> {
-  const found = yield* findClusterId();
-  if (found === clusterId) return yield* step;
-  throw new OperationalError(
-    "ERR_ZOOKEEPER",
-    `ZooKeeper holds ${found === undefined ? "no cluster" : `cluster ${found}`}, but the brokers are of cluster ` +
-      `${clusterId}. Check --zookeeper and its chroot`,
-  );
-}
+export { inCluster } from "../kafka/znodes/in-cluster.ts";
 
 export interface Located<Target> {
   readonly target: Target;

@@ -1,6 +1,6 @@
 import type { Admin } from "../admin/admin.ts";
-import { inCluster } from "../backup/cluster-reads.ts";
 import type { ZooKeeperAccess } from "../backup/transfer.ts";
+import { inCluster } from "../kafka/znodes/in-cluster.ts";
 import { readStandbyRecord, type StandbyRecord } from "../kafka/znodes/standby.ts";
 import { OperationalError, settled } from "../lib/error.ts";
 

@@ -1,7 +1,7 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import { AgeReport } from "../../backup/age-report.ts";
-import { inCluster } from "../../backup/cluster-reads.ts";
 import { stopExpectingBackups } from "../../kafka/znodes/backup.ts";
+import { inCluster } from "../../kafka/znodes/in-cluster.ts";
 import { UsageError } from "../../lib/error.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";

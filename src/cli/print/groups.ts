@@ -34,7 +34,10 @@ export function groupStates(rows: readonly { readonly group: string; readonly st
   );
 }
 
-export function groupTypes(rows: readonly ListedGroup[], { withState }: { readonly withState: boolean }): Formatted {
+export function groupTypes(
+  rows: readonly Pick<ListedGroup, "groupId" | "type" | "state">[],
+  { withState }: { readonly withState: boolean },
+): Formatted {
   return text(
     tableLines(
       [grows("GROUP", 15), ...(withState ? [fixed("TYPE", 15), fixed("STATE", 0)] : [fixed("TYPE", 0)])],
@@ -44,6 +47,7 @@ export function groupTypes(rows: readonly ListedGroup[], { withState }: { readon
 }
 
 function typeName(type: string): string {
+  if (type === "zookeeper") return "ZooKeeper";
   return type.charAt(0).toUpperCase() + type.slice(1);
 }
 
@@ -100,13 +104,14 @@ function assignmentText(partitions: readonly TopicPartition[]): string {
 /** The state table of one group. As in Apache's tool, the first column is sized by the second column's value. */
 export function groupState(row: StateRow): Formatted {
   const { group, coordinator, strategy, state, members, type } = row;
-  const epochs = type === undefined ? [] : [typeName(type), String(row.groupEpoch), String(row.assignmentEpoch)];
+  const lacksEpochs = type === undefined || type === "zookeeper";
+  const epochs = lacksEpochs ? [] : [typeName(type), String(row.groupEpoch), String(row.assignmentEpoch)];
   const columns = [
     fixed("GROUP", Math.max(25, coordinator.length)),
     fixed("COORDINATOR (ID)", 25),
     fixed("ASSIGNMENT-STRATEGY", 20),
     fixed("STATE", 15),
-    ...(type === undefined ? [] : [fixed("TYPE", 10), fixed("GROUP-EPOCH", 15), fixed("TARGET-ASSIGNMENT-EPOCH", 25)]),
+    ...(lacksEpochs ? [] : [fixed("TYPE", 10), fixed("GROUP-EPOCH", 15), fixed("TARGET-ASSIGNMENT-EPOCH", 25)]),
     fixed("#MEMBERS", 0),
   ];
   return formatted`\n${text(tableLines(columns, [[group, coordinator, strategy, state, ...epochs, String(members)]]))}`;

@@ -161,9 +161,22 @@ export async function groupLags(admin: Admin, page?: readonly ListedGroup[]): Pr
       found.map((one) => one?.filter(countsInTotals) ?? []),
     );
   }
-  const ranges = await rangesOf(admin, positions.flat());
-  return listed.map(({ groupId: id, type }, index) => {
-    const own = must(positions[index], "offsets").toSorted(comparePartitions);
+  return lagsOf(
+    admin,
+    listed.map(({ groupId: id, type }, index) => ({ id, type, positions: must(positions[index], "offsets") })),
+  );
+}
+
+export async function lagsOf(
+  admin: Admin,
+  groups: readonly { readonly id: string; readonly type: string; readonly positions: readonly Position[] }[],
+): Promise<GroupLag[]> {
+  const ranges = await rangesOf(
+    admin,
+    groups.flatMap(({ positions }) => positions),
+  );
+  return groups.map(({ id, type, positions }) => {
+    const own = positions.toSorted(comparePartitions);
     const topics = new Map<string, number | null>();
     for (const at of own) {
       const lag = lagAt(at, ranges(at));
@@ -197,23 +210,33 @@ export async function groupDetail(admin: Admin, id: string): Promise<GroupDetail
     isShare ? shareMembership(admin, id) : consumerMembership(admin, id),
     positionsOf(admin, listed),
   ]);
-  const owners = new Map(members.flatMap((one) => one.partitions.map((at) => [partitionName(at), one.memberId])));
-  const byName = new Map(positions.map((at) => [partitionName(at), at]));
-  const all = distinct([...positions, ...members.flatMap(({ partitions }) => partitions)]);
-  const ranges = await rangesOf(admin, all);
   return {
     id,
     coordinator,
     type,
     ...membership,
     members: members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1)),
-    partitions: all.toSorted(comparePartitions).map((at): GroupPartition => {
-      const position = byName.get(partitionName(at)) ?? { ...at, offset: null };
-      const row = { ...at, ...ranges(at), committed: shownOffset(position), lag: lagAt(position, ranges(at)) };
-      if (isShare) return { ...row, memberId: null, ...shareCounts([position]) };
-      return { ...row, memberId: owners.get(partitionName(at)) ?? null };
-    }),
+    partitions: await partitionRows(admin, members, positions, { isShare }),
   };
+}
+
+/** One for each partition that has a position or is assigned. */
+export async function partitionRows(
+  admin: Admin,
+  members: readonly GroupMemberView[],
+  positions: readonly Position[],
+  { isShare = false } = {},
+): Promise<GroupPartition[]> {
+  const owners = new Map(members.flatMap((one) => one.partitions.map((at) => [partitionName(at), one.memberId])));
+  const byName = new Map(positions.map((at) => [partitionName(at), at]));
+  const all = distinct([...positions, ...members.flatMap(({ partitions }) => partitions)]);
+  const ranges = await rangesOf(admin, all);
+  return all.toSorted(comparePartitions).map((at): GroupPartition => {
+    const position = byName.get(partitionName(at)) ?? { ...at, offset: null };
+    const row = { ...at, ...ranges(at), committed: shownOffset(position), lag: lagAt(position, ranges(at)) };
+    if (isShare) return { ...row, memberId: null, ...shareCounts([position]) };
+    return { ...row, memberId: owners.get(partitionName(at)) ?? null };
+  });
 }
 
 async function consumerMembership({ groups }: Admin, id: string): Promise<Membership> {

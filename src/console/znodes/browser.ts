@@ -1,10 +1,9 @@
 import { isUtf8 } from "node:buffer";
-import type { Timer } from "../../host/clock.ts";
+import { noSession, OnDemandSession } from "../../admin/zookeeper/on-demand-session.ts";
 import type { Host } from "../../host/host.ts";
-import { within } from "../../host/wait.ts";
 import { checkPath } from "../../kafka/znodes/names.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
-import { ZooKeeperClient, type Outcome } from "../../zookeeper/client/client.ts";
+import type { Outcome, ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { ErrorCode, type Stat } from "../../zookeeper/client/vocabulary.ts";
@@ -44,8 +43,6 @@ export interface PageRequest {
 }
 
 const TIMEOUT_MS = 4000;
-const SESSION_TIMEOUT_MS = 10_000;
-const IDLE_MS = 60_000;
 const TEXT_BYTES_MAX = 256 * 1024;
 const BINARY_BYTES_MAX = 16 * 1024;
 /** Only long lists are worth keeping, and only a few fit. */
@@ -59,17 +56,18 @@ const PERMISSIONS = ["read", "write", "create", "delete", "admin"];
  * ERR_ZNODE_AUTHORIZATION_FAILED, or ERR_NO_SESSION if ZooKeeper does not respond in time.
  */
 export class ZnodeBrowser {
-  readonly #host: Host;
   readonly #connect: string;
-  readonly #security: ZooKeeperSecurity | undefined;
+  readonly #session: OnDemandSession;
   readonly #lists = new Map<string, { readonly pzxid: Stat["pzxid"]; readonly names: readonly string[] }>();
-  #client: ZooKeeperClient | undefined;
-  #idle: Timer | undefined;
 
   constructor(host: Host, connect: string, security?: ZooKeeperSecurity) {
-    this.#host = host;
     this.#connect = connect;
-    this.#security = security;
+    this.#session = new OnDemandSession(host, {
+      connect,
+      security,
+      timeoutMs: TIMEOUT_MS,
+      onClose: () => this.#lists.clear(),
+    });
   }
 
   read(path: string): Promise<Znode> {
@@ -112,12 +110,8 @@ export class ZnodeBrowser {
     });
   }
 
-  async close(): Promise<void> {
-    const client = this.#client;
-    this.#client = undefined;
-    this.#idle?.cancel();
-    this.#lists.clear();
-    await client?.close();
+  close(): Promise<void> {
+    return this.#session.close();
   }
 
   async #names(client: ZooKeeperClient, path: string): Promise<readonly string[]> {
@@ -135,26 +129,9 @@ export class ZnodeBrowser {
     return names;
   }
 
-  async #with<T>(path: string, work: (client: ZooKeeperClient) => Promise<T>): Promise<T> {
+  async #with<T extends object>(path: string, work: (client: ZooKeeperClient) => Promise<T>): Promise<T> {
     checkZnodePath(path);
-    if (this.#client === undefined) {
-      this.#client = new ZooKeeperClient(this.#host, {
-        connect: this.#connect,
-        sessionTimeoutMs: SESSION_TIMEOUT_MS,
-        security: this.#security,
-      });
-      this.#client.start();
-    }
-    const client = this.#client;
-    this.#idle?.cancel();
-    this.#idle = this.#host.timers.after(IDLE_MS, () => void this.close());
-    const result = await within(this.#host.timers, TIMEOUT_MS, work(client));
-    if (result !== undefined) return result;
-    // Otherwise requests would pile up in the client for as long as there is no quorum.
-    const reason = client.state === "connected" ? "its member does not respond" : client.failures;
-    if (this.#client === client) this.#client = undefined;
-    await client.abandon();
-    throw noSession(path, reason);
+    return this.#session.use(path, work);
   }
 }
 
@@ -174,13 +151,6 @@ function valueOf<T>(path: string, outcome: Outcome<T>): T {
   if (outcome.code === ErrorCode.noAuth)
     throw new OperationalError("ERR_ZNODE_AUTHORIZATION_FAILED", `the ACL of znode ${path} does not allow reading it`);
   throw noSession(path, `error ${outcome.code}`);
-}
-
-function noSession(path: string, reason: string): OperationalError {
-  return new OperationalError(
-    "ERR_NO_SESSION",
-    `failed to read ${path} from ZooKeeper (${reason}); check that more than half of the members run`,
-  );
 }
 
 function contentOf(data: Buffer | null): Pick<Znode, "format" | "content" | "isTruncated"> {

@@ -29,12 +29,16 @@ export function desanitizeName(sanitized: string): string {
 // oxlint-disable-next-line no-control-regex -- the pattern exists to reject control characters
 const NOT_IN_PATHS = /[\u0000-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]|\/\.{0,2}(?:\/|$)/;
 
+export function isValidPath(path: string): boolean {
+  return !NOT_IN_PATHS.test(path);
+}
+
 /**
  * Validates a path that contains a client-supplied name. Throws ERR_ZNODE_NAME if ZooKeeper would reject it
  * (PathUtils.validatePath).
  */
 export function checkPath(path: string): string {
-  if (NOT_IN_PATHS.test(path))
+  if (!isValidPath(path))
     throw new OperationalError("ERR_ZNODE_NAME", `${JSON.stringify(path)} is not a valid znode path`);
   return path;
 }

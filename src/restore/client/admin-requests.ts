@@ -1,6 +1,5 @@
 import { alterQuotas } from "../../admin/quotas.ts";
 import { quotaEntityText } from "../../backup/access-keys.ts";
-import { inCluster } from "../../backup/cluster-reads.ts";
 import type { UserCredentials } from "../../backup/format/manifest.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import { REQUESTS_AT_ONCE, type Transfer } from "../../backup/transfer.ts";
@@ -8,6 +7,7 @@ import { outcomeText, type AdminOutcome, type ConfigChange } from "../../kafka/c
 import { brokerError } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { isScram } from "../../kafka/security/sasl/mechanism.ts";
+import { inCluster } from "../../kafka/znodes/in-cluster.ts";
 import { changeConfig } from "../../kafka/znodes/operations.ts";
 import type { Step } from "../../kafka/znodes/requests.ts";
 import { userEntity } from "../../kafka/znodes/users.ts";

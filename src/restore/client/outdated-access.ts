@@ -1,10 +1,10 @@
 import { aclKey, quotaEntityText } from "../../backup/access-keys.ts";
-import { inCluster } from "../../backup/cluster-reads.ts";
 import { ignoreDamage, readVersionFile, type UserCredentials } from "../../backup/format/manifest.ts";
 import { versionTimes } from "../../backup/format/metadata.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
 import type { Transfer } from "../../backup/transfer.ts";
 import { readAllConfigs } from "../../kafka/znodes/entity-configs.ts";
+import { inCluster } from "../../kafka/znodes/in-cluster.ts";
 import { desanitizeName } from "../../kafka/znodes/names.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import type { Reading } from "../plan/survey.ts";

@@ -1,6 +1,6 @@
 import type { Admin } from "../../admin/admin.ts";
 import type { TopicCopy } from "../../backup/format/manifest.ts";
-import { offsetPath, readZooKeeperOffsets, type ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
+import { offsetPath, readZooKeeperOffsets, type ZooKeeperOffset } from "../../kafka/znodes/consumer-offsets.ts";
 import { brokerError, isCoordinatorMoving, isLeaderMoving } from "../../kafka/client/kafka-client.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";

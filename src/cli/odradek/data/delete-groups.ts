@@ -20,6 +20,7 @@ import { deletedOffsetRows } from "../../print/groups.ts";
 import { withCluster, type ClusterOptions } from "../cluster-command.ts";
 import { printAdvice } from "../../io/advice.ts";
 import { withDryRun } from "../../options/dry-run.ts";
+import { noteGroupsInZooKeeper } from "./zookeeper-groups.ts";
 
 export interface DeleteGroupsOptions extends ClusterOptions {
   readonly regex?: boolean;
@@ -41,9 +42,10 @@ export async function deleteNamedGroups(
 
   const patterns = regex ? names.map(wholeName) : undefined;
   const { results, unlisted } = await withCluster(options, io, async (admin) => {
-    if (patterns === undefined)
-      return { unlisted: 0, results: await (dryRun ? previewDeletion : deleteGroups)(admin, names) };
-    return { unlisted: await unlistedPartitions(admin), results: await deleteMatching(admin, patterns, dryRun) };
+    if (patterns !== undefined)
+      return { unlisted: await unlistedPartitions(admin), results: await deleteMatching(admin, patterns, dryRun) };
+    await noteGroupsInZooKeeper(admin, names, "change", options, io);
+    return { unlisted: 0, results: await (dryRun ? previewDeletion : deleteGroups)(admin, names) };
   });
   const verb = dryRun ? "would delete" : "deleted";
   if (json) io.out(JSON.stringify(results));
@@ -85,13 +87,15 @@ async function deleteGroupOffsets(
   io: AdminIo,
 ): Promise<number> {
   if (others.length > 0) throw new UsageError("--offsets requires exactly one group");
-  const { error, rows } = await withCluster(options, io, (admin) =>
-    (options.dryRun === true ? previewOffsetDeletion : deleteOffsetsOfAnyGroup)(
+  const { error, rows } = await withCluster(options, io, async (admin) => {
+    const name = must(group, "group");
+    await noteGroupsInZooKeeper(admin, [name], "change", options, io);
+    return (options.dryRun === true ? previewOffsetDeletion : deleteOffsetsOfAnyGroup)(
       admin,
-      must(group, "group"),
+      name,
       options.topic ?? [],
-    ),
-  );
+    );
+  });
   if (options.json === true) io.out(JSON.stringify(rows.map((row) => withDryRun(row, options))));
   else if (options.dryRun !== true) printText(io.out, deletedOffsetRows(rows));
   else

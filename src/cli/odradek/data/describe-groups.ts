@@ -9,6 +9,8 @@ import {
   type StateRow,
 } from "../../../admin/groups.ts";
 import { describeShareGroups, shareOffsetRows, type ShareGroupView } from "../../../admin/share-groups.ts";
+import { zookeeperMemberRows, zookeeperOffsetRows, zookeeperStateRow } from "../../../admin/zookeeper/group-rows.ts";
+import type { ZooKeeperGroup } from "../../../admin/zookeeper/groups.ts";
 import { mapGroups } from "../../../kafka/client/admin/group-admin.ts";
 import { ignoreOperational, UsageError } from "../../../lib/error.ts";
 import { exactJson } from "../../../lib/text/long-text.ts";
@@ -18,19 +20,25 @@ import { ExitCode } from "../../io/command-io.ts";
 import { deadLetterWarnings, droppedJobsNote } from "../../print/dropped-jobs.ts";
 import { groupMembers, groupOffsets, groupState } from "../../print/groups.ts";
 import { shareMembers, shareProgress } from "../../print/share-groups.ts";
-import { withCluster, type ClusterOptions } from "../cluster-command.ts";
+import { MISSING } from "../../print/table.ts";
+import { withCluster } from "../cluster-command.ts";
+import { describeInZooKeeper, noteGroupsInZooKeeper, type ZooKeeperGroupOptions } from "./zookeeper-groups.ts";
 
-export interface DescribeGroupsOptions extends ClusterOptions {
+export interface DescribeGroupsOptions extends ZooKeeperGroupOptions {
   readonly members?: boolean;
   readonly verbose?: boolean;
   readonly state?: boolean;
 }
 
-interface FoundGroups {
+interface BrokersGroups {
   /** One for each name. A group that does not exist is Dead. */
   readonly states: readonly StateRow[];
   readonly consumerGroups: readonly string[];
   readonly shareGroups: ReadonlyMap<string, ShareGroupView>;
+}
+
+interface FoundGroups extends BrokersGroups {
+  readonly zookeeperGroups: readonly ZooKeeperGroup[];
 }
 
 /** Prints offsets, members or state; JSON output has all three. Exits with 1 if a group does not exist. */
@@ -42,22 +50,50 @@ export async function describeGroups(
   if (options.members === true && options.state === true)
     throw new UsageError("--members and --state can't be used together");
   return withCluster(options, io, async (admin) => {
-    const found = await findGroups(admin, names);
+    const found = await findGroups(admin, names, options, io);
     if (options.json === true) io.out(exactJson(await groupsJson(admin, found)));
     else await printTables(admin, found, options, io);
-    for (const { group, state } of found.states) {
-      if (state === "Dead") io.err(`group ${group} does not exist`);
+    for (const { group, state, type } of found.states) {
+      if (type === "zookeeper" && options.json !== true) io.err(`group ${group} keeps its offsets in ZooKeeper`);
+      if (state === "Dead")
+        io.err(`group ${group} does not exist${options.inZookeeper === true ? " in ZooKeeper" : ""}`);
       else if (state === "Empty" && options.json !== true) io.err(`group ${group} has no members`);
       else if (state !== "Stable" && options.json !== true) io.err(`group ${group} is rebalancing`);
     }
+    // The consumers of a group that seems idle may be registered in ZooKeeper.
+    const idle = found.states
+      .filter(({ state, type }) => state === "Empty" && type === undefined)
+      .map(({ group }) => group);
+    await noteGroupsInZooKeeper(admin, idle, "show", options, io);
     if (found.states.every(({ state }) => state !== "Dead")) return ExitCode.ok;
     printAdvice(io, ["GROUP_ID_NOT_FOUND"]);
     return ExitCode.failed;
   });
 }
 
+/** Looks in ZooKeeper for the groups that the brokers do not have. */
+async function findGroups(
+  admin: Admin,
+  names: readonly string[],
+  options: DescribeGroupsOptions,
+  io: AdminIo,
+): Promise<FoundGroups> {
+  const found = options.inZookeeper === true ? noneOf(names) : await findOnBrokers(admin, names);
+  const missing = found.states.filter(({ state }) => state === "Dead").map(({ group }) => group);
+  const zookeeperGroups = await describeInZooKeeper(admin, missing, options, io);
+  const rows = new Map(zookeeperGroups.map((one) => [one.group, zookeeperStateRow(one)]));
+  return { ...found, zookeeperGroups, states: found.states.map((row) => rows.get(row.group) ?? row) };
+}
+
+function noneOf(names: readonly string[]): BrokersGroups {
+  const states = [...new Set(names)]
+    .toSorted()
+    .map((group) => ({ group, coordinator: "", strategy: "", state: "Dead", members: 0 }));
+  return { states, consumerGroups: [], shareGroups: new Map() };
+}
+
 /** The APIs of consumer groups report a share group as Dead. */
-async function findGroups(admin: Admin, names: readonly string[]): Promise<FoundGroups> {
+async function findOnBrokers(admin: Admin, names: readonly string[]): Promise<BrokersGroups> {
   const rows = await groupStateRows(admin, names);
   const consumerGroups = rows.filter(({ state }) => state !== "Dead").map(({ group }) => group);
   const others = rows.filter(({ state }) => state === "Dead").map(({ group }) => group);
@@ -69,11 +105,18 @@ async function findGroups(admin: Admin, names: readonly string[]): Promise<Found
   return { states, consumerGroups, shareGroups };
 }
 
-async function groupsJson(admin: Admin, { states, consumerGroups, shareGroups }: FoundGroups): Promise<object[]> {
+async function groupsJson(
+  admin: Admin,
+  { states, consumerGroups, shareGroups, zookeeperGroups }: FoundGroups,
+): Promise<object[]> {
   const [members, offsets] = await Promise.all([
     groupMemberRows(admin, consumerGroups),
     groupOffsetRows(admin, consumerGroups),
   ]);
+  for (const one of zookeeperGroups) {
+    members.push({ ...one, rows: zookeeperMemberRows(one) });
+    offsets.push({ ...one, rows: await zookeeperOffsetRows(admin, one) });
+  }
   return mapGroups(states, async (state) => {
     const { group } = state;
     const view = shareGroups.get(group);
@@ -89,7 +132,7 @@ function rowsOf<Row>(views: readonly GroupView<Row>[], wanted: string): Omit<Row
 
 async function printTables(
   admin: Admin,
-  { states, consumerGroups, shareGroups }: FoundGroups,
+  { states, consumerGroups, shareGroups, zookeeperGroups }: FoundGroups,
   { state = false, members = false, verbose = false }: DescribeGroupsOptions,
   { out, err }: AdminIo,
 ): Promise<void> {
@@ -98,9 +141,15 @@ async function printTables(
   } else if (members) {
     for (const { rows } of await groupMemberRows(admin, consumerGroups))
       if (rows.length > 0) printText(out, groupMembers(rows, { verbose }));
+    for (const one of zookeeperGroups) {
+      const rows = zookeeperMemberRows(one).map((row) => ({ ...row, host: MISSING, clientId: MISSING }));
+      if (rows.length > 0) printText(out, groupMembers(rows, { verbose }));
+    }
     for (const view of shareGroups.values()) printText(out, shareMembers(view, { verbose }));
   } else {
     for (const { rows } of await groupOffsetRows(admin, consumerGroups))
+      if (rows.length > 0) printText(out, groupOffsets(rows));
+    for (const rows of await mapGroups(zookeeperGroups, (one) => zookeeperOffsetRows(admin, one)))
       if (rows.length > 0) printText(out, groupOffsets(rows));
     for (const group of shareGroups.keys()) {
       const rows = await shareOffsetRows(admin, group);

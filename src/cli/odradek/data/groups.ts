@@ -2,6 +2,8 @@ import type { Command } from "commander";
 import { parseResetPlan } from "../../../admin/csv.ts";
 import { listGroups, resetGroup, unlistedPartitions, type ResetScope } from "../../../admin/groups.ts";
 import { warningText, type ResetScenario } from "../../../admin/reset-plan.ts";
+import { listZooKeeperGroups } from "../../../admin/zookeeper/groups.ts";
+import type { ListedGroup } from "../../../kafka/client/admin/group-admin.ts";
 import { USER_FILE_BYTES_MAX } from "../../../host/disk.ts";
 import { errorCode, isOperational, toError, UsageError } from "../../../lib/error.ts";
 import { decodeText } from "../../../lib/text/text-file.ts";
@@ -23,34 +25,58 @@ import { counted } from "../../../lib/text/wording.ts";
 import { parseLocalTime } from "../../options/local-time.ts";
 import { timeNotices } from "../../options/time-notices.ts";
 import { DRY_RUN_NOTE, dryRunOption, isConfirmed, type DryRunOptions } from "../../options/dry-run.ts";
+import {
+  addZooKeeperGroupOptions,
+  noteGroupsInZooKeeper,
+  noteUnlistedGroups,
+  readGroups,
+  type ZooKeeperGroupOptions,
+} from "./zookeeper-groups.ts";
 
-export interface ListGroupsOptions extends ClusterOptions {
+export interface ListGroupsOptions extends ZooKeeperGroupOptions {
   readonly state?: boolean;
   readonly type?: boolean;
 }
 
 /** Prints group ids, one per line, optionally with their states. Exits with 1 if some may be missing. */
 export async function listNamedGroups(options: ListGroupsOptions, io: AdminIo): Promise<number> {
+  if (options.inZookeeper === true) {
+    const found = await withCluster(options, io, (admin) => readGroups(admin, options, listZooKeeperGroups()));
+    const listed = found.map(({ group, state }) => ({ groupId: group, state, type: "zookeeper" }));
+    printList(listed, options, io);
+    return ExitCode.ok;
+  }
   const states = options.state === true || options.json === true;
-  const { listed, unlisted } = await withCluster(options, io, async (admin) => ({
-    listed: await listGroups(admin, { withShareGroups: true, ...(states && { states: [] }) }),
-    unlisted: await unlistedPartitions(admin),
-  }));
-  const rows = listed.map(({ groupId: group, state, type }) => ({
-    group,
-    state,
-    ...(options.type === true && { type }),
-  }));
-  if (options.json === true) io.out(JSON.stringify(rows));
-  else if (options.type === true) printText(io.out, groupTypes(listed, { withState: states }));
-  else if (states) printText(io.out, groupStates(rows));
-  else for (const { group } of rows) io.out(group);
+  const unlisted = await withCluster(options, io, async (admin) => {
+    const listed = await listGroups(admin, { withShareGroups: true, ...(states && { states: [] }) });
+    const leaderless = await unlistedPartitions(admin);
+    printList(listed, options, io);
+    await noteUnlistedGroups(admin, options, io);
+    return leaderless;
+  });
   if (unlisted === 0) return ExitCode.ok;
   io.err(
     `there may be more groups, in ${counted(unlisted, "partition")} of __consumer_offsets without a leader: ` +
       "run this again when odradek status passes",
   );
   return ExitCode.failed;
+}
+
+function printList(
+  listed: readonly Pick<ListedGroup, "groupId" | "state" | "type">[],
+  options: ListGroupsOptions,
+  io: AdminIo,
+): void {
+  const withState = options.state === true;
+  const rows = listed.map(({ groupId: group, state, type }) => ({
+    group,
+    state,
+    ...(options.type === true && { type }),
+  }));
+  if (options.json === true) io.out(JSON.stringify(rows));
+  else if (options.type === true) printText(io.out, groupTypes(listed, { withState }));
+  else if (withState) printText(io.out, groupStates(rows));
+  else for (const { group } of rows) io.out(group);
 }
 
 export interface ResetGroupOptions extends ClusterOptions, DryRunOptions {
@@ -73,9 +99,10 @@ export async function resetNamedGroup(group: string, options: ResetGroupOptions,
   const scenario = scenarioOf(options, io);
   const scope = await scopeOf(options, io);
   const execute = isConfirmed(options);
-  const { active, unplanned, rows, warnings } = await withCluster(options, io, (admin) =>
-    resetGroup(admin, group, scope, scenario, { execute, kind: options.share === true ? "share" : undefined }),
-  );
+  const { active, unplanned, rows, warnings } = await withCluster(options, io, async (admin) => {
+    await noteGroupsInZooKeeper(admin, [group], "change", options, io);
+    return resetGroup(admin, group, scope, scenario, { execute, kind: options.share === true ? "share" : undefined });
+  });
   for (const warning of warnings) io.err(warningText(warning));
   if (active !== undefined) io.err(`group ${group} has active members (state ${active}): stop them first`);
   else if (unplanned) io.err(`the reset plan has no offsets for group ${group}`);
@@ -174,11 +201,13 @@ export function addGroups(program: Command, directory: string, run: RunAdmin): v
   const groups = program
     .command("groups")
     .description("list, describe, configure, reset or delete consumer and share groups");
-  clusterCommand(groups, "list", "list consumer groups and share groups", directory)
+  addZooKeeperGroupOptions(clusterCommand(groups, "list", "list consumer groups and share groups", directory))
     .option("--state", "also show each group's state")
     .option("--type", "also show each group's type: classic, consumer or share")
     .action((options: ListGroupsOptions) => run((io) => listNamedGroups(options, io)));
-  clusterCommand(groups, "describe <group...>", "show offsets and lag, and a share group's dropped jobs", directory)
+  addZooKeeperGroupOptions(
+    clusterCommand(groups, "describe <group...>", "show offsets and lag, and a share group's dropped jobs", directory),
+  )
     .option("--members", "show members instead of offsets")
     .option("--verbose", "with --members: show each member's assigned partitions")
     .option("--state", "show state, coordinator and assignment strategy instead of offsets")

@@ -8,6 +8,7 @@ import { groupPage, type GroupPage, type GroupPageQuery } from "../../views/grou
 import { applyReset, deleteGroup, groupDetail, groupLags, groupSummaries, previewReset } from "../../views/groups.ts";
 import { executeRetry, previewRetry } from "../../views/job-retries.ts";
 import { groupSettings } from "../../views/settings.ts";
+import { zookeeperGroupDetail, zookeeperGroupPage } from "../../views/zookeeper-groups.ts";
 import { identifier, offset, partitionNumber, PARTITIONS_MAX, settingChanges, topicName } from "./schemas.ts";
 
 // A group's id is never part of a path, because it may be empty or "..".
@@ -64,6 +65,18 @@ export const groupRoutes = {
       "A group's members, assignment, committed offsets and lag. A share group's `committed` is its start offset.",
     input: named,
     handle: ({ group }, { admin }) => groupDetail(admin, group),
+  }),
+  "GET /zookeeper-groups": route({
+    changes: false,
+    summary: "Lists the groups that keep their offsets in ZooKeeper, with their number of members and lag.",
+    input: paged.extend({ topic: topicName.optional() }),
+    handle: (input, context) => zookeeperGroupPage(context, input),
+  }),
+  "GET /zookeeper-group": route({
+    changes: false,
+    summary: "Like `/api/group`, for a group in ZooKeeper.",
+    input: named,
+    handle: ({ group }, context) => zookeeperGroupDetail(context, group),
   }),
   "GET /group/settings": route({
     changes: false,

@@ -34,6 +34,7 @@ export const links = {
   records: (topic: string, query: Query = {}): string => withQuery("/records", { topic, ...query }),
   subject: (subject: string, version?: number): string => withQuery("/schemas", { subject, version }),
   group: (id: string): string => withQuery("/groups", { id }),
+  zookeeperGroup: (id: string): string => withQuery("/groups", { id, in: "zookeeper" }),
   broker: (id: number): string => `/brokers/${id}`,
   znode: (path: string): string => withQuery("/zookeeper", { path }),
   acls: (query: Query): string => withQuery("/acls", query),

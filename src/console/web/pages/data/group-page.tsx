@@ -1,3 +1,4 @@
+import type { UseQueryResult } from "@tanstack/react-query";
 import { useEffect, useState, type ReactNode } from "react";
 import type { GroupDetail, GroupMemberView, GroupPartition, ShareCounts } from "../../../views/groups.ts";
 import {
@@ -18,10 +19,10 @@ import {
 } from "../../ui/index.ts";
 import { call, FormDialog } from "./forms.tsx";
 import { DeadLetterNotice, GroupSettings } from "./group-settings.tsx";
-import { GroupState, hasDropped, Lag } from "./groups-page.tsx";
+import { GroupState, hasDropped, Lag } from "./group-parts.tsx";
 import { largest, Pending, recordsPath } from "./parts.tsx";
 import { visible } from "./payload.ts";
-import { useProtocolText, useShareText } from "./protocol-texts.ts";
+import { useProtocolText, useShareText, useZooKeeperGroupText } from "./protocol-texts.ts";
 import { ResetOffsets, type ResetTarget } from "./reset-offsets.tsx";
 import { RetryJobs } from "./retry-jobs.tsx";
 import { useText } from "./texts.ts";
@@ -29,17 +30,34 @@ import { useText } from "./texts.ts";
 const SAMPLE_EVERY_MS = 2000;
 const SAMPLES_MAX = 900;
 
-export function GroupPage({ group }: { readonly group: string }): ReactNode {
+interface GroupProps {
+  readonly group: string;
+  /** Chooses the group in ZooKeeper, even if the brokers have one with this id. */
+  readonly inZooKeeper: boolean;
+}
+
+function useGroup({ group, inZooKeeper }: GroupProps): UseQueryResult<GroupDetail> {
+  const refreshMs = SAMPLE_EVERY_MS;
+  const ofBrokers = useApi("GET /group", { group }, { refreshMs, enabled: !inZooKeeper });
+  const isMissing = ofBrokers.data === undefined && ofBrokers.errorUpdateCount > 0;
+  const ofZooKeeper = useApi("GET /zookeeper-group", { group }, { refreshMs, enabled: inZooKeeper || isMissing });
+  const isOnlyInZooKeeper = isMissing && ofZooKeeper.data !== undefined;
+  return inZooKeeper || isOnlyInZooKeeper ? ofZooKeeper : ofBrokers;
+}
+
+export function GroupPage({ group, inZooKeeper }: GroupProps): ReactNode {
+  const zookeeper = useZooKeeperGroupText();
   const protocol = useProtocolText();
   const share = useShareText();
   const t = useText();
   const format = useFormat();
   const [resetting, setResetting] = useState<ResetTarget>();
   const [deleting, setDeleting] = useState(false);
-  const query = useApi("GET /group", { group }, { refreshMs: SAMPLE_EVERY_MS });
+  const query = useGroup({ group, inZooKeeper });
   const detail = query.data;
   const lag = detail === undefined ? null : total(detail, "lag");
   const isShare = detail?.type === "share";
+  const isZooKeeper = detail?.type === "zookeeper";
   const [samples, setSamples] = useState<readonly (readonly [number, number | null])[]>([]);
   const sampledAt = query.dataUpdatedAt;
   useEffect(() => {
@@ -48,14 +66,16 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
   // The epochs show how far a hand-over of partitions has got, and share groups have none.
   const shownEpochs = isShare ? null : detail?.epochs;
   const active = detail !== undefined && detail.members.length > 0;
+  const activeNote = active ? t.groups.active : undefined;
   return (
     <Page
       title={visible(group)}
       crumbs={[{ label: t.groups.title, href: "/groups" }]}
       status={detail && <GroupState state={detail.state} />}
-      description={active ? t.groups.active : undefined}
+      description={isZooKeeper ? zookeeper.about : activeNote}
       actions={
-        detail && (
+        detail &&
+        !isZooKeeper && (
           <>
             {isShare && <RetryJobs group={group} />}
             <Button changes variant="danger" disabled={active} onClick={() => setDeleting(true)}>
@@ -83,7 +103,13 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
               <Stat label={t.groups.assignor} value={loaded.assignor || "–"} />
               <Stat
                 label={t.common.coordinator}
-                value={<Link href={`/brokers/${loaded.coordinator}`}>{t.common.broker(loaded.coordinator)}</Link>}
+                value={
+                  isZooKeeper ? (
+                    <Link href={links.znode(`/consumers/${group}`)}>ZooKeeper</Link>
+                  ) : (
+                    <Link href={`/brokers/${loaded.coordinator}`}>{t.common.broker(loaded.coordinator)}</Link>
+                  )
+                }
               />
             </Stats>
             <Card title={t.groups.chart}>
@@ -96,9 +122,9 @@ export function GroupPage({ group }: { readonly group: string }): ReactNode {
                 height={140}
               />
             </Card>
-            <Offsets detail={loaded} onReset={active ? undefined : setResetting} />
+            <Offsets detail={loaded} onReset={active || isZooKeeper ? undefined : setResetting} />
             <Members members={loaded.members} />
-            <GroupSettings group={group} type={loaded.type} />
+            {!isZooKeeper && <GroupSettings group={group} type={loaded.type} />}
           </>
         )}
       </Loaded>
@@ -250,7 +276,11 @@ function membersByPartition(members: readonly GroupMemberView[]): Map<string, Gr
 function Clients({ members }: { readonly members: readonly GroupMemberView[] }): ReactNode {
   if (members.length === 0) return "–";
   const ids = members.map(({ memberId }) => memberId);
-  return <span title={ids.join(", ")}>{visible(members.map(({ clientId }) => clientId).join(", "))}</span>;
+  return (
+    <span title={ids.join(", ")}>
+      {visible(members.map(({ clientId, memberId }) => clientId || memberId).join(", "))}
+    </span>
+  );
 }
 
 function assignmentText(partitions: GroupMemberView["partitions"]): string {
@@ -282,7 +312,7 @@ function Members({ members }: { readonly members: readonly GroupMemberView[] }):
           {
             id: "client",
             header: t.groups.client,
-            cell: ({ clientId }) => visible(clientId),
+            cell: ({ clientId }) => visible(clientId) || "–",
           },
           {
             id: "member",
@@ -293,7 +323,7 @@ function Members({ members }: { readonly members: readonly GroupMemberView[] }):
               </span>
             ),
           },
-          { id: "host", header: t.groups.host, cell: ({ host }) => host.replace(/^\//, "") },
+          { id: "host", header: t.groups.host, cell: ({ host }) => host.replace(/^\//, "") || "–" },
           {
             id: "assignment",
             header: t.groups.assignment,

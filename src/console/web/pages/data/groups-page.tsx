@@ -1,9 +1,8 @@
 import { useMemo, useState, type ReactNode } from "react";
-import type { GroupSummary, ShareCounts } from "../../../views/groups.ts";
+import type { GroupSummary } from "../../../views/groups.ts";
 import { visible } from "./payload.ts";
 import {
   Badge,
-  Button,
   Card,
   Empty,
   Link,
@@ -18,11 +17,12 @@ import {
   useFormat,
   useParam,
 } from "../../ui/index.ts";
-import { includes, largest, Meter, Pending } from "./parts.tsx";
+import { GroupState, hasDropped, Lag, LAG_EVERY_MS, Pager } from "./group-parts.tsx";
+import { includes, largest, Pending } from "./parts.tsx";
 import { useShareText } from "./protocol-texts.ts";
 import { useText } from "./texts.ts";
+import { useZooKeeperGroups, ZooKeeperGroups } from "./zookeeper-groups.tsx";
 
-const LAG_EVERY_MS = 5000;
 const PAGE_GROUPS = 1000;
 
 export function GroupsPage(): ReactNode {
@@ -47,6 +47,9 @@ export function GroupsPage(): ReactNode {
       ?.topics.map(({ topic }) => topic)
       .join(", ") ?? "";
   const active = isPaged ? counts.active : all.filter(({ members }) => (members ?? 0) > 0).length;
+  const inZooKeeper = useZooKeeperGroups({ search });
+  const rows = all.filter(({ id }) => includes(id, search) || includes(topicsOf(id), search));
+  const areAllInZooKeeper = list.isSuccess && rows.length === 0 && inZooKeeper.counts.matching > 0;
   const hasShareGroups = all.some(({ type }) => type === "share");
   const showsDropped = [...lags.values()].some(hasDropped);
   const countColumn = (count: "redeliveries" | "dropped") =>
@@ -61,7 +64,13 @@ export function GroupsPage(): ReactNode {
   return (
     <Page
       title={t.groups.title}
-      description={list.data && t.groups.summary(format.number(counts.all), format.number(active))}
+      description={
+        list.data &&
+        t.groups.summary(
+          format.number(counts.all + inZooKeeper.counts.all),
+          format.number(active + inZooKeeper.counts.active),
+        )
+      }
     >
       <div className="data-bar">
         <SearchInput
@@ -73,66 +82,69 @@ export function GroupsPage(): ReactNode {
           }}
         />
       </div>
-      <Pager offset={offset} total={counts.matching} onChange={setOffset} />
-      <Card flush>
-        <Loaded query={list}>
-          {() => (
-            <Table
-              label={t.groups.title}
-              sortParam="sort"
-              defaultSort="group"
-              onOpen={({ id }) => navigate(links.group(id))}
-              rows={all.filter(({ id }) => includes(id, search) || includes(topicsOf(id), search))}
-              rowKey={({ id }) => id}
-              empty={
-                counts.all === 0 ? (
-                  <Empty title={t.groups.none}>
-                    {t.groups.noneHint}
-                    <MayBeHidden />
-                  </Empty>
-                ) : (
-                  <Empty title={t.common.noMatch}>{t.common.noMatchHint}</Empty>
-                )
-              }
-              columns={[
-                {
-                  id: "group",
-                  header: t.groups.group,
-                  sort: ({ id }) => id,
-                  cell: ({ id, type }) => <GroupLink id={id} isShare={type === "share"} />,
-                },
-                {
-                  id: "state",
-                  header: t.common.state,
-                  sort: ({ state }) => state,
-                  cell: ({ state }) => <GroupState state={state} />,
-                },
-                {
-                  id: "topics",
-                  header: t.groups.topics,
-                  cell: ({ id }) => <span className="muted">{topicsOf(id)}</span>,
-                },
-                {
-                  id: "members",
-                  header: t.groups.members,
-                  align: "right",
-                  sort: ({ members }) => members ?? -1,
-                  cell: ({ members }) => members ?? "–",
-                },
-                ...(hasShareGroups ? [countColumn("redeliveries")] : []),
-                ...(showsDropped ? [countColumn("dropped")] : []),
-                {
-                  id: "lag",
-                  header: t.common.lag,
-                  align: "right",
-                  sort: ({ id }) => lags.get(id)?.lag ?? -1,
-                  cell: ({ id }) => <Lag lag={lags.get(id)?.lag} max={lagMax} />,
-                },
-              ]}
-            />
-          )}
-        </Loaded>
-      </Card>
+      <Pager offset={offset} size={PAGE_GROUPS} total={counts.matching} onChange={setOffset} />
+      {!areAllInZooKeeper && (
+        <Card flush>
+          <Loaded query={list}>
+            {() => (
+              <Table
+                label={t.groups.title}
+                sortParam="sort"
+                defaultSort="group"
+                onOpen={({ id }) => navigate(links.group(id))}
+                rows={rows}
+                rowKey={({ id }) => id}
+                empty={
+                  counts.all + inZooKeeper.counts.all === 0 ? (
+                    <Empty title={t.groups.none}>
+                      {t.groups.noneHint}
+                      <MayBeHidden />
+                    </Empty>
+                  ) : (
+                    <Empty title={t.common.noMatch}>{t.common.noMatchHint}</Empty>
+                  )
+                }
+                columns={[
+                  {
+                    id: "group",
+                    header: t.groups.group,
+                    sort: ({ id }) => id,
+                    cell: ({ id, type }) => <GroupLink id={id} isShare={type === "share"} />,
+                  },
+                  {
+                    id: "state",
+                    header: t.common.state,
+                    sort: ({ state }) => state,
+                    cell: ({ state }) => <GroupState state={state} />,
+                  },
+                  {
+                    id: "topics",
+                    header: t.groups.topics,
+                    cell: ({ id }) => <span className="muted">{topicsOf(id)}</span>,
+                  },
+                  {
+                    id: "members",
+                    header: t.groups.members,
+                    align: "right",
+                    sort: ({ members }) => members ?? -1,
+                    cell: ({ members }) => members ?? "–",
+                  },
+                  ...(hasShareGroups ? [countColumn("redeliveries")] : []),
+                  ...(showsDropped ? [countColumn("dropped")] : []),
+                  {
+                    id: "lag",
+                    header: t.common.lag,
+                    align: "right",
+                    sort: ({ id }) => lags.get(id)?.lag ?? -1,
+                    cell: ({ id }) => <Lag lag={lags.get(id)?.lag} max={lagMax} />,
+                  },
+                ]}
+              />
+            )}
+          </Loaded>
+        </Card>
+      )}
+      <ZooKeeperGroups {...inZooKeeper} />
     </Page>
   );
 }
@@ -150,70 +162,49 @@ export function GroupsOfTopic({ topic }: { readonly topic: string }): ReactNode 
       topics.filter((one) => one.topic === topic).map(({ lag }) => ({ id, lag, isShare: redeliveries !== undefined })),
     ) ?? [];
   const total = query.data?.counts?.all ?? 0;
+  const inZooKeeper = useZooKeeperGroups({ topic });
+  const areAllInZooKeeper = query.isSuccess && rows.length === 0 && inZooKeeper.counts.matching > 0;
   const max = largest(rows.map(({ lag }) => lag));
   return (
     <>
-      <Pager offset={offset} total={total} onChange={setOffset} />
-      <Card flush title={t.common.groups}>
-        <Loaded query={query}>
-          {() => (
-            <Table
-              label={t.common.groups}
-              rows={rows}
-              rowKey={({ id }) => id}
-              empty={
-                total > PAGE_GROUPS ? (
-                  <Empty title={t.groups.noneOnPage} />
-                ) : (
-                  <Empty title={t.topics.noGroups}>{t.topics.noGroupsHint}</Empty>
-                )
-              }
-              columns={[
-                {
-                  id: "group",
-                  header: t.groups.group,
-                  sort: ({ id }) => id,
-                  cell: ({ id, isShare }) => <GroupLink id={id} isShare={isShare} />,
-                },
-                {
-                  id: "lag",
-                  header: t.common.lag,
-                  align: "right",
-                  sort: ({ lag }) => lag ?? -1,
-                  cell: ({ lag }) => <Lag lag={lag} max={max} />,
-                },
-              ]}
-            />
-          )}
-        </Loaded>
-      </Card>
+      <Pager offset={offset} size={PAGE_GROUPS} total={total} onChange={setOffset} />
+      {!areAllInZooKeeper && (
+        <Card flush title={t.common.groups}>
+          <Loaded query={query}>
+            {() => (
+              <Table
+                label={t.common.groups}
+                rows={rows}
+                rowKey={({ id }) => id}
+                empty={
+                  total > PAGE_GROUPS ? (
+                    <Empty title={t.groups.noneOnPage} />
+                  ) : (
+                    <Empty title={t.topics.noGroups}>{t.topics.noGroupsHint}</Empty>
+                  )
+                }
+                columns={[
+                  {
+                    id: "group",
+                    header: t.groups.group,
+                    sort: ({ id }) => id,
+                    cell: ({ id, isShare }) => <GroupLink id={id} isShare={isShare} />,
+                  },
+                  {
+                    id: "lag",
+                    header: t.common.lag,
+                    align: "right",
+                    sort: ({ lag }) => lag ?? -1,
+                    cell: ({ lag }) => <Lag lag={lag} max={max} />,
+                  },
+                ]}
+              />
+            )}
+          </Loaded>
+        </Card>
+      )}
+      <ZooKeeperGroups {...inZooKeeper} />
     </>
-  );
-}
-
-function Pager({
-  offset,
-  total,
-  onChange,
-}: {
-  readonly offset: number;
-  readonly total: number;
-  readonly onChange: (offset: number) => void;
-}): ReactNode {
-  const t = useText();
-  const { number } = useFormat();
-  if (offset === 0 && total <= PAGE_GROUPS) return null;
-  const end = Math.min(total, offset + PAGE_GROUPS);
-  return (
-    <div className="data-bar">
-      <Button disabled={offset === 0} onClick={() => onChange(offset - PAGE_GROUPS)}>
-        {t.groups.previous}
-      </Button>
-      <Button disabled={end === total} onClick={() => onChange(end)}>
-        {t.groups.next}
-      </Button>
-      <span className="muted">{t.groups.page(number(Math.min(offset + 1, end)), number(end), number(total))}</span>
-    </div>
   );
 }
 
@@ -225,26 +216,5 @@ function GroupLink({ id, isShare }: { readonly id: string; readonly isShare: boo
     <>
       {link} <Badge tone="neutral">{share.label}</Badge>
     </>
-  );
-}
-
-export function hasDropped({ dropped }: Partial<ShareCounts>): boolean {
-  return (dropped ?? 0) > 0;
-}
-
-export function GroupState({ state }: { readonly state: string }): ReactNode {
-  return (
-    <Badge tone={state === "Stable" ? "good" : /Rebalance$|^Assigning$|^Reconciling$/.test(state) ? "warn" : "neutral"}>
-      {state}
-    </Badge>
-  );
-}
-
-export function Lag({ lag, max }: { readonly lag: number | null | undefined; readonly max: number }): ReactNode {
-  const format = useFormat();
-  return (
-    <Meter value={lag ?? 0} max={max}>
-      <Pending value={lag} format={format.number} />
-    </Meter>
   );
 }

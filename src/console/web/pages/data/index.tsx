@@ -16,8 +16,14 @@ function Topic(): ReactNode {
 
 function Groups(): ReactNode {
   const inPath = useParams()["id"];
-  const group = new URLSearchParams(useSearch()).get("id") ?? inPath;
-  return group === undefined ? <GroupsPage /> : <GroupPage key={group} group={group} />;
+  const params = new URLSearchParams(useSearch());
+  const group = params.get("id") ?? inPath;
+  const inZooKeeper = params.get("in") === "zookeeper";
+  return group === undefined ? (
+    <GroupsPage />
+  ) : (
+    <GroupPage key={`${inZooKeeper} ${group}`} group={group} inZooKeeper={inZooKeeper} />
+  );
 }
 
 export const dataPages: readonly PageEntry[] = [

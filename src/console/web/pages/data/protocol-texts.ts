@@ -60,3 +60,16 @@ export const useShareText = messages({
     deleteWarning: "此组的起始偏移量和确认状态将被删除。其消费者将按该组的 share.auto.offset.reset 重新开始。",
   },
 });
+
+export const useZooKeeperGroupText = messages({
+  en: {
+    title: "Groups in ZooKeeper",
+    about: "This group keeps its offsets in ZooKeeper. The console cannot reset or delete it.",
+    unchecked: "Groups that keep their offsets in ZooKeeper could not be checked.",
+  },
+  zh: {
+    title: "ZooKeeper 中的消费组",
+    about: "此组把偏移量保存在 ZooKeeper 中。控制台无法重置或删除它。",
+    unchecked: "无法查询把偏移量保存在 ZooKeeper 中的消费组。",
+  },
+});

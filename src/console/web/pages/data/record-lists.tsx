@@ -1,4 +1,4 @@
-import { useEffect, useState, type ReactNode } from "react";
+import { useState, type ReactNode } from "react";
 import type { PartitionProblem } from "../../../../admin/record-scan.ts";
 import type { RecordRow } from "../../../views/record-rows.ts";
 import type { FormatNames } from "../../../views/chosen-formats.ts";
@@ -18,6 +18,7 @@ import {
 import { ColumnChoice, useColumns } from "./column-choice.tsx";
 import { useRecordSearch } from "./record-search.ts";
 import { RecordTable, type OpenRecord } from "./record-table.tsx";
+import { useSettled } from "./settled.ts";
 import { useText } from "./texts.ts";
 
 export interface Selection extends FormatNames {
@@ -43,18 +44,6 @@ interface ListInput extends Selection {
 }
 
 const TAIL_RECORDS_KEPT = 1000;
-const TYPING_PAUSE_MS = 250;
-
-/** Follows a JSON value once it has stopped changing, so that not every keystroke starts a scan. */
-function useSettled<T>(value: T): T {
-  const text = JSON.stringify(value);
-  const [settled, setSettled] = useState(text);
-  useEffect(() => {
-    const timer = setTimeout(() => setSettled(text), TYPING_PAUSE_MS);
-    return () => clearTimeout(timer);
-  }, [text]);
-  return JSON.parse(settled) as T;
-}
 
 export function BrowsedRecords({
   selection,

@@ -1,0 +1,73 @@
+import { within } from "../../host/wait.ts";
+import { inCluster } from "../../kafka/znodes/in-cluster.ts";
+import type { Step } from "../../kafka/znodes/requests.ts";
+import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { formatAddress, isLoopback } from "../../lib/network/address.ts";
+import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
+import type { Admin } from "../admin.ts";
+import { configsOf } from "../configs.ts";
+import type { ClusterTarget } from "../health/target.ts";
+import { OnDemandSession } from "./on-demand-session.ts";
+
+interface ReaderOptions extends Pick<ClusterTarget, "zookeeper" | "zookeeperSecurity"> {
+  /** For each batch of requests, so that a long read fails only if it makes no progress. */
+  readonly timeoutMs: number;
+}
+
+/** Runs steps that read /consumers, in the given ensemble or else in the one that the brokers name. */
+export class ZooKeeperGroupReader {
+  readonly #admin: Admin;
+  readonly #options: ReaderOptions;
+  #session: OnDemandSession | undefined;
+
+  constructor(admin: Admin, options: ReaderOptions) {
+    this.#admin = admin;
+    this.#options = options;
+  }
+
+  /** Undefined if the cluster runs without ZooKeeper. */
+  async read<T>(step: Step<T>): Promise<T | undefined> {
+    const session = this.#session ?? (await this.#open());
+    if (session === undefined) return undefined;
+    const checked = inCluster((await this.#admin.client.metadata([])).clusterId, step);
+    let result = checked.next();
+    while (result.done !== true) {
+      const batch = result.value;
+      result = checked.next(await session.use("/consumers", (client) => new ZooKeeperSession(client).request(batch)));
+    }
+    return result.value;
+  }
+
+  async close(): Promise<void> {
+    await this.#session?.close();
+  }
+
+  async #open(): Promise<OnDemandSession | undefined> {
+    const { zookeeper, zookeeperSecurity: security, timeoutMs } = this.#options;
+    const ensemble = zookeeper ?? (await brokersEnsemble(this.#admin, timeoutMs));
+    if (ensemble === undefined) return undefined;
+    const connect = ensemble.servers.map(formatAddress).join(",") + ensemble.chroot;
+    return (this.#session ??= new OnDemandSession(this.#admin.client.host, { connect, security, timeoutMs }));
+  }
+}
+
+/** The zookeeper.connect of the first broker that responds. A loopback address in it means that broker's machine. */
+async function brokersEnsemble({ client, cluster }: Admin, timeoutMs: number): Promise<ConnectString | undefined> {
+  for (const { id, host } of (await cluster.cluster()).brokers) {
+    const configs = await within(
+      client.host.timers,
+      timeoutMs,
+      configsOf(cluster, { type: "broker", name: String(id) }),
+    );
+    if (configs === undefined) continue;
+    const connect = configs.find(({ name }) => name === "zookeeper.connect")?.value ?? "";
+    if (connect === "") return undefined;
+    const { servers, chroot } = parseConnectString(connect);
+    return { chroot, servers: servers.map((at) => (isLoopback(at.host) && !isLoopback(host) ? { ...at, host } : at)) };
+  }
+  throw new OperationalError(
+    "ERR_UNREACHABLE",
+    "no broker responded with ZooKeeper's address: give it with --zookeeper",
+  );
+}

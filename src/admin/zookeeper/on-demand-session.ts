@@ -1,0 +1,64 @@
+import type { Timer } from "../../host/clock.ts";
+import type { Host } from "../../host/host.ts";
+import { within } from "../../host/wait.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
+import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
+
+interface OnDemandOptions {
+  readonly connect: string;
+  readonly security: ZooKeeperSecurity | undefined;
+  /** For each use, including the time to connect. */
+  readonly timeoutMs: number;
+  readonly onClose?: () => void;
+}
+
+const SESSION_TIMEOUT_MS = 10_000;
+const IDLE_MS = 60_000;
+
+/** A ZooKeeper session for reading, which is kept only while it is used. */
+export class OnDemandSession {
+  readonly #host: Host;
+  readonly #options: OnDemandOptions;
+  #client: ZooKeeperClient | undefined;
+  #idle: Timer | undefined;
+
+  constructor(host: Host, options: OnDemandOptions) {
+    this.#host = host;
+    this.#options = options;
+  }
+
+  /** Rejects with ERR_NO_SESSION, naming `path`, if ZooKeeper does not respond in time. */
+  async use<T extends object>(path: string, work: (client: ZooKeeperClient) => Promise<T>): Promise<T> {
+    const { connect, security, timeoutMs } = this.#options;
+    if (this.#client === undefined) {
+      this.#client = new ZooKeeperClient(this.#host, { connect, security, sessionTimeoutMs: SESSION_TIMEOUT_MS });
+      this.#client.start();
+    }
+    const client = this.#client;
+    this.#idle?.cancel();
+    this.#idle = this.#host.timers.after(timeoutMs + IDLE_MS, () => void this.close());
+    const result = await within(this.#host.timers, timeoutMs, work(client));
+    if (result !== undefined) return result;
+    // Otherwise requests would pile up in the client for as long as there is no quorum.
+    const reason = client.state === "connected" ? "its member does not respond" : client.failures;
+    if (this.#client === client) this.#client = undefined;
+    await client.abandon();
+    throw noSession(path, reason);
+  }
+
+  async close(): Promise<void> {
+    const client = this.#client;
+    this.#client = undefined;
+    this.#idle?.cancel();
+    this.#options.onClose?.();
+    await client?.close();
+  }
+}
+
+export function noSession(path: string, reason: string): OperationalError {
+  return new OperationalError(
+    "ERR_NO_SESSION",
+    `failed to read ${path} from ZooKeeper (${reason}); check that more than half of the members run`,
+  );
+}

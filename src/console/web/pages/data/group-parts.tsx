@@ -1,0 +1,56 @@
+import type { ReactNode } from "react";
+import type { ShareCounts } from "../../../views/groups.ts";
+import { Badge, Button, useFormat } from "../../ui/index.ts";
+import { Meter, Pending } from "./parts.tsx";
+import { useText } from "./texts.ts";
+
+export const LAG_EVERY_MS = 5000;
+
+export function Pager({
+  offset,
+  size,
+  total,
+  onChange,
+}: {
+  readonly offset: number;
+  readonly size: number;
+  readonly total: number;
+  readonly onChange: (offset: number) => void;
+}): ReactNode {
+  const t = useText();
+  const { number } = useFormat();
+  if (offset === 0 && total <= size) return null;
+  const end = Math.min(total, offset + size);
+  return (
+    <div className="data-bar">
+      <Button disabled={offset === 0} onClick={() => onChange(offset - size)}>
+        {t.groups.previous}
+      </Button>
+      <Button disabled={end === total} onClick={() => onChange(end)}>
+        {t.groups.next}
+      </Button>
+      <span className="muted">{t.groups.page(number(Math.min(offset + 1, end)), number(end), number(total))}</span>
+    </div>
+  );
+}
+
+export function hasDropped({ dropped }: Partial<ShareCounts>): boolean {
+  return (dropped ?? 0) > 0;
+}
+
+export function GroupState({ state }: { readonly state: string }): ReactNode {
+  return (
+    <Badge tone={state === "Stable" ? "good" : /Rebalance$|^Assigning$|^Reconciling$/.test(state) ? "warn" : "neutral"}>
+      {state}
+    </Badge>
+  );
+}
+
+export function Lag({ lag, max }: { readonly lag: number | null | undefined; readonly max: number }): ReactNode {
+  const format = useFormat();
+  return (
+    <Meter value={lag ?? 0} max={max}>
+      <Pending value={lag} format={format.number} />
+    </Meter>
+  );
+}
