@@ -1,12 +1,15 @@
 import { within } from "../../host/wait.ts";
+import { RESOURCE_TYPES } from "../../kafka/client/admin/cluster-admin.ts";
+import { brokerError } from "../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { describeConfigs } from "../../kafka/protocol/messages/describe-configs.ts";
 import { inCluster } from "../../kafka/znodes/in-cluster.ts";
 import type { Step } from "../../kafka/znodes/requests.ts";
 import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { ignoreOperational, OperationalError } from "../../lib/error.ts";
 import { formatAddress, isLoopback } from "../../lib/network/address.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import type { Admin } from "../admin.ts";
-import { configsOf } from "../configs.ts";
 import type { ClusterTarget } from "../health/target.ts";
 import { OnDemandSession } from "./on-demand-session.ts";
 
@@ -14,6 +17,8 @@ interface ReaderOptions extends Pick<ClusterTarget, "zookeeper" | "zookeeperSecu
   /** For each batch of requests, so that a long read fails only if it makes no progress. */
   readonly timeoutMs: number;
 }
+
+const CONNECT_KEY = "zookeeper.connect";
 
 /** Runs steps that read /consumers, in the given ensemble or else in the one that the brokers name. */
 export class ZooKeeperGroupReader {
@@ -53,15 +58,22 @@ export class ZooKeeperGroupReader {
 }
 
 /** The zookeeper.connect of the first broker that responds. A loopback address in it means that broker's machine. */
-async function brokersEnsemble({ client, cluster }: Admin, timeoutMs: number): Promise<ConnectString | undefined> {
-  for (const { id, host } of (await cluster.cluster()).brokers) {
-    const configs = await within(
-      client.host.timers,
-      timeoutMs,
-      configsOf(cluster, { type: "broker", name: String(id) }),
-    );
-    if (configs === undefined) continue;
-    const connect = configs.find(({ name }) => name === "zookeeper.connect")?.value ?? "";
+async function brokersEnsemble({ client }: Admin, timeoutMs: number): Promise<ConnectString | undefined> {
+  for (const { nodeId, host } of (await client.metadata([])).brokers) {
+    const resources = [
+      { resourceType: RESOURCE_TYPES.broker, resourceName: String(nodeId), configurationKeys: [CONNECT_KEY] },
+    ];
+    const request = { resources, includeSynonyms: false, includeDocumentation: false };
+    // One attempt on a connection of its own, so that a hung broker delays no other request.
+    const sent = client.send(nodeId, describeConfigs, () => request, { channel: CONNECT_KEY });
+    const result = (await within(client.host.timers, timeoutMs, sent).catch(ignoreOperational))?.response.results[0];
+    if (result === undefined) continue;
+    if (result.errorCode !== ErrorCode.NONE)
+      throw brokerError(
+        `failed to ask broker ${nodeId} for ZooKeeper's address, which --zookeeper can give`,
+        result.errorCode,
+      );
+    const connect = result.configs.find(({ name }) => name === CONNECT_KEY)?.value ?? "";
     if (connect === "") return undefined;
     const { servers, chroot } = parseConnectString(connect);
     return { chroot, servers: servers.map((at) => (isLoopback(at.host) && !isLoopback(host) ? { ...at, host } : at)) };

@@ -3,8 +3,7 @@ import { holdsSecureCluster } from "../../cluster/cluster-directory.ts";
 import { adminConfigOf } from "../../cluster/security.ts";
 import { realHost } from "../../host/real/host.ts";
 import { formatAddress } from "../../lib/network/address.ts";
-import { ownClientProperties } from "../../node/installed/client.ts";
-import { installationDirectory, loadNode } from "../../node/installed/files.ts";
+import { installationDirectory, loadNode, nodePropertiesOf } from "../../node/installed/files.ts";
 import {
   commandConfigOption,
   requireTarget,
@@ -43,9 +42,7 @@ async function useNodeBroker(command: Command): Promise<void> {
   if (subject?.kind !== "node" || subject.files.server === undefined) return;
   const node = await loadNode(host, { ...subject.files, zookeeper: undefined });
   const { bootstrap } = requireTarget(node);
-  command.setOptionValue(
-    "nodeProperties",
-    node.broker?.config && ownClientProperties(node.broker.config, node.broker.jaasFile),
-  );
+  const properties = nodePropertiesOf([node]);
+  command.setOptionValue("nodeProperties", properties.size > 0 ? properties : undefined);
   if (bootstrap.length > 0) command.setOptionValue("bootstrap", bootstrap.map(formatAddress).join(","));
 }

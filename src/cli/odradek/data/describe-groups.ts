@@ -39,6 +39,7 @@ interface BrokersGroups {
 
 interface FoundGroups extends BrokersGroups {
   readonly zookeeperGroups: readonly ZooKeeperGroup[];
+  readonly isZooKeeperChecked: boolean;
 }
 
 /** Prints offsets, members or state; JSON output has all three. Exits with 1 if a group does not exist. */
@@ -55,8 +56,7 @@ export async function describeGroups(
     else await printTables(admin, found, options, io);
     for (const { group, state, type } of found.states) {
       if (type === "zookeeper" && options.json !== true) io.err(`group ${group} keeps its offsets in ZooKeeper`);
-      if (state === "Dead")
-        io.err(`group ${group} does not exist${options.inZookeeper === true ? " in ZooKeeper" : ""}`);
+      if (state === "Dead") io.err(`group ${group} ${absence(found, options)}`);
       else if (state === "Empty" && options.json !== true) io.err(`group ${group} has no members`);
       else if (state !== "Stable" && options.json !== true) io.err(`group ${group} is rebalancing`);
     }
@@ -71,6 +71,11 @@ export async function describeGroups(
   });
 }
 
+function absence({ isZooKeeperChecked }: FoundGroups, { inZookeeper = false }: DescribeGroupsOptions): string {
+  if (inZookeeper) return "does not exist in ZooKeeper";
+  return isZooKeeperChecked ? "does not exist" : "does not exist on the brokers";
+}
+
 /** Looks in ZooKeeper for the groups that the brokers do not have. */
 async function findGroups(
   admin: Admin,
@@ -80,9 +85,15 @@ async function findGroups(
 ): Promise<FoundGroups> {
   const found = options.inZookeeper === true ? noneOf(names) : await findOnBrokers(admin, names);
   const missing = found.states.filter(({ state }) => state === "Dead").map(({ group }) => group);
-  const zookeeperGroups = await describeInZooKeeper(admin, missing, options, io);
+  const described = await describeInZooKeeper(admin, missing, options, io);
+  const zookeeperGroups = described ?? [];
   const rows = new Map(zookeeperGroups.map((one) => [one.group, zookeeperStateRow(one)]));
-  return { ...found, zookeeperGroups, states: found.states.map((row) => rows.get(row.group) ?? row) };
+  return {
+    ...found,
+    zookeeperGroups,
+    isZooKeeperChecked: described !== undefined,
+    states: found.states.map((row) => rows.get(row.group) ?? row),
+  };
 }
 
 function noneOf(names: readonly string[]): BrokersGroups {

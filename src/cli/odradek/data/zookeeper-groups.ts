@@ -19,7 +19,7 @@ export interface ZooKeeperGroupOptions extends ClusterOptions {
 }
 
 /** Many clients may reach only the brokers, so a command that was not asked to use ZooKeeper does not wait long for it. */
-const NOTE_TIMEOUT_MS = 500;
+const NOTE_TIMEOUT_MS = 1000;
 const FALLBACK_TIMEOUT_MS = 5000;
 
 export function addZooKeeperGroupOptions(command: Command): Command {
@@ -50,13 +50,13 @@ export async function readGroups<T>(
   }
 }
 
-/** Unless the options ask for ZooKeeper, a failure to reach it is only reported. */
+/** Unless the options ask for ZooKeeper, a failure to reach it is only reported, and the result is undefined. */
 export async function describeInZooKeeper(
   admin: Admin,
   names: readonly string[],
   options: ZooKeeperGroupOptions,
   { err }: AdminIo,
-): Promise<ZooKeeperGroup[]> {
+): Promise<ZooKeeperGroup[] | undefined> {
   if (names.length === 0) return [];
   try {
     return await readGroups(admin, options, describeZooKeeperGroups(names), FALLBACK_TIMEOUT_MS);
@@ -64,10 +64,8 @@ export async function describeInZooKeeper(
     if (asksForZooKeeper(options) || !isOperational(error)) throw error;
     const { message } = toError(error);
     const isHidden = errorCode(error) === "ERR_ZNODE_AUTHORIZATION_FAILED";
-    err(
-      isHidden ? message : `groups that keep their offsets in ZooKeeper were not checked (see --zookeeper): ${message}`,
-    );
-    return [];
+    err(isHidden ? message : `groups that keep their offsets in ZooKeeper were not checked: ${message}`);
+    return undefined;
   }
 }
 

@@ -1,6 +1,5 @@
 import { useState, type ReactNode } from "react";
-import { Button, Checkbox, Field, TextArea, messages, useParam } from "../../ui/index.ts";
-import { FormDialog } from "./forms.tsx";
+import { Button, Checkbox, Dialog, Field, TextArea, messages, useParam } from "../../ui/index.ts";
 import { visible } from "./payload.ts";
 
 const useText = messages({
@@ -42,10 +41,9 @@ export function ColumnChoice({ offered = [] }: { readonly offered: readonly stri
         {t.title}
       </Button>
       {draft !== undefined && (
-        <FormDialog
+        <Dialog
           title={t.title}
-          action={t.apply}
-          onSubmit={() => Promise.resolve(setColumns(chosen.join("\n")))}
+          submit={{ label: t.apply, changes: false, run: () => Promise.resolve(setColumns(chosen.join("\n"))) }}
           onClose={() => setDraft(undefined)}
         >
           {offered.length > 0 && (
@@ -64,7 +62,7 @@ export function ColumnChoice({ offered = [] }: { readonly offered: readonly stri
           <Field label={t.chosen} hint={t.hint}>
             <TextArea rows={4} value={draft} onChange={(event) => setDraft(event.target.value)} />
           </Field>
-        </FormDialog>
+        </Dialog>
       )}
     </>
   );

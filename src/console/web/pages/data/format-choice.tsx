@@ -9,6 +9,7 @@ import {
   type PlainFormat,
 } from "../../../../schemas/format-names.ts";
 import { api, Dialog, Field, Input, Select, toast, useApi, type InputOf, type OutputOf } from "../../ui/index.ts";
+import { BASE_PATH } from "../../ui/base-path.ts";
 import { withStorage } from "../../ui/storage.ts";
 import { useFormatText } from "./format-texts.ts";
 import { useText } from "./texts.ts";
@@ -40,7 +41,7 @@ function storedChoice(key: string): Choice {
 /** The browser remembers the choice, with the text of its schema files, and sends those again at each visit. */
 export function useChosenFormat(topic: string, part: Part): ChosenFormat {
   const t = useFormatText();
-  const key = `odradek.format.${part}.${topic}`;
+  const key = `odradek.format${BASE_PATH}.${part}.${topic}`;
   const [choice, setChoice] = useState(() => storedChoice(key));
   const usesFile = typeof choice === "object";
   const upload = useApi("POST /schema-files/check", usesFile ? choice : { files: [] }, { enabled: usesFile });

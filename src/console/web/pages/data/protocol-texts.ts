@@ -68,8 +68,8 @@ export const useZooKeeperGroupText = messages({
     unchecked: "Groups that keep their offsets in ZooKeeper could not be checked.",
   },
   zh: {
-    title: "ZooKeeper 中的消费组",
+    title: "ZooKeeper 中的消费者组",
     about: "此组把偏移量保存在 ZooKeeper 中。控制台无法重置或删除它。",
-    unchecked: "无法查询把偏移量保存在 ZooKeeper 中的消费组。",
+    unchecked: "无法查询把偏移量保存在 ZooKeeper 中的消费者组。",
   },
 });

@@ -1,0 +1,30 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { unescapedJson } from "./json-escapes.ts";
+
+test.each([
+  ['{"\\u540D": "\\u738b \\ud83d\\ude00"}', '{"名": "王 😀"}'],
+  ['["http:\\/\\/a?b\\u0026c"]', '["http://a?b&c"]'],
+  ['"\\\\\\u738b"', '"\\\\王"'],
+  ['{"cut": "\\u738b\\u5c', '{"cut": "王\\u5c'],
+])("shows %s as %s", (stored, shown) => {
+  expect(unescapedJson(stored)).toBe(shown);
+});
+
+test.each(['"\\\\u738b"', '"\\u0022\\u005c\\n"', '"\\u001b\\u009b\\u202e\\ud83d"', "C:\\u738b"])(
+  "leaves %s alone",
+  (text) => {
+    expect(unescapedJson(text)).toBe(text);
+  },
+);
+
+test("keeps the value of JSON", () => {
+  const anyEscape = fc.nat(0xffff).map((unit) => `\\u${unit.toString(16).padStart(4, "0")}`);
+  const awkward = fc.constantFrom("\\\\", '\\"', "\\/", "/", "u738b", "\\u005c", "\\u0022", "\\ud83d", "\\ude00");
+  fc.assert(
+    fc.property(fc.array(fc.oneof(anyEscape, awkward)), (pieces) => {
+      const json = `"${pieces.join("")}"`;
+      expect(JSON.parse(unescapedJson(json))).toBe(JSON.parse(json));
+    }),
+  );
+});
