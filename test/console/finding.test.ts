@@ -44,7 +44,7 @@ test("a search goes on by itself, and resumes after a stop or a failure", async 
   await page.route("**/records/search", (route) =>
     route.request().postDataJSON().rest ? undefined : route.continue(),
   );
-  await page.goto("/records?topic=archive&filter=wanted");
+  await page.goto("/records?topic=archive&filter=wanted&record=0-161");
   await page.getByRole("progressbar").waitFor();
   await check("searching");
   await Promise.all([page.waitForEvent("requestfailed"), button("Stop search").click()]);

@@ -36,7 +36,8 @@ const COLUMNS_MAX = 20;
 const COLUMN_LENGTH_MAX = 200;
 const COLUMN_EXAMPLES = { field: "value.status", header: "header.source" };
 const SAMPLED_RECORDS = 10;
-const SAMPLED_BYTES_MAX = 256 << 10;
+/** Parsing is slow, so larger data is parsed only for a chosen column. */
+const INSPECTED_BYTES_MAX = 256 << 10;
 const FIELDS_MAX = 200;
 const JSON_START = /^\s*[[{]/;
 const ENVELOPE_START = /^\s*\{\s*"(?:schema|payload)"/;
@@ -84,10 +85,12 @@ export async function recordRows(
 /** A key or value as the console shows it, parsed only if that is needed. */
 class JsonPart {
   readonly notes: DecodeNotes = {};
+  readonly isLarge: boolean;
   readonly #text: string;
   #document: Json | undefined;
 
   constructor(bytes: Buffer | null, decoder: Decoder | undefined) {
+    this.isLarge = (bytes?.length ?? 0) > INSPECTED_BYTES_MAX;
     const decoded = decoder?.get(bytes);
     const utf8 = bytes === null ? undefined : chosenText(bytes, decoded);
     if (utf8 === undefined && decoded !== undefined && "json" in decoded) {
@@ -104,7 +107,7 @@ class JsonPart {
 
   /** Undefined unless it has exactly the two fields that Connect's JsonConverter writes with schemas.enable. */
   get connectPayload(): Json | undefined {
-    if (!ENVELOPE_START.test(this.#text)) return undefined;
+    if (this.isLarge || !ENVELOPE_START.test(this.#text)) return undefined;
     const { document } = this;
     if (!isObject(document) || Object.keys(document).length !== 2) return undefined;
     const schema = own(document, "schema");
@@ -147,7 +150,7 @@ function addFields(fields: Set<string>, record: ConsumedRecord, parts: Record<Pa
     else fields.add(path);
   };
   for (const part of PARTS) {
-    if ((record[part]?.length ?? 0) > SAMPLED_BYTES_MAX) continue;
+    if (parts[part].isLarge) continue;
     const { connectPayload, document } = parts[part];
     if (connectPayload !== undefined) add(`${part}.payload`, connectPayload);
     else if (isObject(document)) add(part, document);

@@ -47,7 +47,10 @@ export function* readEach<T extends { group: string }>(
   requestOf: (item: T) => ZkRequest,
 ): Step<[T, ZkReply][]> {
   if (items.length > ZNODES_MAX)
-    throw new OperationalError("ERR_ZNODE", `there are more than ${ZNODES_MAX}. Delete the znodes of unused groups`);
+    throw new OperationalError(
+      "ERR_ZNODE",
+      `there are more than ${ZNODES_MAX} znodes below /consumers. Delete those of unused groups`,
+    );
   const found: [T, ZkReply][] = [];
   for (let at = 0; at < items.length; at += ZNODES_AT_ONCE) {
     const some = items.slice(at, at + ZNODES_AT_ONCE);

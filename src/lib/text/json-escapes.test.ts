@@ -6,17 +6,15 @@ test.each([
   ['{"\\u540D": "\\u738b \\ud83d\\ude00"}', '{"名": "王 😀"}'],
   ['["http:\\/\\/a?b\\u0026c"]', '["http://a?b&c"]'],
   ['"\\\\\\u738b"', '"\\\\王"'],
+  ['"\\u0022\\u005c\\n"', '"\\"\\\\\\n"'],
   ['{"cut": "\\u738b\\u5c', '{"cut": "王\\u5c'],
 ])("shows %s as %s", (stored, shown) => {
   expect(unescapedJson(stored)).toBe(shown);
 });
 
-test.each(['"\\\\u738b"', '"\\u0022\\u005c\\n"', '"\\u001b\\u009b\\u202e\\ud83d"', "C:\\u738b"])(
-  "leaves %s alone",
-  (text) => {
-    expect(unescapedJson(text)).toBe(text);
-  },
-);
+test.each(['"\\\\u738b"', '"\\u001b\\u009b\\u202e\\ud83d"', "C:\\u738b"])("leaves %s alone", (text) => {
+  expect(unescapedJson(text)).toBe(text);
+});
 
 test("keeps the value of JSON", () => {
   const anyEscape = fc.nat(0xffff).map((unit) => `\\u${unit.toString(16).padStart(4, "0")}`);
@@ -27,4 +25,8 @@ test("keeps the value of JSON", () => {
       expect(JSON.parse(unescapedJson(json))).toBe(JSON.parse(json));
     }),
   );
+});
+
+test("splits no character of a long text", () => {
+  expect(unescapedJson(`"\\u738b${"\\ud83d\\ude00".repeat(2000)}"`)).toBe(`"王${"😀".repeat(2000)}"`);
 });

@@ -1,8 +1,11 @@
 import { printable } from "./printable.ts";
 
 const JSON_START = /^\s*["[{]/;
-/** A surrogate pair, another \u escape, or a short one. The last keeps `\\u738b` from being read as a \u escape. */
-const ESCAPE = /\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|\\u[\da-fA-F]{4}|\\[\\/]/g;
+/**
+ * A run of escapes that does not end inside a surrogate pair. An unbounded run would overflow the stack. An escaped
+ * backslash is matched too, so that `\\u738b` is not read as a \u escape.
+ */
+const ESCAPES = /(?:\\u[\da-fA-F]{4}){1,1000}(?:\\u[dD][c-fC-F][\da-fA-F]{2})?|\\[\\/]/g;
 
 /**
  * Replaces the escapes that JSON does not need, such as Python's `\u738b` and PHP's `\/`, with their characters. The
@@ -10,11 +13,7 @@ const ESCAPE = /\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|\\u[\da
  */
 export function unescapedJson(text: string): string {
   if (!text.includes("\\") || !JSON_START.test(text)) return text;
-  return text.replace(ESCAPE, (escape) => {
-    const char = JSON.parse(`"${escape}"`) as string;
-    const isNeeded = char === '"' || char === "\\" || printable(char) !== char;
-    return isNeeded ? escape : char;
-  });
+  return text.replace(ESCAPES, (run) => printable(JSON.stringify(JSON.parse(`"${run}"`)).slice(1, -1)));
 }
 
 /** Whether `isFound` accepts the text as it is stored, or as `unescapedJson` shows it. */
