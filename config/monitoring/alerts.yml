@@ -322,6 +322,22 @@ groups:
           runbook: docs/operate/alerts.md#odradekdeadlettersfailed
   - name: odradek-backups
     rules:
+      - alert: OdradekStandbyBehind
+        expr: max by (cluster) (odradek_standby_overdue{job=~"odradek.*"}) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The standby is too far behind its source, or its follower is gone"
+          runbook: docs/operate/alerts.md#odradekstandbybehind
+      - alert: OdradekStandbyIncomplete
+        expr: max by (cluster) (odradek_standby_problems{job=~"odradek.*"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The standby lacks a part of its source"
+          runbook: docs/operate/alerts.md#odradekstandbyincomplete
       - alert: OdradekBackupOverdue
         expr: time() - max by (cluster) (odradek_backup_deadline_timestamp_seconds{job=~"odradek.*", copy="local"}) > 0
         for: 5m

@@ -3,6 +3,7 @@ import { isFull } from "../admin/health/facts.ts";
 import { gapOf, unfinishedOf, type UncheckedPart } from "../admin/health/gaps.ts";
 import { namedImpactOn, type NamedImpact } from "../admin/health/impact.ts";
 import { healthLevel, isOffline, isUnderReplicated, partitionsWhere } from "../admin/health/predicates.ts";
+import type { StandbyLag } from "../admin/health/standby-lag.ts";
 import { BrokerProbes } from "../admin/health/survey-brokers.ts";
 import { notingCertificates } from "../admin/health/survey-security.ts";
 import { readZnodes } from "../admin/health/survey-zookeeper.ts";
@@ -42,6 +43,8 @@ export interface ClusterStatus {
   readonly retentionSuspended: readonly string[] | undefined;
   /** Only if the cluster expects scheduled backups. */
   readonly backup: BackupAges | undefined;
+  /** Only until the cluster has taken over. */
+  readonly standby?: StandbyLag | undefined;
   /** Only if there are any. */
   readonly expiringCertificates: readonly ExpiryNotice[] | undefined;
   /** Only if something could not be read from a server that responds. */
@@ -127,6 +130,7 @@ export async function clusterStatus(
     impact,
     retentionSuspended,
     backup: znodes?.backup,
+    standby: znodes?.standby,
     expiringCertificates: expiring.length === 0 ? undefined : expiring,
     unchecked: unchecked.length === 0 ? undefined : unchecked,
   };

@@ -2,6 +2,8 @@ import { expect, test } from "vitest";
 import { PRODUCER } from "../../test/support/simulated/backup-clusters.ts";
 import { diskUse } from "../../test/support/simulated/disk-use.ts";
 import { FOLLOW, standbySites, STATUS, TAKE_OVER } from "../../test/support/simulated/standby-sites.ts";
+import { checkStandby } from "../admin/doctor/check-standby.ts";
+import { surveyCluster } from "../admin/health/survey.ts";
 import { listQuotas } from "../admin/quotas.ts";
 import { alterScramUser } from "../kafka/client/admin/scram-users.ts";
 import { TransactionalProducer } from "../kafka/client/producer/transactional-producer.ts";
@@ -10,6 +12,8 @@ import { readConfig } from "../kafka/znodes/operations.ts";
 import { paths } from "../kafka/znodes/paths.ts";
 import { listChildren } from "../kafka/znodes/requests.ts";
 import { userEntity } from "../kafka/znodes/users.ts";
+import { prepareMetrics, renderMetrics } from "../lib/metrics.ts";
+import { parseConnectString } from "../zookeeper/client/connect-string.ts";
 
 const refusal = (text: string) => ({ code: "ERR_STANDBY", stderr: expect.stringContaining(text) });
 const naming = (text: string) => [expect.stringContaining(text)];
@@ -79,15 +83,25 @@ test("topics, partitions, configs, starts and groups follow, also backwards", as
 
 test("retention that is raised while the follower is down deletes nothing, and the status shows the outage", async () => {
   const settings = ["log.retention.check.interval.ms=1000"];
-  const { source, target, world, operator, follow, status } = await withTopic(
+  const { source, target, world, brokers, operator, follow, status } = await withTopic(
     { settings },
     "--partitions 1 --config retention.ms=20000",
   );
+  const metric = async (name: string) => {
+    const { families } = brokers.broker(2);
+    await world.settle(prepareMetrics(families));
+    return Number(new RegExp(`^odradek_standby_${name} (.*)`, "m").exec([...renderMetrics(families)].join(""))?.[1]);
+  };
   await follow("--max-lag 10s");
+  expect([await metric("overdue"), (await metric("lag_seconds")) < 2]).toEqual([0, true]);
   operator.kill();
   await source.succeed("topics alter t --set retention.ms=-1");
   await world.run({ forMs: 45_000 });
   expect(await status()).toMatchObject({ ok: false, overdue: true, followerGone: true });
+  expect([await metric("overdue"), (await metric("lag_seconds")) > 45]).toEqual([1, true]);
+  const where = { bootstrap: [{ host: "kafka2", port: 9092 }], zookeeper: parseConnectString("zookeeper:2181/target") };
+  const cluster = await world.settle(surveyCluster(operator.host, where, { timeoutMs: 1000 }));
+  expect(checkStandby({ nodes: [], cluster })).toMatchObject([{ code: "standby-follower-gone" }]);
   expect(await target.values("t")).toBe("a b");
 });
 

@@ -151,6 +151,8 @@ const CASES: Readonly<Record<string, Case>> = {
       },
     ],
   },
+  StandbyBehind: aboveZero("odradek_standby_overdue", 2),
+  StandbyIncomplete: aboveZero("odradek_standby_problems", 5),
   BackupOverdue: overdue("local", "remote"),
   RemoteBackupOverdue: overdue("remote", "local"),
   BackupRecordsHeld: aboveZero("odradek_backup_held_topics", 5),

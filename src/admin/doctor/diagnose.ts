@@ -12,6 +12,7 @@ import { checkReplication } from "./check-replication.ts";
 import { checkRetention } from "./check-retention.ts";
 import { checkSecurity } from "./check-security.ts";
 import { checkSaturation, checkSharedMachines } from "./check-shared-machines.ts";
+import { checkStandby, isStandby } from "./check-standby.ts";
 import { checkSyncLimit } from "./check-sync-limit.ts";
 import { servicesOf, type Facts } from "./facts.ts";
 import { areConfigsHidden, checkFinished, CONFIGS_HIDDEN, uncheckedParts } from "./unchecked.ts";
@@ -105,6 +106,7 @@ const CHECKS: readonly Check[] = [
 
 /** A cluster without scheduled backups does not have this check, not even as a skipped one. */
 const BACKUP_CHECK: Check = { name: "backups", title: "Backups", skip: () => undefined, run: checkBackups };
+const STANDBY_CHECK: Check = { name: "standby", title: "Standby", skip: () => undefined, run: checkStandby };
 
 /** Nor does a cluster in fewer than two racks have this one. */
 const RACK_CHECK: Check = { name: "racks", title: "Loss of a rack", skip: needsBroker, run: checkRacks };
@@ -115,6 +117,7 @@ export function diagnose(facts: Facts): CheckResult[] {
     ...CHECKS,
     ...(spansRacks(facts) ? [RACK_CHECK] : []),
     ...(expectsBackups(facts) ? [BACKUP_CHECK] : []),
+    ...(isStandby(facts) ? [STANDBY_CHECK] : []),
   ];
   const results = checks.map(({ name, title, skip, run }) => {
     const skipped = skip(facts);

@@ -9,6 +9,7 @@ import type { BackupAges } from "./backup-age.ts";
 import type { SurveyGap } from "./gaps.ts";
 import { healthLevel } from "./predicates.ts";
 import type { Quorum } from "./quorum.ts";
+import type { StandbyLag } from "./standby-lag.ts";
 
 /** What a survey finds, as plain data. */
 export interface ClusterFacts {
@@ -26,6 +27,8 @@ export interface ClusterFacts {
   /** Only if the cluster expects scheduled backups. It has no bearing on the cluster's health. */
   readonly backup?: BackupAges | undefined;
   readonly isBackupZnodeMalformed?: boolean | undefined;
+  /** Only until the cluster has taken over. */
+  readonly standby?: StandbyLag | undefined;
   /** The addresses that the survey began with. */
   readonly bootstrap: readonly PortFacts[];
   /** Those that are registered or hold a replica, by ascending id. */

@@ -43,7 +43,8 @@ export function isStandbyHealthy({ state, cut, overdue, problems }: StandbyLag):
   return cut !== null && !overdue && problems.length === 0;
 }
 
-export function standbyLines(lag: StandbyLag): string[] {
+export function standbyLines(lag: StandbyLag | undefined): string[] {
+  if (lag === undefined) return [];
   const { state, source, cut, doubt, progress } = lag;
   const transactions =
     doubt === null ? lineIf(cut !== null, "transactions: whole") : [`transactions: may be split, because ${doubt}`];
@@ -56,6 +57,7 @@ export function standbyLines(lag: StandbyLag): string[] {
     ...lineIf(lag.followerGone, `the follower is gone: it last reported at ${lag.lastReport}`),
     ...(progress === null || lag.followerGone ? [] : [progress]),
     ...transactions,
+    ...lag.problems.map((line) => `problem: ${line}`),
   ];
 }
 

@@ -4,6 +4,7 @@ import { decodeBrokerRegistration, type BrokerRegistration } from "../../kafka/z
 import { decodeClusterId } from "../../kafka/znodes/cluster.ts";
 import { decodeObservations, type HealthReport } from "../../kafka/znodes/health.ts";
 import { incarnationOfPath, paths } from "../../kafka/znodes/paths.ts";
+import { decodeStandbyRecord } from "../../kafka/znodes/standby.ts";
 import { formatAddress, type Address } from "../../lib/network/address.ts";
 import { errorCode } from "../../lib/error.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
@@ -12,6 +13,7 @@ import { ErrorCode } from "../../zookeeper/client/vocabulary.ts";
 import { backupAges, type BackupAges } from "./backup-age.ts";
 import type { ServerLine } from "./facts.ts";
 import type { SurveyGap } from "./gaps.ts";
+import { standbyLag, type StandbyLag } from "./standby-lag.ts";
 
 export interface Znodes {
   readonly clusterId: string | undefined;
@@ -19,6 +21,7 @@ export interface Znodes {
   readonly reports: readonly HealthReport[];
   readonly backup: BackupAges | undefined;
   readonly isBackupZnodeMalformed: boolean;
+  readonly standby: StandbyLag | undefined;
   /** Empty for a standalone member. */
   readonly servers: readonly ServerLine[];
 }
@@ -94,15 +97,25 @@ export async function readZnodes(
     const listed = await client.getChildren(chroot + paths.brokerIds);
     if (!listed.ok && listed.code !== ErrorCode.noNode) return failed(listed.code);
     const ids = listed.ok ? listed.value.children.filter((name) => /^\d+$/.test(name)).map(Number) : [];
-    const [clusterId, servers = [], brokers, reports, ofBackup] = await Promise.all([
+    const [clusterId, servers = [], brokers, reports, ofBackup, record] = await Promise.all([
       read(chroot + paths.clusterId, decodeClusterId),
       read("/zookeeper/config", (data) => serverLines(data?.toString() ?? "")),
       Promise.all(ids.map((id) => read(chroot + paths.broker(id), (data) => decodeBrokerRegistration(id, data)))),
       readReports(ids),
       readBackup(),
+      read(chroot + paths.standby, decodeStandbyRecord),
     ]);
     if (client.state !== "connected") return failed();
-    return { clusterId, servers, reports, ...ofBackup, brokers: brokers.filter((broker) => broker !== undefined) };
+    const standby =
+      record === undefined || record.state === "taken-over" ? undefined : standbyLag(record, host.clock.wallMs());
+    return {
+      clusterId,
+      servers,
+      reports,
+      ...ofBackup,
+      standby,
+      brokers: brokers.filter((broker) => broker !== undefined),
+    };
   } finally {
     limit.cancel();
     await client.close();

@@ -124,6 +124,7 @@ export async function surveyCluster(on: Host, target: ClusterTarget, options: Su
     bootstrap: bootstrap.map((response) => portOf(response, metadata ?? znodes)),
     reports: znodes?.reports,
     backup: znodes?.backup,
+    standby: znodes?.standby,
     isBackupZnodeMalformed: znodes?.isBackupZnodeMalformed,
     brokers: brokers.map((broker) => ({
       ...broker,

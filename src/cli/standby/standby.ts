@@ -76,7 +76,7 @@ async function status(directory: string, options: StandbyArguments, io: StandbyI
   const misplaced = lineIf(isElsewhere, `${directory} is not the follower's directory, which a take-over needs.`);
   const lag = standbyLag({ ...record, problems: [...record.problems, ...misplaced] }, io.host.clock.wallMs());
   const ok = isStandbyHealthy(lag);
-  const lines = [...standbyLines(lag), ...lag.problems.map((line) => `problem: ${line}`), ...noteLines(lag)];
+  const lines = [...standbyLines(lag), ...noteLines(lag)];
   for (const line of options.json === true ? [JSON.stringify({ ok, ...lag })] : lines) io.out(line);
   return ok ? ExitCode.ok : ExitCode.failed;
 }

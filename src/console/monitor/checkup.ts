@@ -4,6 +4,7 @@ import type { Finding } from "../../admin/finding.ts";
 import type { BackupAges } from "../../admin/health/backup-age.ts";
 import { isUp, type MemberFacts } from "../../admin/health/facts.ts";
 import { rackNotes } from "../../admin/health/rack-advice.ts";
+import type { StandbyLag } from "../../admin/health/standby-lag.ts";
 import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../admin/health/target.ts";
@@ -20,10 +21,14 @@ export interface CheckupResult {
   /** By broker id, also of brokers that went down before the console started. */
   readonly racks: ReadonlyMap<number, string | undefined>;
   readonly backup: BackupAges | undefined;
+  /** Only until the cluster has taken over. */
+  readonly standby?: StandbyLag | undefined;
 }
 
 const TIMEOUT_MS = 2500;
 const AGE_MS_MAX = 60_000;
+/** A standby's lag is shown in seconds. */
+const STANDBY_AGE_MS_MAX = 10_000;
 
 /** The doctor's findings, renewed when the cluster's state has changed or they are a minute old. */
 export class Checkup {
@@ -46,7 +51,8 @@ export class Checkup {
       sample.members.map(({ role }) => role),
     ]);
     const last = this.#last;
-    if (last?.state === state && this.#host.clock.wallMs() - last.result.atMs < AGE_MS_MAX) return last.result;
+    const ageMsMax = last?.result.standby === undefined ? AGE_MS_MAX : STANDBY_AGE_MS_MAX;
+    if (last?.state === state && this.#host.clock.wallMs() - last.result.atMs < ageMsMax) return last.result;
     this.#running ??= this.#examine(state, sample).finally(() => (this.#running = undefined));
     return await this.#running;
   }
@@ -75,6 +81,7 @@ export class Checkup {
       members: cluster.members,
       racks: new Map(cluster.brokers.map(({ id, rack }) => [id, rack])),
       backup: cluster.backup,
+      standby: cluster.standby,
     };
     this.#last = { state, result };
     return result;

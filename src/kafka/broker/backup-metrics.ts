@@ -1,34 +1,14 @@
 import type { Timers } from "../../host/clock.ts";
-import { within } from "../../host/wait.ts";
 import { family, labels, single, type Family } from "../../lib/metrics.ts";
 import { deadlineOf, decodeBackupRecord, type BackupRecord, type CopyRecord } from "../znodes/backup.ts";
 import { paths } from "../znodes/paths.ts";
-import { getData, sendOne } from "../znodes/requests.ts";
-import { isOutage, type ZooKeeperSession } from "../znodes/zookeeper-session.ts";
+import type { ZooKeeperSession } from "../znodes/zookeeper-session.ts";
+import { readOnScrape } from "./scraped-znode.ts";
 
-/** How long a scrape waits for ZooKeeper. */
-const WAIT_MS_MAX = 500;
-
-/**
- * What scheduled backups have reported. Every broker reads the znode when it is scraped, so there is no watch to renew
- * and no role to hand over. While ZooKeeper does not respond, the values stay as they were.
- */
+/** What scheduled backups have reported. */
 export function backupFamilies(timers: Timers, zookeeper: ZooKeeperSession): Family[] {
   let record: BackupRecord | undefined;
-  let reading: Promise<unknown> | undefined;
-  const read = async (): Promise<void> => {
-    try {
-      // Without a sync, which would make the broker's own requests wait for ZooKeeper's leader.
-      const { data } = await zookeeper.run(sendOne(getData(paths.backup)));
-      record = decodeBackupRecord(data);
-    } catch (error) {
-      if (!isOutage(error)) throw error;
-    } finally {
-      reading = undefined;
-    }
-  };
-  // Scrapes share one request and its time limit, so an outage delays only the first of them.
-  const prepare = (): Promise<unknown> => (reading ??= within(timers, WAIT_MS_MAX, read()));
+  const prepare = readOnScrape(timers, zookeeper, paths.backup, (data) => (record = decodeBackupRecord(data)));
   const timestamps = (
     name: string,
     help: string,

@@ -10,6 +10,7 @@ import {
 import { unfinishedOf } from "../../../admin/health/gaps.ts";
 import { namedImpactOn } from "../../../admin/health/impact.ts";
 import { isOffline, isUnderReplicated, partitionsWhere } from "../../../admin/health/predicates.ts";
+import { standbyLines } from "../../../admin/health/standby-lag.ts";
 import { BrokerProbes } from "../../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../../admin/health/target.ts";
@@ -134,6 +135,7 @@ export async function surveyedStatus(
         impact,
         retentionSuspended,
         backup: cluster.backup,
+        standby: cluster.standby,
         expiringCertificates: expiring.length === 0 ? undefined : expiring,
         causes: causes.length === 0 ? undefined : causes,
         unchecked: gaps.length === 0 ? undefined : gaps,
@@ -181,7 +183,7 @@ export async function surveyedStatus(
       ...(more?.lines ?? []),
     ])
       io.out(line);
-    for (const line of backupAgeLines(cluster.backup)) io.out(line);
+    for (const line of [...backupAgeLines(cluster.backup), ...standbyLines(cluster.standby)]) io.out(line);
     for (const line of suspensionReminder(retentionSuspended)) io.out(line);
     for (const line of expiryLines(expiring)) io.out(line);
   }
@@ -237,6 +239,7 @@ function lines({
   impact,
   retentionSuspended,
   backup,
+  standby,
   expiringCertificates,
   unchecked,
 }: ClusterStatus): string[] {
@@ -252,6 +255,7 @@ function lines({
     ...fittedTable(["NODE", "PROCESS", "ZOOKEEPER", "BROKER", "BUILD"], rows),
     ...partitionLines({ underReplicated, offline, impact, unchecked }),
     ...backupAgeLines(backup),
+    ...standbyLines(standby),
     ...suspensionReminder(retentionSuspended),
     ...expiryLines(expiringCertificates),
   ];

@@ -14,18 +14,19 @@ export const overviewRoutes = {
       overviewOf(await context.shared(services).monitor.observe(), (await context.nodes?.list()) ?? []),
   }),
   "GET /findings": route({
-    summary: "What odradek doctor finds in the running cluster, and the age of its scheduled backups.",
+    summary:
+      "What odradek doctor finds in the running cluster, the age of its scheduled backups, and its lag as a standby.",
     changes: false,
     input: NO_INPUT,
     handle: async (_input, context) => {
       const { monitor, checkup } = context.shared(services);
-      const { atMs, findings, rackNotes, members, racks, backup } = await checkup.resultFor(
+      const { atMs, findings, rackNotes, members, racks, backup, standby } = await checkup.resultFor(
         (await monitor.observe()).sample,
       );
       // The doctor finds the members that --zookeeper leaves out.
       monitor.useMembers(members.map(({ address }) => address));
       monitor.useRacks(racks);
-      return { atMs, findings, rackNotes: rackNotes.length === 0 ? undefined : rackNotes, backup };
+      return { atMs, findings, rackNotes: rackNotes.length === 0 ? undefined : rackNotes, backup, standby };
     },
   }),
   "POST /nodes/:id/:action": route({

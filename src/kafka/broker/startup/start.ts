@@ -34,6 +34,7 @@ import { TopicIds } from "../metadata/topic-ids.ts";
 import { oneRackFamily } from "../rack-metrics.ts";
 import { brokerFamilies } from "../metrics.ts";
 import { networkFamilies } from "../network-metrics.ts";
+import { standbyFamilies } from "../standby-metrics.ts";
 import { PartitionLimit } from "../topics/partition-limit.ts";
 import { shareFetchFamilies } from "../share-fetch/metrics.ts";
 import { transactionFamilies } from "../transaction-metrics.ts";
@@ -292,6 +293,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     shareFetchFamilies(shares),
     oneRackFamily(replicas, context.metadata),
     backupFamilies(host.timers, zookeeper),
+    standbyFamilies(host, zookeeper),
     single(
       "gauge",
       "odradek_unsent_response_bytes",

@@ -16,6 +16,7 @@ import { CertificateNotice, Findings, RackNotes } from "./findings.tsx";
 import { NodePicture } from "./node-picture.tsx";
 import { useOverviewText } from "./overview-texts.ts";
 import { LIVE, Pulse, type Overview } from "./parts.tsx";
+import { Standby } from "./standby.tsx";
 import { Timeline } from "./timeline.tsx";
 
 interface Props {
@@ -46,6 +47,7 @@ function Panels({ overview }: Props): ReactNode {
     <div className="stack">
       <Verdict overview={overview} />
       <CertificateNotice />
+      <Standby />
       <Backups />
       <section aria-label={t.nodes}>
         {nodes.length === 0 ? <Empty title={t.noNodes}>{t.noNodesHint}</Empty> : <NodePicture overview={overview} />}
