@@ -305,3 +305,21 @@ describe("groups on the way to Kafka 4", () => {
     expect(widenings(four(THREE).spec, survey)).toEqual([{ topic: "__share_group_state", factor: 3, minIsr: 2 }]);
   });
 });
+
+test("a member-only host becomes only a controller, which can be replaced", () => {
+  const hosts = "1=a*0 2=b 3=c";
+  const world = new KraftWorld();
+  deploy(world, { spec: specOf(hosts), release: RELEASE });
+  for (const more of ["", RAISED, `${RAISED}\nkraft: true`]) deploy(world, apache("3.9.2", more, hosts));
+  deploy(world, four(hosts));
+  expect([...world.servers.get("a").running]).toEqual([CONTROLLER]);
+  const replaced = four("1=d*0 2=b 3=c*0");
+  deploy(world, four("1=d*0 2=b 3=c"));
+  deploy(world, replaced);
+  expect(["a", "c", "d"].map((address) => [...world.servers.get(address).running])).toEqual([
+    [],
+    [CONTROLLER],
+    [CONTROLLER],
+  ]);
+  expect(plan(world, replaced)).toEqual([]);
+});

@@ -42,7 +42,7 @@ function nodeOf(address, files) {
   });
   const isOn = (properties, key) => properties.get(key)?.value === "true";
   const jaas = secrets.has("jaas") ? parseLoginModule(secrets.get("jaas").value, "").options : new Map();
-  const listeners = server.get("listeners").value.split(",");
+  const listeners = server.get("listeners")?.value.split(",") ?? [];
   return {
     address,
     server,
@@ -96,8 +96,10 @@ function brokenLinks(nodes, clients) {
           (to.member.takesPeer(from.member.dialsTls) && (!from.member.dialsTls || mutual(from.member, to.member))),
         clients: clients.every((client) => serves(to.broker, client)),
       };
+      const [dialer, listener] = [from, to].map(({ server }) => server.size > 0);
+      const exists = { brokers: dialer && listener, session: dialer, znodes: dialer, members: true, clients: listener };
       return Object.keys(links)
-        .filter((name) => !links[name])
+        .filter((name) => exists[name] && !links[name])
         .map((name) => `${name}: ${from.address} to ${to.address}`);
     }),
   );
@@ -170,7 +172,9 @@ class Cluster {
     for (const step of steps) {
       if (step.kind === "begin") ({ stage } = step);
       if (step.kind === "protect") {
-        expect(this.nodes.every(({ broker }) => broker.setsAcls) && stage.access !== undefined).toBe(true);
+        expect(
+          this.nodes.every(({ server, broker }) => server.size === 0 || broker.setsAcls) && stage.access !== undefined,
+        ).toBe(true);
         this.hasOpenZnodes = false;
       }
       for (const { place, files, stop } of step.updates ?? [])
@@ -201,10 +205,10 @@ class Cluster {
   #check({ spec, access }, clients) {
     const { nodes } = this;
     expect(brokenLinks(nodes, clients)).toEqual([]);
-    for (const { address, broker, member } of nodes) {
+    for (const { address, server, broker, member } of nodes) {
       const tls = access?.zookeeper.tls.credentials;
       const deployer = tls && { authorities: tls.trusted, certificate: tls.identity.chain[0] };
-      expect(broker.ports.get(tls ? "SASL_SSL" : "PLAINTEXT")).toBe(spec.ports.kafka);
+      if (server.size > 0) expect(broker.ports.get(tls ? "SASL_SSL" : "PLAINTEXT")).toBe(spec.ports.kafka);
       if (member) expect(member.takesClient(tls !== undefined) && (!tls || mutual(deployer, member))).toBe(true);
       if (this.encoders.get(address) !== undefined) expect(broker.encoders).toContain(this.encoders.get(address));
       this.encoders.set(address, broker.encoders[0]);
@@ -339,4 +343,15 @@ test("another cluster's secrets are not taken for old ones", async () => {
   const cluster = await Cluster.secure();
   cluster.vault = await newVault(NOW);
   expect((await cluster.prepare(secured(), { rotateSecrets: true })).problems).toEqual(["other-authority"]);
+});
+
+test("a member-only host is secured and gets new keys, also without the old authority's, and never a password", async () => {
+  const hosts = "1=a*0 2=b 3=c";
+  const cluster = Cluster.plain(specOf(hosts));
+  await cluster.deploy(secured(hosts), {}, { clients: [PLAIN_CLIENT] });
+  await cluster.deploy(secured(hosts), { closePlaintext: true });
+  cluster.vault = undefined;
+  await cluster.deploy(secured(hosts), { rotateSecrets: true, finishRotation: true });
+  expect(cluster.nodes[0].member.authorities).toEqual(certificatesIn(cluster.vault.secrets.authority.certificate));
+  expect([...cluster.files.get("a").keys()].filter((path) => !path.includes("zookeeper"))).toEqual([]);
 });

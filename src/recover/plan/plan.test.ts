@@ -463,6 +463,14 @@ test("replicas move from hosts that have left the cluster file", () => {
   expect(plan(reports, { lost: [2, 3], roster: [1, 4] }).elections).toMatchObject([{ leader: 1, replicas: [1, 4] }]);
 });
 
+test.each([[[]], [[3]]])("an empty member-only host is accounted for and gets no replica, with --lost %j", (lost) => {
+  const report = node(1, [{}], { replicationFactor: 2 });
+  report.member.voters = [1, 2, 3];
+  expect(plan([report], { lost, roster: [1, 2], memberOnlyHosts: [3] }).elections).toMatchObject([
+    { replicas: [1, 2] },
+  ]);
+});
+
 test("a member that serves a truncated history under the cluster's id is not taken for healthy", () => {
   const report = { ...node(1, [{}]), live: { clusterId: "c", brokers: [2], stuck: [] } };
   const cluster = { chroot: "", clusterId: "c", controllerEpoch: 1, lastProducerId: 0, topics: [], partitions: [] };
