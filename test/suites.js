@@ -32,7 +32,7 @@ const EXHAUSTIVE = {
   // Slow tests of limits, of reports, of rare procedures and of combinations of options.
   release: [
     "src/admin/{rebalance/plan,doctor/check-memory,health/{hung-servers,agreement}}.test.ts",
-    "src/backup/{limits,age-report,prune/snapshots}.test.ts",
+    "src/backup/{limits,age-report,round-trips,prune/snapshots}.test.ts",
     "src/cli/odradek/{failures,waits,maintenance/{rebalance,rebalance-faults}}.test.ts",
     "src/cli/{kafka/perf-tests,records/{selection,share-consume}}.test.ts",
     "src/console/monitor/monitor.test.ts",

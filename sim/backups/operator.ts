@@ -46,6 +46,8 @@ export class BackupOperator {
   readonly #draws: Prng;
   readonly #admin: GroupAdmin;
   readonly #expiring: ExpiringTopic;
+  /** Failed pauses take long, so such a world has fewer runs. */
+  readonly #pausesTransactions: boolean;
   readonly #groups: string[] = [];
 
   constructor(harness: Harness, history: TransactionHistory) {
@@ -53,6 +55,7 @@ export class BackupOperator {
     this.#history = history;
     this.#node = harness.world.addNode("operator");
     this.#draws = harness.world.prng("backups");
+    this.#pausesTransactions = harness.world.prng("pauses").chance(1, 2);
     this.#expiring = new ExpiringTopic(harness);
     this.#admin = new GroupAdmin(kafkaClient(harness.cluster, harness.checkerNode, "idle-groups"));
   }
@@ -97,7 +100,7 @@ export class BackupOperator {
     const written = this.#expiring.undeleted;
     const admin = adminOf(kafkaClient(cluster, node, `backup-${this.runs.length}`, timeoutMs), timeoutMs);
     const bytesPerSecond = this.#draws.pick([undefined, undefined, 5000]);
-    const wholeTransactions = this.runs.length % 3 !== 2;
+    const wholeTransactions = this.#pausesTransactions && this.runs.length % 3 !== 2;
     let result: Pick<BackupRun, "isWhole" | "ending" | "messages" | "pruned"> = { ending: "interrupted", messages: [] };
     backUp(admin, { directory: DIRECTORY, timeoutMs, bytesPerSecond, keepMs: KEEP_MS, wholeTransactions }).then(
       ({ problems, pruned, transactions }) =>

@@ -61,11 +61,13 @@ const INTO_ANOTHER_CLUSTER: Row[] = [
   ["", "--partition 0", REFUSED],
   ["", "--append", REFUSED],
   ["", INCOMPLETE, WHOLE],
+  ["", "--whole-transactions", WHOLE],
 ];
 
 /** The group's newest offset, at g, was deferred. */
 const FROM_AN_INCOMPLETE_BACKUP: Row[] = [
   [INCOMPLETE, "", REFUSED],
+  [INCOMPLETE, "--whole-transactions", REFUSED],
   [INCOMPLETE, `${INCOMPLETE} --newest-offsets`, "t=abcdef|gh"],
   [INCOMPLETE, `${INCOMPLETE} --newest-offsets --advance-groups`, "t=abcdef|gh"],
   [`${INCOMPLETE} --newest-offsets`, `${INCOMPLETE} --advance-groups`, "t=abcdef|gh", WHOLE],
