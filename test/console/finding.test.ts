@@ -60,7 +60,10 @@ test("a search goes on by itself, and resumes after a stop or a failure", async 
 });
 
 test("lists the payloads of Connect's envelopes, and keeps columns in the address", async () => {
-  const schema = { type: "struct", fields: Array(30).fill({ type: "string", optional: true, field: "name" }) };
+  const schema = {
+    type: "struct",
+    fields: Array.from({ length: 30 }, () => ({ type: "string", optional: true, field: "name" })),
+  };
   const change = (name: string, id: number) =>
     JSON.stringify({ schema, payload: { before: null, after: { id, name }, source: { table: "users" }, op: "c" } });
   await fill("shop.users", ["Ann", "王小明", "<b>Bob</b>"].map(change));

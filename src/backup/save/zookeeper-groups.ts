@@ -3,7 +3,7 @@ import { grouped } from "../../lib/collections/lists.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import type { Manifest, TopicCopy } from "../format/manifest.ts";
 import type { Transfer } from "../transfer.ts";
-import { readZooKeeperOffsets, type ZooKeeperOffsets } from "../../kafka/znodes/consumer-offsets.ts";
+import { readZooKeeperOffsets, type ZooKeeperOffsets } from "../zookeeper-offsets.ts";
 import { orFailure } from "./attempts.ts";
 
 /** Must come before the cut, so that the cut has all that these groups wrote. Undefined if the earlier offsets stay. */

@@ -1,4 +1,4 @@
-import { offsetPath } from "../../kafka/znodes/consumer-offsets.ts";
+import { offsetPath } from "../../backup/zookeeper-offsets.ts";
 import { encodeClusterId } from "../../kafka/znodes/cluster.ts";
 import { paths } from "../../kafka/znodes/paths.ts";
 import { maxOf } from "../../lib/collections/lists.ts";

@@ -1,7 +1,7 @@
 import { POLICIES } from "../../backup/rules/policies.ts";
 import { orFailure } from "../../backup/save/attempts.ts";
-import { offsetIn, offsetPath, readZooKeeperOffsets } from "../../kafka/znodes/consumer-offsets.ts";
 import { inCluster } from "../../kafka/znodes/in-cluster.ts";
+import { offsetIn, offsetPath, readZooKeeperOffsets } from "../../backup/zookeeper-offsets.ts";
 import { writeConsumerOffset } from "../../kafka/znodes/operations.ts";
 import { expectCode, getData, sendOne, ZkCode, type Step } from "../../kafka/znodes/requests.ts";
 import { must } from "../../lib/assert.ts";

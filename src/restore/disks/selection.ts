@@ -9,7 +9,7 @@ import {
 } from "../../backup/format/manifest.ts";
 import { readLastEpoch } from "../../backup/format/record-files.ts";
 import type { BackupReader } from "../../backup/transfer.ts";
-import type { ZooKeeperOffset } from "../../kafka/znodes/consumer-offsets.ts";
+import type { ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
 import type { Host } from "../../host/host.ts";
 import { BATCH_PREFIX_BYTES, batchBaseOffset } from "../../kafka/records/batch.ts";
 import { must } from "../../lib/assert.ts";

@@ -2,7 +2,7 @@ import type { Contents } from "../../backup/check.ts";
 import type { StoredGroup, UserCredentials } from "../../backup/format/manifest.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
 import type { Findings } from "../../backup/transfer.ts";
-import type { ZooKeeperOffset } from "../../kafka/znodes/consumer-offsets.ts";
+import type { ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
 import type { ConfigChange } from "../../kafka/client/admin/cluster-admin.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";

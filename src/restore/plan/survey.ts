@@ -1,7 +1,7 @@
 import type { Bounds, TopicSettings } from "../../backup/cluster-reads.ts";
 import type { Manifest, StoredGroup, TopicCopy } from "../../backup/format/manifest.ts";
 import type { Configs } from "../../backup/topic-configs.ts";
-import type { ZooKeeperOffset } from "../../kafka/znodes/consumer-offsets.ts";
+import type { ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
 import type { OffsetToCommit } from "../../kafka/client/group-offsets.ts";
 import type { Acl } from "../../kafka/protocol/acls.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";

@@ -1,5 +1,5 @@
 import { partitionName } from "../../admin/partitions.ts";
-import { offsetPath, type ZooKeeperOffset } from "../../kafka/znodes/consumer-offsets.ts";
+import { offsetPath, type ZooKeeperOffset } from "../../backup/zookeeper-offsets.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import type { Planning, ZooKeeperChange } from "./steps.ts";

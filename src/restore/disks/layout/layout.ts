@@ -1,5 +1,5 @@
 import type { Contents } from "../../../backup/check.ts";
-import { offsetPath } from "../../../kafka/znodes/consumer-offsets.ts";
+import { offsetPath } from "../../../backup/zookeeper-offsets.ts";
 import { afterRestore, decodeBackupRecord, encodeBackupRecord } from "../../../kafka/znodes/backup.ts";
 import { encodeConfig } from "../../../kafka/znodes/config.ts";
 import { LEADER_EPOCH_MARGIN } from "../../../kafka/znodes/generation.ts";
