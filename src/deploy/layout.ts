@@ -72,6 +72,15 @@ export function rcloneConfigPath({ paths }: ClusterSpec): string {
   return `${paths.install}/config/backup-rclone.conf`;
 }
 
+export const STANDBY_UNIT = "odradek-standby";
+export const STANDBY_UNIT_PATH = `/etc/systemd/system/${STANDBY_UNIT}.service`;
+export const STANDBY_UNIT_MARK = "# Written by odradek deploy, from the section standby of the cluster file.";
+
+/** Holds the files with which a standby's follower logs in to the source. */
+export function sourceLoginDirectory({ paths }: ClusterSpec): string {
+  return `${paths.install}/config/standby-source`;
+}
+
 export const COMMAND_LINK = "/usr/local/bin/odradek";
 
 export interface Workplace {

@@ -24,6 +24,10 @@ import type { FetchOptions } from "../../deploy/downloads/fetch.ts";
 import { sourceOf, type Source } from "../../deploy/roll/source.ts";
 import { checkSavedState, stateOf } from "../../deploy/saved-state/state.ts";
 import { withRegistries } from "../../deploy/schema-registry/plan.ts";
+import { asFound } from "../../deploy/security/stages.ts";
+import { withFollower } from "../../deploy/standby-service/plan.ts";
+import { checkStandby } from "../../deploy/standby-service/preflight.ts";
+import { surveyStandby } from "../../deploy/standby-service/survey.ts";
 import { skippedIds, type Survey } from "../../deploy/survey/facts.ts";
 import { surveySite, type Site } from "../../deploy/survey/survey.ts";
 import { must } from "../../lib/assert.ts";
@@ -34,6 +38,7 @@ import { userDownloads } from "./downloads.ts";
 import { withObstacles } from "./existing-cluster.ts";
 import { runPlan, type PlanOptions, type Prepared } from "./run-plan.ts";
 import { prepareSecurity, withWantedSecrets, type SecurityOptions } from "./security.ts";
+import { readFollowedSource } from "./standby-source.ts";
 
 /** Makes the servers match the cluster file. Exits with 1 if preflight finds a problem or a step fails. */
 export function deploy(options: PlanOptions, io: AdminIo): Promise<number> {
@@ -87,7 +92,7 @@ export async function prepareDeploy(
     ...(release === undefined ? [] : await checkGroupTypes(site, survey, release)),
     ...checkWaitingGroups(spec, progressOf(spec, survey), waiting),
   ];
-  // Trouble with the backups must not hold up a recovery, so that leaves the timer to the next deploy.
+  // Trouble with the backups must not hold up a recovery, so that leaves the timer and the follower to the next deploy.
   const backupHost = survey.isRecovered === true ? undefined : await surveyBackupHost(site, survey);
   const backups = backupHost && {
     name: "backup-timer",
@@ -95,6 +100,12 @@ export async function prepareDeploy(
     skipped: undefined,
     findings: checkBackupHost(spec, backupHost, release),
   };
+  const standby =
+    survey.isRecovered === true
+      ? undefined
+      : await surveyStandby(asFound(loggedIn, survey.servers), survey, (installed) =>
+          readFollowedSource(host, spec, installed),
+        );
   const racks = rackReport(spec, survey);
   return {
     site,
@@ -106,6 +117,7 @@ export async function prepareDeploy(
       ...preflight(target, survey, source, findings, upgrade, groups),
       ...(isAdopted || adoption.findings.length > 0 ? [adoption] : []),
       ...(backups ? [backups] : []),
+      ...(standby ? [checkStandby(spec, survey, standby, release)] : []),
       ...(racks
         ? [{ name: "planned-racks", title: `Racks in ${spec.file}`, skipped: undefined, findings: racks.findings }]
         : []),
@@ -116,10 +128,11 @@ export async function prepareDeploy(
     plan: () => {
       const steps = planDeploy({ ...target, release: must(source.offer, "release").release }, survey);
       const final = { spec: stages?.at(-1)?.spec ?? target.spec, units };
-      return [
+      const withOthers = [
         ...withRegistries(steps, { ...final, fingerprint: fingerprintOf(source.registry) }, survey),
         ...planBackupTimer({ ...final, fingerprint: fingerprintOf(source.backup) }, survey, backupHost),
       ];
+      return withFollower(withOthers, final, survey, standby);
     },
   };
 }

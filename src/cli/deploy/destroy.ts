@@ -11,6 +11,8 @@ import { retireScript, uninstallScript } from "../../deploy/roll/scripts.ts";
 import { setStateAside } from "../../deploy/saved-state/file.ts";
 import { asFound } from "../../deploy/security/stages.ts";
 import { vaultDirectory } from "../../deploy/security/vault.ts";
+import { removeFollowerScript } from "../../deploy/standby-service/scripts.ts";
+import { serversWithFollower } from "../../deploy/standby-service/survey.ts";
 import { isServing } from "../../deploy/survey/facts.ts";
 import { surveySite } from "../../deploy/survey/survey.ts";
 import { counted } from "../../lib/text/wording.ts";
@@ -35,6 +37,7 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
     const survey = await surveySite(site, { locks: options.plan !== true });
     const { removals, spared, goesOn, findings } = planDestroy(spec, survey);
     const timers = placesWithTimer({ ...survey, departed: [] });
+    const followers = serversWithFollower({ ...survey, departed: [] }).map(({ place }) => place);
     const checks = [{ name: "servers", title: "Servers", skipped: undefined, findings }];
     const result = (ok: boolean): number => {
       const nodes = removals.map(({ place: { id, address }, data }) => ({ id, address, data }));
@@ -59,6 +62,7 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
       if (data.length > 0) say(`  ${deletesData ? "DELETE" : "keep"} the settings and ${data.join(", ")}`);
     }
     for (const place of timers) say(`${placeText(place)}: remove the backup timer, and keep the backups`);
+    for (const place of followers) say(`${placeText(place)}: remove the standby's follower, and keep its directory`);
     for (const place of spared) say(`${placeText(place)}: leave it as it is, because ${spec.file} does not name it`);
     if (options.plan === true) return result(true);
     const what = `the cluster on ${counted(removals.length, "server")}`;
@@ -66,6 +70,7 @@ export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
     const onAll = (action: string, script: (removal: Removal) => Script): Promise<void> =>
       all(removals.map((removal) => changeServer(site, removal.place, action, script(removal))));
     await all(timers.map((place) => changeServer(site, place, "removing the backup timer", removeTimerScript(spec))));
+    await all(followers.map((place) => changeServer(site, place, "removing the follower", removeFollowerScript(spec))));
     const hasQuorum = survey.servers.some(({ place }) => isServing(survey.cluster, place));
     if (timers.length > 0 && hasQuorum && !goesOn)
       await expectNoBackups(asFound(withPresentMembers(site, survey.servers), survey.servers), say);

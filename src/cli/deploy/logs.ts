@@ -2,7 +2,7 @@ import process from "node:process";
 import { createInterface } from "node:readline";
 import { brokerServices } from "../../deploy/cluster-file/brokers.ts";
 import type { HostSpec } from "../../deploy/cluster-file/spec.ts";
-import { BACKUP_UNIT, REGISTRY_UNIT, servicesWith } from "../../deploy/layout.ts";
+import { BACKUP_UNIT, REGISTRY_UNIT, servicesWith, STANDBY_UNIT } from "../../deploy/layout.ts";
 import { placeText } from "../../deploy/remote/fleet.ts";
 import { bash, type Script } from "../../deploy/remote/script.ts";
 import { toError } from "../../lib/error.ts";
@@ -21,7 +21,7 @@ export function logs(name: string | undefined, options: LogsOptions, io: AdminIo
   const follows = options.follow === true;
   const format = options.json === true ? "json" : "short-iso";
   const scriptFor = (node: HostSpec): Script => {
-    const units = [...servicesWith(brokerServices(node)), REGISTRY_UNIT, BACKUP_UNIT].flatMap((unit) => [
+    const units = [...servicesWith(brokerServices(node)), REGISTRY_UNIT, BACKUP_UNIT, STANDBY_UNIT].flatMap((unit) => [
       "-u",
       `${unit}.service`,
     ]);

@@ -1,11 +1,13 @@
+import { loadClusterFile } from "../../deploy/cluster-file/load.ts";
 import { anyWithin } from "../../host/wait.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
 import type { Tunnels } from "../standby/sites.ts";
 import { runStandby, type StandbyArguments, type StandbyCommand } from "../standby/standby.ts";
 import { withSiteCluster } from "./inspect.ts";
 import { withSite } from "./session.ts";
+import { onFollowerHost } from "./standby-host.ts";
 
-/** `odradek standby` with a cluster file, through ssh tunnels to its servers. */
+/** `odradek standby` with a cluster file: on the follower's host if the file names one, and else through ssh tunnels. */
 
 const tunnels: Tunnels = {
   withCluster: withSiteCluster,
@@ -19,11 +21,24 @@ const tunnels: Tunnels = {
     ),
 };
 
-export function standby(
+export async function standby(
   command: StandbyCommand,
   path: string,
   options: StandbyArguments,
   io: AdminIo,
 ): Promise<number> {
+  const { file } = options;
+  if (file !== undefined && (await loadClusterFile(io.host.disk, file)).standby !== undefined) {
+    const onInterrupt = (): undefined => {
+      io.err("Interrupted. The command may go on at the follower's host. Run it again to see the result.");
+    };
+    const code = await withSite(
+      { ...options, file },
+      io,
+      (site) => onFollowerHost(site, command, path, options, io),
+      onInterrupt,
+    );
+    if (code !== undefined) return code;
+  }
   return runStandby(command, path, options, { ...io, tunnels });
 }

@@ -57,7 +57,7 @@ export const EXAMPLES: readonly string[] = [
   "standby follow /var/lib/standby --from a.yaml --file b.yaml",
   "standby status /var/lib/standby --file b.yaml",
   "standby take-over /var/lib/standby --file b.yaml",
-  "standby rescue /var/lib/standby --from a.yaml",
+  "standby rescue /var/lib/standby --file b.yaml",
   "recover --file cluster.yaml --lost 3 --plan",
   "retention confirm --file cluster.yaml --plan",
   "users create alice",

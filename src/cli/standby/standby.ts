@@ -1,4 +1,5 @@
 import { isStandbyHealthy, standbyLag, standbyLines, type StandbyLag } from "../../admin/health/standby-lag.ts";
+import { INTERVAL_MS_MAX } from "../../admin/standby-times.ts";
 import { readManifest } from "../../backup/format/manifest.ts";
 import { errorCode, isOperational, toError, UsageError } from "../../lib/error.ts";
 import { lineIf } from "../../lib/text/wording.ts";
@@ -9,6 +10,7 @@ import { takeOver } from "../../standby/take-over.ts";
 import { backupDirectory, conclude, type TransferArguments } from "../backup/transfer.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { rescue } from "./rescue.ts";
+import { hasTakenOver } from "./service.ts";
 import { connectSource, connectStandby, type StandbyIo } from "./sites.ts";
 import { missingSource, savedSourceName, saveSourceName, sourceNameOf, type SourceArguments } from "./source.ts";
 
@@ -22,13 +24,13 @@ export interface StandbyArguments extends TransferArguments, SourceArguments {
   readonly offsetGap: number;
   readonly withoutSource?: boolean;
   readonly force?: boolean;
+  readonly service?: boolean;
 }
 
 export type StandbyCommand = "follow" | "status" | "take-over" | "rescue";
 
 /** How long a take-over waits for a sign of a source that its options do not name. */
 const PROBE_MS = 4000;
-const INTERVAL_MS_MAX = 86_400_000;
 
 export function runStandby(
   command: StandbyCommand,
@@ -46,6 +48,10 @@ async function runFollow(directory: string, options: StandbyArguments, io: Stand
   if (name === undefined) throw missingSource();
   if (options.interval > INTERVAL_MS_MAX) throw new UsageError("--interval can be at most 1d");
   if (options.maxLag < 2 * options.interval) throw new UsageError("--max-lag must be at least twice --interval");
+  if (options.service === true && (await hasTakenOver(options, io))) {
+    io.err("This cluster has been told to take over, so it no longer follows.");
+    return ExitCode.ok;
+  }
   await follow({
     host,
     directory,

@@ -2,6 +2,7 @@ import { must } from "../../lib/assert.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { BACKUP_SERVICE_PATH, BACKUP_TIMER_PATH, rcloneConfigPath } from "../layout.ts";
 import { fileChanges } from "../node-files/changes.ts";
+import { wordAfter } from "../node-files/command-unit.ts";
 import type { NodeFile } from "../node-files/files.ts";
 import type { UnitTemplates } from "../node-files/units.ts";
 import type { FileUpdate, Step } from "../plan/steps.ts";
@@ -49,14 +50,10 @@ function installation(target: TimerTarget, host: BackupHost): Step[] {
 
   const { keep } = host.backup;
   const mayHaveBackups = host.directory.entries.length > 0;
-  const formerKeep = mayHaveBackups ? keepIn(host.facts.backupTimer?.service) : keep;
+  const formerKeep = mayHaveBackups ? wordAfter("--keep", host.facts.backupTimer?.service) : keep;
   const install: Step = { kind: "backup", place: host.node, files, formerKeep, keep };
   const lacksPrograms = fingerprint !== undefined && !releases.includes(fingerprint);
   return lacksPrograms ? [{ kind: "stage-backup", places: [host.node] }, install] : [install];
-}
-
-function keepIn(service = ""): string | undefined {
-  return /^ExecStart=.*? --keep (\S+)/m.exec(service)?.[1];
 }
 
 /** The service comes first, because a survey looks for the other files only if it finds that one. */
@@ -76,7 +73,12 @@ function timerFiles({ spec, units, fingerprint }: TimerTarget, host: BackupHost)
   return files;
 }
 
-function fileUpdate(role: "unit" | "secret", path: string, content: string, existing: string | undefined): FileUpdate {
+export function fileUpdate(
+  role: "unit" | "secret",
+  path: string,
+  content: string,
+  existing: string | undefined,
+): FileUpdate {
   const file: NodeFile = { role, service: "kafka", path, content, mode: role === "secret" ? 0o600 : 0o644 };
   return { file, changes: existing === undefined ? undefined : fileChanges(file, Buffer.from(existing)) };
 }

@@ -9,7 +9,7 @@ import type { ClusterSpec } from "../cluster-file/spec.ts";
 import { BACKUP_SERVICE_PATH, BACKUP_UNIT, dataDirectories } from "../layout.ts";
 import { on, servicesOf } from "../preflight/servers.ts";
 import type { Release } from "../survey/facts.ts";
-import type { BackupHost } from "./survey.ts";
+import type { BackupHost, DirectoryHost } from "./survey.ts";
 
 const LAST_RELEASE_WITHOUT_TIMER = "0.6.0";
 const LAST_RELEASE_WITHOUT_PAUSE = "0.7.0";
@@ -23,7 +23,7 @@ export function checkBackupHost(spec: ClusterSpec, host: BackupHost, release: Re
     ...checkKeep(spec, host),
     ...checkEngine(spec, host),
     ...checkKraft(spec),
-    ...on(host.node, [...checkUnit(host), ...checkRclone(host), ...checkDirectory(spec, host)]),
+    ...on(host.node, [...checkUnit(host), ...checkRclone(host), ...checkDirectory(spec, host, "backup")]),
   ];
 }
 
@@ -117,14 +117,14 @@ function checkRclone({ backup, hasRclone }: BackupHost): Finding[] {
   return [problem("missing-tools", message, "Install the package rclone with its package manager.")];
 }
 
-function checkDirectory(spec: ClusterSpec, host: BackupHost): Finding[] {
+export function checkDirectory(spec: ClusterSpec, host: DirectoryHost, section: "backup" | "standby"): Finding[] {
   const { path, missingMount, isTemporary } = host.directory;
   if (missingMount !== undefined)
     return [
       problem(
         "disk-not-mounted",
         `${path} belongs on the disk at ${missingMount}, which is not mounted. Backups would fill another disk.`,
-        `If that disk is gone for good, change backup.directory in ${spec.file}. Otherwise mount it:`,
+        `If that disk is gone for good, change ${section}.directory in ${spec.file}. Otherwise mount it:`,
         `systemctl start ${shellWord(missingMount)}`,
       ),
     ];
@@ -133,19 +133,19 @@ function checkDirectory(spec: ClusterSpec, host: BackupHost): Finding[] {
       problem(
         "foreign-directory",
         `${path} holds ${host.otherEntry}, so deploy does not give it to the user ${spec.user}.`,
-        `Set backup.directory in ${spec.file} to a new or empty directory.`,
+        `Set ${section}.directory in ${spec.file} to a new or empty directory.`,
       ),
     ];
-  const useOwnDisk = `Set backup.directory in ${spec.file} to a directory on a disk of its own.`;
+  const useOwnDisk = `Set ${section}.directory in ${spec.file} to a directory on a disk of its own.`;
   if (isTemporary)
-    return [warning("backup-disk", `${path} is temporary, so the system may delete the backups.`, useOwnDisk)];
+    return [warning(`${section}-disk`, `${path} is temporary, so the system may delete the backups.`, useOwnDisk)];
   const neighbour = dataOnSameDisk(spec, host);
   if (neighbour === undefined) return [];
   const message = `${path} shares a disk with ${neighbour}. Backups can fill that disk, and are lost with it.`;
-  return [warning("backup-disk", message, useOwnDisk)];
+  return [warning(`${section}-disk`, message, useOwnDisk)];
 }
 
-function dataOnSameDisk(spec: ClusterSpec, { node, facts, directory }: BackupHost): string | undefined {
+function dataOnSameDisk(spec: ClusterSpec, { node, facts, directory }: DirectoryHost): string | undefined {
   const device = directory.space?.device;
   if (device === undefined) return undefined;
   const dataPaths = servicesOf(node).flatMap((service) => dataDirectories(spec, service));

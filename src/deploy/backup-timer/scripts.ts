@@ -34,13 +34,7 @@ export function installTimerScript(
     claimInstallation(spec),
     WORKPLACE,
     STOP,
-    bash`
-      make_directory ${directory}
-      run_as ${user} test -w ${directory} || hand_over ${directory} ${user}
-      run_as ${user} test -w ${directory} || {
-        echo ${`${user} can't write to ${directory}. Check its disk, and the modes of the directories above it.`} >&2
-        exit 1
-      }`,
+    provideDirectory(spec, directory),
     remote === undefined && bash`rm -f ${rcloneConfigPath(spec)}`,
     lines(files.map(write)),
     bash`systemctl daemon-reload`,
@@ -49,6 +43,16 @@ export function installTimerScript(
       systemctl enable --quiet ${BACKUP_TIMER}
       launch ${BACKUP_TIMER}`,
   ]);
+}
+
+export function provideDirectory({ user }: ClusterSpec, directory: string): Script {
+  return bash`
+    make_directory ${directory}
+    run_as ${user} test -w ${directory} || hand_over ${directory} ${user}
+    run_as ${user} test -w ${directory} || {
+      echo ${`${user} can't write to ${directory}. Check its disk, and the modes of the directories above it.`} >&2
+      exit 1
+    }`;
 }
 
 export function stopTimerScript(spec: ClusterSpec): Script {

@@ -12,15 +12,19 @@ import { SYSTEMD_PATH, surveyDirectories } from "../survey/server.ts";
 import type { Site } from "../survey/survey.ts";
 import { FOLDER_PREFIX } from "./units.ts";
 
-/** What preflight and planning need to know of the host that is to take the backups. */
-export interface BackupHost {
-  readonly backup: BackupSpec;
+/** A host with a directory that a service is to write backups to. */
+export interface DirectoryHost {
   readonly node: HostSpec;
   readonly facts: ServerFacts;
   readonly directory: ServerDirectory;
-  /** An entry of the directory that the timer has not made. */
+  /** An entry of the directory that the service has not made. */
   readonly otherEntry: string | undefined;
   readonly isWritable: boolean;
+}
+
+/** What preflight and planning need to know of the host that is to take the backups. */
+export interface BackupHost extends DirectoryHost {
+  readonly backup: BackupSpec;
   /** What systemd-analyze prints about the schedule. Undefined if it refuses it. */
   readonly calendar: string | undefined;
   readonly hasRclone: boolean;

@@ -1,5 +1,5 @@
 import { must } from "../../lib/assert.ts";
-import { ALL_SERVICES, dataDirectories } from "../layout.ts";
+import { readHostDirectory } from "./host-directory.ts";
 import type { ClusterFile } from "./schema.ts";
 import type { YamlSource } from "./source.ts";
 import type { BackupSpec, ClusterSpec } from "./spec.ts";
@@ -18,14 +18,10 @@ export function readBackup(
   spec: ClusterSpec,
   source: YamlSource,
 ): BackupSpec {
-  const { host, directory, schedule = DEFAULT_SCHEDULE, keep, remote, rcloneConfig } = section;
+  const { directory, schedule = DEFAULT_SCHEDULE, keep, remote, rcloneConfig } = section;
   const refuse = (key: string, message: string): void => source.addProblem(["backup", key], message);
 
-  const node = spec.nodes.find(({ id, address }) => [String(id), address].includes(host));
-  if (node === undefined) refuse("host", `there is no host ${host}: give the id or the address of one under hosts`);
-
-  if (node?.brokers === 0)
-    refuse("host", `host ${host} has no broker, whose settings and login a backup uses: choose another host`);
+  const node = readHostDirectory("backup", section, spec, source);
   const maxAge = section.maxAge ?? DEFAULT_MAX_AGES.get(schedule);
   if (maxAge === undefined)
     refuse("schedule", "this schedule needs a line such as maxAge: 3h, which says when a backup is overdue");
@@ -34,11 +30,6 @@ export function readBackup(
     refuse("remote", "this needs a line such as rcloneConfig: rclone.conf, with the file that defines the remote");
   if (remote === undefined && rcloneConfig !== undefined)
     refuse("rcloneConfig", "this needs a line such as remote: offsite:kafka, which says where the copy goes");
-
-  const clusterPaths = [spec.paths.install, ...ALL_SERVICES.flatMap((service) => dataDirectories(spec, service))];
-  const overlapping = clusterPaths.find((path) => contains(path, directory) || contains(directory, path));
-  if (overlapping !== undefined)
-    refuse("directory", `${directory} would mix backups with the files in ${overlapping}: choose another directory`);
 
   source.throwIfInvalid();
   return {
@@ -50,8 +41,4 @@ export function readBackup(
     wholeTransactions: section.wholeTransactions ?? false,
     remote: remote === undefined ? undefined : { path: remote, configFile: must(rcloneConfig, "rcloneConfig") },
   };
-}
-
-function contains(outer: string, inner: string): boolean {
-  return `${inner}/`.startsWith(`${outer}/`);
 }

@@ -16,6 +16,7 @@ import { clusterFileSchema, type ClusterFile } from "./schema.ts";
 import { isPassword, joinItems } from "./setting-lists.ts";
 import { YamlSource, type KeyPath } from "./source.ts";
 import { CONTROLLER, type ClusterSpec, type HostSpec, type PathsSpec } from "./spec.ts";
+import { readStandby } from "./standby.ts";
 
 /** Throws ERR_CONFIG_FILE if the file can't be read, and a ConfigError that lists its mistakes with line and key. */
 export async function loadClusterFile(disk: Pick<Disk, "readFile">, file: string): Promise<ClusterSpec> {
@@ -91,9 +92,15 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
   source.throwIfInvalid();
   checkSharedHosts(spec, source);
   source.throwIfInvalid();
-  if (content.backup === undefined) return { ...spec, warnings };
-  const backup = readBackup({ ...content.backup, rcloneConfig: local(content.backup.rcloneConfig) }, spec, source);
-  return { ...spec, backup, warnings };
+  const { backup, standby } = content;
+  const checked: ClusterSpec = {
+    ...spec,
+    ...(backup && { backup: readBackup({ ...backup, rcloneConfig: local(backup.rcloneConfig) }, spec, source) }),
+    warnings,
+  };
+  if (standby === undefined) return checked;
+  const paths = { from: local(standby.from), fromCommandConfig: local(standby.fromCommandConfig) };
+  return { ...checked, standby: readStandby({ ...standby, ...paths }, checked, source) };
 }
 
 export function expandHome(path: string): string {

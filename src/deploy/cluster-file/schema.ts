@@ -1,7 +1,9 @@
 import { isIP } from "node:net";
 import { posix } from "node:path";
 import { z } from "zod";
+import { THROTTLE_MIN } from "../../admin/rebalance/reach.ts";
 import { parseDuration } from "../../lib/text/duration.ts";
+import { parseRate } from "../../lib/text/size.ts";
 import { METADATA_VERSIONS } from "../kraft/versions.ts";
 import { BROKERS_MAX } from "./brokers.ts";
 import { ENGINES } from "./spec.ts";
@@ -161,6 +163,28 @@ const backup = section({
   rcloneConfig: oneLine("the path of rclone's config file").optional(),
 });
 
+const addresses = (example: string): z.ZodType<string> =>
+  listOf(matching(`addresses such as ${example}`, /^[\w[][\w.:/[\]-]{0,499}$/), /\s*,\s*/).transform((list) =>
+    list.join(","),
+  );
+
+const standby = section({
+  host: oneLine("the id or the address of one of the hosts"),
+  directory: serverPath,
+  from: oneLine("the path of the source's cluster file").optional(),
+  fromBootstrap: addresses("a1:9092,a2:9092").optional(),
+  fromZookeeper: addresses("a1:2181,a2:2181/kafka").optional(),
+  fromCommandConfig: oneLine("the path of a file with client properties").optional(),
+  fromProfile: oneLine("the name of a profile").optional(),
+  interval: duration.optional(),
+  keep: duration.optional(),
+  maxLag: duration.optional(),
+  throttle: text(
+    "bytes per second, at least 1K, such as 50M",
+    (value) => (parseRate(value) ?? 0) >= THROTTLE_MIN,
+  ).optional(),
+});
+
 const A_LIST_OF_HOSTS = `expected a list of 1 to ${HOSTS_MAX} servers, each on a line such as "- address: 10.0.0.1"`;
 
 export const clusterFileSchema = section({
@@ -177,6 +201,7 @@ export const clusterFileSchema = section({
   security: flag.optional(),
   registry: flag.optional(),
   backup: backup.optional(),
+  standby: standby.optional(),
   engine: z.enum(ENGINES, { error: `expected ${ENGINES.join(" or ")}` }).optional(),
   tarball: oneLine("the path of a .tgz file").optional(),
   kraft: flag.optional(),

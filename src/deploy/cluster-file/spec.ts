@@ -28,6 +28,7 @@ export interface ClusterSpec {
   /** Undefined for a cluster that uses ZooKeeper. */
   readonly kraft?: KraftSpec | undefined;
   readonly backup?: BackupSpec;
+  readonly standby?: StandbySpec;
   /** The services run as this user and the group of the same name. */
   readonly user: string;
   readonly ssh: SshSpec;
@@ -61,6 +62,21 @@ export interface BackupSpec {
   readonly wholeTransactions: boolean;
   /** `configFile` is an absolute path on the operator's machine. */
   readonly remote: { readonly path: string; readonly configFile: string } | undefined;
+}
+
+export interface StandbySpec {
+  readonly hostId: number;
+  /** On that host. */
+  readonly directory: string;
+  /** As the options of `standby follow`. The paths are absolute, and on the operator's machine. */
+  readonly source: Readonly<
+    Record<"from" | "fromBootstrap" | "fromZookeeper" | "fromCommandConfig" | "fromProfile", string | undefined>
+  >;
+  /** As it was written, as are the following. */
+  readonly interval: string;
+  readonly keep: string;
+  readonly maxLag: string;
+  readonly throttle: string | undefined;
 }
 
 export const SECURING_STAGES = ["plain", "listening", "moved", "protected", "closed"] as const;

@@ -118,6 +118,10 @@ export function stepTitle(step: Step): string | undefined {
       return `Set up the backup timer on ${placeText(step.place)}`;
     case "remove-backup":
       return `Remove the backup timer from ${step.places.map(placeText).join(", ")}, and keep the backups`;
+    case "standby":
+      return `Set up the standby's follower on ${placeText(step.place)}${step.starts ? "" : ", and leave it stopped after the take-over"}`;
+    case "remove-standby":
+      return `Remove the standby's follower from ${step.places.map(placeText).join(", ")}, and keep its directory`;
     case "protect":
       return "Set the ACLs of the existing znodes";
     case "begin":
@@ -150,7 +154,7 @@ function fileJson({ file, changes }: FileUpdate): object {
 }
 
 function detailLines(step: Step): string[] {
-  if (step.kind === "backup") return step.files.flatMap(fileLines);
+  if (step.kind === "backup" || step.kind === "standby") return step.files.flatMap(fileLines);
   return "updates" in step ? step.updates.flatMap(updateLines) : [];
 }
 
@@ -207,7 +211,8 @@ export function planJson(steps: readonly Step[]): object[] {
     if (kind === "quorum") return [{ kind, action: step.action.name, title: stepTitle(step) }];
     if (kind === "replicate" || kind === "abandon") return [step];
     if (kind === "drain") return [{ kind, brokers: step.brokers }];
-    if (kind === "backup") return [{ kind, nodes: [{ ...placeJson(step.place), files: step.files.map(fileJson) }] }];
+    if (kind === "backup" || kind === "standby")
+      return [{ kind, nodes: [{ ...placeJson(step.place), files: step.files.map(fileJson) }] }];
     if ("places" in step) return [{ kind, nodes: step.places.map(placeJson) }];
     if (kind === "registry" || kind === "registry-unit")
       return [{ kind, nodes: step.instances.map(({ place }) => placeJson(place)) }];

@@ -53,15 +53,15 @@ export function risksOf(steps: readonly Step[], { servers }: Survey): Risk[] {
   return [...all.filter(({ kind }) => kind === "data"), ...all.filter(({ kind }) => kind === "access")];
 }
 
-function pruningRisks({ place, formerKeep, keep }: Step & { readonly kind: "backup" }): Risk[] {
+function pruningRisks({ kind, place, formerKeep, keep }: Step & { readonly kind: "backup" | "standby" }): Risk[] {
   const msOf = (duration = ""): number => parseDuration(duration) ?? Infinity;
   if (keep === undefined || msOf(keep) >= msOf(formerKeep)) return [];
   const effect = "Backups drop the records that have been gone from the cluster for longer.";
-  return [{ kind: "data", subject: "backup.keep", from: formerKeep ?? null, to: keep, effect, nodes: [place.id] }];
+  return [{ kind: "data", subject: `${kind}.keep`, from: formerKeep ?? null, to: keep, effect, nodes: [place.id] }];
 }
 
 function stepRisks(step: Step): Risk[] {
-  if (step.kind === "backup") return pruningRisks(step);
+  if (step.kind === "backup" || step.kind === "standby") return pruningRisks(step);
   const noValues = { from: null, to: null };
   if (step.kind === "protect")
     return [

@@ -152,6 +152,17 @@ export type Step =
     }
   /** With `endsBackups`, no other host takes over, and the cluster stops warning of old backups. */
   | { readonly kind: "remove-backup"; readonly places: readonly Place[]; readonly endsBackups: boolean }
+  /** Writes all files of a standby's follower. The secrets' contents are in base64, because a key store is not text. */
+  | {
+      readonly kind: "standby";
+      readonly place: Place;
+      readonly files: readonly FileUpdate[];
+      /** False after a take-over. */
+      readonly starts: boolean;
+      readonly formerKeep: string;
+      readonly keep: string;
+    }
+  | { readonly kind: "remove-standby"; readonly places: readonly Place[] }
   /** Sets the ACLs of all znodes. */
   | { readonly kind: "protect" }
   | { readonly kind: "check"; readonly gate: Gate };

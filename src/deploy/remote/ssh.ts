@@ -26,7 +26,7 @@ const COMPLAINT_CHARS_MAX = 16 * 1024;
 const COMPLAINT_LINES = 8;
 const LOGIN_MS_MAX = 60_000;
 const RUN_MS_MAX = 120_000;
-const SSH_FAILED = 255;
+export const SSH_FAILED = 255;
 
 export interface RunOptions {
   /** The script's standard input. */

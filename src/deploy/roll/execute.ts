@@ -20,6 +20,7 @@ import { placeText, type Place } from "../remote/fleet.ts";
 import type { Script } from "../remote/script.ts";
 import type { RunOptions } from "../remote/ssh.ts";
 import { closeZnodes } from "../security/znodes.ts";
+import { installFollowerScript, removeFollowerScript } from "../standby-service/scripts.ts";
 import { viewCluster, withBrokers } from "../survey/cluster-view.ts";
 import { isStarted, unitOf, type ClusterView } from "../survey/facts.ts";
 import { missingBytes } from "../survey/missing-bytes.ts";
@@ -177,6 +178,14 @@ export class Executor {
         return this.#installTimer(step);
       case "remove-backup":
         return this.#removeTimers(step);
+      case "standby":
+        await this.#change(step.place, "setting up the follower", installFollowerScript(spec, step));
+        if (step.starts) this.#report(step.place, "started; odradek standby status shows whether it follows");
+        return undefined;
+      case "remove-standby":
+        return all(
+          step.places.map((place) => this.#change(place, "removing the follower", removeFollowerScript(spec))),
+        );
       case "protect":
         return closeZnodes(this.#site, this.#options.timeoutMs);
       case "check":

@@ -32,6 +32,7 @@ import type { Place } from "../remote/fleet.ts";
 import { bash, lines, type Script } from "../remote/script.ts";
 import { userPaths } from "../remote/user-paths.ts";
 import { REMOVE_REGISTRY, startRegistry, writeRegistryUnit } from "../schema-registry/scripts.ts";
+import { RENEW_FOLLOWER } from "../standby-service/installed.ts";
 import { isSameNode, type Release } from "../survey/facts.ts";
 import { EARLIER_ROSTERS_MAX, rosterText } from "../survey/roster.ts";
 import { releaseDisks, requireDisks, restoreDisks, saveDisks } from "./required-disks.ts";
@@ -260,6 +261,7 @@ export function updateScript(spec: ClusterSpec, update: Update): Script {
     ...start.map((service) => formatScript(spec, service)),
     ...start.flatMap((service) => [changes && saveDisks(service), requireDisks(spec, service)]),
     bash`systemctl daemon-reload`,
+    start.includes("kafka") && RENEW_FOLLOWER,
     enable.length > 0 && bash`systemctl enable --quiet ${enable}`,
     ...start.flatMap((service) => [bash`launch ${service}`, changes && bash`rm -f "$undo"/restart-${service}`]),
     release === undefined && !start.includes("kafka") && bash`[ -z "$bystander" ] || systemctl start kafka`,
@@ -330,6 +332,7 @@ export function undoScript(spec: ClusterSpec, update: Update): Script {
           echo @${service}
         fi`,
     ),
+    RENEW_FOLLOWER,
     bash`rm -rf "$work/done"; mv "$undo" "$work/done"; rm -rf "$work/done"`,
   ]);
 }
@@ -373,7 +376,7 @@ export function haltScript(spec: ClusterSpec, service: Service): Script {
 }
 
 /** Reads variables up to an empty one, and then runs its arguments. */
-const WITH_VARIABLES = 'while IFS= read -r -d "" pair && [ -n "$pair" ]; do export "$pair"; done; exec "$@"';
+export const WITH_VARIABLES = 'while IFS= read -r -d "" pair && [ -n "$pair" ]; do export "$pair"; done; exec "$@"';
 
 /** The standard input of `recoverScript`. Variables may hold passwords, which `ps` would show in a command line. */
 export function recoverInput(environment: Readonly<Record<string, string>>, commandInput = ""): string {

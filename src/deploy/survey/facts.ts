@@ -18,6 +18,7 @@ import {
 import type { StoredSettings } from "../engine/problems.ts";
 import { ALL_SERVICES } from "../layout.ts";
 import type { Place } from "../remote/fleet.ts";
+import type { InstalledFollower } from "../standby-service/installed.ts";
 import type { Launch } from "./launch.ts";
 import type { EarlierRoster } from "./roster.ts";
 
@@ -134,6 +135,7 @@ export interface ServerFacts {
   /** The fingerprints of the releases in `registryHome`. */
   readonly registryReleases?: readonly string[];
   readonly backupTimer?: InstalledTimer | undefined;
+  readonly follower?: InstalledFollower | undefined;
   readonly setup: Setup;
   /** Those of the cluster file, those of the existing settings, and the installation directory. */
   readonly directories: readonly ServerDirectory[];

@@ -39,6 +39,7 @@ import { ask, textOf, type Answers } from "../remote/ask.ts";
 import { bash, lines, type Script } from "../remote/script.ts";
 import type { Ssh } from "../remote/ssh.ts";
 import { userPaths } from "../remote/user-paths.ts";
+import { ASK_FOR_FOLLOWER, installedFollowerOf } from "../standby-service/installed.ts";
 import type { ByService, Release, ServerDirectory, ServerFacts, UnitState } from "./facts.ts";
 import { commandIn, isReplaceable, readLaunch, type Launch } from "./launch.ts";
 import { surveyNames } from "./names.ts";
@@ -136,6 +137,7 @@ export async function surveyServer(
       unsafePaths(spec, paths),
       showUnits(services),
       askForTimer(spec),
+      ASK_FOR_FOLLOWER,
       bash`say end date +%s%3N`,
     ]),
   );
@@ -213,6 +215,7 @@ export async function surveyServer(
     registry: registryUnit === undefined ? undefined : { unit: registryUnit, isUp: answers.has("registryUp") },
     registryReleases: text("registryReleases")?.match(/.+/g) ?? [],
     backupTimer: installedTimerOf(answers),
+    follower: installedFollowerOf(answers),
     setup,
     directories: found,
     peers: reached,

@@ -44,22 +44,29 @@ export interface ClientSetup {
   readonly formerAuthorities?: readonly string[] | undefined;
 }
 
-/** The administrator's files. `identity` is a certificate for ZooKeeper; Kafka's clients need none. */
-export function clientFiles(setup: ClientSetup, identity: KeyAndCertificate): SecureFile[] {
+/** What `odradek` itself needs: the properties, in a file with this name, and the stores that they name. */
+export function commandFiles(setup: ClientSetup, identity: KeyAndCertificate, name: string): SecureFile[] {
   const { secrets, directory } = setup;
   const java = [
     ...javaProperties(setup),
     ...zookeeperClientSettings(`${directory}/${ZOOKEEPER_IDENTITY_FILE}`, `${directory}/${AUTHORITY_FILE}`),
   ];
+  return [
+    authorityFile(secrets, setup.formerAuthorities),
+    identityFile(ZOOKEEPER_IDENTITY_FILE, identity),
+    { name, text: formatProperties(java, ""), mode: 0o600 },
+  ];
+}
+
+/** The administrator's files. `identity` is a certificate for ZooKeeper; Kafka's clients need none. */
+export function clientFiles(setup: ClientSetup, identity: KeyAndCertificate): SecureFile[] {
   const application = [...javaProperties(setup), ...Object.entries(FAILOVER_SETTINGS.java)];
   // librdkafka's format has no escapes.
   const librdkafka = Object.entries({ ...librdkafkaOptions(setup), ...FAILOVER_SETTINGS.librdkafka }).map(
     ([key, value]) => `${key}=${value}\n`,
   );
   return [
-    authorityFile(secrets, setup.formerAuthorities),
-    identityFile(ZOOKEEPER_IDENTITY_FILE, identity),
-    { name: NAMES.java, text: formatProperties(java, ""), mode: 0o600 },
+    ...commandFiles(setup, identity, NAMES.java),
     { name: NAMES.javaApplication, text: formatProperties(application, ""), mode: 0o600 },
     { name: NAMES.librdkafka, text: librdkafka.join(""), mode: 0o600 },
     { name: NAMES.kafkajs, text: `${JSON.stringify(kafkajsOptions(setup), undefined, 2)}\n`, mode: 0o600 },

@@ -1,4 +1,5 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
+import { STANDBY_TIMES } from "../../../admin/standby-times.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { installationDirectory } from "../../../node/installed/files.ts";
 import { backupDirectory } from "../../backup/transfer.ts";
@@ -43,19 +44,18 @@ export function addStandby(program: Command, directory: string, run: RunAdmin): 
       );
 
   addSourceOptions(command("follow", "copy the source to the standby through a directory, until it takes over"))
-    .addOption(timeOption("--interval", "the time between two cuts", "5s", "100ms"))
-    .addOption(timeOption("--max-lag", "have the standby warn if it is further behind", "2m", "10s"))
+    .addOption(timeOption("--interval", "the time between two cuts", STANDBY_TIMES.interval))
+    .addOption(timeOption("--max-lag", "have the standby warn if it is further behind", STANDBY_TIMES.maxLag))
     .addOption(
-      timeOption("--keep", "keep records in the directory this long after the source deleted them", "1d", "1s"),
+      timeOption("--keep", "keep records in the directory this long after the source deleted them", STANDBY_TIMES.keep),
     )
     .addOption(
-      timeOption(
-        "--whole-timeout",
-        "wait this long for a cut with whole transactions, before taking others",
-        "1m",
-        "1s",
-      ),
+      timeOption("--whole-timeout", "wait this long for a cut with whole transactions, before taking others", {
+        usual: "1m",
+        least: "1s",
+      }),
     )
+    .option("--service", "for a supervisor: wait for the standby to start, and exit with 0 if it has taken over")
     .option("--throttle <rate>", "bytes per second from the source, such as 500K or 1G (default: no limit)", rate);
   command("status", "show how far the standby is behind, and what it lacks");
   addSourceOptions(command("take-over", "stop following, and let the standby take writes"))
@@ -85,7 +85,7 @@ function withoutSource(description: string): Option {
   return new Option("--without-source", description).conflicts(SOURCE_OPTIONS);
 }
 
-function timeOption(flag: string, description: string, usual: string, least: string): Option {
+function timeOption(flag: string, description: string, { usual, least }: Record<"usual" | "least", string>): Option {
   const parse = (text: string): number => {
     if (durationWithUnit(text) < duration(least)) throw new InvalidArgumentError(`expected at least ${least}.`);
     return durationWithUnit(text);
