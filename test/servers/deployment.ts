@@ -44,7 +44,7 @@ export class Deployment {
         hasFailed = true;
         const read = (server: BareServer) =>
           server.run(
-            "journalctl --no-pager -n 40 -u zookeeper -u kafka -u kafka-2 -u odradek-registry; journalctl -n 40 -u odradek-backup -u odradek-standby",
+            "journalctl --no-pager -n 40 -u zookeeper -u kafka -u kafka-2 -u odradek-registry; journalctl -n 40 -u 'odradek-*'",
           );
         for (const { stdout, stderr } of await Promise.all(deployment.network.servers.map(read)))
           console.error(stdout, stderr);

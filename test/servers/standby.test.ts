@@ -41,6 +41,10 @@ describe.runIf(missing === undefined)("the runbook of standby.md", () => {
   const awaitStop = () =>
     eventually("the service has ended", async () => (await service("SubState")) === "dead", SLOW_MS);
   const deployStandby = async () => JSON.parse((await attempt(`${DEPLOY} --json`)).stdout);
+  const expectOnly = (directory: string) =>
+    second().succeed(
+      `test ! -e ${LOGIN}; test ! -e /etc/systemd/system/odradek-standby.service; test -e ${directory}/backup.json`,
+    );
   let follower: ServerProcess | undefined;
   afterAll(() => follower?.stop("SIGKILL"));
 
@@ -147,17 +151,27 @@ describe.runIf(missing === undefined)("the runbook of standby.md", () => {
     await shell(`echo five | ${kcat("a")} -P`);
   });
 
-  test("destroy and a removed section keep the directories, and the second site can follow again", async () => {
-    const expectOnly = (directory: string) =>
-      second().succeed(
-        `test ! -e ${LOGIN}; test ! -e /etc/systemd/system/odradek-standby.service; test -e ${directory}/backup.json`,
-      );
+  test("destroy keeps the directory, and the second site can follow again", async () => {
     await shell("odradek destroy --data -f b.yaml --yes");
     await expectOnly(SECTION.directory);
     deployment().edit((file) => (file.standby.directory = "/var/lib/again"), "b.yaml");
     await shell(DEPLOY);
     await awaitNewCut(STATUS.replace(SECTION.directory, "/var/lib/again"));
     expect(await read("b")).toBe(await read("a"));
+  });
+
+  test("a forced take-over does without the follower's host", async () => {
+    await second().succeed("systemctl stop odradek-standby");
+    const undo = deployment().edit((file) => {
+      file.hosts.push({ id: 2, address: ADDRESSES[2], zookeeper: false });
+      file.standby.host = 2;
+    }, "b.yaml");
+    expect(await shell("odradek standby take-over /var/lib/again -f b.yaml --force")).toContain("may be split");
+    undo();
+    await shell(`echo six | ${kcat("b")} -P`);
+  });
+
+  test("without the section, a deploy removes the service and keeps its directory", async () => {
     deployment().edit((file) => delete file.standby, "b.yaml");
     expect(await deployStandby()).toMatchObject({ ok: true, steps: [{ kind: "remove-standby" }] });
     await expectOnly("/var/lib/again");
