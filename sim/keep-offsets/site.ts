@@ -36,7 +36,7 @@ const BROKER_SETTINGS = [
   "transaction.state.log.min.isr=1",
 ];
 /** What a broker logs when it takes a log for damaged. */
-const ALARM =
+export const ALARM =
   /damage|repair|corrupt|\bgap\b|set aside|setting aside|are lost|are missing|were removed|rebuilding|older copy/i;
 
 /** A cluster of `size` brokers and members, and an operator's machine with a backup. */

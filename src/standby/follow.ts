@@ -202,8 +202,16 @@ class Follower {
       problems.push(`The standby stays at its last whole cut for now, because ${cut.transactions?.reason}.`);
       return cuts;
     }
+    if (!isWhole(cut)) await this.#announce(cut.transactions?.reason);
     await beginCut(host.disk, directory, cut);
     return { ...cuts, newest: cut };
+  }
+
+  /** A take-over uses any cut in the journal, so the status must admit the doubt first. */
+  async #announce(doubt: string | undefined): Promise<void> {
+    const standby = await this.#standby.get();
+    const found = await requireRecord(standby);
+    await standby.zookeeper.run(updateStandbyRecord((stored = found) => ({ ...stored, doubt: stored.doubt ?? doubt })));
   }
 
   async #apply(

@@ -1,7 +1,9 @@
 import { encodeJson, readManifestFile, writeJson, type Manifest } from "../backup/format/manifest.ts";
 import type { Disk, FileLock } from "../host/disk.ts";
+import { replaceTextFile } from "../host/durable-file.ts";
 import type { Host } from "../host/host.ts";
 import { sleep } from "../host/wait.ts";
+import { ignoreCodes } from "../lib/error.ts";
 
 /** The files that make a backup's directory the journal of a standby. */
 
@@ -20,6 +22,7 @@ export interface Cuts {
 
 const APPLIED = "standby-applied.json";
 const PENDING = "standby-pending.json";
+const UNFOLLOWED = "standby-unfollowed.txt";
 /** Held while the journal or the standby changes. A follower does not hold it while it waits for the source. */
 export const APPLY_LOCK = "standby-apply.lock";
 export const FOLLOWER_LOCK = "standby-follower.lock";
@@ -41,6 +44,17 @@ export function beginCut(disk: Disk, root: string, cut: Cut): Promise<void> {
 /** Needs no sync, because applying a cut again changes nothing. */
 export async function finishCut(disk: Disk, root: string, { applied, newest }: Cuts): Promise<void> {
   if (newest !== applied) await disk.rename(`${root}/${PENDING}`, `${root}/${APPLIED}`);
+}
+
+/** Stores the marks of the copies that a forced take-over goes without, although they are in its cut. */
+export function saveUnfollowed(disk: Disk, root: string, marks: readonly string[]): Promise<void> {
+  if (marks.length === 0) return disk.remove(`${root}/${UNFOLLOWED}`);
+  return replaceTextFile(disk, root, UNFOLLOWED, marks.join("\n"));
+}
+
+export async function readUnfollowed(disk: Disk, root: string): Promise<string[]> {
+  const bytes = await disk.readFile(`${root}/${UNFOLLOWED}`).catch(ignoreCodes("ENOENT"));
+  return bytes?.toString().split("\n") ?? [];
 }
 
 /** Undefined if another process holds the lock for all of `timeoutMs`. */

@@ -1,4 +1,5 @@
 import { readManifest } from "../backup/format/manifest.ts";
+import { orFailure } from "../backup/save/attempts.ts";
 import type { Host } from "../host/host.ts";
 import { sleep } from "../host/wait.ts";
 import { updateStandbyRecord, type StandbyRecord } from "../kafka/znodes/standby.ts";
@@ -8,9 +9,12 @@ import { joined } from "../lib/text/printable.ts";
 import { lineIf, someOf } from "../lib/text/wording.ts";
 import { applyCut, prepareApplying, reportOf } from "./apply/apply.ts";
 import type { ApplyOptions } from "./apply/context.ts";
+import { surveyTopics } from "./apply/survey.ts";
+import { currentCopies } from "./cuts.ts";
 import { partitionsBeyond, takeFinalCut } from "./final-cut.ts";
-import { APPLY_LOCK, awaitLock, beginCut, readCuts, type Cut } from "./journal.ts";
+import { APPLY_LOCK, awaitLock, beginCut, readCuts, saveUnfollowed, type Cut } from "./journal.ts";
 import { openTopics } from "./open-topics.ts";
+import { markIn, markOf } from "./plan/topics.ts";
 import { requireRecord, standbyError, type Source, type Standby } from "./site.ts";
 
 export interface TakeOverOptions {
@@ -111,11 +115,29 @@ async function reachLastCut(taking: Taking, record: StandbyRecord, source: Sourc
     const head = "the standby has not taken over, because it differs from the source. Resolve this, or add --force:";
     throw new OperationalError("ERR_STANDBY", joined([head, ...obstacles], "\n  "));
   }
+  await noteUnfollowed(taking, obstacles.length > 0 ? await unfollowedCopies(standby, cut) : []);
+  const report = reportOf(cut, outcome);
+  const lacking = obstacles.length > 0 ? "the standby lacked a part of the cut when it took over" : undefined;
   return decide(
     taking,
-    { ...reportOf(cut, outcome), problems: obstacles },
+    { ...report, doubt: report.doubt ?? lacking, problems: obstacles },
     source !== undefined && obstacles.length === 0,
   );
+}
+
+/** The marks of the cut's topics that have stopped following, or were never created. */
+async function unfollowedCopies(standby: Standby, cut: Cut): Promise<string[]> {
+  const followed = new Set([...(await surveyTopics(standby)).values()].map(markIn));
+  return currentCopies(cut)
+    .map((copy) => markOf(cut, copy))
+    .filter((mark) => !followed.has(mark));
+}
+
+/** A full or read-only disk must not prevent the take-over. */
+async function noteUnfollowed({ host, directory, log }: Taking, marks: readonly string[]): Promise<void> {
+  const failure = await orFailure(saveUnfollowed(host.disk, directory, marks));
+  if (failure instanceof Error && marks.length > 0)
+    log(`odradek standby rescue will miss records of the topics that did not follow: ${failure.message}.`);
 }
 
 async function takeOverAsItIs(taking: Taking): Promise<TakeOverResult> {

@@ -50,10 +50,27 @@ export async function readOn(
     size += batch.length;
     offset = batchLastOffset(batch, 0) + 1;
   }
-  if (size === 0) return void host.buffers.release(chunk);
+  if (size === 0) {
+    const read = { ...file, bytes: bytes + chunk.length, crc32c: chunkCrc };
+    host.buffers.release(chunk);
+    // Only the file's checksum covers a batch's offset. A damaged one must not pass for the end of the cut.
+    await verifyRest(host, path, read, file);
+    return undefined;
+  }
   const batches = chunk.subarray(0, size);
   const crc = size === chunk.length ? chunkCrc : extendCrc32c(crc32c, batches);
   return { batches, position: { offset, prefix: { ...file, bytes: bytes + size, crc32c: crc } } };
+}
+
+async function verifyRest(host: Host, path: string, read: RecordFile, file: RecordFile): Promise<void> {
+  let { bytes, crc32c } = read;
+  while (bytes < file.bytes) {
+    const chunk = await readChunkAt(host, path, bytes, file.bytes);
+    bytes += chunk.length;
+    crc32c = extendCrc32c(crc32c, chunk);
+    host.buffers.release(chunk);
+  }
+  if (crc32c !== file.crc32c) throw new DamagedFile(path, "the checksum does not match");
 }
 
 /** Finds the position of `offset`, from the `known` one if that is in the same file. `last` is the last batch that it read. */
