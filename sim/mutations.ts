@@ -5,6 +5,7 @@ import { SHARE_GROUP_MUTATIONS } from "./share-group-mutations.ts";
 import { ZOOKEEPER_OUTAGE_MUTATIONS } from "./zookeeper-outage-mutations.ts";
 import { OUTAGE_MUTATIONS } from "./outage-mutations.ts";
 import { FULL_DISK_MUTATIONS } from "./full-disk-mutations.ts";
+import { STANDBY_MUTATIONS } from "./standby-mutations.ts";
 import { WHOLE_CUT_MUTATIONS } from "./whole-cut-mutations.ts";
 
 /** A deliberate fault: a piece of the source, and what replaces it. */
@@ -100,6 +101,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...SHARE_GROUP_MUTATIONS,
   ...FULL_DISK_MUTATIONS,
   ...BACKUP_MUTATIONS,
+  ...STANDBY_MUTATIONS,
   ...LATE_REQUEST_MUTATIONS,
   // Reconfiguration
   {

@@ -14,6 +14,8 @@ import { drawOutages, OUTAGE_KINDS, runOutages } from "./outages.ts";
 import { runQueues } from "./queues.ts";
 import { drawQueues } from "./queues/draw.ts";
 import { drawMistakes, MISTAKE_KINDS, runRecoveries } from "./recoveries.ts";
+import { runStandby } from "./standby.ts";
+import { drawStandby, STANDBY_KINDS } from "./standby/draw.ts";
 import { runTwins } from "./twins.ts";
 import { drawFaults, TWIN_KINDS } from "./twins/draw.ts";
 import { draw as drawEnsemble } from "./zookeeper/draw.ts";
@@ -34,6 +36,7 @@ export const WORLDS: ReadonlyMap<string, WorldDefinition> = new Map([
   ["operators", defineWorld({ kinds: OPERATION_KINDS, run: runOperators, plan: drawOperations })],
   ["outages", defineWorld({ kinds: OUTAGE_KINDS, run: runOutages, plan: drawOutages })],
   ["recoveries", defineWorld({ kinds: MISTAKE_KINDS, run: runRecoveries, plan: drawMistakes })],
+  ["standby", defineWorld({ kinds: STANDBY_KINDS, run: runStandby, plan: (seed) => drawStandby(seed).plan })],
   ["twins", defineWorld({ kinds: TWIN_KINDS, run: runTwins, plan: drawFaults })],
 ]);
 

@@ -142,7 +142,7 @@ export const SUITES = [
       release: [
         "sim/{cluster,ensemble}.test.ts",
         "sim/{operator,recover,moves,registry,address,full-disk,groups,outage,keep-offsets}-scenarios.test.ts",
-        "sim/{admin,consumer-group,share-group,wide}-scenarios.test.ts",
+        "sim/{admin,consumer-group,share-group,standby,wide}-scenarios.test.ts",
         "sim/{hostile-requests,large-topics,missing-files-repair,zookeeper-outages,zookeeper-read-only}.test.ts",
       ],
       full: ["sim/{nodes,groups,queues,backups,windows-scenarios}.test.ts"],
@@ -155,7 +155,7 @@ export const SUITES = [
       release: [
         // At the lowest priority, a test can take many times its usual time.
         "suite simulation --tier=release --testTimeout=3600000",
-        ...["nodes", "groups", "queues", "backups"].map((world) => `${SWEEP} --world ${world} --seed 2..3`),
+        ...["nodes", "groups", "queues", "backups", "standby"].map((world) => `${SWEEP} --world ${world} --seed 2..3`),
         ...["operators", "outages", "recoveries", "twins"].map((world) => `${SWEEP} --world ${world} --sweep 4`),
         `${SWEEP} --windows`,
         "node dist/sim/main.js --mutations --scripted",
@@ -168,6 +168,7 @@ export const SUITES = [
         `${SWEEP} --world backup-year --sweep 4`,
         `${SWEEP} --world recoveries --sweep 100`,
         `${SWEEP} --world outages --sweep 200`,
+        `${SWEEP} --world standby --sweep 100`,
         `${SWEEP} --world twins --sweep 100`,
         "node dist/sim/main.js --mutations",
       ],

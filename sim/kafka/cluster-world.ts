@@ -21,6 +21,8 @@ import { Violation } from "../zookeeper/violation.ts";
 import { SECURED_SETTINGS } from "./security.ts";
 
 export interface ClusterShape {
+  /** Begins each node's name, in a world with several clusters. */
+  readonly site?: string;
   /** The number of ZooKeeper members. A single one runs standalone. */
   readonly members: number;
   /** The size of the initial ensemble, by default all members. The others start switched off. */
@@ -120,7 +122,7 @@ export class ClusterWorld {
     this.ensembleSize = shape.initialMembers ?? shape.members;
     this.#memberInvariants = new MemberInvariants(this.ensembleSize);
     const nodes = (prefix: string, count: number): SimNode[] =>
-      Array.from({ length: count }, (_, index) => world.addNode(`${prefix}${index + 1}`));
+      Array.from({ length: count }, (_, index) => world.addNode(`${shape.site ?? ""}${prefix}${index + 1}`));
     const machines = shape.combined === true ? nodes("node", shape.brokers) : undefined;
     this.members = machines ?? nodes("z", shape.members);
     this.brokers = machines ?? nodes("kafka", shape.brokers);

@@ -49,6 +49,10 @@ export class TransactionHistory {
   readonly transactions: Transaction[] = [];
   readonly #written = new Map<string, Written>();
 
+  get written(): Written[] {
+    return [...this.#written.values()];
+  }
+
   begin(producer: string, { isAtomic = true } = {}): Transaction {
     const name = `${producer}/${this.transactions.length}`;
     const outcome = isAtomic ? "uncommitted" : "unknown";

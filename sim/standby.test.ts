@@ -1,0 +1,23 @@
+import { expect, test } from "vitest";
+import { IS_FULL } from "../test/support/harness/iterations.ts";
+import { runStandby } from "./standby.ts";
+import { drawStandby, STANDBY_KINDS } from "./standby/draw.ts";
+
+const SEEDS = ["4", "8", "6", "14", "23", "30"];
+
+test("a short run kills the follower, the source and the take-over, and leaves the source's history at a cut", async () => {
+  const { wholeCuts, attempts, rescued } = await runStandby("5", { only: [0, 5] });
+  expect(wholeCuts).toBeGreaterThan(1);
+  expect(attempts).toBe(2);
+  expect(rescued).toBeGreaterThan(0);
+});
+
+test("a few seeds have every fault and every ending", () => {
+  const draws = SEEDS.map(drawStandby);
+  expect(new Set(draws.flatMap(({ plan }) => plan.map(({ kind }) => kind)))).toEqual(new Set(STANDBY_KINDS));
+  expect(new Set(draws.map(({ ending }) => ending)).size).toBe(3);
+});
+
+test.runIf(IS_FULL).each(SEEDS)("seed %s compares several cuts", async (seed) => {
+  expect((await runStandby(seed)).cuts).toBeGreaterThan(1);
+});

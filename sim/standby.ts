@@ -1,0 +1,307 @@
+import { isDeepStrictEqual } from "node:util";
+import { partitionName } from "../src/admin/partitions.ts";
+import { orFailure } from "../src/backup/save/attempts.ts";
+import { withTripwires } from "../src/host/sim/tripwires.ts";
+import { World } from "../src/host/sim/world.ts";
+import type { StandbyRecord } from "../src/kafka/znodes/standby.ts";
+import { must } from "../src/lib/assert.ts";
+import { partOf, type Fault } from "./fault-plan.ts";
+import { orUndefined } from "./kafka/client.ts";
+import { LEDGER, TABLE } from "./kafka/transaction-workload.ts";
+import type { RunOptions, RunResult } from "./seed-runner.ts";
+import { appendOnce, Applications, EVENTS } from "./standby/applications.ts";
+import { CutCheck, learnOutcomes, type Sighting } from "./standby/check-cut.ts";
+import { checkReplicas } from "./standby/check-replicas.ts";
+import { drawStandby, TAKE_OVER_ROUND, type StandbyDraw, type StandbyKind } from "./standby/draw.ts";
+import { inject, type Machines } from "./standby/faults.ts";
+import { Operator } from "./standby/operator.ts";
+import { SCRUB_PERIOD_MS, Site } from "./standby/sites.ts";
+import { readView, type View } from "./standby/view.ts";
+import { Violation } from "./zookeeper/violation.ts";
+
+/** The `standby` world: one cluster follows another under faults, takes over, and is compared with the source's history. */
+
+interface StandbyResult extends RunResult {
+  readonly ending: StandbyDraw["ending"];
+  /** How many cuts were compared, and how many of them claimed whole transactions. */
+  readonly cuts: number;
+  readonly wholeCuts: number;
+  readonly attempts: number;
+  readonly rescued: number;
+}
+
+type Plan = readonly Fault<StandbyKind>[];
+
+/** About as many events as the operator's machine has in a cycle, in its second half, and in a take-over. */
+const CYCLE_STEPS = 400;
+const APPLY_STEPS = 120;
+const TAKE_OVER_STEPS = { planned: 1000, other: 300 };
+const WAIT_MS_MAX = 120_000;
+/** A planned move refuses until the last transactions have timed out. */
+const HEALTHY_ATTEMPTS_MAX = 3;
+
+export function runStandby(seed: string, options: RunOptions<StandbyKind> = {}): Promise<StandbyResult> {
+  const { print, onEvent } = options;
+  const draw = drawStandby(seed);
+  return withTripwires(() =>
+    new StandbyRun(new World({ seed, onEvent, ...(print && { print }) }), draw, print).run(partOf(draw.plan, options)),
+  );
+}
+
+class StandbyRun implements Machines {
+  readonly source: Site;
+  readonly standby: Site;
+  readonly operator: Operator;
+  readonly #world: World;
+  readonly #draw: StandbyDraw;
+  readonly #print: RunOptions["print"];
+  readonly #applications: Applications;
+  readonly #sightings: Sighting[] = [];
+  /** What ends each fault that still lasts. */
+  readonly #faults = new Set<() => void>();
+  /** The last cut that the status has shown, and the last that was also read. */
+  #reportedMs: number | undefined;
+  #cutMs: number | undefined;
+  #powerLossMs: number | undefined;
+  #attempts = 0;
+
+  constructor(world: World, draw: StandbyDraw, print: RunOptions["print"]) {
+    this.#world = world;
+    this.#draw = draw;
+    this.#print = print;
+    this.source = new Site(world, "source", 1);
+    this.standby = new Site(world, "standby", 3, [`replica.fetch.max.bytes=${draw.replicaFetchBytes}`]);
+    this.operator = new Operator(this.source, this.standby, draw);
+    this.operator.onStatus = (status) => this.#onStatus(status);
+    this.#applications = new Applications(this.source);
+  }
+
+  async run(plan: Plan): Promise<StandbyResult> {
+    const [world, applications] = [this.#world, this.#applications];
+    await this.source.start();
+    await this.standby.start();
+    await world.settle(applications.start());
+    await this.#follow(plan.filter(({ round }) => round !== TAKE_OVER_ROUND));
+    await this.#leaveSource();
+    const status = await this.#takeOver(plan.filter(({ round }) => round === TAKE_OVER_ROUND));
+    const last = this.#sight(await this.#read(this.standby), status);
+    await this.#finishJobs(last.view);
+    await this.#writeToStandby(last.view);
+    await this.#bringBackSource();
+
+    const rescued = await world.settle(this.operator.rescue((one) => applications.history.find("the rescue", one)));
+    const source = await this.#read(this.source);
+    learnOutcomes(applications, source);
+    for (const sighting of this.#sightings) new CutCheck(applications, sighting).run();
+    new CutCheck(applications, last).checkRescued(rescued, source);
+    if (this.#draw.ending === "planned" && status.takeOver?.isProven !== true)
+      throw new Violation("a planned move proves that it lost nothing", JSON.stringify(status));
+    for (const node of [...this.source.machines, ...this.source.clients]) node.kill();
+    await this.#checkBrokers();
+    return {
+      hash: world.hash,
+      events: world.events,
+      endedMs: world.nowMs,
+      ending: this.#draw.ending,
+      cuts: this.#sightings.length,
+      wholeCuts: this.#sightings.filter((one) => one.status.doubt === undefined).length,
+      attempts: this.#attempts,
+      rescued: rescued.length,
+    };
+  }
+
+  async #follow(plan: Plan): Promise<void> {
+    const world = this.#world;
+    const startMs = world.nowMs;
+    this.operator.boot();
+    for (const fault of plan) {
+      await world.run({ untilMs: Math.max(world.nowMs, startMs + fault.atMs) });
+      const [steps = 0, , aim = 0] = fault.dice;
+      if (aim % 3 === 0) await this.#awaitNewCut();
+      if (aim % 3 === 1) await this.#awaitApplying();
+      await this.#runSteps(steps % (aim % 3 === 1 ? APPLY_STEPS : CYCLE_STEPS));
+      this.#inject(fault);
+    }
+    const draws = world.prng("ending");
+    if (this.#cutMs === undefined || draws.chance(2, 3)) await this.#awaitNewCut();
+    if (draws.chance(1, 2)) await this.#awaitApplying();
+    await this.#runSteps(draws.below(APPLY_STEPS));
+  }
+
+  /** The follower recovers from every fault by itself. */
+  #awaitNewCut(): Promise<void> {
+    const before = this.#cutMs;
+    return this.#world.run({ until: () => this.#cutMs !== before, withinMs: WAIT_MS_MAX });
+  }
+
+  #awaitApplying(): Promise<void> {
+    return this.#world.run({ until: () => this.operator.isApplying, withinMs: WAIT_MS_MAX });
+  }
+
+  /** Counts the follower's events, because it is idle at most times. */
+  #runSteps(steps: number): Promise<void> {
+    const [lastStep, untilMs] = [this.operator.steps + steps, this.#world.nowMs + 2 * this.#draw.intervalMs];
+    const until = (): boolean => this.operator.steps >= lastStep || this.#world.nowMs >= untilMs;
+    return this.#world.run({ until, withinMs: WAIT_MS_MAX });
+  }
+
+  #inject(fault: Fault<StandbyKind>): void {
+    this.#note(`${fault.kind} for ${fault.forMs} ms`);
+    this.#applications.observe();
+    if (fault.kind === "standby-power-loss") this.#powerLossMs = this.#applications.nowMs;
+    const end = inject(this, fault);
+    this.#faults.add(end);
+    this.#world.after(fault.forMs, () => this.#faults.delete(end) && end());
+  }
+
+  #endFaults(): void {
+    for (const end of this.#faults) end();
+    this.#faults.clear();
+  }
+
+  /** Reads each new cut, before the follower goes on. */
+  async #onStatus(status: StandbyRecord): Promise<void> {
+    const { cutMs } = status;
+    if (cutMs === undefined || cutMs === this.#reportedMs) return;
+    this.#reportedMs = cutMs;
+    this.#note(`a cut of ${cutMs}, ${status.doubt ?? "whole"}`);
+    const admin = this.standby.newAdmin(this.operator.node);
+    const isHealthy = (): boolean => this.standby.brokerIds.every((id) => this.standby.running(id));
+    const view = isHealthy() ? await orUndefined(readView(admin)) : undefined;
+    await admin.client.close();
+    this.#cutMs = cutMs;
+    // A power loss may take records, until the next cycle. A broker that has just started may list no topics.
+    const isReliable = cutMs > (this.#powerLossMs ?? 0) && this.#attempts === 0;
+    if (view !== undefined && view.logs.size > 0 && isReliable) this.#sight(view, status);
+  }
+
+  #sight(view: View, status: StandbyRecord): Sighting {
+    this.#applications.observe();
+    const { nowMs: atMs, eventsStart } = this.#applications;
+    const sighting = { view, status, atMs, eventsStart };
+    this.#sightings.push(sighting);
+    return sighting;
+  }
+
+  async #leaveSource(): Promise<void> {
+    const { ending } = this.#draw;
+    this.#note(ending);
+    this.#applications.observe();
+    this.#endFaults();
+    if (ending === "planned") await this.#stopApplications();
+    else if (ending === "source-killed") for (const node of this.source.machines) node.kill();
+    else this.#world.net.partition([this.operator.node], this.source.machines);
+  }
+
+  async #stopApplications(): Promise<void> {
+    await this.source.start();
+    await this.#world.settle(this.#applications.stop(), WAIT_MS_MAX);
+    const isStable = (): boolean => this.source.replicas.every(({ log }) => log.lastStableOffset === log.endOffset);
+    await this.#world.run({ until: isStable, withinMs: WAIT_MS_MAX });
+  }
+
+  /** Each fault strikes one attempt. */
+  async #takeOver(plan: Plan): Promise<StandbyRecord> {
+    const { operator } = this;
+    for (;;) {
+      const fault = plan[this.#attempts++];
+      const attempt = { hasEnded: false };
+      const taking = orFailure(operator.takeOver()).finally(() => (attempt.hasEnded = true));
+      if (fault !== undefined) {
+        const steps = TAKE_OVER_STEPS[this.#draw.ending === "planned" ? "planned" : "other"];
+        const lastStep = operator.steps + (must(fault.dice[0], "a die") % steps);
+        await this.#world.run({ until: () => attempt.hasEnded || operator.steps >= lastStep, withinMs: WAIT_MS_MAX });
+        this.#inject(fault);
+      }
+      const result = operator.node.up ? await this.#world.settle(taking, WAIT_MS_MAX) : new Error("it was killed");
+      const outcome = result instanceof Error ? result.message : JSON.stringify(result);
+      this.#note(`the take-over has ended: ${outcome}`);
+      this.#endFaults();
+      await this.standby.start();
+      if (!(result instanceof Error) && result.record.state === "taken-over") return result.record;
+      if (this.#attempts >= plan.length + HEALTHY_ATTEMPTS_MAX)
+        throw new Violation("a healthy standby takes over", outcome);
+    }
+  }
+
+  async #finishJobs({ logs }: View): Promise<void> {
+    const { history, finishedMs } = this.#applications;
+    const jobs = LEDGER.flatMap((at) => logs.get(partitionName(at))?.records ?? []);
+    const unfinished = (): string[] =>
+      jobs.map((job) => history.find("the standby", job)).flatMap((job) => (finishedMs.has(job) ? [] : job.id));
+    const untilMs = this.#world.nowMs + WAIT_MS_MAX / 2;
+    const isDone = (): boolean => unfinished().length === 0 || this.#world.nowMs > untilMs;
+    await this.#world.settle(this.#applications.work(this.standby.newAdmin(), isDone), WAIT_MS_MAX);
+    if (unfinished().length > 0) throw new Violation("a queue skips no job", unfinished().join());
+  }
+
+  async #writeToStandby({ logs }: View): Promise<void> {
+    const admin = this.standby.newAdmin();
+    const record = { key: Buffer.from("new"), value: Buffer.from("new"), timestamp: this.#applications.nowMs };
+    for (const [name, log] of logs) {
+      const offset = await this.#world.settle(appendOnce(admin, log, record));
+      if (offset !== log.end)
+        throw new Violation("a take-over opens every partition", `${name} ends at ${log.end}, and wrote at ${offset}`);
+    }
+  }
+
+  /** The follower that ran during the take-over reaches the source again, and so does a rebooted one. */
+  async #bringBackSource(): Promise<void> {
+    await this.#requireUnchanged("a follower that returns changes nothing", async () => {
+      this.#world.net.heal();
+      await this.#stopApplications();
+      await this.#world.run({ forMs: this.#draw.intervalMs });
+      this.operator.node.powerLoss();
+      this.operator.node.start();
+      await this.#world.settle(this.operator.serve());
+    });
+  }
+
+  async #checkBrokers(): Promise<void> {
+    const { standby } = this;
+    const draws = this.#world.prng("restarts");
+    await checkReplicas(standby);
+    await this.#requireUnchanged("restarts and a new replica change nothing", async () => {
+      if (draws.chance(1, 2)) await standby.stopBrokers(WAIT_MS_MAX);
+      for (const node of standby.brokers) node.kill();
+      await standby.start();
+      draws.pick(standby.brokers).replace();
+      await standby.start();
+      await this.#world.run({ forMs: SCRUB_PERIOD_MS });
+    });
+    await checkReplicas(standby);
+    if (standby.alarms.length > 0 && this.#powerLossMs === undefined)
+      throw new Violation("damage has a cause", standby.alarms.slice(0, 3).join("\n"));
+  }
+
+  async #requireUnchanged(rule: string, action: () => Promise<void>): Promise<void> {
+    const before = lastingPartOf(await this.#read(this.standby));
+    await action();
+    const after = lastingPartOf(await this.#read(this.standby));
+    if (!isDeepStrictEqual(before, after)) throw new Violation(rule, `${before.join()} has become ${after.join()}`);
+  }
+
+  async #read(site: Site): Promise<View> {
+    const admin = site.newAdmin();
+    // Retention may overtake the first attempt.
+    const reading = orUndefined(readView(admin)).then((view) => view ?? readView(admin));
+    return this.#world.settle(
+      reading.finally(() => admin.client.close()),
+      WAIT_MS_MAX,
+    );
+  }
+
+  #note(text: string): void {
+    this.#print?.(`${this.#world.nowMs.toFixed(3)} FAULT at step ${this.operator.steps}: ${text}`);
+  }
+}
+
+/** What neither retention nor compaction changes. */
+function lastingPartOf({ logs, copiers }: View): string[] {
+  const lines = [...logs].map(([name, { topic, end, records }]) => {
+    const lasting = new Map(records.map(({ key, offset }) => [topic === TABLE.topic ? String(key) : offset, offset]));
+    const offsets = topic === EVENTS.topic ? [] : [...lasting.values()].toSorted((a, b) => a - b);
+    return `${name} has [${offsets.join(" ")}] up to ${end} with the copiers at ${copiers.get(name)}`;
+  });
+  return lines.toSorted();
+}

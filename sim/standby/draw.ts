@@ -1,0 +1,61 @@
+import { Prng } from "../../src/lib/prng.ts";
+import { drawPlan, type Fault } from "../fault-plan.ts";
+
+const LENGTHS = {
+  "kill-follower": [0, 3000],
+  "follower-power-loss": [0, 3000],
+  "full-disk": [200, 3000],
+  "cut-link": [200, 5000],
+  "kill-source-broker": [100, 4000],
+  "kill-source": [100, 2000],
+  "kill-broker": [100, 4000],
+  "pause-broker": [100, 4000],
+  "kill-member": [100, 3000],
+  "kill-standby": [100, 2000],
+  "standby-power-loss": [100, 2000],
+} as const;
+
+export type StandbyKind = keyof typeof LENGTHS;
+export const STANDBY_KINDS = Object.keys(LENGTHS) as StandbyKind[];
+
+/** The round of the faults that each strike one attempt to take over. */
+export const TAKE_OVER_ROUND = 1;
+const TAKE_OVER_KINDS: readonly StandbyKind[] = [
+  "kill-follower",
+  "follower-power-loss",
+  "full-disk",
+  "kill-broker",
+  "pause-broker",
+  "kill-member",
+  "kill-standby",
+];
+const FOLLOWING_MS = 12_000;
+
+export interface StandbyDraw {
+  /** A source that is cut off goes on taking writes. */
+  readonly ending: "planned" | "source-killed" | "source-cut-off";
+  readonly intervalMs: number;
+  readonly wholeTimeoutMs: number;
+  readonly keepMs: number;
+  readonly offsetGap: number;
+  /** With 1, every batch begins a response, so a replica notices every gap. */
+  readonly replicaFetchBytes: number;
+  readonly plan: readonly Fault<StandbyKind>[];
+}
+
+export function drawStandby(seed: string): StandbyDraw {
+  const draws = new Prng(seed).fork("standby");
+  const common = { lengths: LENGTHS, targets: ["any"], fromMs: 0, pauseMsMax: 4000 };
+  const kinds = STANDBY_KINDS.filter((kind) => kind === "kill-follower" || draws.chance(1, 2));
+  const following = drawPlan(draws, { ...common, kinds, untilMs: FOLLOWING_MS });
+  const takingOver = drawPlan(draws, { ...common, kinds: TAKE_OVER_KINDS, untilMs: draws.below(8000) });
+  return {
+    ending: draws.pick(["planned", "source-killed", "source-cut-off"] as const),
+    intervalMs: draws.pick([500, 1500]),
+    wholeTimeoutMs: draws.pick([0, 60_000]),
+    keepMs: draws.pick([1000, 4000, 86_400_000]),
+    offsetGap: draws.pick([0, 1000, 1_000_000_000, 2_000_000_000]),
+    replicaFetchBytes: draws.pick([1, 1_000_000]),
+    plan: [...following, ...takingOver.map((fault) => ({ ...fault, round: TAKE_OVER_ROUND }))],
+  };
+}

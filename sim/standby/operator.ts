@@ -1,0 +1,143 @@
+import { adminOf } from "../../src/admin/admin.ts";
+import { requireManifest } from "../../src/backup/format/manifest.ts";
+import { LastingZooKeeper } from "../../src/cli/standby/lasting-zookeeper.ts";
+import type { SimNode } from "../../src/host/sim/node.ts";
+import { sleep } from "../../src/host/wait.ts";
+import type { ConsumedRecord } from "../../src/kafka/client/fetch/fetched-batches.ts";
+import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
+import type { Step } from "../../src/kafka/znodes/requests.ts";
+import type { StandbyRecord } from "../../src/kafka/znodes/standby.ts";
+import { must } from "../../src/lib/assert.ts";
+import { errorCode, isOperational, toError } from "../../src/lib/error.ts";
+import { follow } from "../../src/standby/follow.ts";
+import { readCuts } from "../../src/standby/journal.ts";
+import { recordsBeyond } from "../../src/standby/rescue.ts";
+import { clusterIdOf, type Standby } from "../../src/standby/site.ts";
+import { backUpSource } from "../../src/standby/source-run.ts";
+import { takeOver, type TakeOverResult } from "../../src/standby/take-over.ts";
+import { BROKER_PORT } from "../kafka/cluster-world.ts";
+import { CLIENT_PORT } from "../zookeeper/client-tap.ts";
+import type { StandbyDraw } from "./draw.ts";
+import { TIMEOUT_MS, type Site } from "./sites.ts";
+
+const RUN = { directory: "/standby", timeoutMs: TIMEOUT_MS };
+const SUPERVISOR_MS = 500;
+
+/** The machine with the directory, which runs the commands of `odradek standby`. */
+export class Operator {
+  readonly node: SimNode;
+  /** The follower waits for this whenever it has read or written the status. */
+  onStatus: (status: StandbyRecord) => Promise<void> = () => Promise.resolve();
+  /** The machine's events so far. */
+  steps = 0;
+  readonly #source: Site;
+  readonly #standby: Site;
+  readonly #draw: StandbyDraw;
+
+  constructor(source: Site, standby: Site, draw: StandbyDraw) {
+    this.#source = source;
+    this.#standby = standby;
+    this.#draw = draw;
+    this.node = standby.world.addNode("operator");
+    this.node.afterEvent.push(() => this.steps++);
+    this.node.kill();
+  }
+
+  /** Only for aiming faults. */
+  get isApplying(): boolean {
+    return this.node.up && this.node.disk.files.find(`${RUN.directory}/standby-pending.json`) !== undefined;
+  }
+
+  /** Starts the machine if it is down, and with it the follower's service. */
+  boot(): void {
+    if (this.node.up) return;
+    const host = this.node.start();
+    this.serve().catch((error: unknown) => host.fail(toError(error)));
+  }
+
+  /** Runs the follower until it has learnt of a take-over. */
+  async serve(): Promise<void> {
+    const { host } = this.node;
+    for (;;) {
+      try {
+        return await follow({
+          ...this.#draw,
+          ...RUN,
+          host,
+          maxLagMs: 120_000,
+          source: (work) => this.#connect(this.#source, work),
+          standby: (work) => this.#connect(this.#standby, (site) => work(this.#observed(site))),
+          log: (line) => host.log.info(line),
+        });
+      } catch (error) {
+        const { message } = toError(error);
+        if (message.includes("no longer follows")) return;
+        // ERR_STANDBY asks for a person, whom no fault of this world needs.
+        if (!isOperational(error) || errorCode(error) === "ERR_STANDBY") throw error;
+        host.log.warn(message);
+        await sleep(host.timers, SUPERVISOR_MS);
+      }
+    }
+  }
+
+  takeOver(): Promise<TakeOverResult> {
+    const { host } = this.node;
+    const { ending, offsetGap } = this.#draw;
+    return this.#connect(this.#source, (source) =>
+      this.#connect(this.#standby, (standby) =>
+        takeOver({
+          ...RUN,
+          host,
+          standby,
+          offsetGap,
+          force: false,
+          reachSource: ending === "planned" ? () => Promise.resolve(source) : undefined,
+          log: (line) => host.log.info(line),
+        }),
+      ),
+    );
+  }
+
+  async rescue<T>(identify: (record: ConsumedRecord) => T): Promise<T[]> {
+    const { host } = this.node;
+    const cut = must((await readCuts(host.disk, RUN.directory)).newest, "the last cut");
+    await this.#connect(this.#source, async (source) => backUpSource(source, await clusterIdOf(source), RUN));
+    const rescued: T[] = [];
+    for (const copy of (await requireManifest(host.disk, RUN.directory)).topics)
+      for await (const records of recordsBeyond(host, RUN.directory, copy, cut))
+        for (const record of records) rescued.push(identify(record));
+    return rescued;
+  }
+
+  #observed({ admin, zookeeper }: Standby): Standby {
+    const run = async <T>(step: Step<T>): Promise<T> => {
+      const result = await zookeeper.run(step);
+      if (isStatus(result)) await this.onStatus(result);
+      return result;
+    };
+    return { admin, zookeeper: { required: true, run } };
+  }
+
+  #connect<T>({ brokers, members }: Site, work: (site: Standby) => Promise<T>): Promise<T> {
+    const { host } = this.node;
+    const client = new KafkaClient({
+      host,
+      bootstrap: brokers.map(({ name }) => ({ host: name, port: BROKER_PORT })),
+      clientId: "standby",
+      requestTimeoutMs: TIMEOUT_MS,
+      retryTimeoutMs: TIMEOUT_MS,
+      random: host.random,
+      poolResponses: true,
+      keepsBroker: true,
+    });
+    const servers = members.map(({ name }) => ({ host: name, port: CLIENT_PORT }));
+    const zookeeper = new LastingZooKeeper(host, { servers, chroot: "" }, {}, TIMEOUT_MS);
+    return work({ admin: adminOf(client, TIMEOUT_MS), zookeeper }).finally(() =>
+      Promise.all([client.close(), zookeeper.close()]),
+    );
+  }
+}
+
+function isStatus(value: unknown): value is StandbyRecord {
+  return typeof value === "object" && value !== null && "cutMs" in value;
+}
