@@ -54,6 +54,8 @@ export interface Scenario {
     | "failover-scenarios"
     | "full-disk-scenarios"
     | "hand-over-scenarios"
+    | "standby"
+    | "standby-scenarios"
     | "scrubber-scenarios"
     | "pause-scenarios"
     | "recover"

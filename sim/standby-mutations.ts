@@ -1,4 +1,4 @@
-const by = { file: "standby", title: "a short run" };
+const by = { file: "standby", title: "a short run" } as const;
 
 export const STANDBY_MUTATIONS = [
   {

@@ -97,7 +97,7 @@ test("the directory's size stays bounded under retention, compaction and deleted
     sizes.push(operator.disk.files.bytesUnder("/s"));
   }
   // Each topic that was never pruned would add 400,000 bytes.
-  expect(Math.max(...sizes.slice(8)), sizes.join()).toBeLessThan(Math.max(...sizes.slice(4, 8)) + 150_000);
+  expect(Math.max(...sizes.slice(8))).toBeLessThan(Math.max(...sizes.slice(4, 8)) + 150_000);
   await world.run({ forMs: 6000 });
   expect(await caughtUp()).toMatchObject({ ok: true });
   expect(await logOf(target, "events")).toBe("60..60");
@@ -213,4 +213,24 @@ test("after a forced take-over, a rescue also returns the records of a topic tha
   expect(JSON.parse((await target.succeed("standby rescue /s --json")).stdout).rescued).toMatchObject([
     { topic: "t", records: 2 },
   ]);
+});
+
+test("a topic that appears while a broker of the standby is down gets all its replicas", async () => {
+  const { source, target, world, brokers, launch, follow, caughtUp } = await standbySites({
+    source: 2,
+    target: 2,
+    settings,
+  });
+  await source.succeed("topics create old --partitions 1 --replication-factor 2");
+  await follow();
+  await brokers.stop(4);
+  await source.succeed("topics create t --partitions 2 --replication-factor 2");
+  await source.write("t", "a", 1);
+  expect(await caughtUp()).toMatchObject({ ok: true, notices: [] });
+  launch(4);
+  const isInSync = () =>
+    brokers.broker(3).partitions.every(({ inSyncCount, replicaCount }) => inSyncCount === replicaCount);
+  await world.run({ until: isInSync, withinMs: 60_000 });
+  await brokers.stop(3);
+  expect(await target.values("t", 1)).toBe("a");
 });

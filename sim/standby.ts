@@ -265,7 +265,8 @@ class StandbyRun implements Machines {
       if (draws.chance(1, 2)) await standby.stopBrokers(WAIT_MS_MAX);
       for (const node of standby.brokers) node.kill();
       await standby.start();
-      draws.pick(standby.brokers).replace();
+      // A topic of the first copy has only the brokers that were up.
+      if (standby.replicas.every(({ replicaCount }) => replicaCount > 1)) draws.pick(standby.brokers).replace();
       await standby.start();
       await this.#world.run({ forMs: SCRUB_PERIOD_MS });
     });
@@ -284,11 +285,10 @@ class StandbyRun implements Machines {
   async #read(site: Site): Promise<View> {
     const admin = site.newAdmin();
     // Retention may overtake the first attempt.
-    const reading = orUndefined(readView(admin)).then((view) => view ?? readView(admin));
-    return this.#world.settle(
-      reading.finally(() => admin.client.close()),
-      WAIT_MS_MAX,
-    );
+    const reading = orUndefined(readView(admin)).then((first) => first ?? readView(admin));
+    const view = await this.#world.settle(reading, WAIT_MS_MAX);
+    await this.#world.settle(admin.client.close());
+    return view;
   }
 
   #note(text: string): void {

@@ -184,9 +184,10 @@ export class Applications {
 
   async #write(write: Write): Promise<Written> {
     const transaction = this.history.begin("plain");
-    const [written, record] = this.history.write(transaction, write);
+    const [written, { key, value, headers = [] }] = this.history.write(transaction, write);
+    const record = { key, value, headers, timestamp: this.nowMs };
     transaction.outcome = "unknown";
-    written.offset = (await orUndefined(appendOnce(this.#admin, write, { ...record, timestamp: this.nowMs }))) ?? -1;
+    written.offset = (await orUndefined(appendOnce(this.#admin, write, record))) ?? -1;
     if (written.offset >= 0) transaction.outcome = "committed";
     return written;
   }

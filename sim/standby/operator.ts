@@ -118,7 +118,7 @@ export class Operator {
     return { admin, zookeeper: { required: true, run } };
   }
 
-  #connect<T>({ brokers, members }: Site, work: (site: Standby) => Promise<T>): Promise<T> {
+  async #connect<T>({ brokers, members }: Site, work: (site: Standby) => Promise<T>): Promise<T> {
     const { host } = this.node;
     const client = new KafkaClient({
       host,
@@ -132,9 +132,11 @@ export class Operator {
     });
     const servers = members.map(({ name }) => ({ host: name, port: CLIENT_PORT }));
     const zookeeper = new LastingZooKeeper(host, { servers, chroot: "" }, {}, TIMEOUT_MS);
-    return work({ admin: adminOf(client, TIMEOUT_MS), zookeeper }).finally(() =>
-      Promise.all([client.close(), zookeeper.close()]),
-    );
+    try {
+      return await work({ admin: adminOf(client, TIMEOUT_MS), zookeeper });
+    } finally {
+      await Promise.all([client.close(), zookeeper.close()]);
+    }
   }
 }
 

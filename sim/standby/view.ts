@@ -32,7 +32,7 @@ export async function readView(admin: Admin): Promise<View> {
     for (const { index: partition } of partitions)
       logs.set(partitionName({ topic, partition }), await readLog(admin, { topic, partition }));
   const positions = async (group: Parameters<typeof committedOffsets>[1]): Promise<Map<string, number>> =>
-    new Map((await committedOffsets(admin, group)).map((one) => [partitionName(one), one.offset]));
+    new Map((await committedOffsets(admin, group)).map((one) => [partitionName(one), Number(one.offset)]));
   return {
     logs,
     copiers: await positions({ group: COPIERS_GROUP }),

@@ -95,7 +95,11 @@ function otherDirectory(directory: string): Error {
 /** Refuses a directory with other contents. Only a directory with a manifest may hold the journal's files. */
 async function prepareDirectory({ host, directory }: FollowOptions, source: Source): Promise<void> {
   const store = await Store.open(host, directory, await clusterIdOf(source), {});
-  await store.checkpoint().finally(() => store.close());
+  try {
+    await store.checkpoint();
+  } finally {
+    await store.close();
+  }
 }
 
 class Follower {
@@ -125,7 +129,7 @@ class Follower {
     const { host, intervalMs, signal, log } = this.#options;
     log(`Following cluster ${this.#sourceId}.`);
     try {
-      while (signal?.aborted !== true) {
+      while (this.#options.signal?.aborted !== true) {
         const startMs = host.clock.monotonicMs();
         if ((await this.#cycle(startMs)) === "taken-over")
           return log("The standby has been told to take over, so it no longer follows.");

@@ -125,12 +125,14 @@ async function reachLastCut(taking: Taking, record: StandbyRecord, source: Sourc
   );
 }
 
-/** The marks of the cut's topics that have stopped following, or were never created. */
+/** The marks of the cut's topics that have stopped following, or could not be created or grown. */
 async function unfollowedCopies(standby: Standby, cut: Cut): Promise<string[]> {
-  const followed = new Set([...(await surveyTopics(standby)).values()].map(markIn));
-  return currentCopies(cut)
-    .map((copy) => markOf(cut, copy))
-    .filter((mark) => !followed.has(mark));
+  const topics = await surveyTopics(standby);
+  return currentCopies(cut).flatMap((copy) => {
+    const [found, mark] = [topics.get(copy.name), markOf(cut, copy)];
+    const follows = found !== undefined && markIn(found) === mark && found.partitions >= copy.partitions.length;
+    return follows ? [] : mark;
+  });
 }
 
 /** A full or read-only disk must not prevent the take-over. */

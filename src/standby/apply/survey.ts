@@ -38,7 +38,7 @@ function* readTopics(): Step<Map<string, FoundTopic>> {
   for (const [name, assignments] of yield* readAssignments(names))
     topics.set(name, {
       partitions: assignments.size,
-      replicas: assignments.get(0)?.replicas.length ?? 1,
+      replicas: assignments.get(0)?.replicas ?? [],
       configs: Object.fromEntries(configs.get(name) ?? []),
     });
   return topics;

@@ -11,7 +11,15 @@ import { CLUSTER_DEFAULTS, surveyDefaults } from "../../restore/client/survey-de
 import { changesBetween } from "../../restore/plan/configs.ts";
 import { currentCopies } from "../cuts.ts";
 import { planDefaults, topicConfigsOf, unsupportedConfigs } from "../plan/configs.ts";
-import { markIn, OTHER_RECORDS, planTopics, stoppedLine, type FollowedTopic, type FoundTopic } from "../plan/topics.ts";
+import {
+  borrowedAssignment,
+  markIn,
+  OTHER_RECORDS,
+  planTopics,
+  stoppedLine,
+  type FollowedTopic,
+  type FoundTopic,
+} from "../plan/topics.ts";
 import { replaceConfigKeys } from "./config-znodes.ts";
 import { attempt, attemptEach, type Applying } from "./context.ts";
 import { surveyTopics } from "./survey.ts";
@@ -44,7 +52,10 @@ export async function applyTopics(applying: Applying, history: readonly Metadata
     ({ copy }) => `set up topic ${copy.name}`,
     async (topic) => {
       if (topic.found !== undefined) await alterTopic(applying, topic.copy, topic.found, defaults);
-      ready.set(topic.copy, topic.found?.replicas ?? (await createTopic(applying, topic, brokers.length, defaults)));
+      ready.set(
+        topic.copy,
+        topic.found?.replicas.length ?? (await createTopic(applying, topic, brokers, found, defaults)),
+      );
     },
   );
   pushAll(outcome.notices, differences(ready));
@@ -82,16 +93,19 @@ async function applyDefaults(
 async function createTopic(
   { standby, cut }: Applying,
   topic: FollowedTopic,
-  brokers: number,
+  brokers: readonly number[],
+  others: ReadonlyMap<string, FoundTopic>,
   defaults: Configs,
 ): Promise<number> {
   const { name, partitions, replicationFactor } = topic.copy;
-  for (let replicas = Math.min(replicationFactor, brokers); ; replicas--) {
+  const assignment = borrowedAssignment(topic.copy, brokers, others);
+  for (let replicas = assignment?.[0]?.length ?? Math.min(replicationFactor, brokers.length); ; replicas--) {
     const configs = new Map(Object.entries(topicConfigsOf(cut, topic, replicas, defaults)));
     const result = await standby.admin.cluster.createTopic({
       name,
       partitions: partitions.length,
       replicationFactor: replicas,
+      assignment,
       configs,
     });
     if (result.code === ErrorCode.INVALID_REPLICATION_FACTOR && replicas > 1) continue;
@@ -110,7 +124,7 @@ async function alterTopic(
 ): Promise<void> {
   const { cluster } = standby.admin;
   const { name, partitions } = copy;
-  const changes = changesBetween(found.configs, topicConfigsOf(cut, { copy, found }, found.replicas, defaults));
+  const changes = changesBetween(found.configs, topicConfigsOf(cut, { copy, found }, found.replicas.length, defaults));
   if (changes.length > 0) throwIfFailed(await cluster.alterConfigs({ type: "topic", name }, changes));
   if (found.partitions < partitions.length)
     throwIfFailed(await cluster.createPartitions({ topic: name, count: partitions.length }));

@@ -9,7 +9,8 @@ import type { Cut } from "../journal.ts";
 
 export interface FoundTopic {
   readonly partitions: number;
-  readonly replicas: number;
+  /** The brokers of its first partition. */
+  readonly replicas: readonly number[];
   readonly configs: Configs;
   /** Only known for a topic without a mark, whose name the source has too. */
   readonly isEmpty?: boolean;
@@ -64,6 +65,28 @@ export function planTopics(cut: Cut, standby: ReadonlyMap<string, FoundTopic>): 
     }
   }
   return plan;
+}
+
+/**
+ * The controller assigns only live brokers, so a topic that appears during a restart would lack a replica for good. It
+ * takes the brokers of another topic instead. Undefined if that gains no replica.
+ */
+export function borrowedAssignment(
+  { partitions, replicationFactor }: TopicCopy,
+  live: readonly number[],
+  standby: ReadonlyMap<string, FoundTopic>,
+): number[][] | undefined {
+  if (live.length >= replicationFactor) return undefined;
+  const lists = [...standby.values()]
+    .map(({ replicas }) => replicas)
+    .filter((ids) => live.every((id) => ids.includes(id)));
+  const widest = lists.reduce((most, ids) => (ids.length > most.length ? ids : most), live);
+  if (widest === live) return undefined;
+  const brokers = [...new Set([...live, ...widest])].slice(0, replicationFactor);
+  return partitions.map((_, index) => [
+    ...brokers.slice(index % brokers.length),
+    ...brokers.slice(0, index % brokers.length),
+  ]);
 }
 
 export function stoppedLine(topic: string, reason: string): string {
