@@ -234,3 +234,21 @@ test("a topic that appears while a broker of the standby is down gets all its re
   await brokers.stop(3);
   expect(await target.values("t", 1)).toBe("a");
 });
+
+test("if the source returns without its last records, a rescue returns only what the standby lacks", async () => {
+  const { source, target, world, brokers, operator, follow } = await standbySites();
+  await source.succeed("topics create t --partitions 2");
+  for (const partition of [0, 1]) for (const value of ["a b", "c"]) await source.write("t", value, partition);
+  await follow();
+  operator.kill();
+  await target.succeed(DISASTER);
+  await source.write("t", "d", 1);
+  const [{ log }] = brokers.broker(1).partitions.filter((one) => one.log.name === "t-0");
+  await world.settle(log.truncateTo(2));
+  await brokers.stop(1);
+  await brokers.start(1);
+  await source.write("t", "other");
+  await target.succeed("standby rescue /s");
+  const lines = String(filesOfNode(operator).read("/s/rescued/2-t.jsonl")).trim().split("\n");
+  expect(lines.map((line) => JSON.parse(line).value)).toEqual(["other", "d"]);
+});
