@@ -20,9 +20,9 @@ export const STANDBY_KINDS = Object.keys(LENGTHS) as StandbyKind[];
 
 /** The round of the faults that each strike one attempt to take over. */
 export const TAKE_OVER_ROUND = 1;
+const KILLS: readonly StandbyKind[] = ["kill-follower", "follower-power-loss"];
 const TAKE_OVER_KINDS: readonly StandbyKind[] = [
-  "kill-follower",
-  "follower-power-loss",
+  ...KILLS,
   "full-disk",
   "kill-broker",
   "pause-broker",
@@ -49,6 +49,8 @@ export function drawStandby(seed: string): StandbyDraw {
   const kinds = STANDBY_KINDS.filter((kind) => kind === "kill-follower" || draws.chance(1, 2));
   const following = drawPlan(draws, { ...common, kinds, untilMs: FOLLOWING_MS });
   const takingOver = drawPlan(draws, { ...common, kinds: TAKE_OVER_KINDS, untilMs: draws.below(8000) });
+  // A take-over outlasts most other faults, after which no attempt is left to strike. So these come first.
+  const kills = drawPlan(draws.fork("kills"), { ...common, kinds: KILLS, untilMs: 5000 });
   return {
     ending: draws.pick(["planned", "source-killed", "source-cut-off"] as const),
     intervalMs: draws.pick([500, 1500]),
@@ -56,6 +58,6 @@ export function drawStandby(seed: string): StandbyDraw {
     keepMs: draws.pick([1000, 4000, 86_400_000]),
     offsetGap: draws.pick([0, 1000, 1_000_000_000, 2_000_000_000]),
     replicaFetchBytes: draws.pick([1, 1_000_000]),
-    plan: [...following, ...takingOver.map((fault) => ({ ...fault, round: TAKE_OVER_ROUND }))],
+    plan: [...following, ...[...kills, ...takingOver].map((fault) => ({ ...fault, round: TAKE_OVER_ROUND }))],
   };
 }
