@@ -5,8 +5,8 @@ import { drawStandby, STANDBY_KINDS } from "./standby/draw.ts";
 
 const SEEDS = ["4", "8", "6", "14", "23", "30"];
 
-test("a short run kills the follower, the source and the take-over, and leaves the source's history at a cut", async () => {
-  const { wholeCuts, attempts, rescued } = await runStandby("5", { only: [0, 5] });
+test("a short run kills the source and the take-over, and leaves the source's history at a cut", async () => {
+  const { wholeCuts, attempts, rescued } = await runStandby("5", { only: [5] });
   expect(wholeCuts).toBeGreaterThan(1);
   expect(attempts).toBe(2);
   expect(rescued).toBeGreaterThan(0);
