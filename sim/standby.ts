@@ -9,7 +9,7 @@ import { partOf, type Fault } from "./fault-plan.ts";
 import { orUndefined } from "./kafka/client.ts";
 import { LEDGER, TABLE } from "./kafka/transaction-workload.ts";
 import type { RunOptions, RunResult } from "./seed-runner.ts";
-import { appendOnce, Applications, EVENTS } from "./standby/applications.ts";
+import { appendOnce, Applications, CHURN, EVENTS } from "./standby/applications.ts";
 import { CutCheck, learnOutcomes, type Sighting } from "./standby/check-cut.ts";
 import { checkReplicas } from "./standby/check-replicas.ts";
 import { drawStandby, TAKE_OVER_ROUND, type StandbyDraw, type StandbyKind } from "./standby/draw.ts";
@@ -219,6 +219,8 @@ class StandbyRun implements Machines {
       this.#endFaults();
       await this.standby.start();
       if (!(result instanceof Error) && result.record.state === "taken-over") return result.record;
+      if (outcome.includes(`Topic ${CHURN} has stopped`) && (await this.#world.settle(operator.lacksConfigsOf(CHURN))))
+        await this.#world.settle(this.standby.newAdmin().cluster.deleteTopics([CHURN]));
       if (this.#attempts >= plan.length + HEALTHY_ATTEMPTS_MAX)
         throw new Violation("a healthy standby takes over", outcome);
     }

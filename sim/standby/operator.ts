@@ -1,5 +1,6 @@
 import { adminOf } from "../../src/admin/admin.ts";
 import { requireManifest } from "../../src/backup/format/manifest.ts";
+import { wasDescribed } from "../../src/backup/topic-configs.ts";
 import { LastingZooKeeper } from "../../src/cli/standby/lasting-zookeeper.ts";
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { sleep } from "../../src/host/wait.ts";
@@ -95,6 +96,14 @@ export class Operator {
           log: (line) => host.log.info(line),
         }),
       ),
+    );
+  }
+
+  /** Without the configs, the follower cannot tell a recreated topic from a recovered one, and asks a person. */
+  async lacksConfigsOf(topic: string): Promise<boolean> {
+    const { newest } = await readCuts(this.node.host.disk, RUN.directory);
+    return (
+      newest?.topics.some((copy) => copy.name === topic && copy.retiredMs === undefined && !wasDescribed(copy)) === true
     );
   }
 

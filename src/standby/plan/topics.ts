@@ -1,6 +1,6 @@
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { hasReliableConfigs } from "../../backup/prune/plan.ts";
-import type { Configs } from "../../backup/topic-configs.ts";
+import { wasDescribed, type Configs } from "../../backup/topic-configs.ts";
 import { STANDBY_CONFIG } from "../../kafka/protocol/extensions.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import type { Cut } from "../journal.ts";
@@ -49,7 +49,10 @@ export function planTopics(cut: Cut, standby: ReadonlyMap<string, FoundTopic>): 
     const stop = (reason: string): void => void plan.stopped.push(stoppedLine(name, reason));
 
     if (held !== undefined && held !== current) {
-      const reason = reasonToKeep(held, copies[copies.indexOf(held) + 1]);
+      const later = copies.slice(copies.indexOf(held) + 1);
+      // A topic that was deleted again before a run could read its configs shows nothing about a recovery.
+      const successor = later.find((copy) => copy === current || wasDescribed(copy));
+      const reason = reasonToKeep(held, successor);
       if (reason === undefined) {
         plan.deletions.push(name);
         if (current !== undefined) plan.followed.push({ copy: current, found: undefined });
