@@ -125,8 +125,9 @@ export class RegistryPartition {
       (produced) => readProduce(produced)(partition).code,
       { channel: "write", versions: produceVersions(), firstBackoffMs: FIRST_BACKOFF_MS },
     );
-    const { code } = readProduce(response)(partition);
-    if (code !== ErrorCode.NONE && !TURN_TAKEN.has(code)) throw brokerError(`failed to write to topic ${topic}`, code);
+    const { code, message } = readProduce(response)(partition);
+    if (code !== ErrorCode.NONE && !TURN_TAKEN.has(code))
+      throw brokerError(`failed to write to topic ${topic}`, code, message);
   }
 
   #succeeded<Result extends { readonly errorCode: number }>(action: string, result: Result | undefined): Result {
