@@ -7,6 +7,7 @@ const PROGRAMS = new Map<string, () => Promise<unknown>>([
   ["outages", () => import("./outages/run.ts")],
   ["busy", () => import("./busy/run.ts")],
   ["large", () => import("./large/run.ts")],
+  ["standby", () => import("./standby/run.ts")],
   ["wide", () => import("./wide/run.ts")],
   ["long-link", () => import("./long-link.ts")],
   ["sites", () => import("./sites.ts")],

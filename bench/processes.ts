@@ -162,6 +162,11 @@ export function memoryMb(pid: number): { readonly rss: number; readonly pss: num
   return { rss: smapsKilobytes(pid, "Rss") / 1024, pss: smapsKilobytes(pid, "Pss") / 1024 };
 }
 
+/** The most that one process has had resident, in MB of 10^6 bytes. Throws if it has exited. */
+export function peakMegabytes(pid: number): number {
+  return (Number(/^VmHWM:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]) * 1024) / 1e6;
+}
+
 /** One process's user and system time. Throws if it has exited. */
 export function cpuMs(pid: number): number {
   return parseStat(readFileSync(`/proc/${pid}/stat`, "utf8")).cpuSeconds * 1000;

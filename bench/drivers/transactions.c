@@ -1,5 +1,6 @@
 // Commits transactions of records= records for seconds=, from producers= threads with a transactional id each. Every
 // transaction writes to all partitions. A producer's first transaction, which opens its connections, is not counted.
+// With rate=, each producer schedules that many a second, and the times count from the schedule.
 #include "kafka.h"
 #include <pthread.h>
 
@@ -7,7 +8,7 @@
 #define TEXT_BYTES (4 << 20)
 #define TIMEOUT_MS 60000
 
-static long long records, seconds;
+static long long records, seconds, rate;
 static size_t size;
 static char *text;
 static pthread_barrier_t connected;
@@ -44,7 +45,12 @@ static void *produce(void *which) {
   pthread_barrier_wait(&connected);
 
   uint64_t until = now_us() + (uint64_t)seconds * 1000000;
-  for (uint64_t began; (began = now_us()) < until;) {
+  for (uint64_t began, due = now_us(); (began = now_us()) < until;) {
+    if (rate > 0) {
+      if (due > began) usleep((useconds_t)(due - began));
+      began = due;
+      due += 1000000 / (uint64_t)rate;
+    }
     transact(client, topic, partitions, &state);
     uint64_t took = now_us() - began;
     pthread_mutex_lock(&commits_lock);
@@ -58,6 +64,7 @@ int main(int count, char **values) {
   read_arguments(count, values);
   records = number_or("records", 100);
   seconds = number_or("seconds", 5);
+  rate = number_or("rate", 0);
   size = (size_t)number_or("size", 100);
   int producers = (int)number_or("producers", 1);
   if (producers < 1 || producers > PRODUCERS_MAX) fail("producers=%d: 1 to %d", producers, PRODUCERS_MAX);
@@ -71,9 +78,9 @@ int main(int count, char **values) {
   for (int i = 0; i < producers; i++) pthread_join(threads[i], NULL);
   double took = (double)(now_us() - began) / 1e6;
   sort_samples(&commits);
-  printf("{\"records\":%lld,\"seconds\":%.6f,\"transactionsPerSecond\":%.3f,\"p99Ms\":%.3f}\n",
+  printf("{\"records\":%lld,\"seconds\":%.6f,\"transactionsPerSecond\":%.3f,\"p50Ms\":%.3f,\"p99Ms\":%.3f}\n",
          ((long long)commits.count + producers) * records, took, (double)commits.count / took,
-         percentile(&commits, 0.99));
+         percentile(&commits, 0.5), percentile(&commits, 0.99));
   fflush(stdout);
   _exit(0);
 }

@@ -14,6 +14,7 @@ export interface Ready {
   readonly zookeeper: readonly string[];
   readonly console: string | null;
   readonly consoleTokenFile?: string;
+  readonly registry: string | null;
   readonly clientFiles?: Readonly<Record<"java" | "javaApplication" | "librdkafka" | "kafkajs" | "ca", string>>;
   readonly pids: { readonly up: number; readonly nodes: Readonly<Record<string, number>> };
 }
