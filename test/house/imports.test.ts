@@ -291,6 +291,7 @@ const BENCH = [
   "bench/",
   "test/support/",
   "test/releases.ts",
+  "test/nemesis/server-network.ts",
   "src/index.ts",
   "src/admin/acls.ts",
   "src/kafka/client/",
