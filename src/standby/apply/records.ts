@@ -23,7 +23,7 @@ import { someOf } from "../../lib/text/wording.ts";
 import { markOf } from "../plan/topics.ts";
 import type { Applying } from "./context.ts";
 import { byLeader, PARTITIONS_PER_REQUEST, sendAppends, type Append } from "./copy-requests.ts";
-import { positionAtEnd, readOn, seek, START, type Position, type StoredLog } from "./stored-log.ts";
+import { bytesAfter, positionAtEnd, readOn, seek, START, type Position, type StoredLog } from "./stored-log.ts";
 
 /** Gives the standby's partitions the records that the source's had at the cut. */
 
@@ -39,6 +39,7 @@ interface Fill extends TopicPartition, StoredLog {
 /** A request takes partitions until it has this much, so it may be twice as large. */
 const REQUEST_BYTES = 4 * 1024 * 1024;
 const BROKERS_AT_ONCE = 6;
+const READS_AT_ONCE = 8;
 /** Enough for an election. A partition that takes longer must not hold up the others' next cut. */
 const LEADER_WAIT_MS = 1000;
 
@@ -121,14 +122,12 @@ async function fillBroker(applying: Applying, leader: number, fills: readonly Fi
   const { host, standby, timeoutMs } = applying;
   for (let waiting = fills; waiting.length > 0; waiting = waiting.filter(isBehind)) {
     const appends: (Append & { fill: Fill; position: Position })[] = [];
-    let bytes = 0;
-    for (const fill of waiting.slice(0, PARTITIONS_PER_REQUEST)) {
+    await forEach(forOneRequest(waiting), READS_AT_ONCE, async (fill) => {
       const next = await nextBatches(applying, fill).catch(failing(fill));
-      if (next === undefined) continue;
+      if (next === undefined) return;
       const { topic, partition, mark } = fill;
       appends.push({ topic, partition, mark, expectedEnd: fill.position.offset, fill, ...next });
-      if ((bytes += next.batches.length) >= REQUEST_BYTES) break;
-    }
+    });
     if (appends.length === 0) continue;
     const outcomeOf = await sendAppends(standby.admin.client, leader, appends, timeoutMs);
     for (const { fill, position, batches, expectedEnd } of appends) {
@@ -143,6 +142,17 @@ async function fillBroker(applying: Applying, leader: number, fills: readonly Fi
       meter.advance(fill.position.offset - expectedEnd, batches.length, Number(!isBehind(fill)));
     }
   }
+}
+
+function forOneRequest(waiting: readonly Fill[]): Fill[] {
+  const chosen: Fill[] = [];
+  let bytes = 0;
+  for (const fill of waiting) {
+    chosen.push(fill);
+    bytes += bytesAfter(fill, fill.position);
+    if (bytes >= REQUEST_BYTES || chosen.length === PARTITIONS_PER_REQUEST) break;
+  }
+  return chosen;
 }
 
 async function nextBatches({ host, cut }: Applying, fill: Fill): Promise<{ batches: Buffer; position: Position }> {

@@ -1,5 +1,6 @@
 import { DamagedFile, recordFilePath, type PartitionCopy, type RecordFile } from "../../backup/format/manifest.ts";
 import { batchesIn, readChunkAt } from "../../backup/format/record-files.ts";
+import { bytesIn } from "../../backup/format/snapshots.ts";
 import type { Host } from "../../host/host.ts";
 import { batchLastOffset } from "../../kafka/records/batch.ts";
 import { extendCrc32c } from "../../kafka/records/crc.ts";
@@ -90,6 +91,11 @@ export async function seek(
     host.buffers.release(read.batches);
   }
   return { position: { ...position, offset }, last };
+}
+
+/** What the files hold behind the position, which may reach beyond a cut. */
+export function bytesAfter(log: StoredLog, position: Position): number {
+  return bytesIn(log.files.slice(Math.max(0, fileIndex(log, position)))) - (position.prefix?.bytes ?? 0);
 }
 
 /** False if pruning has removed the position's file. */
