@@ -30,6 +30,8 @@ export interface TransferOptions {
   readonly zookeeper?: ZooKeeperAccess | undefined;
   /** A managed cluster gives out no users, and perhaps no ACLs or quotas. With this, that is only a warning. */
   readonly mayLackRights?: boolean;
+  /** What to do about passwords that were not copied, for a command with other options than `backup`. */
+  readonly passwordAdvice?: string;
   readonly onProgress?: (progress: Progress) => void;
   /** A restore has dealt with `done` of its groups. */
   readonly onGroups?: (done: number, groups: number) => void;

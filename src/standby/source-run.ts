@@ -9,5 +9,6 @@ export type RunOptions = Omit<TransferOptions, "topics" | "zookeeper"> &
 /** Adds what is new at the source to the directory. */
 export async function backUpSource(source: Source, clusterId: string, options: RunOptions): Promise<BackupResult> {
   await requireSource(source, clusterId);
-  return backUp(source.admin, { ...options, zookeeper: source.zookeeper, mayLackRights: true });
+  const passwordAdvice = "add --from-zookeeper, or set them on the standby.";
+  return backUp(source.admin, { ...options, zookeeper: source.zookeeper, mayLackRights: true, passwordAdvice });
 }

@@ -114,7 +114,7 @@ export async function updateAccess(
   if (missed.length > 0)
     transfer.warn(
       `The passwords of these users were not copied: ${missed.join(", ")}. Only ZooKeeper gives them out: ` +
-        "add --zookeeper, or create the users again after a restore.",
+        (transfer.options.passwordAdvice ?? "add --zookeeper, or create the users again after a restore."),
     );
   return credentials;
 }
