@@ -8,7 +8,7 @@ import type { Connect, Source, Standby } from "../../standby/site.ts";
 import type { TransferArguments } from "../backup/transfer.ts";
 import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
-import { clusterOf } from "../odradek/maintenance/transfer-command.ts";
+import { clusterOf } from "../odradek/maintenance/transfer-cluster.ts";
 import { LastingZooKeeper } from "./lasting-zookeeper.ts";
 import { sourceTarget, type SourceName } from "./source.ts";
 
@@ -110,7 +110,11 @@ function withSite(
   // A follower reports each failure once, and not every retry.
   return withAdmin({ ...io, err: () => undefined }, session, async (admin) => {
     const zookeeper = target.zookeeper && new LastingZooKeeper(io.host, target.zookeeper, zookeeperSecurity, timeoutMs);
-    await work({ admin, zookeeper }).finally(() => zookeeper?.close());
+    try {
+      await work({ admin, zookeeper });
+    } finally {
+      await zookeeper?.close();
+    }
   });
 }
 

@@ -12,7 +12,8 @@ import { NO_PROFILE } from "../../profiles/store.ts";
 import type { RunAdmin } from "../cluster-command.ts";
 import { withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
-import { clusterOf, transferCommand } from "./transfer-command.ts";
+import { clusterOf } from "./transfer-cluster.ts";
+import { transferCommand } from "./transfer-command.ts";
 import { previewPruning } from "../../backup/preview-pruning.ts";
 
 /** The options with which the command only reads the directory. */

@@ -8,7 +8,8 @@ import { positive, type RunAdmin } from "../cluster-command.ts";
 import { withDeployer } from "../servers/deploy-commands.ts";
 import { subjectOptions } from "../subject.ts";
 import { addKeepOffsetsOptions, keepsOffsets, runKeepOffsets } from "./keep-offsets.ts";
-import { clusterOf, transferCommand } from "./transfer-command.ts";
+import { clusterOf } from "./transfer-cluster.ts";
+import { transferCommand } from "./transfer-command.ts";
 
 const REFILL_OPTIONS = ["partition", "append"];
 const GROUP_OPTIONS = ["newestOffsets", "advanceGroups"];
