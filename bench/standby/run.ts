@@ -18,7 +18,7 @@ const OPTIONS = {
   copiers: { type: "string", default: COPIERS.join() },
   partitions: { type: "string", default: "10,1000" },
   seconds: { type: "string", default: "20" },
-  megabytes: { type: "string", default: "400" },
+  megabytes: { type: "string", default: "200" },
   memory: { type: "string", default: "256" },
   docs: { type: "boolean", default: false },
 } as const;
