@@ -25,9 +25,11 @@ RUN install -D -m 644 /src/root-step.sh /step/root-step.sh \
   && gcc -O2 -Wall -Werror -D_FORTIFY_SOURCE=2 -fstack-protector-strong -Wl,-z,now -s -o /step/root-step /src/main.c
 
 FROM ${BASE} AS root
+# Further Debian packages, such as libgssapi-krb5-2 for Kerberos.
+ARG PACKAGES=
 # Compose files check Kafka's and ZooKeeper's health with nc, ps, pgrep, netstat and wget, which is BusyBox's. The purged
 # packages are a third of the base, and dpkg's list stays true for vulnerability scanners.
-RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends busybox netcat-openbsd net-tools procps \
+RUN apt-get update -qq && apt-get install -y -qq --no-install-recommends busybox netcat-openbsd net-tools procps $PACKAGES \
   && dpkg --purge --force-depends --force-remove-essential --force-remove-protected \
     apt libapt-pkg6.0 gpgv libgnutls30 libp11-kit0 libunistring2 libidn2-0 libnettle8 libhogweed6 libtasn1-6 \
     debian-archive-keyring e2fsprogs libext2fs2 libss2 2>/dev/null \

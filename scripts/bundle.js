@@ -15,6 +15,7 @@ async function bundlePrograms() {
     ...readdirSync(join(base, "src/cli/main")).map((name) => `cli/main/${name}`),
     "cluster/node-process.ts",
     "cluster/member-worker.ts",
+    "host/real/kerberos/kerberos-jobs.ts",
     "kafka/log/work/record-jobs.ts",
     "kafka/security/sasl/salt-password.ts",
     "schemas/schema-jobs.ts",

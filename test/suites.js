@@ -55,6 +55,7 @@ const PEAK_LOAD = "test/servers/peak-load.test.ts";
 /** kcat, Apache's servers and the Java client, which Maven fetches and a JDK runs from source. */
 const PEERS = ["kcat", "zookeeper", "python3-confluent-kafka", "maven", "default-jdk-headless", "unzip", "procps"];
 const OTHER_CLIENTS = ["kazoo", "kafka", "snappy", "lz4", "zstandard", "xxhash", "pip"].map((one) => `python3-${one}`);
+const KERBEROS = ["krb5-kdc", "krb5-admin-server", "krb5-user", "libsasl2-modules-gssapi-mit"];
 const BARE_SERVERS = ["iproute2", "debootstrap", "debian-archive-keyring", "xz-utils"];
 const ARM64_EMULATOR = ["qemu-user", "libc6-arm64-cross", "libstdc++6-arm64-cross"];
 const CONTAINER_PACKAGES = [
@@ -214,6 +215,7 @@ export const SUITES = [
       release: [
         "test/interop/{client-{matrix,formats},{consumer-protocol,share,registry,zookeeper-ensemble}-clients}.test.ts",
         "test/interop/{streams,sasl,tls,acls,quotas}.test.ts",
+        "test/interop/kerberos{,-library,-rules}.test.ts",
         "test/interop/{exchanged-directories,share-storage,zookeeper-ensemble}.test.ts",
         "test/interop/{mixed-{cluster,failover},transactions-smoke}.test.ts",
       ],
@@ -222,7 +224,7 @@ export const SUITES = [
     // Half of their time is spent waiting for sessions to expire.
     vitest: { maxWorkers: 2, testTimeout: 300_000 },
     minutes: 150,
-    packages: [...PEERS, ...OTHER_CLIENTS, "git", "curl"],
+    packages: [...PEERS, ...OTHER_CLIENTS, ...KERBEROS, "git", "curl"],
     conda: ["go go-nocgo"],
     setup: ["find_node24", "find_chromium"],
     commands: { gate: ["suite interop --tier=gate"] },
@@ -274,6 +276,7 @@ export const SUITES = [
     packages: [
       ...PEERS,
       ...OTHER_CLIENTS,
+      ...KERBEROS,
       ...BARE_SERVERS,
       "git",
       "curl",

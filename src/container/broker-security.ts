@@ -2,7 +2,7 @@ import { basename } from "node:path";
 import { splitList } from "../kafka/config/listeners.ts";
 import { usesSasl, usesTls } from "../kafka/protocol/security-protocol.ts";
 import { MODULE_CLASSES } from "../kafka/security/sasl/login-modules.ts";
-import { isMechanism } from "../kafka/security/sasl/mechanism.ts";
+import { usesPassword } from "../kafka/security/sasl/mechanism.ts";
 import { JAAS_FILE_PROPERTY } from "../lib/java/jaas-file.ts";
 import { formatLoginModule } from "../lib/java/jaas.ts";
 import { systemProperty, type Environment } from "../lib/java/java-options.ts";
@@ -181,7 +181,7 @@ function readUsers(variables: Variables, broker: Settings, hasJaasFile: boolean,
     );
     const isPeers = listenerName === peerListener;
     if (isPeers) broker.setDefault("sasl.mechanism.inter.broker.protocol", enabled[0] ?? "PLAIN", origin);
-    for (const mechanism of enabled.filter(isMechanism).filter((each) => each !== "OAUTHBEARER")) {
+    for (const mechanism of enabled.filter(usesPassword)) {
       hasScram ||= mechanism !== "PLAIN";
       const options = new Map(isPeers ? Object.entries({ username: peer.name, password: peer.password }) : []);
       if (mechanism === "PLAIN")

@@ -3,6 +3,7 @@ import type { Clock, Timers } from "./clock.ts";
 import type { Disk } from "./disk.ts";
 import type { FileIdentity } from "./file-identity.ts";
 import type { HttpClient } from "./http-client.ts";
+import type { Kerberos } from "./kerberos.ts";
 import type { Logger } from "./log.ts";
 import type { Memory } from "./memory.ts";
 import type { Network } from "./net.ts";
@@ -24,6 +25,7 @@ export interface Host {
   readonly scheduler: Scheduler;
   readonly net: Network;
   readonly tls: Tls;
+  readonly kerberos: Kerberos;
   readonly disk: Disk;
   readonly http: HttpClient;
   readonly fileIdentity: FileIdentity;

@@ -91,6 +91,8 @@ export const ERROR_CODES = {
     ERR_TLS_PRINCIPAL: "No rule of `ssl.principal.mapping.rules` applies to a certificate.",
     ERR_JAAS: "A JAAS entry cannot be used. Correct what the message names.",
     ERR_AUTHENTICATION: "A login to ZooKeeper, or between its members, failed. See [Security](../operate/troubleshooting.md#security).",
+    ERR_KERBEROS: "A keytab, a ticket or the system's library can't be used. See [Kerberos](../operate/kerberos.md).",
+    ERR_KERBEROS_UNAVAILABLE: "The KDC does not respond, or too many logins are waiting.",
     ERR_IDENTITY_PROVIDER: "The OAUTHBEARER identity provider returned no usable token or keys.",
     ERR_HTTP: "An HTTP request to the identity provider failed.",
     ERR_ACL: "An ACL or an ACL filter is invalid.",

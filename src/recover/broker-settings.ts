@@ -11,8 +11,10 @@ import {
   ITERATIONS_MIN,
   saltPassword,
 } from "../kafka/security/sasl/scram-credential.ts";
+import { OperationalError } from "../lib/error.ts";
 import { parseConnectString } from "../zookeeper/client/connect-string.ts";
 import type { ZooKeeperSecurity } from "../zookeeper/client/security.ts";
+import type { SaslLogin } from "../zookeeper/security/sasl.ts";
 import type { BrokerSettings } from "./report.ts";
 
 /** A broker's configuration, and the credentials with which it reaches ZooKeeper and the other brokers. */
@@ -47,8 +49,21 @@ function identitiesOf({ tls, sasl }: ZooKeeperSecurity = {}): BrokerSettings["zn
   const certificate = tls?.credentials.identity?.chain[0];
   return [
     ...(certificate === undefined ? [] : [{ scheme: "x509", id: subjectOf(new X509Certificate(certificate)) }]),
-    ...(sasl === undefined ? [] : [{ scheme: "sasl", id: sasl.user }]),
+    ...(sasl === undefined ? [] : saslNamesOf(sasl).map((id) => ({ scheme: "sasl", id }))),
   ];
+}
+
+/** The members' settings decide whether a principal keeps its host and its realm, so each form becomes an owner. */
+function saslNamesOf(login: SaslLogin): string[] {
+  if (!("kerberos" in login)) return [login.user];
+  const { principal = "" } = login.kerberos;
+  if (!principal.includes("@"))
+    throw new OperationalError(
+      "ERR_JAAS",
+      "zookeeper.set.acl needs the znodes' owner: give the JAAS section Client a principal with its realm",
+    );
+  const withRealm = [principal, principal.replace(/\/[^@]*/, "")];
+  return [...new Set(withRealm.flatMap((name) => [name, name.replace(/@.*/, "")]))];
 }
 
 /** The principal of a certificate or a token is not worked out, so any super user is taken for the broker's. */

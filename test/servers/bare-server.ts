@@ -51,6 +51,11 @@ export class BareServer {
     this.#formatDisk();
   }
 
+  /** Starts one of this machine's programs in the server's network. */
+  get networkLauncher(): string[] {
+    return ["nsenter", `--net=/run/netns/${this.#options.name}`];
+  }
+
   /** Runs a shell script that stops at its first failing command. */
   run(script: string, input: string | Buffer = ""): Promise<Finished> {
     const [program = "", ...args] = this.#ssh(script);

@@ -4,6 +4,7 @@ import { checkAddresses } from "./check-addresses.ts";
 import { checkBackups, expectsBackups } from "./check-backups.ts";
 import { checkCluster, checkPartitions } from "./check-cluster.ts";
 import { checkIds } from "./check-ids.ts";
+import { checkKerberos, usesKerberos } from "./check-kerberos.ts";
 import { checkLostPartitions } from "./check-lost-partitions.ts";
 import { checkDisks, checkFiles, checkLimits, checkUnits } from "./check-machine.ts";
 import { checkMemory } from "./check-memory.ts";
@@ -110,6 +111,7 @@ const STANDBY_CHECK: Check = { name: "standby", title: "Standby", skip: () => un
 
 /** Nor does a cluster in fewer than two racks have this one. */
 const RACK_CHECK: Check = { name: "racks", title: "Loss of a rack", skip: needsBroker, run: checkRacks };
+const KERBEROS_CHECK: Check = { name: "kerberos", title: "Kerberos", skip: () => undefined, run: checkKerberos };
 
 /** Judges the facts, without any I/O. */
 export function diagnose(facts: Facts): CheckResult[] {
@@ -118,6 +120,7 @@ export function diagnose(facts: Facts): CheckResult[] {
     ...(spansRacks(facts) ? [RACK_CHECK] : []),
     ...(expectsBackups(facts) ? [BACKUP_CHECK] : []),
     ...(isStandby(facts) ? [STANDBY_CHECK] : []),
+    ...(usesKerberos(facts) ? [KERBEROS_CHECK] : []),
   ];
   const results = checks.map(({ name, title, skip, run }) => {
     const skipped = skip(facts);

@@ -31,11 +31,21 @@ export interface ServiceFacts<Settings> {
   /** Undefined if there are errors. */
   readonly settings: Settings | undefined;
   readonly security?: SecurityFacts | undefined;
+  /** Undefined if the server does not use Kerberos. */
+  readonly kerberos?: readonly KerberosFacts[] | undefined;
   readonly directories: readonly DirectoryFacts[];
   /** The units that start a server with this file; undefined without systemd. */
   readonly units: readonly UnitFacts[] | undefined;
   /** The limit of a server that is started from this shell. */
   readonly openFileLimit: number | undefined;
+}
+
+/** The outcome of a trial login. */
+export interface KerberosFacts {
+  readonly where: string;
+  readonly failure?: string;
+  /** Why it could not be tried. */
+  readonly unchecked?: string;
 }
 
 export interface MemberSettings {

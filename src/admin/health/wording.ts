@@ -20,6 +20,8 @@ const ERROR_TEXTS: Readonly<Record<string, string>> = {
   ERR_TLS_HANDSHAKE: "the TLS handshake failed",
   SASL_AUTHENTICATION_FAILED: "the login failed",
   ERR_AUTHENTICATION: "the login failed",
+  ERR_KERBEROS: "there is no Kerberos ticket for it",
+  ERR_KERBEROS_UNAVAILABLE: "the KDC does not respond",
   ERR_OTHER_CLUSTER: "a broker of another cluster responds",
 };
 

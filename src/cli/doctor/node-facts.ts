@@ -16,11 +16,14 @@ import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { parseMetaProperties } from "../../kafka/config/meta-properties.ts";
 import { listEntries, needsOperator } from "../../kafka/log/set-aside/entry.ts";
 import { errorCode, ignoreCodes, ignoreOperational, isOperational, OperationalError } from "../../lib/error.ts";
+import type { Environment } from "../../lib/java/java-options.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
 import { directoryFacts } from "./directories.ts";
 import { memberClientAddress, ownMemberState } from "../../node/installed/client.ts";
 import { localAddress, serverLinesOf, type LoadedFile, type LoadedNode } from "../../node/installed/files.ts";
+import { brokerKerberos, memberKerberos, type KerberosUse } from "../../node/installed/kerberos.ts";
 import { brokerSecurity, memberSecurity } from "../../node/installed/security.ts";
+import { kerberosFacts } from "./kerberos-facts.ts";
 import { unitsOf, type Unit } from "./systemd.ts";
 
 export interface Machine {
@@ -33,8 +36,10 @@ export interface Machine {
 /** Gathers what this machine knows of a node. It changes nothing. */
 export async function nodeFacts(machine: Machine, node: LoadedNode, isLocal: boolean): Promise<NodeFacts> {
   const [member, broker] = await Promise.all([
-    node.member && serviceFacts(machine, "member", node.member, memberDirectories, memberSettings, memberSecurity),
-    node.broker && serviceFacts(machine, "broker", node.broker, brokerDirectories, brokerSettings, brokerSecurity),
+    node.member &&
+      serviceFacts(machine, "member", node.member, memberDirectories, memberSettings, memberSecurity, memberKerberos),
+    node.broker &&
+      serviceFacts(machine, "broker", node.broker, brokerDirectories, brokerSettings, brokerSecurity, brokerKerberos),
   ]);
   const home = dirname(dirname(broker?.file ?? "/"));
   const holdsAll =
@@ -58,6 +63,7 @@ async function serviceFacts<Config, Settings>(
   directoriesOf: (config: Config) => Directory[],
   settingsOf: (config: Config, context: Context) => Promise<Settings>,
   securityOf: (host: Host, config: Config) => Promise<SecurityFacts>,
+  kerberosOf: (host: Host, config: Config, environment: Environment) => Promise<KerberosUse[]>,
 ): Promise<ServiceFacts<Settings>> {
   const units = machine.units && (await unitsOf(machine.units, file));
   const unit = units?.find(({ activeState }) => activeState === "active") ?? units?.[0];
@@ -69,6 +75,10 @@ async function serviceFacts<Config, Settings>(
     file,
     settings: config === undefined ? undefined : await settingsOf(config, context),
     security: config === undefined ? undefined : await securityOf(machine.host, config),
+    kerberos:
+      config === undefined
+        ? undefined
+        : await kerberosFacts(machine.host, unit, (environment) => kerberosOf(machine.host, config, environment)),
     errors: context.errors,
     warnings,
     directories: await Promise.all(

@@ -11,6 +11,7 @@ import type { AdminIo } from "../connection/admin-session.ts";
 import { securityOf } from "../connection/client-security.ts";
 import { ownEnsembleSecurity } from "../../node/installed/credentials.ts";
 import { loadNode, nodePropertiesOf, type NodeFiles } from "../../node/installed/files.ts";
+import { useKerberosConfig } from "../doctor/kerberos-facts.ts";
 import { environmentOf, overridesOf, serverUnits, unitsOf } from "../doctor/systemd.ts";
 
 /** The nodes of this machine, as a recovery needs them. */
@@ -30,6 +31,7 @@ export async function loadServer(io: AdminIo, files: NodeFiles, myId: string | u
   const [unit] = files.server === undefined ? [] : await unitsOf((await serverUnits()) ?? [], files.server);
   // The unit's KAFKA_OPTS may name a JAAS file. A variable that the operator sets for this command takes precedence.
   const environment = { ...(unit && (await environmentOf(unit))), ...process.env };
+  await useKerberosConfig(environment);
   const node = await loadNode({ disk: { readFile } }, files, unit && overridesOf(unit), environment);
   const errors = [...(node.broker?.errors ?? []), ...(node.member?.errors ?? [])];
   if (errors.length > 0)

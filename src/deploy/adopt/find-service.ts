@@ -1,5 +1,4 @@
 import { posix } from "node:path";
-import { JAAS_FILE_PROPERTY } from "../../lib/java/jaas-file.ts";
 import { decodeProperties } from "../../lib/java/properties.ts";
 import type { AdoptedService, ClusterSpec } from "../cluster-file/spec.ts";
 import { ask, textOf } from "../remote/ask.ts";
@@ -7,6 +6,7 @@ import { bash } from "../remote/script.ts";
 import type { Ssh } from "../remote/ssh.ts";
 import { readAs, readLaunch, type Launch } from "../survey/launch.ts";
 import { MAIN_CLASSES, type FoundService, type Starter } from "./found.ts";
+import { isLoginOption } from "./kerberos.ts";
 
 /** Finds a broker or a member by the name of its unit, or else by its JVM. */
 
@@ -38,7 +38,9 @@ export async function findService(
   const { script, path, overrides } = startOf(service, jvm);
   const bytes = await readAs(ssh, jvm.user, path);
   const command = [script ?? "java", path, ...overrides].join(" ");
-  const environment = { KAFKA_OPTS: jvm.words.filter((word) => word.startsWith(`-D${JAAS_FILE_PROPERTY}=`)).join(" ") };
+  const environment = {
+    KAFKA_OPTS: jvm.words.filter((word) => isLoginOption(/^-D([^=]*)=/.exec(word)?.[1] ?? "")).join(" "),
+  };
   const launch = {
     ...plainLaunch(jvm.user, command, typeof bytes === "string" ? undefined : { path, bytes }),
     environment,

@@ -260,6 +260,21 @@ test("names the monitoring that ends with the JVM, also if a start script adds i
   expect(await findingsFor("apache")).toEqual([]);
 });
 
+test("refuses keytabs that the service would not reach, but not those of other programs", async () => {
+  const launch = launchWith({ KAFKA_OPTS: JAAS_OPTION });
+  const { spec, survey } = deploy(BARE, byHand(undefined, launch));
+  const section = (name, path) =>
+    `${name} { com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true keyTab="${path}"; };`;
+  const jaas =
+    section("KafkaServer", "/home/k.keytab") + section("Client", "/etc/z.keytab") + section("KafkaClient", "/c");
+  const { findings } = await withNamedFiles(spec, survey, async (_, path) =>
+    path === "/etc/jaas.conf" ? Buffer.from(jaas) : "denied",
+  );
+  const messages = findings.map(({ message }) => message).join("\n");
+  expect(messages).toMatch(/k.keytab, but deploy's units hide.*\n.*z.keytab, which \w+ can't read/);
+  expect(messages).not.toContain("needs /c,");
+});
+
 test("names an environment file in the unit, which all may read, and does not copy its variables", () => {
   const fileVariables = { TOKEN: "hunter2", KAFKA_OPTS: JAAS_OPTION };
   const launch = launchWith(

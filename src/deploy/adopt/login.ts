@@ -19,6 +19,7 @@ import { placeText, type Fleet } from "../remote/fleet.ts";
 import type { Visit } from "../survey/facts.ts";
 import { readAs, readLaunch, type Launch } from "../survey/launch.ts";
 import type { Access, Reach } from "../survey/reach.ts";
+import { borrowBrokerLogin, borrowEnsembleLogin } from "./kerberos.ts";
 
 /** Where a cluster has security of its own, the deployer logs in as a broker does. It holds the password only in memory. */
 
@@ -98,10 +99,15 @@ async function accessOf({ spec, fleet, host: local }: Servers, broker: BrokerSet
   if (!needsLogin && jaasPathIn(environment) === undefined) return undefined;
   // Health checks need no login to ZooKeeper, and a command that does is refused by ZooKeeper.
   const ensemble = await loadZooKeeperSecurity(host, new Map(), environment).catch(ignoreOperational);
-  const zookeeper = { sasl: ensemble?.sasl };
+  const zookeeper = {
+    sasl: await borrowEnsembleLogin(host.kerberos, ensemble ?? {}, readFile).catch(ignoreOperational),
+  };
   if (!needsLogin) return { kafka: {}, zookeeper };
   const properties = await resolveVariables(broker.properties, "The broker's settings", { readFile, environment });
   const client = loginProperties(properties, listener, await loadJaasFile(environment, readFile));
+  const jaas = client.get("sasl.jaas.config");
+  if (client.get("sasl.mechanism") === "GSSAPI" && jaas !== undefined)
+    client.set("sasl.jaas.config", await borrowBrokerLogin(host.kerberos, jaas, readFile));
   return { kafka: await clientSecurityOf(host, client), zookeeper };
 }
 
@@ -117,7 +123,7 @@ export function loginProperties(
   const value = (key: string): string | undefined => broker.get(key)?.value.trim();
   const mechanism = value("sasl.mechanism.inter.broker.protocol") ?? "GSSAPI";
   const interBroker = value("inter.broker.listener.name")?.toUpperCase() ?? listener.listenerName;
-  const isForClients = (key: string): boolean => /^ssl\.|^sasl\.(?:jaas|oauthbearer)\./.test(key);
+  const isForClients = (key: string): boolean => /^ssl\.|^sasl\.(?:jaas|oauthbearer|kerberos)\./.test(key);
   const client = new Map([
     ["security.protocol", listener.securityProtocol],
     ["sasl.mechanism", mechanism],

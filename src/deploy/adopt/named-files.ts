@@ -13,12 +13,13 @@ import type { ServerFacts, Survey, Visit } from "../survey/facts.ts";
 import { readAs, type FoundFile } from "../survey/launch.ts";
 import { checkEndedMonitoring } from "./ended-monitoring.ts";
 import type { CheckedSpec } from "./keep.ts";
+import { isLoginOption, kerberosFiles } from "./kerberos.ts";
 import { isWrittenByDeploy } from "./original.ts";
 
 /** The files that an adopted service's settings and unit name. They stay where they are, so it must still reach them. */
 
 interface NamedFile {
-  readonly kind: "jaas" | "store" | "environment";
+  readonly kind: "jaas" | "store" | "kerberos" | "environment";
   readonly service: AdoptedService;
   readonly path: string;
 }
@@ -47,13 +48,19 @@ export async function withNamedFiles(spec: ClusterSpec, survey: Survey, read: Re
         pushAll(findings, checkDroppedOptions(spec, visit.facts, service, environment));
         pushAll(findings, checkOverruled(spec, service, environment));
         pushAll(findings, checkEndedMonitoring(spec, visit.facts, service));
+        let jaas = "";
         for (const file of files) {
           const found = await read(visit, file.path);
           const needsCopy = file.kind === "jaas" && found === "missing";
           const copy = needsCopy ? await commonContent(survey, file.path, read) : undefined;
           if (file.kind === "jaas") adopted[service] = { ...kept, jaas: { path: file.path, copy: copy?.toString() } };
           pushAll(findings, checkFile(spec, file, copy ?? found));
+          const content = copy ?? found;
+          if (file.kind === "jaas" && typeof content !== "string") jaas = content.toString();
         }
+        const settings = service === "kafka" ? node.settings : node.zookeeperSettings;
+        for (const path of new Set(kerberosFiles(service, settings, environment, jaas).filter(mustExist)))
+          pushAll(findings, checkFile(spec, { kind: "kerberos", service, path }, await read(visit, path)));
       }
       return { node: { ...node, adopted }, findings: on(node, findings) };
     }),
@@ -117,7 +124,7 @@ function checkDroppedOptions(
   if (launch === undefined || isAdopted) return [];
   const decided = [...systemProperties(wanted).map(({ name }) => name), ...(spec.unset ?? [])];
   const dropped = systemProperties(launch.environment)
-    .filter(({ name, value }) => name === JAAS_FILE_PROPERTY || launch.scriptOptions.includes(`-D${name}=${value}`))
+    .filter(({ name, value }) => isLoginOption(name) || launch.scriptOptions.includes(`-D${name}=${value}`))
     .filter(({ name }) => !decided.includes(name));
   return dropped.map(({ name, value }) =>
     problem(
@@ -144,8 +151,14 @@ function checkFile(spec: ClusterSpec, { kind, service, path }: NamedFile, found:
     problem("named-file", `${service}.service needs ${path}, ${what}.`, fix),
   ];
   const { install } = spec.paths;
-  const move = `Copy it to ${install}/config, and give the new path in ${kind === "environment" ? "the unit" : spec.file}.`;
-  if (!path.startsWith("/")) return refuse("which is a relative path", `Give its full path in ${spec.file}.`);
+  const place = {
+    jaas: spec.file,
+    store: spec.file,
+    kerberos: "its JAAS entry or Java option",
+    environment: "the unit",
+  }[kind];
+  const move = `Copy it to ${install}/config, and give the new path in ${place}.`;
+  if (!path.startsWith("/")) return refuse("which is a relative path", `Give its full path in ${place}.`);
   if (PROGRAM_ENTRIES.some((entry) => path.startsWith(`${install}/${entry}/`)))
     return refuse("which is among the programs that deploy replaces", move);
   if (found === "missing") return refuse("which does not exist", "Put it there, as on the other servers.");

@@ -63,7 +63,7 @@ const MEMBER: Section = { name: "zookeeperSettings", table: memberKeys, accepts:
 
 const NOT_CHECKED = "not a setting of Apache's 2.7, so it is not checked";
 
-/** Where Apache serves more than Odradek: Kerberos, delegation tokens, revocation, and Java's classes and providers. */
+/** Where Apache serves more than Odradek: delegation tokens, revocation, and Java's classes and providers. */
 const APACHE_MAY_SERVE =
   /(?:^|\.)(?:sasl\.|delegation\.token\.|ssl\.(?!client\.auth$))|^authorizer\.|^security\.providers$|principal\.builder\.class$/;
 

@@ -153,7 +153,6 @@ describe("preflight of an adoption", () => {
     ["remote.log.storage.system.enable=true", /^problem engine: .*server.properties:\d+: .*copy the tiered topics/],
     ["delegation.token.secret.key=hush", /^warning engine: (?!.*hush).*can't come along: delegation tokens/],
     ["create.topic.policy.class.name=a.B", /^warning engine: .*can't come along/],
-    ["listener.name.x.sasl.enabled.mechanisms=GSSAPI,PLAIN", /^warning engine: .*Kerberos/],
     ["authorizer.class.name=kafka.security.authorizer.AclAuthorizer", /^warning engine: .*ACLs would no longer apply/],
     ...[
       "principal.builder.class",

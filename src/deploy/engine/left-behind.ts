@@ -1,6 +1,6 @@
 import { brokerKeys } from "../../kafka/config/broker-keys.ts";
 import { isBrokerKey, parseListenerKey } from "../../kafka/config/listener-keys.ts";
-import { NO_JAVA, NO_KERBEROS } from "../../kafka/security/sasl/login-keys.ts";
+import { NO_JAVA } from "../../kafka/security/sasl/login-keys.ts";
 import { refusalOf } from "../../lib/config/key.ts";
 import { decodeProperties, placeOf, type Properties, type Property } from "../../lib/java/properties.ts";
 import { acceptsUnsignedTokens } from "../cluster-file/check-security.ts";
@@ -39,9 +39,8 @@ function judgeSetting({ key: written, value }: Property, wanted: Properties): En
     return warning("the cluster file names no authorizer, so the ACLs would no longer apply: add it under settings");
   if (key === "ssl.client.auth" && value.trim() === "required" && !wanted.has(written))
     return warning("the cluster file lacks this, so clients might need no certificate: add it under settings");
-  const isKerberos = key === "sasl.enabled.mechanisms" && value.includes("GSSAPI");
   const isRefused = isBrokerKey(key) && refusalOf(brokerKeys[key], value) !== undefined;
-  const refusal = isKerberos ? NO_KERBEROS : isRefused ? brokerKeys[key].reason : isPlugIn ? NO_JAVA : undefined;
+  const refusal = isRefused ? brokerKeys[key].reason : isPlugIn ? NO_JAVA : undefined;
   if (refusal === undefined) return undefined;
   return key === "remote.log.storage.system.enable"
     ? error(

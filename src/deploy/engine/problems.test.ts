@@ -142,14 +142,20 @@ test("Apache's member needs Netty for TLS", () => {
 });
 
 test.each([
-  `${SASL}, sasl.enabled.mechanisms: GSSAPI, sasl.kerberos.service.name: kafka`,
   `${PLAIN}, listener.name.sasl_ssl.plain.sasl.server.callback.handler.class: com.example.Check`,
   `${PLAIN}, ssl.provider: Conscrypt, principal.builder.class: com.example.Names`,
   "authorizer.class.name: com.example.Rules",
 ])("only Apache serves %s", (settings) => {
   const text = `settings: {${settings}}\nenvironment: {kafka: {KAFKA_OPTS: -Djava.security.auth.login.config=/j}}`;
   expect(problems("apache", text, undefined).filter((one) => one.startsWith("error"))).toEqual([]);
-  expect(() => problems("odradek", text, undefined)).toThrow(/Kerberos|Java classes/);
+  expect(() => problems("odradek", text, undefined)).toThrow(/Java classes/);
+});
+
+test("Kerberos, which is the default mechanism, needs a JAAS entry", () => {
+  const text = `settings: {${SASL}, sasl.kerberos.service.name: kafka}`;
+  expect(problems("odradek", text, undefined)).toEqual([expect.stringMatching(/^error .*Kerberos .* needs/)]);
+  const withFile = `${text}\nenvironment: {kafka: {KAFKA_OPTS: -Djava.security.auth.login.config=/j}}`;
+  expect(problems("odradek", withFile, undefined)).toEqual([]);
 });
 
 test("stored security settings count too", () => {

@@ -6,6 +6,7 @@ import { handlerClasses, NO_JAVA } from "../../kafka/security/sasl/login-keys.ts
 import { checkJaas } from "../../kafka/security/sasl/login-modules.ts";
 import { unsupportedSslValue } from "../../kafka/security/tls/supported-values.ts";
 import { OperationalError } from "../../lib/error.ts";
+import { JAAS_FILE_PROPERTY } from "../../lib/java/jaas-file.ts";
 import { parseLoginModule } from "../../lib/java/jaas.ts";
 import type { Properties, Property } from "../../lib/java/properties.ts";
 import { isOlder, lineOf, SHARED_PROTOCOL } from "../kraft/versions.ts";
@@ -116,7 +117,9 @@ export function apacheMemberSecurity(property: Property, { all, jvmOptions }: Co
 }
 
 /** What reading the cluster file does not find: the content of JAAS settings, and dynamic configs. */
-export function odradekSecurity(property: Property, { all }: Context): EngineProblem | undefined {
+export function odradekSecurity(property: Property, context: Context): EngineProblem | undefined {
+  const { all } = context;
+  if (property.key === "listeners") return missingKerberosEntry(context);
   const { key, listeners, hasTls, hasSasl } = scopeOf(property, all);
   const value = property.value.trim();
   // A password that is stored in ZooKeeper has no value here, and that of a config provider is on the server.
@@ -133,6 +136,20 @@ export function odradekSecurity(property: Property, { all }: Context): EnginePro
           ? unsupportedSslValue(key, value)
           : undefined;
   return reason === undefined ? undefined : error(`Odradek refuses this: ${reason}`);
+}
+
+/** GSSAPI is the default, so this is usually a forgotten sasl.enabled.mechanisms. */
+function missingKerberosEntry({ all, jvmOptions }: Context): EngineProblem | undefined {
+  const key = "sasl.enabled.mechanisms";
+  const hasFile = jvmOptions.includes(`-D${JAAS_FILE_PROPERTY}=`);
+  for (const { listenerName, securityProtocol } of listenersOf(all)) {
+    const prefix = `listener.name.${listenerName.toLowerCase()}.`;
+    const enabled = splitList((all.get(prefix + key) ?? all.get(key))?.value ?? "GSSAPI");
+    const jaas = `${prefix}gssapi.sasl.jaas.config`;
+    if (usesSasl(securityProtocol) && enabled.includes("GSSAPI") && !hasFile && !all.has(jaas))
+      return error(`Kerberos (GSSAPI) needs ${jaas} or a JAAS file: add one, or set ${key} to other mechanisms`);
+  }
+  return undefined;
 }
 
 function jaasProblem(text: string): string | undefined {

@@ -111,7 +111,7 @@ function settingsNamedBy(command: string, workingDirectory: string): string | un
 }
 
 const READ_BY_BOTH_ENGINES =
-  /^-D(?:java\.security\.auth\.|javax\.net\.ssl\.|jute\.|zookeeper\.(?!log\.|root\.logger|jmx\.))/;
+  /^-D(?:java\.security\.(?:auth|krb5)\.|javax\.net\.ssl\.|jute\.|zookeeper\.(?!log\.|root\.logger|jmx\.))/;
 
 function optionsLackedBy(environment: Environment, running: readonly string[]): string[] {
   const known = systemProperties(environment).map(({ name, value }) => `-D${name}=${value}`);

@@ -11,6 +11,7 @@ import { ConnectionLimit, fileCache } from "./files/descriptors.ts";
 import { createDisk } from "./disk.ts";
 import { realFileIdentity } from "./files/file-identity.ts";
 import { realHttpClient } from "./http/http-client.ts";
+import { RealKerberos } from "./kerberos/kerberos.ts";
 import type { LogStyle } from "./log-settings.ts";
 import { folding, realLogger, type LogLevel } from "./log.ts";
 import { realMemory } from "./process/memory.ts";
@@ -56,6 +57,7 @@ export function realHost(options: RealHostOptions): RealHost {
     }),
   );
   const memory = realMemory();
+  const threads = realThreads();
   const netLog = log.child("network");
   const net = createNetwork(callbacks.enter, new ConnectionLimit(netLog), new SendFile(callbacks.enter, netLog));
   return {
@@ -66,11 +68,12 @@ export function realHost(options: RealHostOptions): RealHost {
     scheduler: new Scheduler(realClock, timers),
     net: withRedirectsOf(process.env, net),
     tls: realTls,
+    kerberos: new RealKerberos(threads, timers, log.child("kerberos")),
     disk,
     fileIdentity: realFileIdentity,
     http: realHttpClient({ disk, log, environment: process.env }),
     random: realRandom,
-    threads: realThreads(),
+    threads,
     log,
     buffers: new BufferPool({
       freeBytesMax: scaledTo(memory, FREE_BYTES_MAX),

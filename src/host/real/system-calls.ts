@@ -1,14 +1,19 @@
+import { writeFileSync } from "node:fs";
 import process from "node:process";
 import type * as Koffi from "koffi";
+import { OperationalError, relayed } from "../../lib/error.ts";
 import { nativeModule } from "../../lib/native-module.ts";
 
 const F_DUPFD_CLOEXEC = 1030;
+const MFD_CLOEXEC = 1;
 const MSG_DONTWAIT = 0x40;
 const MSG_NOSIGNAL = 0x4000;
 const MSG_MORE = 0x8000;
 
 /** Koffi's binary alone. Its main package has an install script, which some package managers refuse. */
-const koffi = nativeModule<Pick<typeof Koffi, "load">>(`@koromix/koffi-linux-${process.arch}`);
+export const koffi = nativeModule<Pick<typeof Koffi, "load" | "struct" | "decode">>(
+  `@koromix/koffi-linux-${process.arch}`,
+);
 
 export const hasSystemCalls: boolean = process.platform === "linux" && ["x64", "arm64"].includes(process.arch);
 
@@ -63,4 +68,13 @@ export function fragmentSize(path: string): Promise<number | undefined> {
 /** Ends the process without waiting for its threads. Throws ERR_NATIVE_MODULE. */
 export function exitAtOnce(code: number): void {
   koffi().load(null).func("void _exit(int status)")(code);
+}
+
+/** Returns the path of a new file in memory, which lasts as long as the process. Throws an OperationalError. */
+export function memoryFile(content: Buffer): string {
+  const fd = Number(koffi().load(null).func("int memfd_create(const char *name, uint flags)")("odradek", MFD_CLOEXEC));
+  if (fd < 0)
+    throw new OperationalError(relayed("EMFILE"), "cannot create a file in memory: raise the open-file limit");
+  writeFileSync(fd, content);
+  return `/proc/self/fd/${fd}`;
 }

@@ -11,6 +11,7 @@ import { simHttpClient } from "./http-client.ts";
 import { LifeDisk, SimDisk } from "./disk.ts";
 import type { Fabric, Machine } from "./fabric.ts";
 import { simFileIdentity } from "./file-identity.ts";
+import { simKerberos } from "./kerberos.ts";
 import { Life, type CurrentTurn } from "./life.ts";
 import { LogTail, simLogger } from "./log.ts";
 import { endNetwork, SimNetwork } from "./net.ts";
@@ -147,6 +148,7 @@ export class SimNode {
       disk: this.disk.options.windows ? new FileCache(WINDOWS_DESCRIPTORS_MAX, { windows: true }).over(files) : files,
       fileIdentity: this.#fileIdentity,
       http: simHttpClient,
+      kerberos: simKerberos,
       random: simRandom(random.fork("entropy")),
       threads: simThreads(life, random.fork("threads"), this.disk.options.poolSize),
       log,

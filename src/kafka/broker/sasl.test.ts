@@ -160,10 +160,10 @@ describe("a login", () => {
   });
 
   test.each([
-    [{}, "sasl.mechanism: Kerberos (GSSAPI) is not supported"],
+    [{}, "sasl.mechanism: Kerberos (GSSAPI) is the default"],
     [{ "sasl.mechanism": "PLAIN" }, "with the options username and password"],
     [{ ...token(""), "sasl.login.callback.handler.class": "a.B" }, "Java classes can't be loaded"],
-    [{ "sasl.mechanism": "PLAIN", "sasl.jaas.config": "com.sun.Krb5LoginModule required;" }, "Kerberos"],
+    [{ "sasl.mechanism": "PLAIN", "sasl.jaas.config": "com.sun.Krb5LoginModule required;" }, "Java classes"],
     [token("tokenauth=true"), "delegation tokens are not supported"],
   ])("is refused by name for %j", async (properties, problem) => {
     await expect(securityOf(properties)).rejects.toThrow(problem);

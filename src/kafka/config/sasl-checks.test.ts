@@ -12,7 +12,7 @@ const properties = (...lines) => parseProperties(["zookeeper.connect=z", ...line
 const read = (...lines) => readBrokerConfig(properties(...lines), "f");
 
 test.each([
-  ["sasl.enabled.mechanisms=PLAIN,GSSAPI", "Kerberos (GSSAPI) is not supported"],
+  ["sasl.enabled.mechanisms=PLAIN,NTLM", "expected one of PLAIN"],
   [`${OWN}.sasl.enabled.mechanisms=DIGEST-MD5`, "expected one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER"],
   ["delegation.token.master.key=hunter2", "delegation tokens are not supported"],
   ["delegation.token.secret.key=hunter2", "delegation tokens are not supported"],
@@ -59,8 +59,9 @@ test("a callback handler for the login between brokers is refused", () => {
   expect(() => read(...SASL, ...between, "sasl.client.callback.handler.class=a.B")).toThrow("Java classes");
 });
 
-test("Kafka's default mechanism, Kerberos, is refused for clients and between brokers", () => {
-  expect(() => read(SASL[0])).toThrow("sasl.enabled.mechanisms: listener SASL_PLAINTEXT: Kerberos");
+test("Kafka's default mechanism, Kerberos, needs valid rules, and must be enabled to serve between brokers", () => {
+  expect(read(SASL[0], "sasl.kerberos.service.name=kafka").warnings).toEqual([]);
+  expect(() => read(SASL[0], "sasl.kerberos.principal.to.local.rules=DEFAULT,RULE:x")).toThrow(/f:3: .*rule 2 is not/);
   expect(() => read(...SASL, "inter.broker.listener.name=SASL_PLAINTEXT")).toThrow(
     "sasl.mechanism.inter.broker.protocol: expected a mechanism of the inter-broker listener SASL_PLAINTEXT: PLAIN or OAUTHBEARER",
   );

@@ -1,8 +1,11 @@
 import type { ConfigNote, ConfigReading } from "../../lib/config/read.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { parseKafkaRules } from "../../lib/java/kerberos-rules.ts";
 import type { Properties, Property } from "../../lib/java/properties.ts";
 import { hidden } from "../../lib/text/secrets.ts";
 import type { Endpoint } from "../protocol/endpoint.ts";
 import { usesSasl } from "../protocol/security-protocol.ts";
+import { PRINCIPAL_RULES_KEY } from "../security/sasl/gssapi.ts";
 import { mechanismProblem } from "../security/sasl/login-modules.ts";
 import { isMechanism, mechanisms } from "../security/sasl/mechanism.ts";
 import type { brokerKeys } from "./broker-keys.ts";
@@ -43,7 +46,7 @@ export function checkSasl(
     if (isSaslKey(property.key)) checkProperty(reading, property, names, useOf);
   for (const name of names) {
     const config = listenerConfig({ ...reading.values, listenerOverrides }, name);
-    const refuse = (key: "sasl.enabled.mechanisms" | "sasl.mechanism.inter.broker.protocol", problem: string): void => {
+    const refuse = (key: keyof typeof saslKeys, problem: string): void => {
       const own = properties.get(`listener.name.${name.toLowerCase()}.${key}`);
       if (own === undefined) reading.expect(false, [key], problem);
       else reading.addProblem(own, problem);
@@ -56,6 +59,12 @@ export function checkSasl(
         "sasl.mechanism.inter.broker.protocol",
         `expected a mechanism of the inter-broker listener ${name}: ${enabled.join(" or ")}`,
       );
+    try {
+      if (enabled.includes("GSSAPI")) parseKafkaRules(config.saslKerberosPrincipalToLocalRules);
+    } catch (error) {
+      if (!(error instanceof OperationalError)) throw error;
+      refuse(PRINCIPAL_RULES_KEY, error.message);
+    }
   }
 }
 

@@ -16,8 +16,8 @@ export interface SaslUse {
 export function whyIgnored(name: string, mechanism: string | undefined, use: SaslUse): string | undefined {
   if (mechanism !== undefined && !use.mechanisms.includes(mechanism.toUpperCase()))
     return isKnownMechanism(mechanism) ? `the listener does not enable ${mechanism.toUpperCase()}` : undefined;
-  // A listener that enables GSSAPI is refused for that.
-  if (name.startsWith("sasl.kerberos.")) return "no listener uses Kerberos (GSSAPI)";
+  if (name.startsWith("sasl.kerberos.") && !use.mechanisms.includes("GSSAPI"))
+    return "no listener uses Kerberos (GSSAPI)";
   if (name.startsWith("delegation.token.") && !name.endsWith(".key")) return NO_DELEGATION_TOKENS;
   if (name === "sasl.client.callback.handler.class" && !use.isInterBroker)
     return "brokers do not log in with SASL here";
@@ -34,7 +34,7 @@ export function whyIgnored(name: string, mechanism: string | undefined, use: Sas
 
 /** An unknown name may be a misspelling of one that is enabled, so its configs are not dismissed. */
 export function isKnownMechanism(prefix: string): boolean {
-  return prefix.toUpperCase() === "GSSAPI" || isMechanism(prefix.toUpperCase());
+  return isMechanism(prefix.toUpperCase());
 }
 
 /** The configs that decide who is let in. A misspelling of one would leave a laxer default in force. */

@@ -3,6 +3,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Chunk } from "../../host/file-range.ts";
 import type { Host } from "../../host/host.ts";
+import { INITIAL_TOKEN_TAG } from "../../host/kerberos/gssapi.ts";
 import type { LogFields, Logger } from "../../host/log.ts";
 import { toError } from "../../lib/error.ts";
 import type { Api } from "../protocol/api.ts";
@@ -126,6 +127,7 @@ export class SaslSession {
   /** Whether the frame that begins with `prefix` may be read. If not, the authentication has failed. */
   expects(prefix: Buffer, length: number): boolean {
     if (this.principal !== undefined || length <= ANSWERED_BYTES_MAX) return true;
+    this.#detectKerberosToken(prefix);
     const state = this.#state;
     const apiKey = prefix.readInt16BE(0);
     if (LOGIN_KEYS.has(apiKey) || (state.kind === "exchanging" && state.isBare)) {
@@ -151,6 +153,7 @@ export class SaslSession {
   }
 
   receive(frame: Buffer): void {
+    this.#detectKerberosToken(frame);
     const state = this.#state;
     if (state.kind === "failed") this.#owner.end();
     else if (state.kind === "authenticated" && (frame.length < 2 || frame.readInt16BE(0) !== saslHandshake.key))
@@ -159,6 +162,14 @@ export class SaslSession {
     else if (state.kind !== "exchanging") this.#handshake(this.#decode(frame, saslHandshake.key));
     else if (state.isBare) this.#evaluate(state, frame, undefined);
     else this.#authenticate(state, this.#decode(frame));
+  }
+
+  /** Kafka 0.9 had only Kerberos and no SaslHandshake, and some clients still begin with their token. */
+  #detectKerberosToken(bytes: Buffer): void {
+    const mechanism = "GSSAPI";
+    const served = this.#sasl.mechanisms.get(mechanism);
+    if (served === undefined || this.#state.kind !== "handshake" || bytes[0] !== INITIAL_TOKEN_TAG) return;
+    this.#state = { kind: "exchanging", mechanism, served, exchange: served.start(), isBare: true, isRefused: false };
   }
 
   /** Returns a description instead if the frame is malformed, or not of the API that `only` names. */
@@ -229,14 +240,18 @@ export class SaslSession {
         step.message ??
         `Authentication failed during ${during} due to invalid credentials with SASL mechanism ${state.mechanism}`;
       const body = { errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED, errorMessage, authBytes: NO_TOKEN };
-      this.#fail(step.reason, request && encode(request, body), step.user);
+      const isAnswered = request !== undefined && step.isTemporary !== true;
+      this.#fail(step.reason, isAnswered ? encode(request, body) : [], step.user);
       return;
     }
     // Some clients hang up on a refusal instead of acknowledging it.
     if (step.kind === "challenge" && step.refusal !== undefined) this.#logFailure(step.refusal, undefined);
     const sessionLifetimeMs = step.kind === "authenticated" ? this.#succeed(state, step) : 0;
     const body = { errorCode: ErrorCode.NONE, errorMessage: "", authBytes: step.token, sessionLifetimeMs };
-    this.#owner.write(request === undefined ? [bareFrame(step.token)] : encode(request, body));
+    // GSSAPI ends with the client's message, whereas PLAIN ends with an empty one from the server.
+    const hasMessage = step.kind === "challenge" || state.mechanism !== "GSSAPI";
+    if (request !== undefined) this.#owner.write(encode(request, body));
+    else if (hasMessage) this.#owner.write([bareFrame(step.token)]);
   }
 
   /** A re-authentication must keep the mechanism and the user. */

@@ -53,12 +53,11 @@ export class Link {
     this.#sentAt = host.clock.monotonicMs();
   }
 
-  start(firstFrame: Buffer): void {
+  start(): void {
     this.#connection.start({
       data: (chunk) => this.#receive(chunk),
       close: (error) => this.end(error?.message ?? "closed by the server"),
     });
-    this.send(firstFrame);
     this.#silence.start(this.#silenceMsMax);
   }
 

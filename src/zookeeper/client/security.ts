@@ -10,15 +10,16 @@ import { OperationalError } from "../../lib/error.ts";
 import { loadJaasFile, type JaasFile } from "../../lib/java/jaas-file.ts";
 import { systemProperties, type Environment } from "../../lib/java/java-options.ts";
 import type { Properties } from "../../lib/java/properties.ts";
-import type { DigestLogin } from "../security/digest-md5.ts";
-import { loginIn, slipsIn } from "../security/logins.ts";
+import { kerberosClientIn, loginIn, slipsIn } from "../security/logins.ts";
+import { memberTargets } from "../security/principals.ts";
+import type { KerberosLogin, SaslLogin } from "../security/sasl.ts";
 import { loadCredentials, pathsOf, type TlsSettings } from "../security/stores.ts";
 import { zookeeperTlsKeys } from "./tls-keys.ts";
 
 /** How a client connects to members and proves who it is. */
 export interface ZooKeeperSecurity {
   readonly tls?: ClientTls | undefined;
-  readonly sasl?: DigestLogin | undefined;
+  readonly sasl?: SaslLogin | undefined;
 }
 
 const clientKeys = { ...zookeeperTlsKeys, ...weakCertificateKeys };
@@ -68,10 +69,20 @@ export async function loadZooKeeperSecurity(
       : await loadJaasFile(environment, (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX));
   const section = option("zookeeper.sasl.clientconfig") ?? "Client";
   for (const slip of slipsIn(jaas, [section])) host.log.warn(slip);
+  const kerberos = kerberosClientIn(jaas, section);
   return {
     tls: await loadTls(host, reading.values),
-    sasl: loginIn(jaas, section),
+    sasl: kerberos === undefined ? loginIn(jaas, section) : { kerberos, targetOf: targetsOf(option) },
   };
+}
+
+/** Source: SaslServerPrincipal.java. */
+function targetsOf(option: (name: string) => string | undefined): KerberosLogin["targetOf"] {
+  const principal = option("zookeeper.server.principal");
+  if (principal !== undefined) return memberTargets(principal, "-Dzookeeper.server.principal");
+  const service = option("zookeeper.sasl.client.username") ?? "zookeeper";
+  const isCanonical = (option("zookeeper.sasl.client.canonicalize.hostname") ?? "true").toLowerCase() === "true";
+  return (host) => ({ service, host, canonicalizes: isCanonical ? "any" : "address" });
 }
 
 async function loadTls(host: StoresHost, values: ConfigValues<typeof clientKeys>): Promise<ZooKeeperSecurity["tls"]> {

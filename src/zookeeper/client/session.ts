@@ -62,6 +62,7 @@ const REQUEST_BYTES_MAX = 0xf_ffff - 8;
 const SYNC_ROOT = pathRecord.encode({ path: "/" });
 
 const NEEDS_SASL = "requires SASL: name a JAAS file with a Client section in KAFKA_OPTS";
+const NO_TICKET = "no Kerberos ticket for it arrived in time: check the KDC in krb5.conf";
 const NO_SESSION_GRANTED = "accepts connections but grants no session, as when it has no quorum or has lost its data";
 
 /**
@@ -279,7 +280,7 @@ export class ClientSession {
     }
     let established = false;
     const deadlineMs = this.#host.clock.monotonicMs() + attemptMs;
-    const handshake = new Handshake(this.#options.security?.sasl, this.#host.random);
+    const handshake = new Handshake(this.#host, this.#options.security?.sasl, server.host);
     await new Promise<void>((resolve) => {
       const link = new Link(this.#host, connection, attemptMs, {
         frame: (frame) => {
@@ -290,15 +291,17 @@ export class ClientSession {
         },
         ended: (reason) => {
           this.#heartbeat?.disconnected();
-          if (this.#state !== "authFailed")
-            this.#failures.set(server, established ? reason : `${NO_SESSION_GRANTED} (${reason})`);
+          const obstacle = handshake.awaitsTicket ? NO_TICKET : `${NO_SESSION_GRANTED} (${reason})`;
+          if (this.#state !== "authFailed") this.#failures.set(server, established ? reason : obstacle);
           if (this.#isActive())
             this.#log.debug("Connection to ZooKeeper closed", { server: formatAddress(server), reason });
           resolve();
         },
       });
       this.#link = link;
-      link.start(connectFrame(this.#session, this.#options.sessionTimeoutMs, this.#lastZxidSeen));
+      link.start();
+      const request = connectFrame(this.#session, this.#options.sessionTimeoutMs, this.#lastZxidSeen);
+      this.#advanceHandshake(handshake.begin(request), link, server);
     });
     this.#link = undefined;
     if (!established && this.#host.clock.monotonicMs() >= deadlineMs) this.#slowServers.add(server);
@@ -319,15 +322,20 @@ export class ClientSession {
       case "send":
         link.send(step.frame);
         return true;
+      case "wait":
+        step.next
+          .then((next) => this.#link === link && this.#isActive() && this.#advanceHandshake(next, link, server))
+          .catch((error: unknown) => this.#host.fail(toError(error)));
+        return true;
       case "granted":
         this.#begin(step, link, server);
         return true;
       case "loginFailed":
+        link.end(step.reason);
         this.#failures.set(server, step.reason);
         this.#notify((listener) => listener.loginFailed?.());
         // A refusal is final, unless a session has worked with this login before.
-        if (this.#hasConnected) link.end(step.reason);
-        else this.#stop("authFailed");
+        if (!this.#hasConnected && !step.isTemporary) this.#stop("authFailed");
         return false;
       case "expired":
         this.#expire();

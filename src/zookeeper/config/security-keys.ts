@@ -5,7 +5,6 @@ import { lenient } from "./key-types.ts";
 
 /** A member's keys for TLS and SASL. member-config.ts refuses what is not supported once TLS is in use. */
 
-const noKerberos = "Kerberos is not supported";
 const byContent = "the format is recognized from the content";
 const noRevocation = "revocation is not checked, so TLS is refused with it";
 const oneTimeout = "the whole handshake has one time limit";
@@ -51,8 +50,7 @@ export const securityFileKeys = {
   }),
   "quorum.auth.kerberos.servicePrincipal": string("zkquorum/localhost", {
     importance: "low",
-    doc: "Kerberos service principal of the members",
-    noEffect: noKerberos,
+    doc: "Kerberos service principal of the members; _HOST stands for a server line's host",
   }),
   "quorum.cnxn.threads.size": int(20, {
     importance: "low",
@@ -109,21 +107,21 @@ export const securityPropertyKeys = {
     doc: "Whether clients stay connected after failed SASL authentication",
   }),
   sessionRequireClientSASLAuth: lenient(false, { doc: "Whether clients must authenticate with SASL" }),
-  "sasl.serverconfig": string("Server", { importance: "low", doc: "JAAS section with the clients' passwords" }),
+  "sasl.serverconfig": string("Server", {
+    importance: "low",
+    doc: "JAAS section with the clients' passwords, or the keytab",
+  }),
   "kerberos.removeHostFromPrincipal": lenient(false, {
     importance: "low",
     doc: "Whether the host is removed from a Kerberos principal",
-    noEffect: noKerberos,
   }),
   "kerberos.removeRealmFromPrincipal": lenient(false, {
     importance: "low",
     doc: "Whether the realm is removed from a Kerberos principal",
-    noEffect: noKerberos,
   }),
   "security.auth_to_local": string("DEFAULT", {
     importance: "low",
     doc: "Rules that map Kerberos principals to user names",
-    noEffect: noKerberos,
   }),
   "enforce.auth.enabled": lenient(false, {
     importance: "low",

@@ -2,9 +2,9 @@
 
 /** A connect request has 45 bytes. */
 export const CONNECT_BYTES_MAX = 1024;
-/** All that a client may send until it has logged in, where that is required. A SASL token has at most 4096 bytes. */
+/** All that a client may send until it has logged in, where that is required. A Kerberos ticket is extra. */
 export const BYTES_BEFORE_LOGIN_MAX = 16 * 1024;
-/** The body of an auth or SASL packet. */
+/** The body of an auth or SASL packet. A Kerberos ticket is extra. */
 export const AUTH_BYTES_MAX = 8 * 1024;
 /** The ids that one connection may hold. Each write carries them to the leader. */
 export const IDS_MAX = 64;

@@ -53,7 +53,7 @@ export class DigestServer {
     const isAnswer = this.#tokens === 2;
     this.#tokens = Infinity;
     if (!isAnswer)
-      throw authenticationError("the client does not use DIGEST-MD5, the only mechanism that is supported");
+      throw authenticationError("the client does not use DIGEST-MD5, and this member's JAAS section has no Kerberos");
 
     const fields = parseDirectives(token);
     const [user, cnonce, uri] = [fields.get("username"), fields.get("cnonce"), fields.get("digest-uri")];

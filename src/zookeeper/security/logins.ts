@@ -1,3 +1,5 @@
+import type { KerberosClient, KerberosService } from "../../host/kerberos.ts";
+import { KERBEROS_MODULE, kerberosClientOf, kerberosServiceOf } from "../../host/kerberos/login-module.ts";
 import { Secret } from "../../lib/config/key.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { JaasFile } from "../../lib/java/jaas-file.ts";
@@ -28,6 +30,24 @@ export function loginIn(file: JaasFile | undefined, section: string): DigestLogi
   return { user, password: new Secret(password) };
 }
 
+/** Also undefined if the section does not use Kerberos. */
+export function kerberosServiceIn(file: JaasFile | undefined, section: string): KerberosService | undefined {
+  const module = kerberosModuleIn(file, section);
+  return module && kerberosServiceOf(module.options, `${section} in ${file?.path}`);
+}
+
+/** Also undefined if the section does not use Kerberos. */
+export function kerberosClientIn(file: JaasFile | undefined, section: string): KerberosClient | undefined {
+  const module = kerberosModuleIn(file, section);
+  return module && kerberosClientOf(module.options, `${section} in ${file?.path}`);
+}
+
+function kerberosModuleIn(file: JaasFile | undefined, section: string): LoginModule | undefined {
+  const module = file?.sections.get(section)?.find(({ className }) => className.endsWith("Krb5LoginModule"));
+  if (module === undefined || module.className === KERBEROS_MODULE) return module;
+  throw new OperationalError("ERR_JAAS", `${section} in ${file?.path}: use ${KERBEROS_MODULE} for Kerberos`);
+}
+
 /** The warnings about the text of these sections, or of all. */
 export function slipsIn(file: JaasFile | undefined, sections = [...(file?.sections.keys() ?? [])]): string[] {
   return sections.flatMap((section) => file?.sections.get(section) ?? []).flatMap(({ slips = [] }) => slips);
@@ -36,11 +56,5 @@ export function slipsIn(file: JaasFile | undefined, sections = [...(file?.sectio
 /** Apache uses DIGEST-MD5 with any module that is not Kerberos, and guides often name Kafka's PlainLoginModule. */
 function optionsIn(file: JaasFile | undefined, section: string): Map<string, string> | undefined {
   const modules: readonly LoginModule[] = file?.sections.get(section) ?? [];
-  if (modules.some(({ className }) => className.endsWith("Krb5LoginModule")))
-    throw new OperationalError(
-      "ERR_JAAS",
-      `${file?.path}: the section ${section} uses Kerberos, which is not supported: ` +
-        "use org.apache.zookeeper.server.auth.DigestLoginModule, or TLS with client certificates",
-    );
   return modules.length === 0 ? undefined : new Map(modules.flatMap(({ options }) => [...options]));
 }

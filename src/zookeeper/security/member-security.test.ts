@@ -260,7 +260,7 @@ describe("members", () => {
     [`${TLS_PORT}ssl.authProvider=mine`, "only x509 is supported"],
     [`${TLS_PORT}ssl.keyStore.location=/none`, "ssl.keyStore.location (/none): the file can't be read"],
     ["sessionRequireClientSASLAuth=true", "needs the JAAS section Server"],
-    ["java.security.auth.login.config=/kerberos.jaas", "uses Kerberos, which is not supported"],
+    ["java.security.auth.login.config=/kerberos.jaas", "a Kerberos server needs useKeyTab=true"],
     ["enforce.auth.enabled=true", "use sessionRequireClientSASLAuth"],
     [SERVERS + SASL_STEPS[0], "needs the JAAS section QuorumServer"],
     [SERVERS + JAAS + SASL_STEPS[0] + SASL_STEPS[2], "requires quorum.auth.learnerRequireSasl=true"],

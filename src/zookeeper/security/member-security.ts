@@ -1,29 +1,29 @@
-import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import { isWildcardAddress } from "../../host/net.ts";
 import type { ClientAuth } from "../../host/tls.ts";
 import { watchExpiry } from "../../host/tls/expiry-watch.ts";
 import type { PortUse } from "../../host/tls/self-check.ts";
-import type { Secret } from "../../lib/config/key.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { JAAS_FILE_PROPERTY, readJaasFile, type JaasFile } from "../../lib/java/jaas-file.ts";
+import { JAAS_FILE_PROPERTY, type JaasFile } from "../../lib/java/jaas-file.ts";
 import type { MemberConfig } from "../config/member-config.ts";
-import { loginIn, passwordsIn, slipsIn } from "./logins.ts";
+import { slipsIn } from "./logins.ts";
+import { clientUsers, memberJaasFile, peerLogin, peerUsers } from "./member-sasl.ts";
 import type { QuorumSecurity, QuorumTls } from "./quorum-network.ts";
+import type { SaslUsers } from "./sasl.ts";
 import { credentialSource, type CredentialSource, type TlsSettings } from "./stores.ts";
 
 /** What a member needs to authenticate clients and peers, read from the files that its config names. */
 export interface MemberSecurity {
   readonly clientTls: { readonly credentials: CredentialSource; readonly clientAuth: ClientAuth } | undefined;
-  /** Of the clients' SASL users; undefined if the JAAS file has no section for them. */
-  readonly passwords: ReadonlyMap<string, Secret> | undefined;
+  /** The clients' SASL users; undefined if the JAAS file has no section for them. */
+  readonly users: SaslUsers | undefined;
   readonly quorum: QuorumSecurity | undefined;
   /** Stops reloading and watching the stores. */
   close(): void;
 }
 
 /**
- * Starts a member with its security, which is closed if the start fails. Throws ERR_JAAS, ERR_TLS_STORE or
+ * Starts a member with its security, which is closed if the start fails. Throws ERR_JAAS, ERR_KERBEROS, ERR_TLS_STORE or
  * ERR_TLS_SETTINGS.
  */
 export async function withMemberSecurity<T>(
@@ -61,29 +61,24 @@ export async function withMemberSecurity<T>(
 type OpenStores = (prefix: "ssl" | "sslQuorum") => Promise<CredentialSource>;
 
 async function load(host: Host, config: MemberConfig, open: OpenStores): Promise<Omit<MemberSecurity, "close">> {
-  const location = config.javaSecurityAuthLoginConfig;
-  const jaas =
-    location === undefined
-      ? undefined
-      : await readJaasFile(location, JAAS_FILE_PROPERTY, (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX));
+  const jaas = await memberJaasFile(host, config);
   for (const slip of slipsIn(jaas)) host.log.warn(slip);
-  const passwords = passwordsIn(jaas, config.saslServerconfig);
-  if (config.sessionRequireClientSASLAuth && passwords === undefined)
+  const users = await clientUsers(host, config, jaas);
+  if (config.sessionRequireClientSASLAuth && users === undefined)
     throw missingSection(jaas, config.saslServerconfig, "sessionRequireClientSASLAuth");
-  const { SASLAuthenticationProviderSuperPassword: superPassword } = config;
-  if (superPassword !== undefined) passwords?.set("super", superPassword);
   const clientTls =
     config.secureClientPort === 0 && !config.clientPortUnification
       ? undefined
       : { credentials: await open("ssl"), clientAuth: config.sslClientAuth };
   return {
     clientTls,
-    passwords,
-    quorum: config.mode === "quorum" ? await quorumSecurity(config, jaas, open) : undefined,
+    users,
+    quorum: config.mode === "quorum" ? await quorumSecurity(host, config, jaas, open) : undefined,
   };
 }
 
 async function quorumSecurity(
+  host: Host,
   config: MemberConfig,
   jaas: JaasFile | undefined,
   open: OpenStores,
@@ -100,15 +95,15 @@ async function quorumSecurity(
         }
       : undefined;
   const [accepting, dialling] = [config.quorumAuthServerSaslLoginContext, config.quorumAuthLearnerSaslLoginContext];
-  const passwords = config.quorumAuthEnableSasl ? passwordsIn(jaas, accepting) : undefined;
-  const login = config.quorumAuthLearnerRequireSasl ? loginIn(jaas, dialling) : undefined;
-  if (config.quorumAuthEnableSasl && passwords === undefined)
+  const users = config.quorumAuthEnableSasl ? await peerUsers(host, config, jaas) : undefined;
+  const login = config.quorumAuthLearnerRequireSasl ? peerLogin(config, jaas) : undefined;
+  if (config.quorumAuthEnableSasl && users === undefined)
     throw missingSection(jaas, accepting, "quorum.auth.enableSasl");
   if (config.quorumAuthLearnerRequireSasl && login === undefined)
     throw missingSection(jaas, dialling, "quorum.auth.learnerRequireSasl");
-  if (tls === undefined && passwords === undefined) return undefined;
+  if (tls === undefined && users === undefined) return undefined;
   const timeoutMs = config.tickTime * config.syncLimit;
-  return { tls, passwords, login, requiresSasl: config.quorumAuthServerRequireSasl, timeoutMs };
+  return { tls, users, login, requiresSasl: config.quorumAuthServerRequireSasl, timeoutMs };
 }
 
 export function portUse(config: MemberConfig, prefix: "ssl" | "sslQuorum"): PortUse {

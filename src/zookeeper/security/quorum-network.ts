@@ -4,21 +4,21 @@ import type { Connection, ConnectOptions, Listener, ListenOptions, Network } fro
 import type { ClientAuth } from "../../host/tls.ts";
 import { tlsError } from "../../host/tls/errors.ts";
 import { formatAddress } from "../../lib/network/address.ts";
-import type { Secret } from "../../lib/config/key.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { authenticationError, type DigestLogin } from "./digest-md5.ts";
+import { authenticationError } from "./digest-md5.ts";
 import { Handshakes } from "./handshakes.ts";
 import { checkIdentity, offersSasl, proveIdentity } from "./quorum-sasl.ts";
+import type { SaslLogin, SaslUsers } from "./sasl.ts";
 import type { CredentialSource } from "./stores.ts";
 
 export interface QuorumSecurity {
   readonly tls: QuorumTls | undefined;
   /** Whom this member accepts; undefined if SASL is disabled. */
-  readonly passwords: ReadonlyMap<string, Secret> | undefined;
+  readonly users: SaslUsers | undefined;
   /** False while SASL is being introduced: a peer that does not authenticate is accepted too. */
   readonly requiresSasl: boolean;
   /** Undefined if this member does not authenticate when it dials. */
-  readonly login: DigestLogin | undefined;
+  readonly login: SaslLogin | undefined;
   readonly timeoutMs: number;
 }
 
@@ -84,7 +84,7 @@ export class QuorumNetwork implements Network {
     if (login === undefined) return connection;
     return this.#exchange(connection, async (held) => {
       if (this.#greeting !== undefined) held.write(this.#greeting.own);
-      await proveIdentity(held, login, this.#host.random);
+      await proveIdentity(this.#host, held, login, options.host);
     });
   }
 
@@ -103,8 +103,8 @@ export class QuorumNetwork implements Network {
   }
 
   async #acceptSasl(connection: Connection): Promise<Connection> {
-    const { passwords, requiresSasl } = this.#security;
-    if (passwords === undefined) return connection;
+    const { users, requiresSasl } = this.#security;
+    if (users === undefined) return connection;
     return this.#exchange(connection, async (held) => {
       let length = 0;
       while (this.#greeting?.endsWithin(await held.peek(length)) === false) length += 1;
@@ -112,7 +112,7 @@ export class QuorumNetwork implements Network {
       try {
         if (!(await offersSasl(held)))
           throw authenticationError("the peer does not use SASL: set quorum.auth.learnerRequireSasl=true on it");
-        await checkIdentity(held, passwords, this.#host.random);
+        await checkIdentity(this.#host, held, users);
       } catch (error) {
         if (requiresSasl) throw error;
       }

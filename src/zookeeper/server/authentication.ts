@@ -1,14 +1,22 @@
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { Host } from "../../host/host.ts";
-import { errorCode, toError } from "../../lib/error.ts";
+import { isKerberosUnavailable } from "../../host/kerberos/errors.ts";
+import { toError } from "../../lib/error.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import { ZXID_ZERO } from "../protocol/ids.ts";
-import { AUTH_BYTES_MAX, IDS_MAX } from "../protocol/limits.ts";
+import { AUTH_BYTES_MAX, BYTES_BEFORE_LOGIN_MAX, IDS_MAX } from "../protocol/limits.ts";
 import { authPacket, saslToken, type Id } from "../protocol/records.ts";
-import { CLIENT_SERVICE, DigestServer } from "../security/digest-md5.ts";
+import { CLIENT_SERVICE } from "../security/digest-md5.ts";
 import type { MemberSecurity } from "../security/member-security.ts";
+import {
+  isLoginFailure,
+  serverExchange,
+  tokenBytesMax,
+  type ServerExchange,
+  type ServerReply,
+} from "../security/sasl.ts";
 import { BUILT_IN_PROVIDERS, digestOf, type AclPolicy, type AuthProvider } from "../tree/acl.ts";
-import type { ClientConnection } from "./connection.ts";
+import { Hold, type ClientConnection } from "./connection.ts";
 import type { IdentityLimit } from "./identity-limit.ts";
 import { beginReply, finishReply, plainReply } from "./replies.ts";
 import type { ServerConfig } from "./server-config.ts";
@@ -21,19 +29,28 @@ export class Authenticator {
   readonly #host: Host;
   readonly #config: ServerConfig;
   readonly #limit: IdentityLimit;
-  readonly #passwords: MemberSecurity["passwords"];
-  readonly #exchanges = new WeakMap<ClientConnection, DigestServer>();
+  readonly #users: MemberSecurity["users"];
+  readonly #exchanges = new WeakMap<ClientConnection, ServerExchange>();
   readonly #failed = new WeakSet<ClientConnection>();
 
-  constructor(host: Host, config: ServerConfig, { passwords, clientTls }: MemberSecurity, limit: IdentityLimit) {
+  constructor(host: Host, config: ServerConfig, { users, clientTls }: MemberSecurity, limit: IdentityLimit) {
     this.#host = host;
     this.#config = config;
     this.#limit = limit;
-    this.#passwords = passwords;
+    this.#users = users;
     const providers = new Map(BUILT_IN_PROVIDERS);
-    if (passwords !== undefined || config.authSchemes.has("sasl")) providers.set("sasl", saslProvider(config));
+    if (users !== undefined || config.authSchemes.has("sasl")) providers.set("sasl", saslProvider(config));
     if (clientTls !== undefined || config.authSchemes.has("x509")) providers.set("x509", x509Provider(config));
     this.policy = { skipAcl: config.skipACL, providers };
+  }
+
+  /** What a client may send until it has logged in. */
+  get loginBytesMax(): number {
+    return this.#config.sessionRequireClientSASLAuth ? BYTES_BEFORE_LOGIN_MAX + this.#ticketBytesMax : Infinity;
+  }
+
+  get #ticketBytesMax(): number {
+    return this.#users?.kind === "kerberos" ? tokenBytesMax(this.#users) : 0;
   }
 
   /** For the subject of a certificate that the TLS handshake has verified. */
@@ -69,34 +86,52 @@ export class Authenticator {
 
   /** Handles a SASL token. The response has no token if SASL is not configured, which a client takes as a refusal. */
   sasl(connection: ClientConnection, xid: number, body: Buffer): void {
-    if (body.length > AUTH_BYTES_MAX) return connection.refuse(`a SASL packet exceeds ${AUTH_BYTES_MAX} bytes`);
+    const bytesMax = AUTH_BYTES_MAX + this.#ticketBytesMax;
+    if (body.length > bytesMax) return connection.refuse(`a SASL packet exceeds ${bytesMax} bytes`);
     const request = saslToken.decode(body);
     if (request === undefined) return connection.refuse("malformed SASL token");
-    const respond = (token: Buffer | null, code: ErrorCode): void => {
-      const writer = beginReply(xid, ZXID_ZERO);
-      saslToken.write(writer, { token });
-      connection.send(finishReply(writer, code));
-    };
-    if (this.#passwords === undefined) return respond(null, ErrorCode.ok);
-    const exchange =
-      this.#exchanges.get(connection) ?? new DigestServer(CLIENT_SERVICE, this.#passwords, this.#host.random);
+    if (this.#users === undefined) return sendToken(connection, xid, null, ErrorCode.ok);
+    const exchange = this.#exchanges.get(connection) ?? serverExchange(this.#host, CLIENT_SERVICE, this.#users);
     this.#exchanges.set(connection, exchange);
-    const { superUser, allowSaslFailedClients, sessionRequireClientSASLAuth: isRequired } = this.#config;
     try {
-      const token = exchange.evaluate(request.token ?? Buffer.alloc(0));
-      if (exchange.user !== undefined) {
-        connection.addId({ scheme: "sasl", id: exchange.user });
-        if (exchange.user === superUser) connection.addId(SUPER);
-        connection.loggedIn();
-      }
-      respond(token, ErrorCode.ok);
+      const reply = exchange(request.token ?? Buffer.alloc(0));
+      if (reply instanceof Promise) this.#answerLater(connection, xid, reply);
+      else this.#answer(connection, xid, reply);
     } catch (error) {
-      if (errorCode(error) !== "ERR_AUTHENTICATION") throw error;
-      this.#logFailure(connection, toError(error).message);
-      if (allowSaslFailedClients && !isRequired) return respond(null, ErrorCode.ok);
-      respond(null, isRequired ? ErrorCode.sessionClosedRequireSaslAuth : ErrorCode.authFailed);
-      connection.end();
+      this.#refuseLogin(connection, xid, error);
     }
+  }
+
+  /** Requests behind the token wait, because they must run as its user. */
+  #answerLater(connection: ClientConnection, xid: number, pending: Promise<ServerReply>): void {
+    connection.hold(Hold.login);
+    pending
+      .then(
+        (reply) => connection.open && this.#answer(connection, xid, reply),
+        (error: unknown) => this.#refuseLogin(connection, xid, error),
+      )
+      .then(() => connection.open && connection.release(Hold.login))
+      .catch((error: unknown) => this.#host.fail(toError(error)));
+  }
+
+  #answer(connection: ClientConnection, xid: number, { token, user }: ServerReply): void {
+    if (user !== undefined) {
+      connection.addId({ scheme: "sasl", id: user });
+      if (user === this.#config.superUser) connection.addId(SUPER);
+      connection.loggedIn();
+    }
+    sendToken(connection, xid, token, ErrorCode.ok);
+  }
+
+  #refuseLogin(connection: ClientConnection, xid: number, error: unknown): void {
+    if (!isLoginFailure(error)) throw error;
+    this.#logFailure(connection, error.message);
+    // A client reconnects after a lost connection, but not after a refusal.
+    if (isKerberosUnavailable(error)) return connection.destroy();
+    const { allowSaslFailedClients, sessionRequireClientSASLAuth: isRequired } = this.#config;
+    if (allowSaslFailedClients && !isRequired) return sendToken(connection, xid, null, ErrorCode.ok);
+    sendToken(connection, xid, null, isRequired ? ErrorCode.sessionClosedRequireSaslAuth : ErrorCode.authFailed);
+    connection.end();
   }
 
   /** Whether the connection may make requests. If not, this has refused the request and closed it. */
@@ -113,6 +148,12 @@ export class Authenticator {
     this.#failed.add(connection);
     this.#host.log.warn("A client failed to authenticate", { from: connection.remoteHost, reason });
   }
+}
+
+function sendToken(connection: ClientConnection, xid: number, token: Buffer | null, code: ErrorCode): void {
+  const writer = beginReply(xid, ZXID_ZERO);
+  saslToken.write(writer, { token });
+  connection.send(finishReply(writer, code));
 }
 
 function endWith(connection: ClientConnection, xid: number, code: ErrorCode): void {

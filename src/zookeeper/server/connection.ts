@@ -7,7 +7,7 @@ import type { Account } from "../../host/scheduler/account.ts";
 import { must } from "../../lib/assert.ts";
 import { decodeConnectRequest, FRAME_HEADER_BYTES, type ConnectRequest } from "../protocol/connect.ts";
 import { NO_SESSION, ZXID_ZERO, type SessionId, type Zxid } from "../protocol/ids.ts";
-import { BYTES_BEFORE_LOGIN_MAX, CONNECT_BYTES_MAX } from "../protocol/limits.ts";
+import { CONNECT_BYTES_MAX } from "../protocol/limits.ts";
 import { requestHeader, type Id } from "../protocol/records.ts";
 import type { WatcherId } from "../tree/watches.ts";
 import type { Expiring } from "./expiry-queue.ts";
@@ -38,10 +38,9 @@ export interface ConnectionListener {
 }
 
 /** Reasons for pausing a connection's input, as bit flags. */
-export const Hold = { handshake: 1, throttled: 2, output: 4, batching: 8, turn: 16, restoring: 32 } as const;
+export const Hold = { handshake: 1, throttled: 2, output: 4, batching: 8, turn: 16, restoring: 32, login: 64 } as const;
 export type Hold = (typeof Hold)[keyof typeof Hold];
 
-const LOGIN_LIMIT = `a client may send ${BYTES_BEFORE_LOGIN_MAX} bytes before the SASL login, which is required`;
 const WORD_BYTES = 4;
 /** The size of stmk's argument: the trace mask as a long. */
 const ARGUMENT_BYTES = 8;
@@ -83,6 +82,7 @@ export class ClientConnection implements Expiring, Recipient {
   readonly #socket: Connection;
   readonly #listener: ConnectionListener;
   readonly #frameBytesMax: number;
+  readonly #loginBytesMax: number;
   /** On the monotonic clock. The check for idle connections may come a whole timeout later. */
   readonly #connectByMs: number;
   readonly #output: OutputBudget;
@@ -116,7 +116,8 @@ export class ClientConnection implements Expiring, Recipient {
       readonly timeoutMs: number;
       readonly budget: RequestBudget;
       readonly output: OutputBudget;
-      readonly needsLogin?: boolean;
+      /** What the client may send until it has logged in. Unlimited by default. */
+      readonly loginBytesMax?: number;
     },
   ) {
     this.#host = host;
@@ -125,7 +126,8 @@ export class ClientConnection implements Expiring, Recipient {
     this.#frameBytesMax = options.frameBytesMax;
     this.#output = options.output;
     this.#account = host.scheduler.account(() => this.release(Hold.turn));
-    this.#bytesLeft = options.needsLogin === true ? BYTES_BEFORE_LOGIN_MAX : Infinity;
+    this.#loginBytesMax = options.loginBytesMax ?? Infinity;
+    this.#bytesLeft = this.#loginBytesMax;
     this.#reader = new RequestReader(host, {
       budget: options.budget,
       frameBytesMax: CONNECT_BYTES_MAX,
@@ -307,7 +309,7 @@ export class ClientConnection implements Expiring, Recipient {
     const receivedBefore = this.stats.packetsReceived;
     const frames = this.#phase === "word" || this.#phase === "argument" ? this.#readFirstBytes(chunk) : chunk;
     if (frames === undefined) return;
-    if ((this.#bytesLeft -= frames.length) < 0) return this.refuse(LOGIN_LIMIT);
+    if ((this.#bytesLeft -= frames.length) < 0) return this.refuse(this.#describeLoginLimit());
     this.#reader.push(frames);
     const wouldStartRequests = this.#phase === "session" && this.reading;
     if (wouldStartRequests && !this.#account.enter("zookeeper")) this.#yieldTurn();
@@ -378,7 +380,11 @@ export class ClientConnection implements Expiring, Recipient {
 
   #describeLimit(): string {
     if (this.#phase === "connect") return `a connect request has at most ${CONNECT_BYTES_MAX} bytes`;
-    return this.#bytesLeft === Infinity ? `jute.maxbuffer is ${this.#frameBytesMax}` : LOGIN_LIMIT;
+    return this.#bytesLeft === Infinity ? `jute.maxbuffer is ${this.#frameBytesMax}` : this.#describeLoginLimit();
+  }
+
+  #describeLoginLimit(): string {
+    return `a client may send ${this.#loginBytesMax} bytes before the SASL login, which is required`;
   }
 
   #connect(frame: Buffer): void {

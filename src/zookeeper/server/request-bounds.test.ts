@@ -93,7 +93,7 @@ async function connect(): Promise<Wire> {
 
 async function logIn(user: string, ids = IDS_MAX): Promise<Wire> {
   const wire = await connect();
-  const handshake = new Handshake({ user, password: new Secret("secret") }, clients.host.random);
+  const handshake = new Handshake(clients.host, { user, password: new Secret("secret") }, "member");
   for (let step = handshake.receive(must(wire.frames.at(-1), "frame")); step.kind === "send";) {
     const count = wire.frames.length;
     wire.frame(step.frame);

@@ -277,7 +277,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       timeoutMs: nioSessionlessCnxnTimeout,
       budget: this.#budget,
       output: this.#output,
-      needsLogin: this.config.sessionRequireClientSASLAuth,
+      loginBytesMax: this.#authenticator.loginBytesMax,
     });
     connection.isOnSecurePort = isOnSecurePort;
     if (subject !== undefined) this.#authenticator.certified(connection, subject);

@@ -127,6 +127,10 @@ export class ClusterBroker implements BrokerAt {
     return this.#process?.running === true;
   }
 
+  get pid(): number | undefined {
+    return this.#process?.child.pid;
+  }
+
   /** The output of the current process. */
   get output(): string {
     return this.#process?.output ?? "";

@@ -1,7 +1,7 @@
 """A producer that reports the outcome of every record.
 
 Usage: producer-history.py <host:port,...> <topic> <partitions> <pause in ms> <requests in flight>
-<idempotent|plain>
+<idempotent|plain> [property=value]...
 
 Writes 0, 1, 2, ... to every partition until SIGTERM, then flushes. Prints `ack <partition> <n> <offset>` or
 `failed <partition> <n> <error>` for each delivery report, and `fatal <error>` if it cannot continue.
@@ -17,7 +17,7 @@ import time
 
 from confluent_kafka import KafkaException, Producer
 
-BOOTSTRAP, TOPIC, PARTITIONS, PAUSE_MS, IN_FLIGHT, KIND = sys.argv[1:]
+BOOTSTRAP, TOPIC, PARTITIONS, PAUSE_MS, IN_FLIGHT, KIND, *PROPERTIES = sys.argv[1:]
 PARTITION_MAX = 600 if KIND == "idempotent" and IN_FLIGHT != "1" else 1
 STOPPING = []
 under_way = [0] * int(PARTITIONS)
@@ -44,6 +44,7 @@ producer = Producer({
     "message.timeout.ms": 120000,
     "request.timeout.ms": 3000,
     "reconnect.backoff.max.ms": 500,
+    **dict(one.split("=", 1) for one in PROPERTIES),
 })
 following = [0] * int(PARTITIONS)
 try:

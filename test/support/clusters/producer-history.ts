@@ -19,6 +19,8 @@ export interface ProducerOptions {
    * time.
    */
   readonly idempotent?: boolean;
+  /** Further properties of librdkafka. */
+  readonly properties?: Readonly<Record<string, string>>;
 }
 
 export const hasConfluentKafka = existsSync("/usr/lib/python3/dist-packages/confluent_kafka");
@@ -43,7 +45,15 @@ export class ProducerHistory {
   #errors = "";
   #rest = "";
 
-  constructor({ bootstrap, topic, partitions, pauseMs, requestsInFlight, idempotent = true }: ProducerOptions) {
+  constructor({
+    bootstrap,
+    topic,
+    partitions,
+    pauseMs,
+    requestsInFlight,
+    idempotent = true,
+    properties = {},
+  }: ProducerOptions) {
     this.acknowledged = Array.from({ length: partitions }, () => []);
     this.offsets = Array.from({ length: partitions }, () => new Map());
     const script = join(import.meta.dirname, "producer-history.py");
@@ -57,6 +67,7 @@ export class ProducerHistory {
         String(pauseMs),
         String(requestsInFlight),
         idempotent ? "idempotent" : "plain",
+        ...Object.entries(properties).map((pair) => pair.join("=")),
       ],
       { env: childEnvironment(), stdio: ["ignore", "pipe", "pipe"] },
     );

@@ -2,6 +2,7 @@ import { expect } from "vitest";
 import type { Decoded } from "../../../src/codec/schema.ts";
 import { realHost } from "../../../src/host/real/host.ts";
 import { BrokerConnection } from "../../../src/kafka/client/connection/broker-connection.ts";
+import type { ClientSecurity } from "../../../src/kafka/client/connection/security.ts";
 import { createTopics } from "../../../src/kafka/protocol/messages/create-topics.ts";
 import { metadata } from "../../../src/kafka/protocol/messages/metadata.ts";
 import { eventually } from "../harness/processes.ts";
@@ -31,6 +32,7 @@ const host = realHost({ logLevel: "silent" });
 /** Observes a cluster through the Kafka protocol only, regardless of how it was started. */
 export class BrokersView<B extends BrokerAt = BrokerAt> {
   readonly brokers: readonly B[];
+  security: ClientSecurity | undefined;
 
   constructor(brokers: readonly B[]) {
     this.brokers = brokers;
@@ -58,6 +60,7 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
       clientId: "test",
       connectTimeoutMs: 1000,
       requestTimeoutMs: 5000,
+      security: this.security,
     });
   }
 

@@ -38,6 +38,12 @@ export const sharedLookup = sharingLookup((name, options, callback) => {
   Atomics.add(inProgress, 0, 1);
 });
 
+/** For other work that can't be canceled and must not delay the exit, such as a request to a KDC. */
+export function countAsLookup<T>(work: Promise<T>): Promise<T> {
+  Atomics.add(inProgress, 0, 1);
+  return work.finally(() => Atomics.sub(inProgress, 0, 1));
+}
+
 /** Whether a shared look-up is in progress in any thread, or one of another kind, such as for HTTP, in this thread. */
 export function isLookingUp(): boolean {
   return Atomics.load(inProgress, 0) > 0 || process.getActiveResourcesInfo().includes("GetAddrInfoReqWrap");

@@ -1,22 +1,22 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Host } from "../../../host/host.ts";
-import { must } from "../../../lib/assert.ts";
-import { Secret } from "../../../lib/config/key.ts";
+import { assertNever, must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { JAAS_FILE_PROPERTY, type JaasFile } from "../../../lib/java/jaas-file.ts";
-import { parseLoginModule } from "../../../lib/java/jaas.ts";
+import type { JaasFile } from "../../../lib/java/jaas-file.ts";
 import { clientSasl } from "../../client/connection/sasl-login.ts";
 import type { ClientSasl } from "../../client/connection/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { saslInputs } from "../../config/listener-changes.ts";
+import { listenerJaas } from "../../config/listener-jaas.ts";
 import { listenerConfig } from "../../config/listener-keys.ts";
 import type { ListenerSasl, ServedMechanism } from "../../network/sasl-session.ts";
 import type { Endpoint } from "../../protocol/endpoint.ts";
 import { usesSasl } from "../../protocol/security-protocol.ts";
+import { gssapiServers } from "../../security/sasl/gssapi.ts";
 import { handlerClasses, providerTimeoutMs } from "../../security/sasl/login-keys.ts";
-import { checkJaas, optionsOf, serverSection, wholeOption, type Jaas } from "../../security/sasl/login-modules.ts";
+import { optionsOf, wholeOption, type Jaas } from "../../security/sasl/login-modules.ts";
 import { createLogin } from "../../security/sasl/login.ts";
-import { isMechanism, isScram, type Mechanism, type ServerExchange } from "../../security/sasl/mechanism.ts";
+import { isMechanism, type Mechanism, type ServerExchange } from "../../security/sasl/mechanism.ts";
 import { oauthBearerServer, scopesOf, type TokenValidator } from "../../security/sasl/oauthbearer.ts";
 import { plainServer } from "../../security/sasl/plain.ts";
 import { decodeCredential } from "../../security/sasl/scram-credential.ts";
@@ -46,7 +46,7 @@ export class BrokerSasl {
 
   /**
    * Loads a listener's mechanisms if it is new or its configs have changed. They apply to later logins.
-   * Rejects with ERR_CONFIG, ERR_JAAS or ERR_IDENTITY_PROVIDER.
+   * Rejects with ERR_CONFIG, ERR_JAAS, ERR_KERBEROS or ERR_IDENTITY_PROVIDER.
    */
   async load(config: BrokerConfig, endpoint: Endpoint): Promise<void> {
     const current = await this.#loadChanged(config, endpoint);
@@ -149,19 +149,28 @@ class ListenerLogins {
   async #exchanges(listenerName: string, mechanism: Mechanism, config: BrokerConfig): Promise<() => ServerExchange> {
     const { host, users } = this.#options;
     const jaas = this.#jaas(listenerName, mechanism);
-    if (isScram(mechanism))
-      return () =>
-        scramServer(
-          mechanism,
-          (user) => decodeCredential(users.get(sanitizeName(user))?.get(mechanism) ?? ""),
-          host.random,
-        );
-    if (mechanism === "PLAIN") {
-      const options = optionsOf(jaas, mechanism);
-      return () => plainServer((user) => options.get(`user_${user}`));
+    switch (mechanism) {
+      case "SCRAM-SHA-256":
+      case "SCRAM-SHA-512":
+        return () =>
+          scramServer(
+            mechanism,
+            (user) => decodeCredential(users.get(sanitizeName(user))?.get(mechanism) ?? ""),
+            host.random,
+          );
+      case "PLAIN": {
+        const options = optionsOf(jaas, mechanism);
+        return () => plainServer((user) => options.get(`user_${user}`));
+      }
+      case "OAUTHBEARER": {
+        const validate = await this.#validator(listenerName, jaas, config);
+        return () => oauthBearerServer(validate);
+      }
+      case "GSSAPI":
+        return gssapiServers(host.kerberos, jaas, config.saslKerberosPrincipalToLocalRules);
+      default:
+        return assertNever(mechanism);
     }
-    const validate = await this.#validator(listenerName, jaas, config);
-    return () => oauthBearerServer(validate);
   }
 
   /** Any config for signed tokens rules out unsecured ones, which Kafka would accept until a handler class is set. */
@@ -207,19 +216,7 @@ class ListenerLogins {
     });
   }
 
-  /** The mechanism's own setting, or else the file's section. */
   #jaas(listenerName: string, mechanism: Mechanism): Jaas {
-    const [config, jaasFile] = [this.config, this.#jaasFile];
-    const [listener, prefix] = [listenerName.toLowerCase(), mechanism.toLowerCase()];
-    const key = `listener.name.${listener}.${prefix}.sasl.jaas.config`;
-    const setting = config.listenerOverrides.findLast(
-      (one) => one.listenerName === listenerName && one.mechanism === prefix && one.key === "sasl.jaas.config",
-    )?.value;
-    if (setting instanceof Secret)
-      return checkJaas({ origin: key, modules: [parseLoginModule(setting.reveal(), key)] });
-    const section = serverSection(jaasFile, listenerName);
-    if (section !== undefined) return checkJaas(section);
-    const file = jaasFile?.path ?? `the file that -D${JAAS_FILE_PROPERTY} names in KAFKA_OPTS`;
-    return { origin: `set ${key}, or KafkaServer in ${file}`, modules: [] };
+    return listenerJaas(this.config, this.#jaasFile, listenerName, mechanism);
   }
 }

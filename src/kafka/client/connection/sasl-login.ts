@@ -36,7 +36,7 @@ export function clientSasl(mechanism: string, login: ClientLogin): ClientSasl {
             );
           lifetimeMs = Number(response.sessionLifetimeMs);
           return response.authBytes;
-        });
+        }, host);
       } catch (error) {
         if (errorCode(error) !== "SASL_AUTHENTICATION_FAILED") throw error;
         const message = `the ${mechanism} login at ${broker} failed: ${toError(error).message}`;

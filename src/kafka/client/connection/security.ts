@@ -30,7 +30,12 @@ export function protocolOf({ tls, sasl }: ClientSecurity = {}): SecurityProtocol
   return tls === undefined ? "SASL_PLAINTEXT" : "SASL_SSL";
 }
 
-const SASL_REFUSALS = ["ERR_AUTHENTICATION", "SASL_AUTHENTICATION_FAILED", "UNSUPPORTED_SASL_MECHANISM"];
+const SASL_REFUSALS = [
+  "ERR_AUTHENTICATION",
+  "ERR_KERBEROS",
+  "SASL_AUTHENTICATION_FAILED",
+  "UNSUPPORTED_SASL_MECHANISM",
+];
 
 /** Whether TLS or authentication failed in a way that another attempt would too. */
 export function isSecurityError(error: unknown): boolean {

@@ -1,10 +1,9 @@
-import { boolean, className, double, int, list, long, password, string } from "../../../lib/config/key.ts";
+import { boolean, className, int, list, long, password, string } from "../../../lib/config/key.ts";
 import {
   builtInClass,
   handlerClasses,
   loginKeys,
   NO_DELEGATION_TOKENS,
-  NO_KERBEROS,
   providerUrl,
 } from "../../security/sasl/login-keys.ts";
 
@@ -94,35 +93,9 @@ export const saslKeys = {
     noEffect: "without sasl.oauthbearer.expected.issuer, any issuer is accepted",
   }),
 
-  "sasl.kerberos.service.name": string(null, {
-    update: "per-broker",
-    doc: "Kerberos service name of the brokers",
-    noEffect: NO_KERBEROS,
-  }),
-  "sasl.kerberos.kinit.cmd": string("/usr/bin/kinit", {
-    update: "per-broker",
-    doc: "Path of the kinit command",
-    noEffect: NO_KERBEROS,
-  }),
-  "sasl.kerberos.ticket.renew.window.factor": double(0.8, {
-    update: "per-broker",
-    doc: "Fraction of a Kerberos ticket's lifetime after which it is renewed",
-    noEffect: NO_KERBEROS,
-  }),
-  "sasl.kerberos.ticket.renew.jitter": double(0.05, {
-    update: "per-broker",
-    doc: "Random jitter applied to the ticket renewal time",
-    noEffect: NO_KERBEROS,
-  }),
-  "sasl.kerberos.min.time.before.relogin": long(60_000, {
-    update: "per-broker",
-    doc: "Minimum time between two ticket renewals",
-    noEffect: NO_KERBEROS,
-  }),
   "sasl.kerberos.principal.to.local.rules": list(["DEFAULT"], {
     update: "per-broker",
     doc: "Rules that map a Kerberos principal to a user name",
-    noEffect: NO_KERBEROS,
   }),
 
   "delegation.token.master.key": password({

@@ -6,7 +6,7 @@ import { loadJaasFile } from "../../../lib/java/jaas-file.ts";
 import { parseLoginModule } from "../../../lib/java/jaas.ts";
 import type { Environment } from "../../../lib/java/java-options.ts";
 import { loginKeys } from "./login-keys.ts";
-import { checkJaas, mechanismProblem, MODULE_CLASSES, type Jaas } from "./login-modules.ts";
+import { checkJaas, loginModuleOf, mechanismProblem, MODULE_CLASSES, type Jaas } from "./login-modules.ts";
 import { createLogin } from "./login.ts";
 import { isMechanism, type ClientLogin, type Mechanism } from "./mechanism.ts";
 
@@ -19,7 +19,11 @@ const OPTION_KEYS: ReadonlyMap<string, string> = new Map([
   ["sasl.oauthbearer.client.id", "clientId"],
   ["sasl.oauthbearer.client.secret", "clientSecret"],
   ["sasl.oauthbearer.scope", "scope"],
+  ["sasl.kerberos.principal", "principal"],
+  ["sasl.kerberos.keytab", "keyTab"],
 ]);
+
+const LIBRDKAFKA_ORIGIN = "sasl.kerberos.keytab and sasl.kerberos.principal";
 
 /** The properties that `clientLoginOf` reads. As in Java, other SASL properties are ignored. */
 export const clientLoginKeys: readonly string[] = [
@@ -36,7 +40,8 @@ export async function clientLoginOf(
   host: ClientHost,
   properties: ReadonlyMap<string, string>,
 ): Promise<{ readonly mechanism: Mechanism; readonly login: ClientLogin }> {
-  const mechanism = (properties.get("sasl.mechanism") ?? properties.get("sasl.mechanisms"))?.trim() ?? "GSSAPI";
+  const named = (properties.get("sasl.mechanism") ?? properties.get("sasl.mechanisms"))?.trim();
+  const mechanism = named ?? "GSSAPI";
   if (!isMechanism(mechanism))
     throw new OperationalError("ERR_CONFIG", `sasl.mechanism: ${mechanismProblem(mechanism)}`);
   const origin = "the client's configuration";
@@ -45,7 +50,20 @@ export async function clientLoginOf(
   const reading = new ConfigReading(loginKeys, given, { origin, accepts: () => true });
   reading.throwIfInvalid();
   const jaas = checkJaas(await jaasOf(host, properties, mechanism));
+  const isKerberosMeant = named !== undefined || own.some(([key]) => key.startsWith("sasl.kerberos."));
+  if (mechanism === "GSSAPI") checkKerberosIntent(jaas, isKerberosMeant);
   return { mechanism, login: createLogin(host, mechanism, jaas, reading.values) };
+}
+
+/** GSSAPI is the default, so it is also what a client with a password gets if it forgets sasl.mechanism. */
+function checkKerberosIntent(jaas: Jaas, isMeant: boolean): void {
+  const module = loginModuleOf(jaas, "GSSAPI");
+  if (module !== undefined && (isMeant || jaas.origin !== LIBRDKAFKA_ORIGIN)) return;
+  throw new OperationalError(
+    "ERR_CONFIG",
+    `sasl.mechanism: Kerberos (GSSAPI) is the default, and needs ${MODULE_CLASSES.GSSAPI} in sasl.jaas.config; ` +
+      "for a password or a token, name its mechanism",
+  );
 }
 
 async function jaasOf(host: ClientHost, properties: ReadonlyMap<string, string>, mechanism: Mechanism): Promise<Jaas> {
@@ -55,7 +73,8 @@ async function jaasOf(host: ClientHost, properties: ReadonlyMap<string, string>,
   const options = new Map<string, string>();
   for (const [key, option] of OPTION_KEYS) {
     const value = properties.get(key);
-    if (value !== undefined) options.set(option, value);
+    const applies = mechanism === "GSSAPI" || !key.startsWith("sasl.kerberos.");
+    if (value !== undefined && applies) options.set(option, value);
   }
   if (mechanism !== "OAUTHBEARER" && options.has("username") !== options.has("password")) {
     const [given, missing] = options.has("username") ? ["username", "password"] : ["password", "username"];
@@ -63,8 +82,13 @@ async function jaasOf(host: ClientHost, properties: ReadonlyMap<string, string>,
   }
   if (options.size === 0) {
     const file = await loadJaasFile(host.environment ?? {}, (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX));
-    const modules = file?.sections.get("KafkaClient");
-    if (modules !== undefined) return { origin: `KafkaClient in ${file?.path}`, modules };
+    const section = file?.sections.get("KafkaClient");
+    if (section !== undefined) return { origin: `KafkaClient in ${file?.path}`, modules: section };
   }
-  return { origin, modules: [{ className: MODULE_CLASSES[mechanism], options }] };
+  const modules = [{ className: MODULE_CLASSES[mechanism], options }];
+  if (mechanism !== "GSSAPI") return { origin, modules };
+  // Without a keytab, librdkafka uses the ticket cache, whoever its principal is.
+  if (options.has("keyTab")) options.set("useKeyTab", "true");
+  else options.set("useTicketCache", "true").delete("principal");
+  return { origin: LIBRDKAFKA_ORIGIN, modules };
 }

@@ -26,7 +26,6 @@ export const handlerClasses = {
 };
 
 export const NO_JAVA = "Java classes can't be loaded";
-export const NO_KERBEROS = "Kerberos (GSSAPI) is not supported";
 export const NO_DELEGATION_TOKENS = "delegation tokens are not supported";
 
 export function builtInClass(classes: readonly string[]): { allowed: string; test(name: string): boolean } {
@@ -108,6 +107,27 @@ export const loginKeys = {
     importance: "low",
     min: 0,
     doc: "How long a token request is retried",
+  }),
+  "sasl.kerberos.service.name": string(null, {
+    update: "per-broker",
+    doc: "Kerberos service name of the brokers",
+  }),
+  "sasl.kerberos.kinit.cmd": string("/usr/bin/kinit", {
+    update: "per-broker",
+    doc: "Path of the kinit command",
+    noEffect: "the Kerberos library renews tickets",
+  }),
+  "sasl.kerberos.ticket.renew.window.factor": double(0.8, {
+    update: "per-broker",
+    doc: "Fraction of a Kerberos ticket's lifetime after which it is renewed",
+  }),
+  "sasl.kerberos.ticket.renew.jitter": double(0.05, {
+    update: "per-broker",
+    doc: "Random jitter applied to the ticket renewal time",
+  }),
+  "sasl.kerberos.min.time.before.relogin": long(60_000, {
+    update: "per-broker",
+    doc: "Time in ms between ticket renewals after a failure",
   }),
 };
 

@@ -1,8 +1,9 @@
+import { KERBEROS_MODULE } from "../../../host/kerberos/login-module.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { JaasFile } from "../../../lib/java/jaas-file.ts";
 import type { LoginModule } from "../../../lib/java/jaas.ts";
-import { NO_DELEGATION_TOKENS, NO_JAVA, NO_KERBEROS } from "./login-keys.ts";
-import { isMechanism, mechanisms, type Mechanism } from "./mechanism.ts";
+import { NO_DELEGATION_TOKENS, NO_JAVA } from "./login-keys.ts";
+import { isMechanism, mechanisms, usesPassword, type Mechanism } from "./mechanism.ts";
 
 const SCRAM_MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule";
 
@@ -11,6 +12,7 @@ export const MODULE_CLASSES: Readonly<Record<Mechanism, string>> = {
   "SCRAM-SHA-256": SCRAM_MODULE,
   "SCRAM-SHA-512": SCRAM_MODULE,
   OAUTHBEARER: "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule",
+  GSSAPI: KERBEROS_MODULE,
 };
 
 /** The login modules that apply to one mechanism. */
@@ -46,7 +48,7 @@ export function serverSection(file: JaasFile | undefined, listenerName: string):
 /** The module that a login takes its credentials from. In Java either password module serves either mechanism. */
 export function loginModuleOf({ modules }: Jaas, mechanism: Mechanism): LoginModule | undefined {
   const isOwn = ({ className }: LoginModule): boolean => className === MODULE_CLASSES[mechanism];
-  if (mechanism === "OAUTHBEARER") return modules.find(isOwn);
+  if (!usesPassword(mechanism)) return modules.find(isOwn);
   const named = modules.filter(({ options }) => options.has("username"));
   return named.find(isOwn) ?? named[0];
 }
@@ -54,13 +56,12 @@ export function loginModuleOf({ modules }: Jaas, mechanism: Mechanism): LoginMod
 /** Why the name is not that of a mechanism here, or undefined if it is. */
 export function mechanismProblem(name: string): string | undefined {
   if (isMechanism(name)) return undefined;
-  return `${name === "GSSAPI" ? `${NO_KERBEROS}; ` : ""}expected one of ${mechanisms.join(", ")}`;
+  return `expected one of ${mechanisms.join(", ")}`;
 }
 
 /** Throws ERR_CONFIG for a module or an option that is not supported. */
 export function checkJaas(jaas: Jaas): Jaas {
   for (const { className, options } of jaas.modules) {
-    if (className.endsWith(".Krb5LoginModule")) throw jaasError(jaas, `${className}: ${NO_KERBEROS}`);
     if (!Object.values(MODULE_CLASSES).includes(className)) {
       const known = [...new Set(Object.values(MODULE_CLASSES))].join(", ");
       throw jaasError(jaas, `${className}: ${NO_JAVA}; expected one of ${known}`);
@@ -75,7 +76,8 @@ export function checkJaas(jaas: Jaas): Jaas {
 /** The options of the mechanism's modules; the first module to set one wins. Throws ERR_CONFIG if it has no module. */
 export function optionsOf(jaas: Jaas, mechanism: Mechanism): ReadonlyMap<string, string> {
   const own = jaas.modules.filter(({ className }) => className === MODULE_CLASSES[mechanism]);
-  if (own.length === 0) throw jaasError(jaas, `${mechanism} needs the login module ${MODULE_CLASSES[mechanism]}`);
+  const name = mechanism === "GSSAPI" ? "GSSAPI (Kerberos), the default of sasl.enabled.mechanisms," : mechanism;
+  if (own.length === 0) throw jaasError(jaas, `${name} needs the login module ${MODULE_CLASSES[mechanism]}`);
   return new Map(own.toReversed().flatMap(({ options }) => [...options]));
 }
 

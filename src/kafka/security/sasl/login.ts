@@ -1,6 +1,7 @@
 import type { Host } from "../../../host/host.ts";
 import { Secret } from "../../../lib/config/key.ts";
 import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
+import { gssapiLogin } from "./gssapi.ts";
 import { isFile } from "./identity-provider.ts";
 import { handlerClasses, providerTimeoutMs, type LoginValues } from "./login-keys.ts";
 import {
@@ -12,7 +13,7 @@ import {
   withSlip,
   type Jaas,
 } from "./login-modules.ts";
-import type { ClientLogin, Mechanism } from "./mechanism.ts";
+import type { ClientLogin, Mechanism, PasswordMechanism } from "./mechanism.ts";
 import { isExtension, oauthBearerLogin } from "./oauthbearer.ts";
 import { plainLogin } from "./plain.ts";
 import { providerTokens, type ProviderTokens } from "./provider-tokens.ts";
@@ -26,9 +27,9 @@ type Options = ReadonlyMap<string, string>;
 
 /** Builds the login of a client, or of a broker at other brokers. Throws ERR_CONFIG. */
 export function createLogin(host: Host, mechanism: Mechanism, jaas: Jaas, values: LoginValues): ClientLogin {
-  const login = mechanism === "OAUTHBEARER" ? tokenLogin(host, jaas, values) : passwordLogin(host, mechanism, jaas);
-  return (send) =>
-    login(send).catch((error: unknown) => {
+  const login = loginOf(host, mechanism, jaas, values);
+  return (send, brokerHost) =>
+    login(send, brokerHost).catch((error: unknown) => {
       const code = errorCode(error);
       throw code === "SASL_AUTHENTICATION_FAILED"
         ? new OperationalError(code, withSlip(jaas, toError(error).message))
@@ -36,7 +37,12 @@ export function createLogin(host: Host, mechanism: Mechanism, jaas: Jaas, values
     });
 }
 
-function passwordLogin(host: Host, mechanism: Exclude<Mechanism, "OAUTHBEARER">, jaas: Jaas): ClientLogin {
+function loginOf(host: Host, mechanism: Mechanism, jaas: Jaas, values: LoginValues): ClientLogin {
+  if (mechanism === "GSSAPI") return gssapiLogin(host.kerberos, jaas, values);
+  return mechanism === "OAUTHBEARER" ? tokenLogin(host, jaas, values) : passwordLogin(host, mechanism, jaas);
+}
+
+function passwordLogin(host: Host, mechanism: PasswordMechanism, jaas: Jaas): ClientLogin {
   const options = loginModuleOf(jaas, mechanism)?.options;
   const [user = "", password = ""] = [options?.get("username"), options?.get("password")];
   if (user === "" || password === "")

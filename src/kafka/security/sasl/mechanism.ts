@@ -4,8 +4,10 @@ import { OperationalError } from "../../../lib/error.ts";
 export const scramMechanisms = ["SCRAM-SHA-256", "SCRAM-SHA-512"] as const;
 export type ScramMechanism = (typeof scramMechanisms)[number];
 
-export const mechanisms = ["PLAIN", ...scramMechanisms, "OAUTHBEARER"] as const;
+export const mechanisms = ["PLAIN", ...scramMechanisms, "OAUTHBEARER", "GSSAPI"] as const;
 export type Mechanism = (typeof mechanisms)[number];
+
+export type PasswordMechanism = "PLAIN" | ScramMechanism;
 
 export function isMechanism(name: string): name is Mechanism {
   return mechanisms.some((known) => known === name);
@@ -13,6 +15,10 @@ export function isMechanism(name: string): name is Mechanism {
 
 export function isScram(name: string): name is ScramMechanism {
   return scramMechanisms.some((known) => known === name);
+}
+
+export function usesPassword(name: string): name is PasswordMechanism {
+  return name === "PLAIN" || isScram(name);
 }
 
 /** The server's answer to one message. No text in it quotes the message, any part of which may be a secret. */
@@ -32,13 +38,15 @@ export type ServerStep =
       readonly message?: string;
       /** Set only if the user exists: an unknown name may be a misplaced password. */
       readonly user?: string;
+      /** The connection then closes without a response, because clients do not retry after a refusal. */
+      readonly isTemporary?: boolean;
     };
 
 /** The server's side of one authentication. It gets no further message once it has succeeded or failed. */
 export type ServerExchange = (token: Buffer) => ServerStep | Promise<ServerStep>;
 
 /** The client's side of one authentication. `send` resolves with the server's answer, or rejects on an error. */
-export type ClientLogin = (send: (token: Buffer) => Promise<Buffer>) => Promise<void>;
+export type ClientLogin = (send: (token: Buffer) => Promise<Buffer>, brokerHost: string) => Promise<void>;
 
 export const NO_TOKEN = Buffer.alloc(0);
 

@@ -1,5 +1,5 @@
-import { OperationalError, toError } from "../../../lib/error.ts";
-import { javaPattern } from "../../../lib/java/java-pattern.ts";
+import { OperationalError } from "../../../lib/error.ts";
+import { replacementTemplate, rulePattern } from "../../../lib/java/rule-pattern.ts";
 
 const KEY = "ssl.principal.mapping.rules";
 const RULES_LENGTH_MAX = 65_536;
@@ -36,40 +36,14 @@ export function parseMappingRules(text: string): PrincipalMapper {
 }
 
 function compile(place: string, pattern: string, replacement: string, letterCase: string): Rule {
-  const flags = pattern.startsWith("(?i)") ? "i" : "";
-  let source: string;
-  try {
-    ({ source } = javaPattern(pattern.slice(flags === "" ? 0 : "(?i)".length), place));
-  } catch (error) {
-    throw invalid(toError(error).message);
-  }
-  const whole = new RegExp(`^(?:${source})$`, flags);
-  const each = new RegExp(source, `g${flags}`);
-  const template = templateOf(place, replacement, source);
+  const { whole, each } = rulePattern(pattern, place);
+  const template = replacementTemplate(replacement, each, "text");
+  if (template === undefined) throw invalid(`${place} has a $ that names no group: write \\$ for a dollar sign`);
   return (subject) => {
     if (!whole.test(subject)) return undefined;
     const name = subject.replace(each, template);
     return letterCase === "L" ? name.toLowerCase() : letterCase === "U" ? name.toUpperCase() : name;
   };
-}
-
-/** Translates Java's replacement syntax into JavaScript's. A reference to a group that does not exist stays as text. */
-function templateOf(place: string, replacement: string, source: string): string {
-  const empty = new RegExp(`|${source}`).exec("");
-  const groups = Math.min((empty?.length ?? 1) - 1, 99);
-  return replacement.replace(
-    /\\(.)|\$(\d+)|\$\{(\w+)\}|\$/g,
-    (_match, escaped: string | undefined, digits: string | undefined, name: string | undefined) => {
-      if (escaped !== undefined) return escaped === "$" ? "$$" : escaped;
-      if (name !== undefined && Object.hasOwn(empty?.groups ?? {}, name)) return `$<${name}>`;
-      if (digits === undefined) throw invalid(`${place} has a $ that names no group: write \\$ for a dollar sign`);
-      let length = digits.length;
-      while (length > 0 && Number(digits.slice(0, length)) > groups) length--;
-      if (length === 0) return `$$${digits}`;
-      const group = Number(digits.slice(0, length));
-      return (group === 0 ? "$&" : `$${String(group).padStart(2, "0")}`) + digits.slice(length);
-    },
-  );
 }
 
 function invalid(problem: string): OperationalError {

@@ -1,0 +1,51 @@
+import { OperationalError } from "../../lib/error.ts";
+import type { LoginModule } from "../../lib/java/jaas.ts";
+import { parsePrincipal } from "../../lib/java/kerberos-rules.ts";
+import type { KerberosClient, KerberosService, KerberosTarget, TicketRenewal } from "../kerberos.ts";
+
+/** The options of Java's Krb5LoginModule. The functions throw ERR_JAAS, whose message starts with `origin`. */
+
+export const KERBEROS_MODULE = "com.sun.security.auth.module.Krb5LoginModule";
+export const KRB5_CONF_PROPERTY = "java.security.krb5.conf";
+
+/** ZooKeeper's fixed values, and Kafka's defaults. */
+const DEFAULT_RENEWAL: TicketRenewal = { windowFactor: 0.8, jitter: 0.05, retryMs: 60_000 };
+
+type Options = LoginModule["options"];
+
+export function kerberosClientOf(options: Options, origin: string, renewal = DEFAULT_RENEWAL): KerberosClient {
+  const principal = options.get("principal");
+  if (isSet(options, "useKeyTab") && principal !== undefined)
+    return { principal, source: { kind: "keytab", path: keytabOf(options) }, renewal };
+  if (isSet(options, "useTicketCache"))
+    return { principal, source: { kind: "cache", path: options.get("ticketCache") }, renewal };
+  throw new OperationalError(
+    "ERR_JAAS",
+    `${origin}: a Kerberos login needs useKeyTab=true with keyTab and principal, or useTicketCache=true`,
+  );
+}
+
+export function kerberosServiceOf(options: Options, origin: string): KerberosService {
+  const principal = options.get("principal");
+  if (isSet(options, "useKeyTab") && principal !== undefined) return { principal, keytab: keytabOf(options) };
+  throw new OperationalError("ERR_JAAS", `${origin}: a Kerberos server needs useKeyTab=true, keyTab and principal`);
+}
+
+/** The login of a server with its own key. */
+export function clientOfService({ principal, keytab }: KerberosService): KerberosClient {
+  return { principal, source: { kind: "keytab", path: keytab }, renewal: DEFAULT_RENEWAL };
+}
+
+export function targetOfService({ principal }: KerberosService): KerberosTarget {
+  const { name = principal, host = "" } = parsePrincipal(principal) ?? {};
+  return { service: name, host, canonicalizes: "short name" };
+}
+
+/** The path of the keytab that a module uses, if it names one. */
+export function keytabOf(options: Options): string | undefined {
+  return isSet(options, "useKeyTab") ? options.get("keyTab")?.replace(/^file:(?:\/\/(?=\/))?/i, "") : undefined;
+}
+
+function isSet(options: Options, name: string): boolean {
+  return options.get(name)?.toLowerCase() === "true";
+}

@@ -1,0 +1,39 @@
+import { Slots } from "../../../lib/async/slots.ts";
+import { toError } from "../../../lib/error.ts";
+import { kerberosError, kerberosUnavailable } from "../../kerberos/errors.ts";
+import type { Threads } from "../../threads.ts";
+import { countAsLookup } from "../sockets/lookup.ts";
+import { program, type JobInput, type JobName, type JobOutput } from "./kerberos-jobs.ts";
+
+/** The memory of the waiting jobs. A client can leave one behind with each connection. */
+const WAITING_BYTES_MAX = 32 * 1024 * 1024;
+const JOB_BYTES = 2048;
+
+/** Runs Kerberos jobs in their order, on a limited number of threads. */
+export class JobQueue {
+  readonly #threads: Threads;
+  readonly #slots: Slots;
+  #bytes = 0;
+
+  constructor(threads: Threads, count: number) {
+    this.#threads = threads;
+    this.#slots = new Slots(count);
+  }
+
+  /** A job is skipped if `signal` has aborted before its turn. */
+  async run<Name extends JobName>(job: Name, input: JobInput<Name>, signal?: AbortSignal): Promise<JobOutput<Name>> {
+    const buffers = Object.values(input).filter((value) => Buffer.isBuffer(value));
+    const bytes = buffers.reduce((sum, { length }) => sum + length, JOB_BYTES);
+    if (this.#bytes + bytes > WAITING_BYTES_MAX) throw kerberosUnavailable("too many Kerberos logins are waiting");
+    this.#bytes += bytes;
+    const output = await this.#slots
+      .run(() => {
+        signal?.throwIfAborted();
+        return countAsLookup(this.#threads.run(program, { ...input, job }));
+      })
+      .catch((error: unknown) => ({ failure: toError(error).message, isTemporary: true }));
+    this.#bytes -= bytes;
+    if (!("failure" in output)) return output as JobOutput<Name>;
+    throw output.isTemporary ? kerberosUnavailable(output.failure) : kerberosError(output.failure);
+  }
+}

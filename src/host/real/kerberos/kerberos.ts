@@ -1,0 +1,106 @@
+import { accessSync, constants } from "node:fs";
+import process from "node:process";
+import { plainMessage, toError } from "../../../lib/error.ts";
+import { systemProperty } from "../../../lib/java/java-options.ts";
+import type { Timers } from "../../clock.ts";
+import type { Kerberos, KerberosClient, KerberosContext, KerberosService, KerberosTarget } from "../../kerberos.ts";
+import { isKerberosUnavailable, kerberosError, kerberosUnavailable } from "../../kerberos/errors.ts";
+import { KRB5_CONF_PROPERTY } from "../../kerberos/login-module.ts";
+import type { Logger } from "../../log.ts";
+import type { Threads } from "../../threads.ts";
+import { within } from "../../wait.ts";
+import { hasSystemCalls, memoryFile } from "../system-calls.ts";
+import { KDC_ADVICE } from "./failures.ts";
+import { JobQueue } from "./job-queue.ts";
+import { Tickets, type TicketQueues } from "./tickets.ts";
+
+/** The library waits longer, and a ticket that arrives late serves the next attempt. */
+const TICKET_MS_MAX = 10_000;
+
+/** MIT's library, on at most four worker threads. Nothing is loaded or started before the first call. */
+export class RealKerberos implements Kerberos {
+  readonly #timers: Timers;
+  readonly #log: Logger;
+  /** `local` is for the jobs that never use the network. */
+  readonly #queues: TicketQueues & { readonly local: JobQueue };
+  readonly #tickets = new Map<string, Tickets>();
+  #replayFile: string | undefined;
+
+  constructor(threads: Threads, timers: Timers, log: Logger) {
+    this.#timers = timers;
+    this.#log = log;
+    this.#queues = { local: new JobQueue(threads, 1), cached: new JobQueue(threads, 1), kdc: new JobQueue(threads, 2) };
+  }
+
+  async checkService(service: KerberosService): Promise<{ readonly defaultRealm: string }> {
+    return this.#queues.local.run("checkService", { ...service, ...this.#prepare() });
+  }
+
+  async accept(service: KerberosService, token: Buffer): Promise<KerberosContext> {
+    // A token is a view of a request, whose buffer may be reused while the job waits.
+    return this.#queues.local.run("accept", { ...service, ...this.#prepare(), token: Buffer.from(token) });
+  }
+
+  async initiate(client: KerberosClient, target: KerberosTarget): Promise<KerberosContext> {
+    this.#prepare();
+    const [tickets, abandoned] = [this.#ticketsOf(client), new AbortController()];
+    const initiating = tickets.initiate(target, abandoned.signal).catch((error: unknown) => {
+      // The KDC itself may have a new key.
+      if (!isKerberosUnavailable(error)) tickets.reportRefusal();
+      throw error;
+    });
+    const context = await within(this.#timers, TICKET_MS_MAX, initiating);
+    if (context !== undefined) return context;
+    abandoned.abort();
+    const server = `${target.service}/${target.host}`;
+    throw kerberosUnavailable(`no Kerberos ticket for ${server} within ${TICKET_MS_MAX / 1000} s: ${KDC_ADVICE}`);
+  }
+
+  reportRefusal(client: KerberosClient): void {
+    this.#ticketsOf(client).reportRefusal();
+  }
+
+  async wrap({ state }: KerberosContext, message: Buffer): Promise<Buffer> {
+    return (await this.#queues.local.run("wrap", { state, bytes: message })).bytes;
+  }
+
+  async unwrap({ state }: KerberosContext, token: Buffer): Promise<Buffer> {
+    return (await this.#queues.local.run("unwrap", { state, bytes: Buffer.from(token) })).bytes;
+  }
+
+  holdKeytab(content: Buffer): string {
+    this.#prepare();
+    return memoryFile(content);
+  }
+
+  #ticketsOf(client: KerberosClient): Tickets {
+    const key = JSON.stringify(client);
+    const tickets = this.#tickets.get(key) ?? new Tickets(client, this.#queues, this.#log);
+    this.#tickets.set(key, tickets);
+    return tickets;
+  }
+
+  #prepare(): { readonly replayFile: string } {
+    if (this.#replayFile === undefined) {
+      if (!hasSystemCalls) throw kerberosError("Kerberos is supported only on Linux, on x64 and arm64");
+      applyConfigOption();
+      // In memory, as in Java. The library's file in /var/tmp would stop all logins on a full or read-only disk.
+      this.#replayFile = memoryFile(Buffer.alloc(0));
+    }
+    return { replayFile: this.#replayFile };
+  }
+}
+
+/** The library takes the path of krb5.conf only from the environment, and ignores a file that is missing. */
+function applyConfigOption(): void {
+  const option = systemProperty(process.env, KRB5_CONF_PROPERTY);
+  if (option === undefined) return;
+  try {
+    accessSync(option.value, constants.R_OK);
+  } catch (error) {
+    throw kerberosError(
+      `cannot read ${option.value}: ${plainMessage(toError(error))}; correct -D${option.name} in ${option.origin}`,
+    );
+  }
+  process.env["KRB5_CONFIG"] = option.value;
+}

@@ -1,0 +1,176 @@
+import { koffi } from "../system-calls.ts";
+import { LibraryError, missingLibrary } from "./failures.ts";
+
+/** The declarations of MIT's libgssapi_krb5 and of the libkrb5 that it links, and the handling of their memory. */
+
+const FILE = "libgssapi_krb5.so.2";
+const RTLD_NOW = 2;
+const GSS_CODE = 1;
+const MECHANISM_CODE = 2;
+/** The other bits of a major status are remarks on the order of messages. */
+const ERROR_BITS = 0xffff_0000;
+
+const DECLARATIONS = {
+  importName: "uint gss_import_name(_Out_ uint *, GssBuffer *, void *type, _Out_ void **)",
+  displayName: "uint gss_display_name(_Out_ uint *, void *, _Out_ GssBuffer *, void *type)",
+  displayStatus: "uint gss_display_status(_Out_ uint *, uint, int kind, void *mech, uint *more, _Out_ GssBuffer *)",
+  acquire: `uint gss_acquire_cred_from(_Out_ uint *, void *name, uint seconds, void *mechs, int usage, GssStore *,
+    _Out_ void **, void *actualMechs, void *actualSeconds)`,
+  inquire: "uint gss_inquire_cred(_Out_ uint *, void *, _Out_ void **name, _Out_ uint *seconds, void *, void *)",
+  initiate: `uint gss_init_sec_context(_Out_ uint *, void *credentials, _Inout_ void **context, void *target, void *mech,
+    uint flags, uint seconds, void *bindings, void *input, void *actualMech, _Out_ GssBuffer *, void *, void *)`,
+  accept: `uint gss_accept_sec_context(_Out_ uint *, _Inout_ void **context, void *credentials, GssBuffer *,
+    void *bindings, _Out_ void **client, void *mech, _Out_ GssBuffer *, void *flags, void *seconds, void *delegated)`,
+  exportContext: "uint gss_export_sec_context(_Out_ uint *, _Inout_ void **, _Out_ GssBuffer *)",
+  importContext: "uint gss_import_sec_context(_Out_ uint *, GssBuffer *, _Out_ void **)",
+  wrap: "uint gss_wrap(_Out_ uint *, void *context, int encrypts, uint qop, GssBuffer *, void *, _Out_ GssBuffer *)",
+  unwrap: "uint gss_unwrap(_Out_ uint *, void *context, GssBuffer *, _Out_ GssBuffer *, void *, void *)",
+  releaseBuffer: "uint gss_release_buffer(_Out_ uint *, GssBuffer *)",
+  releaseName: "uint gss_release_name(_Out_ uint *, void **)",
+  releaseCredentials: "uint gss_release_cred(_Out_ uint *, void **)",
+  deleteContext: "uint gss_delete_sec_context(_Out_ uint *, void **, void *)",
+
+  begin: "int krb5_init_context(_Out_ void **)",
+  end: "void krb5_free_context(void *)",
+  errorMessage: "void *krb5_get_error_message(void *, int)",
+  freeErrorMessage: "void krb5_free_error_message(void *, void *)",
+  defaultRealm: "int krb5_get_default_realm(void *, _Out_ void **)",
+  freeDefaultRealm: "void krb5_free_default_realm(void *, void *)",
+  hostRealms: "int krb5_get_host_realm(void *, str, _Out_ void **)",
+  freeHostRealms: "int krb5_free_host_realm(void *, void *)",
+  parsePrincipal: "int krb5_parse_name(void *, str, _Out_ void **)",
+  freePrincipal: "void krb5_free_principal(void *, void *)",
+  openKeytab: "int krb5_kt_resolve(void *, str, _Out_ void **)",
+  closeKeytab: "int krb5_kt_close(void *, void *)",
+  openCache: "int krb5_cc_resolve(void *, str, _Out_ void **)",
+  openDefaultCache: "int krb5_cc_default(void *, _Out_ void **)",
+  cachePrincipal: "int krb5_cc_get_principal(void *, void *, _Out_ void **)",
+  clearCache: "int krb5_cc_initialize(void *, void *, void *principal)",
+  storeTicket: "int krb5_cc_store_cred(void *, void *, void *ticket)",
+  closeCache: "int krb5_cc_close(void *, void *)",
+  newOptions: "int krb5_get_init_creds_opt_alloc(void *, _Out_ void **)",
+  setOutputCache: "int krb5_get_init_creds_opt_set_out_ccache(void *, void *options, void *cache)",
+  freeOptions: "void krb5_get_init_creds_opt_free(void *, void *)",
+  logIn: "int krb5_get_init_creds_keytab(void *, void *ticket, void *principal, void *keytab, int, str, void *options)",
+  renew: "int krb5_get_renewed_creds(void *, void *ticket, void *principal, void *cache, str)",
+  freeTicket: "void krb5_free_cred_contents(void *, void *)",
+};
+
+type Name = keyof typeof DECLARATIONS;
+export type Pointer = bigint | null;
+/** A parameter through which a function returns a pointer. */
+export type Handle = [Pointer];
+
+interface GssBuffer {
+  readonly length: number;
+  readonly value: Pointer | Buffer;
+}
+
+interface Library {
+  readonly functions: Readonly<Record<Name, (...parameters: unknown[]) => unknown>>;
+  readonly principalNameType: Pointer;
+  /** Kerberos alone, so that SPNEGO can't negotiate another. */
+  readonly mechanisms: Pointer;
+}
+
+let loaded: Library | undefined;
+
+function load(): Library {
+  const ffi = koffi();
+  const libc = ffi.load(null);
+  // This handle is never closed, because the tickets in the library's memory must outlive the thread.
+  const handle: unknown = libc.func("void *dlopen(str, int)")(FILE, RTLD_NOW);
+  if (handle === null) throw missingLibrary(FILE);
+  const symbol = libc.func("void *dlsym(void *, str)");
+  const constant = (name: string): Pointer => ffi.decode(symbol(handle, name), "void *") as Pointer;
+  ffi.struct("GssBuffer", { length: "size_t", value: "void *" });
+  ffi.struct("GssSetting", { key: "str", value: "str" });
+  ffi.struct("GssStore", { count: "uint", settings: "GssSetting *" });
+  const library = ffi.load(FILE);
+  const functions = Object.entries(DECLARATIONS).map(([name, declaration]) => [name, library.func(declaration)]);
+  return {
+    functions: Object.fromEntries(functions) as Library["functions"],
+    principalNameType: constant("GSS_KRB5_NT_PRINCIPAL_NAME"),
+    mechanisms: constant("gss_mech_set_krb5"),
+  };
+}
+
+export function bufferOf(bytes: Buffer): GssBuffer {
+  return { length: bytes.length, value: bytes };
+}
+
+export function stringAt(pointer: Pointer): string {
+  return koffi().decode(pointer, "char", -1) as string;
+}
+
+/** The library calls of one job. They throw a LibraryError, and `close` releases all that they have allocated. */
+export class Calls {
+  readonly library = (loaded ??= load());
+  readonly #functions = this.library.functions;
+  readonly #releases: (() => unknown)[] = [];
+  readonly #krb5Context: Handle = [null];
+
+  /** Supplies the first parameter, which is the minor status. */
+  gss(name: Name, ...parameters: unknown[]): void {
+    const minor: [number] = [0];
+    const major = Number(this.#functions[name].apply(undefined, [minor, ...parameters]));
+    // A context must be complete after one token.
+    if ((name === "unwrap" ? major & ERROR_BITS : major) === 0) return;
+    const code = minor[0] | 0;
+    const detail = code === 0 ? "" : this.#statusText(minor[0], MECHANISM_CODE);
+    throw new LibraryError(code, /^(?:Success|Unknown .*|)$/.test(detail) ? this.#statusText(major, GSS_CODE) : detail);
+  }
+
+  gssHandle(release: "releaseName" | "releaseCredentials" | "deleteContext"): Handle {
+    const handle: Handle = [null];
+    const parameters = release === "deleteContext" ? [[0], handle, null] : [[0], handle];
+    this.#releases.push(() => handle[0] !== null && this.#functions[release].apply(undefined, parameters));
+    return handle;
+  }
+
+  /** Returns a copy of the buffer that `fill` has the library allocate. */
+  output(fill: (buffer: GssBuffer) => unknown): Buffer {
+    const buffer: GssBuffer = { length: 0, value: null };
+    this.#releases.push(() => this.#functions.releaseBuffer([0], buffer));
+    fill(buffer);
+    if (buffer.length === 0) return Buffer.alloc(0);
+    return Buffer.from(koffi().decode(buffer.value, "uint8_t", buffer.length) as Uint8Array);
+  }
+
+  /** Supplies the first parameter, which is the library's context. */
+  krb5(name: Name, ...parameters: unknown[]): void {
+    if (this.#krb5Context[0] === null) {
+      this.#check(this.#functions.begin(this.#krb5Context));
+      this.#releases.push(() => this.#functions.end(this.#krb5Context[0]));
+    }
+    this.#check(this.#functions[name].apply(undefined, [this.#krb5Context[0], ...parameters]));
+  }
+
+  /** For a function that returns an object through its last parameter. */
+  krb5Object(name: Name, release: Name, parameter?: string | Pointer): Pointer {
+    const handle: Handle = [null];
+    if (parameter === undefined) this.krb5(name, handle);
+    else this.krb5(name, parameter, handle);
+    this.releaseLater(release, handle[0]);
+    return handle[0];
+  }
+
+  releaseLater(release: Name, object: Pointer | Buffer): void {
+    this.#releases.push(() => this.#functions[release](this.#krb5Context[0], object));
+  }
+
+  close(): void {
+    for (const release of this.#releases.toReversed()) release();
+  }
+
+  #check(code: unknown): void {
+    if (code === 0) return;
+    const message = this.#functions.errorMessage(this.#krb5Context[0], code) as Pointer;
+    this.releaseLater("freeErrorMessage", message);
+    throw new LibraryError(Number(code), stringAt(message));
+  }
+
+  #statusText(status: number, kind: number): string {
+    return this.output((text) => this.#functions.displayStatus([0], status, kind, null, [0], text)).toString();
+  }
+}

@@ -1,0 +1,109 @@
+import { randomUUID } from "node:crypto";
+import { must } from "../../../lib/assert.ts";
+import { toError } from "../../../lib/error.ts";
+import type { KerberosClient, KerberosContext, KerberosTarget } from "../../kerberos.ts";
+import type { Logger } from "../../log.ts";
+import type { JobQueue } from "./job-queue.ts";
+import type { TicketCache } from "./kerberos-jobs.ts";
+
+/** After a failed login at the KDC, however often connections fail. */
+const PAUSE_MS_MIN = 1000;
+/** A day, which a timer can hold. */
+const PAUSE_MS_MAX = 86_400_000;
+/** A ticket must still be valid when it reaches the KDC. */
+const EXPIRY_MARGIN_MS = 1000;
+
+export interface TicketQueues {
+  /** For jobs that wait for the KDC or a name server. */
+  readonly kdc: JobQueue;
+  /** For logins with a cached ticket, which must not wait behind those. */
+  readonly cached: JobQueue;
+}
+
+/** One client's tickets. They are renewed in the background, so a login waits for the KDC only if it has no valid one. */
+export class Tickets {
+  readonly #client: KerberosClient;
+  readonly #queues: TicketQueues;
+  readonly #log: Logger;
+  readonly #cache: TicketCache;
+  /** The principals of the targets that have a ticket in the cache. */
+  readonly #servers = new Map<string, string>();
+  #expiresWallMs = 0;
+  /** The login in progress, or one that has just failed. */
+  #login: Promise<void> | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #refusedMs = -Infinity;
+
+  constructor(client: KerberosClient, queues: TicketQueues, log: Logger) {
+    this.#client = client;
+    this.#queues = queues;
+    this.#log = log;
+    const { principal, source } = client;
+    this.#cache = { principal, cache: source.kind === "keytab" ? `MEMORY:${randomUUID()}` : source.path };
+  }
+
+  async initiate(target: KerberosTarget, signal: AbortSignal): Promise<KerberosContext> {
+    if (this.#remainingMs <= EXPIRY_MARGIN_MS) await this.#logIn("readCache");
+    const { kdc, cached } = this.#queues;
+    const key = JSON.stringify(target);
+    const known = this.#servers.get(key);
+    try {
+      const server = known ?? (await kdc.run("nameServer", { ...this.#cache, ...target }, signal)).server;
+      const context = await (known === undefined ? kdc : cached).run("initiate", { ...this.#cache, server }, signal);
+      this.#servers.set(key, server);
+      return context;
+    } catch (error) {
+      this.#servers.delete(key);
+      throw error;
+    }
+  }
+
+  reportRefusal(): void {
+    const { source, renewal } = this.#client;
+    if (source.kind === "cache" || performance.now() - this.#refusedMs < renewal.retryMs) return;
+    this.#refusedMs = performance.now();
+    this.#renewAfter(PAUSE_MS_MIN);
+  }
+
+  get #remainingMs(): number {
+    return this.#expiresWallMs - Date.now();
+  }
+
+  /** `cacheJob` is for a client without a keytab. */
+  #logIn(cacheJob: "readCache" | "renewCache"): Promise<void> {
+    this.#login ??= this.#obtain(cacheJob).then(
+      () => (this.#login = undefined),
+      (error: unknown) => {
+        setTimeout(() => (this.#login = undefined), PAUSE_MS_MIN).unref();
+        throw error;
+      },
+    );
+    return this.#login;
+  }
+
+  async #obtain(cacheJob: "readCache" | "renewCache"): Promise<void> {
+    const { principal, source, renewal } = this.#client;
+    const { kdc } = this.#queues;
+    const { remainingMs } = await (source.kind === "keytab"
+      ? kdc.run("logIn", { ...this.#cache, principal: must(principal, "a keytab's principal"), keytab: source.path })
+      : kdc.run(cacheJob, this.#cache));
+    this.#servers.clear();
+    this.#expiresWallMs = Date.now() + remainingMs;
+    this.#renewAfter(remainingMs * (renewal.windowFactor + renewal.jitter * Math.random()));
+  }
+
+  #renewAfter(delayMs: number): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#renew(), Math.min(Math.max(delayMs, PAUSE_MS_MIN), PAUSE_MS_MAX)).unref();
+  }
+
+  #renew(): void {
+    const { principal, renewal } = this.#client;
+    this.#logIn("renewCache").catch((error: unknown) => {
+      const validForMs = Math.max(0, this.#remainingMs);
+      this.#log.warn("Failed to renew the Kerberos ticket", { principal, validForMs, reason: toError(error).message });
+      // Once the ticket has expired, the next connection logs in.
+      if (validForMs > 0) this.#renewAfter(Math.min(renewal.retryMs, validForMs / 2));
+    });
+  }
+}

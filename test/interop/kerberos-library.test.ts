@@ -1,0 +1,121 @@
+import { renameSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { answerGssapi, GssapiServer } from "../../src/host/kerberos/gssapi.ts";
+import { clientOfService } from "../../src/host/kerberos/login-module.ts";
+import { realHost } from "../../src/host/real/host.ts";
+import { eventually } from "../support/harness/processes.ts";
+import { hasKdc, Kdc, REALM } from "../support/kerberos/kdc.ts";
+
+describe.runIf(hasKdc)("the system's Kerberos library", () => {
+  const { kerberos } = realHost({ logLevel: "silent" });
+  let kdc: Kdc;
+  const serviceOf = (principal, keytab = kdc.keytab(principal)) => ({ principal, keytab });
+  const clientOf = (principal, keytab?) => clientOfService(serviceOf(principal, keytab));
+  const cached = (path) => ({ ...clientOf(""), principal: undefined, source: { kind: "cache", path } });
+  const target = (service = "kafka", host = "localhost") => ({ service, host, canonicalizes: "address" });
+
+  async function logIn(client, service = "kafka", answer = answerGssapi) {
+    const server = new GssapiServer(kerberos, serviceOf(`${service}/localhost`));
+    const context = await kerberos.initiate(client, target(service));
+    const challenge = await server.evaluate(context.token);
+    return (await server.evaluate(await answer(kerberos, context, challenge.token))).principal;
+  }
+
+  beforeAll(async () => {
+    kdc = await Kdc.create();
+    await kdc.add(["kafka/localhost", "kafka/other.test", "rotated/localhost", "alice", "stale", "late", "skewed"]);
+    await kdc.add(["brief", "renewed"], 4);
+    await kdc.start();
+  });
+  afterAll(() => kdc.remove());
+
+  test("logs in with a keytab on disk or in memory", async () => {
+    expect(await logIn(clientOf("alice"))).toBe(`alice@${REALM}`);
+    const held = kerberos.holdKeytab(await readFile(kdc.keytab("alice")));
+    expect(await logIn(clientOf("alice", held))).toBe(`alice@${REALM}`);
+  });
+
+  test("refuses a replayed token, and every truncated one", async () => {
+    const { token } = await kerberos.initiate(clientOf("alice"), target("kafka", "127.0.0.1"));
+    const service = serviceOf("kafka/localhost");
+    for (let length = 1; length < token.length; length++)
+      await expect(kerberos.accept(service, token.subarray(0, length))).rejects.toMatchObject({ code: "ERR_KERBEROS" });
+    await kerberos.accept(service, token);
+    await expect(kerberos.accept(service, token)).rejects.toThrow("replay");
+  });
+
+  test("refuses a foreign authorization id, a security layer and an unsigned answer", async () => {
+    const saying = (text) =>
+      logIn(clientOf("alice"), "kafka", (_, context) => kerberos.wrap(context, Buffer.from(text)));
+    for (const id of ["", "alice", "kafka@localhost"]) expect(await saying(`\x01\0\0\0${id}`)).toBe(`alice@${REALM}`);
+    for (const id of ["bob", "kafka", `kafka@${REALM}`, "alice@FOREIGN.TEST"])
+      await expect(saying(`\x01\0\0\0${id}`)).rejects.toThrow("another user");
+    for (const text of ["\x04\0\0\0", "\x01"]) await expect(saying(text)).rejects.toThrow("security layer");
+    for (const text of ["", "\x01\0\0\0"])
+      await expect(logIn(clientOf("alice"), "kafka", async () => Buffer.from(text))).rejects.toThrow("cannot verify");
+    await expect(logIn(clientOf("alice"), "kafka", async (_, __, echo) => echo)).rejects.toThrow("cannot verify");
+  });
+
+  test("names the cause of the usual mistakes", async () => {
+    const fails = (work, pattern) => expect.soft(work).rejects.toThrow(pattern);
+    await kdc.rotate("stale", kdc.path("elsewhere"));
+    await fails(logIn(clientOf("stale")), /stale.keytab.*outdated/);
+    await fails(logIn(clientOf("alice", "/missing")), "cannot read the keytab /missing");
+    await fails(logIn(clientOf("bob", kdc.keytab("alice"))), "klist -k");
+    await fails(logIn(cached(kdc.path("none"))), "run kinit");
+    await fails(kerberos.checkService(serviceOf("kafka/localhost", kdc.keytab("alice"))), "klist -k");
+    await fails(kerberos.initiate(clientOf("alice"), target("kafka", "alias.test")), /kafka\/alias.test.*host name/);
+    const { token } = await kerberos.initiate(clientOf("alice"), target("kafka", "other.test"));
+    await fails(kerberos.accept(serviceOf("kafka/localhost"), token), /kafka\/other.test.*host name/);
+  });
+
+  test("follows a server's keytab when it is replaced", async () => {
+    await kdc.add(["early"]);
+    await logIn(clientOf("early"), "rotated");
+    await kdc.rotate("rotated/localhost", kdc.path("next"));
+    await expect(logIn(clientOf("alice"), "rotated")).rejects.toThrow("outdated");
+    renameSync(kdc.path("next"), kdc.keytab("rotated/localhost"));
+    await logIn(clientOf("alice"), "rotated");
+    await expect(logIn(clientOf("early"), "rotated")).rejects.toThrow("outdated");
+    kerberos.reportRefusal(clientOf("early"));
+    await eventually("a new ticket", () => logIn(clientOf("early"), "rotated").catch(() => false));
+  });
+
+  test("renews tickets by itself, from a rotated keytab and in a ticket cache", async () => {
+    const cache = kdc.path("renewed.cache");
+    await kdc.run("kinit", "-r", "1h", "-c", cache, "-kt", kdc.keytab("renewed"), "renewed");
+    const renewal = { windowFactor: 0.3, jitter: 0, retryMs: 1000 };
+    const clients = [cached(cache), clientOf("brief")].map((client) => ({ ...client, renewal }));
+    for (const client of clients) await logIn(client);
+    await kdc.rotate("brief");
+    const tickets = (name) => kdc.log.split(`${name}@${REALM} for krbtgt`).length - 1;
+    await eventually("the first tickets have expired", () => tickets("brief") > 5 && tickets("renewed") > 5);
+    expect(await Promise.all(clients.map((client) => logIn(client)))).toEqual([`renewed@${REALM}`, `brief@${REALM}`]);
+  });
+
+  test("a silent KDC holds up neither files nor logins with a ticket", async () => {
+    await logIn(clientOf("alice"));
+    kdc.signal("SIGSTOP");
+    onTestFinished(() => kdc.signal("SIGCONT"));
+    let ended = 0;
+    const waiting = Array.from({ length: 40 }, (_, index) =>
+      kerberos.initiate(clientOf("alice"), target("kafka", `${index}.test`)).catch(() => ended++),
+    );
+    await readFile(kdc.config);
+    for (let count = 0; count < 20; count++) await logIn(clientOf("alice"));
+    expect(ended).toBe(0);
+    kdc.signal("SIGCONT");
+    await Promise.all(waiting);
+  });
+
+  test("a dead KDC is a temporary failure, and a wrong clock is named", async () => {
+    await kdc.stop();
+    await expect(logIn(clientOf("late"))).rejects.toMatchObject({ code: "ERR_KERBEROS_UNAVAILABLE" });
+    await kdc.start({ clockOffsetSeconds: 900 });
+    await expect(logIn(clientOf("skewed"))).rejects.toThrow("a clock is wrong");
+    await kdc.stop();
+    await kdc.start();
+    await eventually("a login", () => logIn(clientOf("late")).catch(() => false));
+  });
+});

@@ -1,0 +1,234 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { clientOfService, targetOfService } from "../../src/host/kerberos/login-module.ts";
+import { BrokerConnection } from "../../src/kafka/client/connection/broker-connection.ts";
+import { clientSasl } from "../../src/kafka/client/connection/sasl-login.ts";
+import { loadZooKeeperSecurity } from "../../src/zookeeper/client/security.ts";
+import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
+import { jvm } from "../support/apache/jvm.ts";
+import { shortOrFull } from "../support/harness/iterations.ts";
+import { packageRoot } from "../support/harness/package-root.ts";
+import { eventually, freePort, run, ServerProcess } from "../support/harness/processes.ts";
+import {
+  BROKER,
+  host,
+  javaLogin,
+  kerberizedCluster,
+  librdkafkaLogin,
+  linesOf,
+  securityOf,
+} from "../support/kerberos/cluster.ts";
+import { FOREIGN_REALM, hasKdc, Kdc } from "../support/kerberos/kdc.ts";
+import { TestAuthority } from "../support/security/certificates.ts";
+import { valueOf, withClient } from "../support/zookeeper/zookeeper-clients.ts";
+
+const classPath = await apacheKafkaClassPath("2.7.1");
+const clientClassPath = await mavenClassPath("kafka-clients-4.4.0", ["org.apache.kafka:kafka-clients:4.4.0"]);
+const ODRADEK = join(packageRoot, "bin/odradek");
+const FOREIGNER = `admin@${FOREIGN_REALM}`;
+/** The name makes its token as large as Active Directory's largest. */
+const LARGE = "x".repeat(12_000);
+
+describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefined)("Kerberos", () => {
+  let kdc, cluster, ensemble, odradek, connection, broker, tlsPort, ca;
+  const connect = (security) =>
+    BrokerConnection.connect(host, {
+      host: "127.0.0.1",
+      port: broker.port,
+      clientId: "test",
+      connectTimeoutMs: 20_000,
+      requestTimeoutMs: 20_000,
+      security,
+    });
+  const logIn = async (principal) => (await connect(await securityOf(javaLogin(kdc, principal)))).close();
+  const ticketOf = (principal) =>
+    host.kerberos.initiate(
+      clientOfService({ principal, keytab: kdc.keytab(principal) }),
+      targetOfService({ principal: BROKER }),
+    );
+
+  beforeAll(async () => {
+    [kdc, ca, tlsPort] = [await Kdc.create(), await TestAuthority.create(), await freePort()];
+    await kdc.add([FOREIGNER, LARGE]);
+    ({ cluster, ensemble, odradek, connection } = await kerberizedCluster(kdc, {
+      members: ["odradek", "apache-3.5.9", "odradek"],
+      brokers: ["odradek"],
+      classPath,
+      settings: {
+        ...ca.properties(await ca.issue("CN=node", ["localhost"])),
+        "min.insync.replicas": 1,
+        "connection.failed.authentication.delay.ms": 0,
+        "listener.name.sasl_ssl.gssapi.connections.max.reauth.ms": 1500,
+      },
+    }));
+    broker = cluster.broker(1);
+    await broker.start({ listeners: `SASL_PLAINTEXT://localhost:${broker.port},SASL_SSL://localhost:${tlsPort}` });
+    await cluster.createTopic("logins", 1);
+    await odradek("acls add --principal alice --producer --topic logins");
+  });
+  afterAll(async () => {
+    await cluster?.close();
+    await kdc.remove();
+  });
+
+  test("Java's client logs in, also with TLS and re-authentication, but not from a foreign realm", async () => {
+    const plain = { "bootstrap.servers": broker.bootstrap, "enable.idempotence": false, retries: 0, records: 1 };
+    const tls = { ...ca.properties(), "bootstrap.servers": `localhost:${tlsPort}`, "security.protocol": "SASL_SSL" };
+    const logins = [
+      { ...plain, ...javaLogin(kdc, "alice") },
+      { ...plain, ...javaLogin(kdc, "alice"), ...tls, records: 10 },
+      { ...plain, ...javaLogin(kdc, FOREIGNER) },
+    ];
+    const input = logins.map((login) => linesOf(login).join("\t")).join("\n");
+    const { stdout, stderr } = await run(
+      "java",
+      jvm(clientClassPath, join(packageRoot, "test/support/sasl/Logins.java")),
+      { input, timeoutMs: 90_000 },
+    );
+    expect(stdout, stderr.slice(-2000)).toMatch(
+      /^ok\nok\nSaslAuthenticationException: .*gives no user for admin@FOREIGN/,
+    );
+  });
+
+  test("kcat logs in, also with TLS, and as for Kafka 0.10 and 0.9", async () => {
+    const old = (version) => ({ "api.version.request": false, "broker.version.fallback": version });
+    const tls = { "security.protocol": "SASL_SSL", "ssl.ca.location": kdc.write("ca.pem", ca.root.certificate) };
+    for (const more of [{}, tls, old("0.10.0.0"), old("0.9.0.1")]) {
+      const options = linesOf({ ...librdkafkaLogin(kdc, "alice"), ...more }).flatMap((line) => ["-X", line]);
+      const address = `localhost:${more === tls ? tlsPort : broker.port}`;
+      const finished = await run("kcat", ["-b", address, ...options, "-P", "-t", "logins"], { input: "kcat\n" });
+      expect(finished.code, finished.stderr).toBe(0);
+    }
+    expect((await odradek("consume logins --from-beginning --max 15")).match(/kcat/g)).toHaveLength(4);
+  });
+
+  test("our client takes librdkafka's properties, with a keytab or the default ticket cache", async () => {
+    await kdc.run("kinit", "-kt", kdc.keytab("alice"), "alice");
+    for (const login of [
+      librdkafkaLogin(kdc, "alice"),
+      { "security.protocol": "SASL_PLAINTEXT", "sasl.mechanisms": "GSSAPI" },
+    ])
+      await expect(connect(await securityOf(login)).then((opened) => opened.close())).resolves.toBeUndefined();
+  });
+
+  test("a broker admits a large ticket", async () => {
+    expect((await ticketOf(LARGE)).token.length).toBeGreaterThan(48_000);
+    await logIn(LARGE);
+  });
+
+  test.each([1, 2])("member %i names clients by ZooKeeper's rules", async (id) => {
+    for (const [index, [principal, name]] of [
+      [BROKER, "kafka"],
+      [FOREIGNER, FOREIGNER],
+      [LARGE, LARGE],
+    ].entries()) {
+      const jaas = kdc.write("client.conf", `Client { ${kdc.module(principal)} };`);
+      const security = await loadZooKeeperSecurity(host, new Map(), {
+        KAFKA_OPTS: `-Djava.security.auth.login.config=${jaas}`,
+      });
+      const ownerOfNewNode = async (client) => {
+        const path = `/owned-${id}-${index}`;
+        await valueOf(client.create(path, null, { acl: [{ perms: 31, id: { scheme: "auth", id: "" } }] }));
+        return JSON.stringify(await valueOf(client.getAcl(path)));
+      };
+      expect(await withClient(ensemble.connect(id), ownerOfNewNode, { security })).toContain(`"sasl","id":"${name}"`);
+    }
+  });
+
+  test("Apache's ZooKeeper client logs in at our member", async () => {
+    const command = ["-server", ensemble.connect(1), "create", "/kafka/config/users/java"];
+    const { stderr } = await run("java", [...jvm(classPath, "org.apache.zookeeper.ZooKeeperMain"), ...command]);
+    expect(stderr).toContain("Created /kafka/config/users/java");
+  });
+
+  test("a backup, the registry and the console log in", async () => {
+    await odradek(`backup ${kdc.path("backup")} --zookeeper ${cluster.zookeeper}`);
+    const serve = async (...command) => {
+      const server = new ServerProcess(ODRADEK, [
+        ...command,
+        "--json",
+        "--port",
+        String(await freePort()),
+        ...connection,
+      ]);
+      onTestFinished(() => server.stop());
+      return JSON.parse(await eventually(`${command[0]} serves`, () => /^\{[^]*\}$/m.exec(server.output)?.[0]));
+    };
+    const registry = await serve("registry", "--anonymous", "read");
+    expect(await (await fetch(`${registry.url}/subjects`)).json()).toEqual([]);
+    const { url, token = /token=([\w-]+)/.exec(url)?.[1] } = await serve("console");
+    const topics = async () =>
+      (await fetch(new URL("/api/topics", url), { headers: { authorization: `Bearer ${token}` } })).text();
+    await expect.poll(topics, { timeout: 30_000 }).toContain("logins");
+  });
+
+  test("doctor tries a node's logins", async () => {
+    const findings = async (line) => {
+      const file = kdc.write("server.properties", `${readFileSync(`${broker.logDir}.properties`, "utf8")}${line}\n`);
+      const memberFile = join(ensemble.member(1).dataDir, "../zoo.cfg");
+      const { stdout } = await run(ODRADEK, [
+        "doctor",
+        "--json",
+        "--server-config",
+        file,
+        "--zookeeper-config",
+        memberFile,
+      ]);
+      return JSON.stringify(JSON.parse(stdout).checks.find(({ name }) => name === "kerberos").findings);
+    };
+    expect(await findings("")).toBe("[]");
+    expect(await findings("sasl.kerberos.service.name=broker")).toMatch(/broker\/localhost.*the host name/);
+    const jaas = `listener.name.sasl_plaintext.gssapi.sasl.jaas.config=${kdc.module(BROKER, "/missing")}`;
+    expect(await findings(jaas)).toContain("cannot read the keytab /missing");
+  });
+
+  test("logins, half of them refused, leave the broker's memory level", async () => {
+    const { token: used } = await ticketOf("alice");
+    const sending = (tokens) => ({
+      sasl: clientSasl("GSSAPI", async (send) => {
+        for (const token of await tokens()) await send(token);
+      }),
+    });
+    (await connect(sending(() => [used]))).close();
+    const accepted = await securityOf(javaLogin(kdc, "alice"));
+    const refused = [
+      await securityOf(javaLogin(kdc, FOREIGNER)),
+      sending(() => [used]),
+      sending(() => [used.subarray(0, 300)]),
+      sending(async () => [(await ticketOf("alice")).token, Buffer.from("unsigned")]),
+    ];
+    const pairsOf = async (wrong) => {
+      for (let pair = 0; pair < shortOrFull(10, 250); pair++) {
+        (await connect(accepted)).close();
+        await expect(connect(wrong)).rejects.toMatchObject({ code: "SASL_AUTHENTICATION_FAILED" });
+      }
+    };
+    const residentMib = [];
+    for (let round = 0; round < 10; round++) {
+      await Promise.all(refused.map(pairsOf));
+      residentMib.push(Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${broker.pid}/status`, "utf8"))[1]) >> 10);
+    }
+    console.log(`Resident MiB after each round: ${residentMib.join(" ")}`);
+    // The heaps grow to their working size in the first rounds.
+    expect(Math.min(...residentMib.slice(-3)) - Math.max(...residentMib.slice(0, 5))).toBeLessThan(8);
+  });
+
+  test("a broker serves while the KDC is silent, and its start waits for the KDC but its stop does not", async () => {
+    kdc.signal("SIGSTOP");
+    await logIn("admin");
+    expect(await broker.stop()).toBe(0);
+    const interrupted = broker.start().catch(() => undefined);
+    await expect.poll(() => broker.output, { timeout: 30_000 }).toContain("the KDC");
+    const stoppedMs = performance.now();
+    await broker.stop();
+    // The library waits for about half a minute.
+    expect(performance.now() - stoppedMs).toBeLessThan(5000);
+    await interrupted;
+    await kdc.stop();
+    const starting = broker.start();
+    await expect.poll(() => broker.output, { timeout: 30_000 }).toContain("Cannot contact any KDC");
+    await kdc.start();
+    await starting;
+  });
+});

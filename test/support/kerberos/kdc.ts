@@ -1,0 +1,118 @@
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { KERBEROS_MODULE } from "../../../src/host/kerberos/login-module.ts";
+import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../harness/processes.ts";
+import { reportSkipped } from "../harness/skipped.ts";
+
+export const REALM = "ODRADEK.TEST";
+/** Its users can get tickets for REALM's services. */
+export const FOREIGN_REALM = "FOREIGN.TEST";
+const REALMS = [REALM, FOREIGN_REALM];
+
+export const hasKdc = ["/usr/sbin/krb5kdc", "/usr/sbin/kadmin.local", "/usr/bin/kinit"].every(existsSync);
+if (!hasKdc) reportSkipped("what needs a KDC (apt-get install krb5-kdc krb5-admin-server krb5-user)");
+
+/** Debian's MIT KDC on a loopback port. It uses neither the DNS nor this machine's Kerberos files. */
+export class Kdc {
+  readonly #directory = temporaryDirectory();
+  readonly config = this.path("krb5.conf");
+  readonly environment = {
+    KRB5_CONFIG: this.config,
+    KRB5_KDC_PROFILE: this.path("kdc.conf"),
+    KRB5CCNAME: this.path("default.cache"),
+  };
+  #processes: ServerProcess[] = [];
+
+  /** Creates the realms, and points this process and its children at them. */
+  static async create(): Promise<Kdc> {
+    const kdc = new Kdc();
+    const address = `127.0.0.1:${await freePort()}`;
+    const realms = (lines: (realm: string) => string): string =>
+      `[realms]\n${REALMS.map((realm) => `${realm} = {\n${lines(realm)}\n}\n`).join("")}`;
+    const noDns = ["dns_lookup_kdc", "dns_lookup_realm", "dns_uri_lookup", "dns_canonicalize_hostname", "rdns"];
+    const defaults = [`default_realm = ${REALM}`, 'qualify_shortname = ""', ...noDns.map((key) => `${key} = false`)];
+    kdc.write("krb5.conf", `[libdefaults]\n${defaults.join("\n")}\n${realms(() => `kdc = ${address}`)}`);
+    const database = (realm: string): string =>
+      `database_name = ${kdc.path(realm)}\nkey_stash_file = ${kdc.path(realm)}.stash\nmax_renewable_life = 1h`;
+    kdc.write(
+      "kdc.conf",
+      `[kdcdefaults]\nkdc_listen = ${address}\nkdc_tcp_listen = ${address}\n[logging]\nkdc = STDERR\n${realms(database)}`,
+    );
+    Object.assign(process.env, kdc.environment);
+    for (const realm of REALMS) {
+      await kdc.run("/usr/sbin/kdb5_util", "-r", realm, "-P", "master", "create", "-s");
+      await kdc.admin(`addprinc -pw trust krbtgt/${REALM}@${FOREIGN_REALM}`, realm);
+    }
+    return kdc;
+  }
+
+  get log(): string {
+    return this.#processes.map(({ output }) => output).join("");
+  }
+
+  path(name: string): string {
+    return join(this.#directory.path, name);
+  }
+
+  write(name: string, text: string): string {
+    writeFileSync(this.path(name), text);
+    return this.path(name);
+  }
+
+  keytab(principal: string): string {
+    return this.path(`${principal.replace(/\W/g, "-").slice(0, 60)}.keytab`);
+  }
+
+  /** A JAAS entry. */
+  module(principal: string, keytab = this.keytab(principal)): string {
+    const name = principal.includes("@") ? principal : `${principal}@${REALM}`;
+    return `${KERBEROS_MODULE} required useKeyTab=true storeKey=true keyTab="${keytab}" principal="${name}";`;
+  }
+
+  /** Creates principals, each with its keytab. */
+  async add(principals: readonly string[], ticketSeconds = 3600): Promise<void> {
+    for (const principal of principals) {
+      await this.admin(`addprinc -randkey -maxlife ${ticketSeconds}s ${principal}`, principal.split("@")[1]);
+      await this.rotate(principal);
+    }
+  }
+
+  /** Adds a new key to the keytab. */
+  rotate(principal: string, keytab = this.keytab(principal)): Promise<void> {
+    return this.admin(`ktadd -k ${keytab} ${principal}`, principal.split("@")[1]);
+  }
+
+  admin(command: string, realm = REALM): Promise<void> {
+    return this.run("/usr/sbin/kadmin.local", "-r", realm, ...command.split(" "));
+  }
+
+  async run(program: string, ...args: string[]): Promise<void> {
+    const { code, stderr } = await run(program, args, { env: this.environment });
+    if (code !== 0) throw new Error(`${program} failed: ${stderr}`);
+  }
+
+  /** With a `launcher` that enters a network namespace, the same realms are served on that one's loopback. */
+  async start({ clockOffsetSeconds = 0, launcher = [] as readonly string[] } = {}): Promise<void> {
+    const options = ["-n", "-T", String(clockOffsetSeconds), ...REALMS.flatMap((realm) => ["-r", realm])];
+    const started = new ServerProcess("env", [...launcher, "/usr/sbin/krb5kdc", ...options], { env: this.environment });
+    this.#processes.push(started);
+    await eventually("the KDC serves", () => {
+      if (!started.running) throw new Error(started.output);
+      return started.output.includes("commencing operation");
+    });
+  }
+
+  signal(name: "SIGSTOP" | "SIGCONT"): void {
+    for (const { child } of this.#processes) child.kill(name);
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all(this.#processes.map((one) => one.stop("SIGKILL")));
+    this.#processes = [];
+  }
+
+  async remove(): Promise<void> {
+    await this.stop();
+    this.#directory.remove();
+  }
+}
