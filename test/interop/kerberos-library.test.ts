@@ -89,8 +89,7 @@ describe.runIf(hasKdc)("the system's Kerberos library", () => {
     const clients = [cached(cache), clientOf("brief")].map((client) => ({ ...client, renewal }));
     for (const client of clients) await logIn(client);
     await kdc.rotate("brief");
-    const tickets = (name) => kdc.log.split(`${name}@${REALM} for krbtgt`).length - 1;
-    await eventually("the first tickets have expired", () => tickets("brief") > 5 && tickets("renewed") > 5);
+    await eventually("the first tickets have expired", () => kdc.loginsOf("brief") > 5 && kdc.loginsOf("renewed") > 5);
     expect(await Promise.all(clients.map((client) => logIn(client)))).toEqual([`renewed@${REALM}`, `brief@${REALM}`]);
   });
 

@@ -60,9 +60,10 @@ test.runIf(hasKdc && hasConfluentKafka && classPath !== undefined)(
     const limitTickets = (lifetime) => kdc.admin(`modprinc -maxlife ${lifetime} krbtgt/${REALM}`);
     await limitTickets(`${TICKET_SECONDS}s`);
     await swap("odradek", "odradek");
+    const loginsBefore = kdc.loginsOf("kafka/localhost");
     const untilMs = Date.now() + 3 * TICKET_SECONDS * 1000;
     while (Date.now() < untilMs) await producer.waitForMore(50);
-    expect(kdc.log.split(`kafka/localhost@${REALM} for krbtgt`).length).toBeGreaterThan(3 * 4 + 6);
+    expect(kdc.loginsOf("kafka/localhost") - loginsBefore).toBeGreaterThanOrEqual(3);
     for (const { output } of cluster.brokers) expect(output).not.toMatch(/Failed to renew|cannot get a ticket/);
     await limitTickets("1h");
     await swap("apache-3.5.9", "apache");
@@ -82,7 +83,7 @@ test.runIf(hasKdc && hasConfluentKafka && classPath !== undefined)(
       stored[partition].push(Number(number));
     expect(stored).toEqual(producer.acknowledged);
     console.log(`${stored.flat().length} records`);
-    const owners = await withClient(cluster.zookeeper, (client) => valueOf(client.getAcl("/brokers/topics/orders")));
+    const owners = await withClient(cluster.zookeeper, (client) => valueOf(client.getACL("/brokers/topics/orders")));
     expect(JSON.stringify(owners)).toContain('"scheme":"sasl","id":"kafka"');
   },
   900_000,

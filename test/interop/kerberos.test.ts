@@ -130,7 +130,7 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
       const ownerOfNewNode = async (client) => {
         const path = `/owned-${id}-${index}`;
         await valueOf(client.create(path, null, { acl: [{ perms: 31, id: { scheme: "auth", id: "" } }] }));
-        return JSON.stringify(await valueOf(client.getAcl(path)));
+        return JSON.stringify(await valueOf(client.getACL(path)));
       };
       expect(await withClient(ensemble.connect(id), ownerOfNewNode, { security })).toContain(`"sasl","id":"${name}"`);
     }

@@ -72,7 +72,9 @@ export class GssapiServer {
     const own = ["", principal, principal.replace(/@.*/, ""), principal.replace(/[/@].*/, "")];
     // kafka-python sends the name that it connects to, as service@host.
     const service = parsePrincipal(this.#service.principal);
-    const namesService = id.startsWith(`${service?.name}@`) && id !== `${service?.name}@${service?.realm}`;
+    const [name, place] = id.split("@");
+    const isHost = ![undefined, service?.realm, parsePrincipal(principal)?.realm].includes(place);
+    const namesService = name === service?.name && isHost;
     return namesService || own.some((name) => name.toLowerCase() === id.toLowerCase());
   }
 }

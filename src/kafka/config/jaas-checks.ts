@@ -1,15 +1,17 @@
+import { kerberosServiceOf } from "../../host/kerberos/login-module.ts";
 import type { JaasFile } from "../../lib/java/jaas-file.ts";
 import { parseLoginModule } from "../../lib/java/jaas.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
 import { placeOf, type Properties } from "../../lib/java/properties.ts";
 import { usesSasl } from "../protocol/security-protocol.ts";
-import { loginModuleOf, serverSection, slipsOf, type Jaas } from "../security/sasl/login-modules.ts";
+import { loginModuleOf, optionsOf, serverSection, slipsOf, type Jaas } from "../security/sasl/login-modules.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 import { listenerConfig, parseListenerKey } from "./listener-keys.ts";
 
 /**
  * Warnings about the JAAS text of a broker's SASL listeners, inline and in the file. Throws ERR_JAAS, with the line of
- * server.properties, for inline text that a listener uses and that does not parse.
+ * server.properties, for inline text that a listener uses and that does not parse. It also throws if the text for
+ * GSSAPI names no keytab.
  */
 export function checkJaasTexts(config: BrokerConfig, properties: Properties, file: JaasFile | undefined): string[] {
   // The ZooKeeper client reports its own section.
@@ -29,6 +31,7 @@ export function checkJaasTexts(config: BrokerConfig, properties: Properties, fil
       const inline = inlineJaas(properties, listenerName, mechanism);
       pushAll(warnings, slipsOf(inline?.modules ?? []));
       const jaas = inline ?? serverSection(file, listenerName);
+      if (mechanism === "GSSAPI" && jaas !== undefined) kerberosServiceOf(optionsOf(jaas, mechanism), jaas.origin);
       const logsIn =
         listenerName === config.interBrokerListenerName && mechanism === own.saslMechanismInterBrokerProtocol;
       const problem = mechanism === "PLAIN" && jaas !== undefined ? plainProblem(jaas, logsIn) : undefined;

@@ -4,6 +4,7 @@ import { JAAS_FILE_PROPERTY, readJaasFile, type JaasFile } from "../../lib/java/
 import type { MemberConfig } from "../config/member-config.ts";
 import { kerberosClientIn, kerberosServiceIn, loginIn, passwordsIn } from "./logins.ts";
 import { clientNames, memberTargets, peerNames } from "./principals.ts";
+import type { QuorumSecurity } from "./quorum-network.ts";
 import type { KerberosLogin, SaslLogin, SaslUsers } from "./sasl.ts";
 
 /** A member's SASL users and logins. Each is undefined without its JAAS section. Throws ERR_JAAS, ERR_CONFIG or ERR_KERBEROS. */
@@ -34,17 +35,16 @@ export async function peerUsers(
   host: Host,
   config: MemberConfig,
   jaas: JaasFile | undefined,
-): Promise<SaslUsers | undefined> {
+): Promise<QuorumSecurity["users"]> {
   const service = kerberosServiceIn(jaas, config.quorumAuthServerSaslLoginContext);
   if (service !== undefined) {
     const { defaultRealm } = await host.kerberos.checkService(service);
     const learner = kerberosClientIn(jaas, config.quorumAuthLearnerSaslLoginContext);
     const own = [service.principal, learner?.principal ?? service.principal];
-    const hosts = config.ensemble.members.map((member) => member.host);
-    return { kind: "kerberos", service, userOf: peerNames(own, hosts, defaultRealm) };
+    return (hosts) => ({ kind: "kerberos", service, userOf: peerNames(own, hosts, defaultRealm) });
   }
   const passwords = passwordsIn(jaas, config.quorumAuthServerSaslLoginContext);
-  return passwords && { kind: "digest", passwords };
+  return passwords && (() => ({ kind: "digest", passwords }));
 }
 
 export function peerLogin(config: MemberConfig, jaas: JaasFile | undefined): SaslLogin | undefined {

@@ -91,7 +91,6 @@ async function quorumSecurity(
           allowsPlaintext: config.portUnification,
           clientAuth: config.sslQuorumClientAuth,
           verifiesHostName: config.sslQuorumHostnameVerification,
-          memberHosts: config.ensemble.members.map((member) => member.host),
         }
       : undefined;
   const [accepting, dialling] = [config.quorumAuthServerSaslLoginContext, config.quorumAuthLearnerSaslLoginContext];
@@ -103,7 +102,8 @@ async function quorumSecurity(
     throw missingSection(jaas, dialling, "quorum.auth.learnerRequireSasl");
   if (tls === undefined && users === undefined) return undefined;
   const timeoutMs = config.tickTime * config.syncLimit;
-  return { tls, users, login, requiresSasl: config.quorumAuthServerRequireSasl, timeoutMs };
+  const memberHosts = config.ensemble.members.map((member) => member.host);
+  return { tls, users, memberHosts, login, requiresSasl: config.quorumAuthServerRequireSasl, timeoutMs };
 }
 
 export function portUse(config: MemberConfig, prefix: "ssl" | "sslQuorum"): PortUse {

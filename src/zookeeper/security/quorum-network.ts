@@ -14,7 +14,9 @@ import type { CredentialSource } from "./stores.ts";
 export interface QuorumSecurity {
   readonly tls: QuorumTls | undefined;
   /** Whom this member accepts; undefined if SASL is disabled. */
-  readonly users: SaslUsers | undefined;
+  readonly users: ((memberHosts: readonly string[]) => SaslUsers) | undefined;
+  /** The hosts in the server lines. */
+  readonly memberHosts: readonly string[];
   /** False while SASL is being introduced: a peer that does not authenticate is accepted too. */
   readonly requiresSasl: boolean;
   /** Undefined if this member does not authenticate when it dials. */
@@ -29,8 +31,6 @@ export interface QuorumTls {
   readonly allowsPlaintext: boolean;
   readonly clientAuth: ClientAuth;
   readonly verifiesHostName: boolean;
-  /** The hosts in the server lines. */
-  readonly memberHosts: readonly string[];
 }
 
 /** On the election port, the side that dials introduces itself before SASL. */
@@ -95,7 +95,7 @@ export class QuorumNetwork implements Network {
     const settings = { credentials: tls.credentials.current, clientAuth, allowsPlaintext, timeoutMs };
     const { connection, peer } = await this.#host.tls.accept(accepted, settings);
     // Apache looks the address up in the DNS. The server lines say more: who may be a member at all.
-    const names = [connection.remoteHost, ...tls.memberHosts];
+    const names = [connection.remoteHost, ...this.#security.memberHosts];
     if (!tls.verifiesHostName || peer === undefined || names.some((name) => peer.isFor(name))) return connection;
     connection.destroy();
     const problem = `its certificate (${peer.subject}) is neither for its address nor for a host in the server lines`;
@@ -112,7 +112,7 @@ export class QuorumNetwork implements Network {
       try {
         if (!(await offersSasl(held)))
           throw authenticationError("the peer does not use SASL: set quorum.auth.learnerRequireSasl=true on it");
-        await checkIdentity(this.#host, held, users);
+        await checkIdentity(this.#host, held, users(this.#security.memberHosts));
       } catch (error) {
         if (requiresSasl) throw error;
       }

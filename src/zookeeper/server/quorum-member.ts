@@ -374,13 +374,12 @@ export class QuorumMember {
   }
 }
 
-/** A peer's certificate may be for the host of any member, as of the time of its connection. */
+/** A peer's certificate or principal may be for the host of any member, as of the time of its connection. */
 function withMemberHosts(security: QuorumSecurity, membership: Membership): QuorumSecurity {
-  const tls = security.tls && {
-    ...security.tls,
+  return {
+    ...security,
     get memberHosts() {
       return membership.members.map(({ host }) => host);
     },
   };
-  return { ...security, tls };
 }

@@ -46,8 +46,11 @@ export class Kdc {
     return kdc;
   }
 
-  get log(): string {
-    return this.#processes.map(({ output }) => output).join("");
+  /** In how many different seconds the principal has logged in or renewed its ticket. */
+  loginsOf(principal: string): number {
+    const lines = this.#processes.flatMap(({ output }) => output.split("\n"));
+    const issued = lines.filter((line) => line.includes("ISSUE") && line.includes(` ${principal}@${REALM} for krbtgt`));
+    return new Set(issued.flatMap((line) => /\d\d:\d\d:\d\d/.exec(line)?.[0] ?? [])).size;
   }
 
   path(name: string): string {

@@ -28,6 +28,8 @@ const Code = {
   noCache: 195,
   kdcUnresolved: 220,
   noDefaultRealm: 224,
+  /** KG_KEYTAB_NOMATCH, which is in another table. */
+  serviceNotInKeytab: 39_756_033 - CODE_BASE,
 };
 
 const TEMPORARY = [Code.serviceUnavailable, Code.kdcUnreachable, Code.kdcUnresolved];
@@ -49,7 +51,7 @@ const ADVICE: readonly (readonly [codes: readonly number[], advice: string])[] =
     [Code.preauthenticationFailed, Code.badIntegrity, Code.badKeyVersion, Code.noKey],
     'the keytab or the ticket is outdated: compare the key versions of "klist -k KEYTAB" and "kvno PRINCIPAL"',
   ],
-  [[Code.keyNotInKeytab], '"klist -k KEYTAB" lists the principals that the keytab has'],
+  [[Code.keyNotInKeytab, Code.serviceNotInKeytab], '"klist -k KEYTAB" lists the principals that the keytab has'],
   [[Code.noCache, Code.ticketNotCached], "run kinit, or log in with a keytab"],
   [
     [Code.unknownRealm, Code.noDefaultRealm],
