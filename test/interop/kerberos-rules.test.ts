@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ignoreOperational } from "../../src/lib/error.ts";
 import { parseKafkaRules, parsePrincipal, parseZooKeeperRules } from "../../src/lib/java/kerberos-rules.ts";

@@ -84,7 +84,7 @@ test.runIf(hasKdc && hasConfluentKafka && classPath !== undefined)(
     expect(stored).toEqual(producer.acknowledged);
     console.log(`${stored.flat().length} records`);
     const owners = await withClient(cluster.zookeeper, (client) => valueOf(client.getACL("/brokers/topics/orders")));
-    expect(JSON.stringify(owners)).toContain('"scheme":"sasl","id":"kafka"');
+    expect(JSON.stringify(owners.acl)).toContain('"scheme":"sasl","id":"kafka"');
   },
   900_000,
 );

@@ -75,7 +75,7 @@ export class GssapiServer {
     const [name, place] = id.split("@");
     const isHost = ![undefined, service?.realm, parsePrincipal(principal)?.realm].includes(place);
     const namesService = name === service?.name && isHost;
-    return namesService || own.some((name) => name.toLowerCase() === id.toLowerCase());
+    return namesService || own.some((one) => one.toLowerCase() === id.toLowerCase());
   }
 }
 

@@ -324,7 +324,7 @@ export class ClientSession {
         return true;
       case "wait":
         step.next
-          .then((next) => this.#link === link && this.#isActive() && this.#advanceHandshake(next, link, server))
+          .then((later) => this.#link === link && this.#isActive() && this.#advanceHandshake(later, link, server))
           .catch((error: unknown) => this.#host.fail(toError(error)));
         return true;
       case "granted":

@@ -8,6 +8,11 @@ export const REALM = "ODRADEK.TEST";
 /** Its users can get tickets for REALM's services. */
 export const FOREIGN_REALM = "FOREIGN.TEST";
 const REALMS = [REALM, FOREIGN_REALM];
+/** Makes the tickets of a principal with +requires_preauth as large as Active Directory's largest. */
+const PADDING = Array.from(
+  { length: 48 },
+  (_, index) => `\nspake_preauth_indicator = ${index}${"x".repeat(1000)}`,
+).join("");
 
 export const hasKdc = ["/usr/sbin/krb5kdc", "/usr/sbin/kadmin.local", "/usr/bin/kinit"].every(existsSync);
 if (!hasKdc) reportSkipped("what needs a KDC (apt-get install krb5-kdc krb5-admin-server krb5-user)");
@@ -30,10 +35,15 @@ export class Kdc {
     const realms = (lines: (realm: string) => string): string =>
       `[realms]\n${REALMS.map((realm) => `${realm} = {\n${lines(realm)}\n}\n`).join("")}`;
     const noDns = ["dns_lookup_kdc", "dns_lookup_realm", "dns_uri_lookup", "dns_canonicalize_hostname", "rdns"];
-    const defaults = [`default_realm = ${REALM}`, 'qualify_shortname = ""', ...noDns.map((key) => `${key} = false`)];
+    const defaults = [
+      `default_realm = ${REALM}`,
+      'qualify_shortname = ""',
+      "spake_preauth_groups = edwards25519",
+      ...noDns.map((key) => `${key} = false`),
+    ];
     kdc.write("krb5.conf", `[libdefaults]\n${defaults.join("\n")}\n${realms(() => `kdc = ${address}`)}`);
     const database = (realm: string): string =>
-      `database_name = ${kdc.path(realm)}\nkey_stash_file = ${kdc.path(realm)}.stash\nmax_renewable_life = 1h`;
+      `database_name = ${kdc.path(realm)}\nkey_stash_file = ${kdc.path(realm)}.stash\nmax_renewable_life = 1h${PADDING}`;
     kdc.write(
       "kdc.conf",
       `[kdcdefaults]\nkdc_listen = ${address}\nkdc_tcp_listen = ${address}\n[logging]\nkdc = STDERR\n${realms(database)}`,
@@ -63,7 +73,7 @@ export class Kdc {
   }
 
   keytab(principal: string): string {
-    return this.path(`${principal.replace(/\W/g, "-").slice(0, 60)}.keytab`);
+    return this.path(`${principal.replace(/\W/g, "-")}.keytab`);
   }
 
   /** A JAAS entry. */

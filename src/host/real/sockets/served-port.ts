@@ -3,6 +3,7 @@ import { createServer, type AddressInfo, type Server, type Socket } from "node:n
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { errorCode, toError } from "../../../lib/error.ts";
+import { kerberosVariables } from "../kerberos/environment.ts";
 import { isServed } from "./connect.ts";
 
 export interface ServedPortOptions {
@@ -126,7 +127,11 @@ export class ServedPort {
     const env = Object.fromEntries(Object.entries(process.env).filter(([key]) => INHERITED.test(key)));
     // Its own process group keeps Ctrl-C from it. Its log goes to standard error, which is never parsed as JSON.
     const child = spawn(process.execPath, [fileURLToPath(entry)], {
-      env: { ...env, NODE_OPTIONS: PNP_OPTION.exec(process.env["NODE_OPTIONS"] ?? "")?.[0] },
+      env: {
+        ...env,
+        ...kerberosVariables(process.env),
+        NODE_OPTIONS: PNP_OPTION.exec(process.env["NODE_OPTIONS"] ?? "")?.[0],
+      },
       stdio: ["ignore", 2, 2, "ipc"],
       detached: true,
     });
