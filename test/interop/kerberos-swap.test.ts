@@ -8,7 +8,7 @@ import { valueOf, withClient } from "../support/zookeeper/zookeeper-clients.ts";
 
 const classPath = await apacheKafkaClassPath("2.7.1");
 const IDS = [1, 2, 3];
-const TICKET_SECONDS = 20;
+const TICKET_SECONDS = 12;
 
 test.runIf(hasKdc && hasConfluentKafka && classPath !== undefined)(
   "Apache's cluster with Kerberos on every link is swapped to Odradek and back under load",
