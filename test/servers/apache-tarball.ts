@@ -89,11 +89,12 @@ export async function writeApacheTarball(directory: string, version: ApacheRelea
   return file;
 }
 
-const MODULES = "java.se,jdk.crypto.ec,jdk.management,jdk.management.agent,jdk.unsupported";
+const MODULES =
+  "java.se,jdk.crypto.ec,jdk.management,jdk.management.agent,jdk.security.auth,jdk.security.jgss,jdk.unsupported";
 
 /** Puts a Java runtime on the servers' PATH. The first call links it from this machine's JDK. */
 export async function installJava(servers: readonly BareServer[]): Promise<void> {
-  const archive = resolve(CACHE, "java-runtime.tar");
+  const archive = resolve(CACHE, "java-runtime-kerberos.tar");
   if (!existsSync(archive)) {
     const partial = `${archive}.${process.pid}`;
     await succeed(["jlink", "--add-modules", MODULES, "--no-header-files", "--output", partial], {
