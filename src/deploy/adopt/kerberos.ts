@@ -36,9 +36,11 @@ export async function borrowBrokerLogin(kerberos: Kerberos, jaas: string, readFi
   return formatLoginModule({ ...module, options });
 }
 
+/** Rejects if this machine gets no ticket, so that the caller can go on without a login. */
 export async function borrowEnsembleLogin(
   kerberos: Kerberos,
   { sasl }: ZooKeeperSecurity,
+  memberHost: string,
   readFile: ReadFile,
 ): Promise<ZooKeeperSecurity["sasl"]> {
   if (sasl === undefined || !("kerberos" in sasl)) return sasl;
@@ -48,6 +50,7 @@ export async function borrowEnsembleLogin(
     ...sasl.kerberos,
     source: { kind, path: kerberos.holdKeytab(await readFile(path)) },
   };
+  await kerberos.initiate(client, sasl.targetOf(memberHost));
   return { ...sasl, kerberos: client };
 }
 

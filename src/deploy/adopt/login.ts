@@ -99,8 +99,9 @@ async function accessOf({ spec, fleet, host: local }: Servers, broker: BrokerSet
   if (!needsLogin && jaasPathIn(environment) === undefined) return undefined;
   // Health checks need no login to ZooKeeper, and a command that does is refused by ZooKeeper.
   const ensemble = await loadZooKeeperSecurity(host, new Map(), environment).catch(ignoreOperational);
+  const member = spec.nodes.find(({ isMember }) => isMember) ?? node;
   const zookeeper = {
-    sasl: await borrowEnsembleLogin(host.kerberos, ensemble ?? {}, readFile).catch(ignoreOperational),
+    sasl: await borrowEnsembleLogin(host.kerberos, ensemble ?? {}, member.address, readFile).catch(ignoreOperational),
   };
   if (!needsLogin) return { kafka: {}, zookeeper };
   const properties = await resolveVariables(broker.properties, "The broker's settings", { readFile, environment });
