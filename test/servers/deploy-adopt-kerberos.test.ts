@@ -97,7 +97,7 @@ describe.runIf(missing === undefined)("Apache Kafka 2.7.1 with only Kerberos", (
 
   test("has its keytab checked by doctor", async () => {
     const site = deployment();
-    const report = async () => (await site.odradek("doctor", "-f", "cluster.yaml")).stdout;
+    const report = async () => (await site.server(1).run("/opt/kafka/bin/odradek doctor")).stdout;
     const healthy = await report();
     expect(healthy).toContain("Kerberos");
     expect(healthy).not.toMatch(/Kerberos (?:fails|could not)/);
