@@ -325,7 +325,8 @@ test("rejects unsupported settings, and warns by name about ignored and unknown 
       "dataDir=/d\nreconfigEnabled=true\nsnapcount=5\nzookeeper.snapCount=5\nmetricsProvider.className=x\naudit.enable=true",
     ).warnings,
   ).toEqual([
-    "zoo.cfg:5: metricsProvider.className=x: has no effect: it applies only to a JVM",
+    "zoo.cfg:5: metricsProvider.className=x: has no effect: it applies only to a JVM. " +
+      "For metrics, use org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
     "zoo.cfg:3: unknown key snapcount: Apache ZooKeeper would set the system property zookeeper.snapcount, " +
       "but it is ignored here; did you mean snapCount?",
     "zoo.cfg:4: unknown key zookeeper.snapCount: Apache ZooKeeper would set the system property " +
