@@ -19,6 +19,7 @@ const EXHAUSTIVE = {
   gate: [
     "src/backup/{faults,metadata,prune/{proof,prune},remote/remote}.test.ts",
     "src/kafka/share/share-window.test.ts",
+    "src/standby/take-over.test.ts",
     "src/cli/{odradek/health/verify,deploy/{move-replicas,server-histories}}.test.ts",
     "src/deploy/plan/member-change.test.ts",
     "src/host/sim/power-loss.test.ts",

@@ -146,8 +146,6 @@ export function valuesFrom(entries: readonly ConfigValue[], source?: ConfigValue
   return Object.fromEntries(wanted.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])));
 }
 
-export { inCluster } from "../kafka/znodes/in-cluster.ts";
-
 export interface Located<Target> {
   readonly target: Target;
   readonly bounds: Bounds;

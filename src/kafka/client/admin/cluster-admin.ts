@@ -135,7 +135,7 @@ const TOPIC_STATES_FROM = 6;
 /** The first DescribeConfigs version that returns sources and synonyms. */
 const SOURCES_FROM = 1;
 /** The first ListConfigResources version that lists more than client metrics. */
-export const RESOURCE_TYPES_FROM = 1;
+const RESOURCE_TYPES_FROM = 1;
 const BROKERS_DEFAULT = -1;
 /** Added to the operation's timeout to get the request timeout. */
 const GRACE_MS = 5000;
