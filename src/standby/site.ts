@@ -44,6 +44,15 @@ export class Link<Site> {
     }));
   }
 
+  /** Closes the link after `work`. */
+  async use<T>(work: (site: Site) => Promise<T>): Promise<T> {
+    try {
+      return await work(await this.get());
+    } finally {
+      await this.close();
+    }
+  }
+
   /** Waits for an attempt that is under way. */
   async close(): Promise<void> {
     await settled(this.#site);

@@ -57,10 +57,10 @@ export async function rescue(directory: string, options: Options, io: StandbyIo)
 async function copyRest(directory: string, cut: Cut, options: Options, io: StandbyIo): Promise<readonly string[]> {
   const name = sourceNameOf(options) ?? (await savedSourceName(io.host.disk, directory));
   const source = new Link(connectSource(name, options.timeout, io));
-  const run = withProgress(directory, options, io, async (common) =>
-    backUpSource(await source.get(), must(cut.clusterId ?? undefined, "the source's ID"), common),
+  const run = await withProgress(directory, options, io, (common) =>
+    source.use((site) => backUpSource(site, must(cut.clusterId ?? undefined, "the source's ID"), common)),
   );
-  return (await run.finally(() => source.close())).problems;
+  return run.problems;
 }
 
 async function exportRecords(host: Host, directory: string, copy: TopicCopy, cut: Cut): Promise<Rescued> {

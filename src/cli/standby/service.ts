@@ -12,15 +12,13 @@ export async function hasTakenOver(options: TransferArguments, io: StandbyIo): P
   let lastFailure: string | undefined;
   for (;;) {
     try {
-      const record = await recordOf(await standby.get());
+      const record = await standby.use(recordOf);
       return record !== undefined && record.state !== "following";
     } catch (error) {
       if (!isOperational(error) || error instanceof UsageError) throw error;
       const { message } = toError(error);
       if (message !== lastFailure) io.err(`Waiting for the standby: ${message}`);
       lastFailure = message;
-    } finally {
-      await standby.close();
     }
     await sleep(io.host.timers, RETRY_MS);
   }

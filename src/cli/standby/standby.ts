@@ -73,11 +73,7 @@ async function runFollow(directory: string, options: StandbyArguments, io: Stand
 }
 
 async function status(directory: string, options: StandbyArguments, io: StandbyIo): Promise<number> {
-  const standby = new Link(connectStandby(options, io));
-  const record = await standby
-    .get()
-    .then(requireRecord)
-    .finally(() => standby.close());
+  const record = await new Link(connectStandby(options, io)).use(requireRecord);
   const isElsewhere = isOtherDirectory(record, (await readManifest(io.host.disk, directory))?.id);
   const misplaced = lineIf(isElsewhere, `${directory} is not the follower's directory, which a take-over needs.`);
   const lag = standbyLag({ ...record, problems: [...record.problems, ...misplaced] }, io.host.clock.wallMs());

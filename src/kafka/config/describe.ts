@@ -88,8 +88,7 @@ export function describeBroker(layers: BrokerLayers, options: DescribeOptions, s
   for (const [name, value] of Object.entries(strain)) if (value !== undefined) names.add(name);
   if (options.keys?.includes(UNCLEAN_ELECTIONS_CONFIG) !== true) names.delete(UNCLEAN_ELECTIONS_CONFIG);
   return wanted(names, options).map((name) => {
-    if (isStrainKey(name))
-      return entry(name, strain[name] ?? null, STRAIN_KEYS[name], [], { readOnly: true, options });
+    if (isStrainKey(name)) return entry(name, strain[name] ?? null, STRAIN_KEYS[name], [], { readOnly: true, options });
     if (name === BUILD_CONFIG) return entry(name, BUILD.build, BUILD_KEY, [], { readOnly: true, options });
     const spec = specOf(name);
     const text = properties.get(name)?.value;

@@ -17,7 +17,7 @@ export async function standbySites(sizes: Parameters<typeof backupClusters>[0] =
       await world.run({ forMs: 500 });
       const lag = await status();
       if (holds(lag)) return lag;
-      expect(world.nowMs, JSON.stringify(lag)).toBeLessThan(untilMs);
+      expect(world.nowMs, `the lag is ${JSON.stringify(lag)}`).toBeLessThan(untilMs);
     }
   };
   /** Waits until the standby has a cut from after this call. */
