@@ -23,7 +23,7 @@ const EXHAUSTIVE = {
     "src/cli/{odradek/health/verify,deploy/{move-replicas,server-histories}}.test.ts",
     "src/deploy/plan/member-change.test.ts",
     "src/host/sim/power-loss.test.ts",
-    "src/kafka/broker/{fuzz,outage,repair-{faults,cost}}.test.ts",
+    "src/kafka/broker/{fuzz,outage,repair-faults}.test.ts",
     "src/kafka/log/{cleaner/{cleaner,cleaner.property,crash},recovery/{corruption,recovery},manager/log-manager}.test.ts",
     "src/kafka/log/recovery/zeroed-indexes.test.ts",
     "src/kafka/{replication/fetcher-core,coordinators/group/group-core}.property.test.ts",
@@ -40,7 +40,7 @@ const EXHAUSTIVE = {
     "src/restore/{repeat,advice}.test.ts",
     "src/deploy/{security/stages,kraft/kraft,engine/full-stop}.test.ts",
     "src/kafka/broker/{request-bounds,producer-memory,coordinator-memory,state-growth,state-limits,limits}.test.ts",
-    "src/kafka/broker/{many-topics,share-fetch/share-memory}.test.ts",
+    "src/kafka/broker/{many-topics,repair-cost,share-fetch/share-memory}.test.ts",
     "src/schemas/{readable,worker,protobuf/indexes}.test.ts",
     "src/zookeeper/server/{request-bounds,state-growth}.test.ts",
   ],
@@ -71,6 +71,8 @@ const CONTAINER_TOOLS = [
   "seaweedfs seaweedfs",
   "kubernetes kubernetes-helm kubernetes-server=1.34 kubernetes-client etcd",
 ];
+/** At the lowest priority, a test can take many times its usual time. */
+const IN_BACKGROUND = "--testTimeout=3600000";
 const SWEEP = 'node dist/sim/main.js --stop --jobs "$(nproc)"';
 /** The worlds that also run with the file rules of Windows. */
 export const WINDOWS_WORLDS = ["nodes", "operators", "backups"];
@@ -134,7 +136,7 @@ export const SUITES = [
     isolated: ["src/deploy/plan/member-change.test.ts", "src/cli/kafka/perf-tests.test.ts"],
     vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%" },
     minutes: 45,
-    commands: { gate: ["suite exhaustive --tier=gate"], release: ["suite exhaustive --tier=release"] },
+    commands: { gate: [`suite exhaustive --tier=gate ${IN_BACKGROUND}`], release: ["suite exhaustive --tier=release"] },
   },
   {
     name: "simulation",
@@ -144,7 +146,7 @@ export const SUITES = [
       release: [
         "sim/{cluster,ensemble}.test.ts",
         "sim/{operator,recover,moves,registry,address,full-disk,groups,outage,keep-offsets}-scenarios.test.ts",
-        "sim/{admin,consumer-group,share-group,standby,wide}-scenarios.test.ts",
+        "sim/{admin,consumer-group,demotion,share-group,standby,wide}-scenarios.test.ts",
         "sim/{hostile-requests,large-topics,missing-files-repair,zookeeper-outages,zookeeper-read-only}.test.ts",
       ],
       full: ["sim/{nodes,groups,queues,backups,windows-scenarios}.test.ts"],
@@ -153,10 +155,9 @@ export const SUITES = [
     vitest: { setupFiles: FIXED_SEED, maxWorkers: "100%", testTimeout: 600_000 },
     minutes: 300,
     commands: {
-      gate: ["suite simulation --tier=gate"],
+      gate: [`suite simulation --tier=gate ${IN_BACKGROUND}`, "node dist/sim/main.js --seed 1"],
       release: [
-        // At the lowest priority, a test can take many times its usual time.
-        "suite simulation --tier=release --testTimeout=3600000",
+        `suite simulation --tier=release ${IN_BACKGROUND}`,
         ...["nodes", "groups", "queues", "backups", "standby"].map((world) => `${SWEEP} --world ${world} --seed 2..3`),
         ...["operators", "outages", "recoveries", "twins"].map((world) => `${SWEEP} --world ${world} --sweep 4`),
         `${SWEEP} --windows`,
