@@ -1,5 +1,8 @@
 import process from "node:process";
 import { CommanderError } from "commander";
+import { diagnoseOnSignal } from "../../cluster/signal-diagnosis.ts";
+import { logStyleOf } from "../../host/real/log-settings.ts";
+import { errorTolerantDestination, realLogger } from "../../host/real/log.ts";
 import { exitIfLookingUp, skipLookupsAtExit } from "../../host/real/process/exit.ts";
 import { toError } from "../../lib/error.ts";
 import { ExitCode } from "../io/command-io.ts";
@@ -9,8 +12,17 @@ import { reportFailure } from "../io/advice.ts";
 
 /** The odradek command: runs a local cluster, and administers any cluster. */
 
+/** These run until they are stopped, so runbooks send them the same signals as a server. */
+const SERVICES = ["up", "console", "registry", "follow"];
+const STDERR = 2;
+
 skipLookupsAtExit();
 program
+  .hook("preAction", (_program, command) => {
+    if (!SERVICES.includes(command.name())) return;
+    const style = logStyleOf({ JOURNAL_STREAM: process.env["JOURNAL_STREAM"] }, STDERR);
+    diagnoseOnSignal(realLogger({ level: "info", style, destination: errorTolerantDestination(STDERR) }));
+  })
   .parseAsync(withLogsFile(process.argv))
   .catch((thrown: unknown) => {
     if (thrown instanceof CommanderError) {
