@@ -74,7 +74,8 @@ test("lists the payloads of Connect's envelopes, and keeps columns in the addres
   for (const field of ["op", "after.name"])
     await page.getByRole("checkbox", { name: `value.payload.${field}` }).check();
   await check("column-choice");
-  await button("Apply").click();
+  const [request] = await Promise.all([page.waitForRequest("**/records/search"), button("Apply").click()]);
+  expect(request.postDataJSON().rest).toEqual([{ partition: 0, from: 0, to: 3 }]);
   await cell("Ann").waitFor();
   await page.reload();
   await cell("<b>Bob</b>").waitFor();

@@ -51,8 +51,9 @@ export function BrowsedRecords({
   generation,
   ...list
 }: ListProps & { readonly start: Start; readonly generation: number; readonly onRefresh: () => void }): ReactNode {
-  const input = { ...useSettled({ ...selection, ...start }), columns: useColumns() };
-  return <Search key={JSON.stringify([input, generation])} input={input} {...list} />;
+  const query = useSettled({ ...selection, ...start });
+  const input = { ...query, columns: useColumns() };
+  return <Search key={JSON.stringify([query, generation])} input={input} {...list} />;
 }
 
 function Search({
@@ -99,7 +100,7 @@ function Search({
           <ErrorText error={error} />
         </Notice>
       )}
-      {found && <RecordTable {...list} records={records} columns={input.columns} empty={empty()} />}
+      {found && <RecordTable {...list} records={records} columns={found.columns} empty={empty()} />}
       {!found && (error ? <ErrorState error={error} retry={onRefresh} /> : <Loading />)}
     </Card>
   );

@@ -1,10 +1,14 @@
 import { useEffect, useRef, useState } from "react";
 import type { PartitionProblem } from "../../../../admin/record-scan.ts";
+import { grouped, maxOf, minOf } from "../../../../lib/collections/lists.ts";
+import type { RecordRow } from "../../../views/record-rows.ts";
 import { api, type InputOf, type OutputOf } from "../../ui/index.ts";
 
 const ROUTE = "POST /topics/:topic/records/search";
 const PAGE_RECORDS = 100;
 const RECORDS_KEPT = 10_000;
+
+type Input = InputOf<typeof ROUTE> & { readonly columns: readonly string[] };
 
 /** What one request has scanned. The server limits its time and bytes. */
 type Step = OutputOf<typeof ROUTE>;
@@ -13,6 +17,8 @@ type Step = OutputOf<typeof ROUTE>;
 interface Found extends Step {
   /** The partitions that were unreadable at the start. The search leaves them out, even if they come back. */
   readonly leftOut: readonly PartitionProblem[];
+  /** The fields that the records have cells for. */
+  readonly columns: readonly string[];
 }
 
 interface RecordSearch {
@@ -24,14 +30,15 @@ interface RecordSearch {
   readonly stop: () => void;
 }
 
-function withStep(before: Found | undefined, step: Step): Found {
+function withStep(before: Found | undefined, step: Step, { columns }: Input): Found {
   if (before === undefined) {
     const pending = new Set(step.rest.map(({ partition }) => partition));
-    return { ...step, leftOut: step.problems.filter(({ partition }) => !pending.has(partition)) };
+    return { ...step, columns, leftOut: step.problems.filter(({ partition }) => !pending.has(partition)) };
   }
   const { leftOut, fields = [] } = before;
   return {
     ...step,
+    columns,
     leftOut,
     records: [...before.records, ...step.records].slice(-RECORDS_KEPT),
     fields: fields.length > 0 ? fields : (step.fields ?? []),
@@ -41,30 +48,54 @@ function withStep(before: Found | undefined, step: Step): Found {
   };
 }
 
-/** Scans step by step until it has a page of records. The input must not change while the component is mounted. */
-export function useRecordSearch(input: InputOf<typeof ROUTE>): RecordSearch {
+/** The server makes the cells, so other columns need each partition again, from its first match to its last. */
+async function withColumns(found: Found, input: Input, signal: AbortSignal): Promise<Found> {
+  const { columns } = input;
+  if (JSON.stringify(found.columns) === JSON.stringify(columns)) return found;
+  const placeOf = ({ partition, offset }: RecordRow): string => `${partition}-${offset}`;
+  const reread = new Map<string, RecordRow>();
+  const byPartition = grouped(found.records, ({ partition }) => String(partition));
+  let rest: Step["rest"] = Array.from(byPartition, ([partition, rows]) => {
+    const offsets = rows.map(({ offset }) => offset);
+    return { partition: Number(partition), from: minOf(offsets), to: maxOf(offsets) + 1 };
+  });
+  while (rest.length > 0) {
+    const step: Step = await api(ROUTE, { ...input, limit: PAGE_RECORDS, rest }, signal);
+    for (const row of step.records) reread.set(placeOf(row), row);
+    rest = step.scanned === 0 ? [] : step.rest;
+  }
+  signal.throwIfAborted();
+  return { ...found, columns, records: found.records.map((row) => reread.get(placeOf(row)) ?? { ...row, cells: [] }) };
+}
+
+/** Scans step by step until it has a page of records. Of the input, only the columns may change while the component is mounted. */
+export function useRecordSearch(input: Input): RecordSearch {
   const [found, setFound] = useState<Found>();
   const [error, setError] = useState<Error>();
   const [isRunning, setRunning] = useState(true);
   const running = useRef<AbortController>(undefined);
+  /** The records that the page still lacks. */
+  const wanted = useRef(PAGE_RECORDS);
 
   const fillPage = async (signal: AbortSignal): Promise<void> => {
-    let total = found;
-    for (let limit = PAGE_RECORDS; limit > 0;) {
+    let total = found && (await withColumns(found, input, signal));
+    setFound(total);
+    while (wanted.current > 0) {
+      const limit = wanted.current;
       const step = await api(ROUTE, { ...input, limit, rest: total?.rest }, signal);
       signal.throwIfAborted();
-      total = withStep(total, step);
+      total = withStep(total, step, input);
       setFound(total);
-      limit -= step.records.length;
       const isRestUnreadable = step.scanned === 0;
-      if (step.rest.length === 0 || isRestUnreadable) return;
+      wanted.current = step.rest.length === 0 || isRestUnreadable ? 0 : limit - step.records.length;
     }
   };
   const stop = (): void => {
     running.current?.abort();
+    wanted.current = 0;
     setRunning(false);
   };
-  const resume = (): void => {
+  const run = (): void => {
     running.current?.abort();
     running.current = new AbortController();
     const { signal } = running.current;
@@ -77,9 +108,13 @@ export function useRecordSearch(input: InputOf<typeof ROUTE>): RecordSearch {
     setRunning(true);
     fillPage(signal).then(() => finish(), finish);
   };
+  const resume = (): void => {
+    wanted.current = PAGE_RECORDS;
+    run();
+  };
   useEffect(() => {
-    resume();
-    return stop;
-  }, []);
+    run();
+    return () => running.current?.abort();
+  }, [JSON.stringify(input.columns)]);
   return { found, error, isRunning, resume, stop };
 }
