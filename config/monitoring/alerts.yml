@@ -203,8 +203,9 @@ groups:
           runbook: docs/operate/alerts.md#odradektransactionundecided
       - alert: OdradekRecordsLost
         expr: |
-          odradek_repair_losses_total{job=~"odradek.*"} > 0
-          unless odradek_repair_losses_total{job=~"odradek.*"} == odradek_repair_losses_total{job=~"odradek.*"} offset 1d
+          increase(odradek_repair_losses_total{job=~"odradek.*"}[1d]) > 0
+          or (odradek_repair_losses_total{job=~"odradek.*"} > 0
+            unless last_over_time(odradek_repair_losses_total{job=~"odradek.*"}[1d] offset 1d))
         labels:
           severity: critical
         annotations:
@@ -212,9 +213,9 @@ groups:
           runbook: docs/operate/alerts.md#odradekrecordslost
       - alert: OdradekUncleanElection
         expr: |
-          kafka_controller_controllerstats_uncleanleaderelections_total{job=~"odradek.*"} > 0
-          unless kafka_controller_controllerstats_uncleanleaderelections_total{job=~"odradek.*"}
-            == kafka_controller_controllerstats_uncleanleaderelections_total{job=~"odradek.*"} offset 1d
+          increase(kafka_controller_controllerstats_uncleanleaderelections_total{job=~"odradek.*"}[1d]) > 0
+          or (kafka_controller_controllerstats_uncleanleaderelections_total{job=~"odradek.*"} > 0
+            unless last_over_time(kafka_controller_controllerstats_uncleanleaderelections_total{job=~"odradek.*"}[1d] offset 1d))
         labels:
           severity: critical
         annotations:
@@ -230,8 +231,9 @@ groups:
           runbook: docs/operate/alerts.md#odradekrecordssetaside
       - alert: OdradekScrubberFoundDamage
         expr: |
-          odradek_scrubber_damage_total{job=~"odradek.*"} > 0
-          unless odradek_scrubber_damage_total{job=~"odradek.*"} == odradek_scrubber_damage_total{job=~"odradek.*"} offset 1d
+          increase(odradek_scrubber_damage_total{job=~"odradek.*"}[1d]) > 0
+          or (odradek_scrubber_damage_total{job=~"odradek.*"} > 0
+            unless last_over_time(odradek_scrubber_damage_total{job=~"odradek.*"}[1d] offset 1d))
         labels:
           severity: warning
         annotations:

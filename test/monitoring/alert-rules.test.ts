@@ -253,6 +253,13 @@ describe.runIf(promtool !== undefined).each<Mode>(["full", "compact"])("promtool
       { 0: true, 59: true, 61: false, 76: false, 133: false, 145: true },
     ]));
 
+  test("an event after a restart fires, and a failed scrape does not repeat an old one", () =>
+    passesTests(
+      "RecordsLost",
+      [{ odradek_repair_losses_total: "1x1500 0x4 1x5" }, { 1502: false, 1508: true }],
+      [{ odradek_repair_losses_total: "1x9 stale 1x1450" }, { 1450: false }],
+    ));
+
   test("a loss before the first scrape fires too, and ends after a day", () =>
     passesTests("RecordsLost", [{ odradek_repair_losses_total: 1 }, { 0: true, 1439: true, 1441: false }]));
 });
