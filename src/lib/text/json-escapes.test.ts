@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { unescapedJson } from "./json-escapes.ts";
+import { isFoundInEitherForm, unescapedJson } from "./json-escapes.ts";
 
 test.each([
   ['{"\\u540D": "\\u738b \\ud83d\\ude00"}', '{"名": "王 😀"}'],
@@ -29,4 +29,9 @@ test("keeps the value of JSON", () => {
 
 test("splits no character of a long text", () => {
   expect(unescapedJson(`"\\u738b${"\\ud83d\\ude00".repeat(2000)}"`)).toBe(`"王${"😀".repeat(2000)}"`);
+});
+
+test.each([JSON.stringify({ log: '{"n": "\\u738b"}' }), 'INFO order {"n": "\\u738b"}'])("finds 王 in %s", (text) => {
+  expect(isFoundInEitherForm(text, (form) => form.includes("王"))).toBe(true);
+  expect(isFoundInEitherForm(text, (form) => form.includes("李"))).toBe(false);
 });

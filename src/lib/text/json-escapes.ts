@@ -16,9 +16,20 @@ export function unescapedJson(text: string): string {
   return text.replace(ESCAPES, (run) => printable(JSON.stringify(JSON.parse(`"${run}"`)).slice(1, -1)));
 }
 
-/** Whether `isFound` accepts the text as it is stored, or as `unescapedJson` shows it. */
+/** Each level of JSON inside a JSON string doubles the backslashes. */
+const NESTED_ESCAPE = /\\{1,8}u([\da-fA-F]{4})/g;
+
+/** Also decodes JSON inside a string or a log line. That can change what the text means, so it is only for searching. */
+function withAllEscapesDecoded(text: string): string {
+  return text.replace(NESTED_ESCAPE, (_escape, digits: string) => String.fromCharCode(Number.parseInt(digits, 16)));
+}
+
+/** Whether `isFound` accepts the text as it is stored, or without its escapes. */
 export function isFoundInEitherForm(text: string, isFound: (form: string) => boolean): boolean {
   if (isFound(text)) return true;
-  const unescaped = unescapedJson(text);
-  return unescaped !== text && isFound(unescaped);
+  if (!text.includes("\\")) return false;
+  const shown = unescapedJson(text);
+  if (shown !== text && isFound(shown)) return true;
+  const decoded = withAllEscapesDecoded(shown);
+  return decoded !== shown && isFound(decoded);
 }
