@@ -36,7 +36,9 @@ const OWNER_BYTES_MAX = 1000;
 
 /** Those of `names` that are groups in ZooKeeper. */
 export function* findZooKeeperGroups(names: readonly string[]): Step<string[]> {
-  const groups = names.filter((name) => isValidPath(`/consumers/${name}`)).map((group) => ({ group }));
+  const groups = names
+    .filter((name) => !name.includes("/") && isValidPath(`/consumers/${name}`))
+    .map((group) => ({ group }));
   const hidden = new Set<string>();
   const replies = yield* readEach(hidden, groups, ({ group }) => exists(`/consumers/${group}`));
   return [...replies.filter(([, { code }]) => code === ZkCode.OK).map(([{ group }]) => group), ...hidden];

@@ -100,7 +100,7 @@ export async function resetNamedGroup(group: string, options: ResetGroupOptions,
   const scope = await scopeOf(options, io);
   const execute = isConfirmed(options);
   const { active, unplanned, rows, warnings } = await withCluster(options, io, async (admin) => {
-    await noteGroupsInZooKeeper(admin, [group], "change", options, io);
+    await noteGroupsInZooKeeper(admin, [group], "reset", options, io);
     return resetGroup(admin, group, scope, scenario, { execute, kind: options.share === true ? "share" : undefined });
   });
   for (const warning of warnings) io.err(warningText(warning));

@@ -52,8 +52,11 @@ test("describes groups in ZooKeeper, and lists them only on request", async () =
 
 test("tells a group of the brokers from one in ZooKeeper with the same name", async () => {
   const { odradek, succeed } = await withGroups();
-  for (const line of ["delete billing", "reset billing --topic t --to-latest --execute"])
-    expect((await odradek(`groups ${line}`)).stderr).toContain("a group billing, which this command does not change");
+  expect((await odradek("groups describe billing/offsets")).stderr).toContain("does not exist");
+  expect((await odradek("groups delete billing")).stderr).toContain("billing, which this command does not change");
+  expect((await odradek("groups reset billing --topic t --to-latest --execute")).stderr).toMatch(
+    /billing, which this command does not reset.*\n.*a separate group/,
+  );
   expect(await odradek("groups describe billing")).toMatchObject({
     stdout: expect.stringMatching(/t +0 +3 +3 +0 /),
     stderr: expect.stringContaining("add --in-zookeeper"),

@@ -90,7 +90,7 @@ export async function noteUnlistedGroups(
 export async function noteGroupsInZooKeeper(
   admin: Admin,
   names: readonly string[],
-  verb: "show" | "change",
+  verb: "show" | "change" | "reset",
   options: ZooKeeperGroupOptions,
   { err }: AdminIo,
 ): Promise<void> {
@@ -99,5 +99,7 @@ export async function noteGroupsInZooKeeper(
     const advice =
       verb === "show" ? "add --in-zookeeper" : `stop its consumers, and edit /consumers/${group} with odradek zk`;
     err(`ZooKeeper has a group ${group}, which this command does not ${verb}: ${advice}`);
+    if (verb === "reset")
+      err("A reset makes a separate group of that name on the brokers, which odradek groups delete removes.");
   }
 }
