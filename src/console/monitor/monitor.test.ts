@@ -110,6 +110,17 @@ test.each([
   expect([...counter.lines()]).toEqual([`${counter.name} ${Number(isUnclean)}`]);
 });
 
+test("the timeline tells an unclean election whose leader was still in sync at the last sample", async () => {
+  const { brokers, world, create, until } = await watched(["unclean.leader.election.enable=true"]);
+  await create("orders", "2:3");
+  await until(({ sample }) => sample.partitions[0]?.isr.length === 2);
+  await world.run({ forMs: 6000 });
+  for (const id of [3, 2]) await brokers.stop(id);
+  await brokers.start(3);
+  const { timeline } = await until(({ sample }) => sample.partitions[0].leader === 3);
+  expect(timeline.filter(({ kind }) => kind === "unclean-election")).toMatchObject([{ broker: 3, count: 1 }]);
+});
+
 test("a broker that hangs holds back neither the samples nor the others", async () => {
   const { brokers, create, level, until } = await watched();
   await create("orders", "1:2:3,2:3:1,3:1:2");

@@ -2,9 +2,10 @@ import { partitionName } from "../../admin/partitions.ts";
 import type { ClusterMetadata } from "../../kafka/client/kafka-client.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 
-/** A partition whose leader was outside the ISR at the last sample. It may also have caught up in between. */
+/** A partition with an election since the last sample. Its leader may have left or joined the ISR in between. */
 export interface SuspectElection extends TopicPartition {
   readonly leader: number;
+  /** Whether it had no leader at the last sample, and its new one was outside the ISR. */
   readonly wasOffline: boolean;
   readonly epochBefore: number;
   readonly epochAfter: number;
@@ -17,8 +18,9 @@ export function suspectElections(before: ClusterMetadata, after: ClusterMetadata
     return partitions.flatMap(({ partitionIndex: partition, leaderId: leader, leaderEpoch: epochAfter }) => {
       const was = old.get(partition);
       if (topic === null || was === undefined || was.isrNodes.length === 0) return [];
-      if (leader < 0 || was.isrNodes.includes(leader)) return [];
-      return { topic, partition, leader, wasOffline: was.leaderId < 0, epochBefore: was.leaderEpoch, epochAfter };
+      if (leader < 0 || epochAfter <= was.leaderEpoch) return [];
+      const wasOffline = was.leaderId < 0 && !was.isrNodes.includes(leader);
+      return { topic, partition, leader, wasOffline, epochBefore: was.leaderEpoch, epochAfter };
     });
   });
 }
