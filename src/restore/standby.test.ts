@@ -231,6 +231,11 @@ test("a recreated topic stops alone, and a retention that the source has raised 
   await world.run({ forMs: 1000 });
   expect((await target.succeed("restore /b")).stderr).not.toContain("deletes records");
   expect(await target.values("u")).toBe("new");
+
+  await target.write("u", "an application's");
+  await add("e");
+  expect((await target.odradek("restore /b")).stderr).not.toContain("recreated");
+  expect(await target.values("t")).toBe("a b c d");
 });
 
 test("names the access that the source has withdrawn, but not the standby's own", async () => {

@@ -8,7 +8,7 @@ import { planAccess } from "./access.ts";
 import { planLiveConfigs, planWrittenTopic } from "./configs.ts";
 import { planDefaults } from "./defaults.ts";
 import { planRefills } from "./refill.ts";
-import { feedsStandby, recreatedLine, retentionWarnings, wasRecreated } from "./standby.ts";
+import { feedsStandby, recreatedLine, retentionWarnings, holdsEarlierCopy } from "./standby.ts";
 import { NOTHING_ADDED, type Planning, type PlanStep, type RestorePlan } from "./steps.ts";
 import type { Survey } from "./survey.ts";
 import { conflictOf, matchEarlierRuns, planFills } from "./topics.ts";
@@ -26,7 +26,7 @@ export function planRestore(selection: Selection, survey: Survey): RestorePlan {
   const goesOnWithOthers =
     isStandby &&
     conflicts.size < selected.length &&
-    [...conflicts.keys()].every((topic) => wasRecreated(selection, topic));
+    [...conflicts.keys()].every((topic) => holdsEarlierCopy(selection, survey, topic));
   const topics = goesOnWithOthers ? selected.filter((topic) => !conflicts.has(topic)) : selected;
   const all = [...topics, ...survey.live];
   const counts = {

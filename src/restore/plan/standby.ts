@@ -1,11 +1,12 @@
 import { endPositionOf } from "../../backup/copies.ts";
+import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
 import { asTopicConfigs, mayDeleteMore } from "../../backup/rules/defaults.ts";
 import { effectiveConfigs, hasOwnConfigs } from "../../backup/topic-configs.ts";
 import { copyRestoreId, hasRestoreMark, markInProducerId } from "../../marks/marks.ts";
 import { isRetentionSuspended } from "../../marks/suspended-retention.ts";
 import type { SelectedTopic, Selection } from "../select/selection.ts";
 import { stepsOf, type Planning } from "./steps.ts";
-import type { Survey } from "./survey.ts";
+import type { Survey, UsedPartition } from "./survey.ts";
 
 /** The rules for a cluster that repeated restores feed. */
 
@@ -14,16 +15,22 @@ export function feedsStandby({ way, manifest, options }: Selection, survey: Surv
   const selectsOther = [options.untilMs, options.copy, options.newName].some((option) => option !== undefined);
   if (way !== "restore" || survey.isSource || selectsOther) return false;
   return manifest.topics.some((copy) =>
-    (survey.topics.get(copy.name)?.used ?? []).some(({ partition, writer }) => {
-      const stored = copy.partitions[partition];
-      if (stored === undefined || typeof writer !== "number") return false;
-      return markInProducerId(writer, copyRestoreId(manifest, copy), endPositionOf(stored)) !== undefined;
-    }),
+    (survey.topics.get(copy.name)?.used ?? []).some((used) => endsWithCopy(used, manifest, copy)),
   );
 }
 
-export function wasRecreated({ manifest }: Selection, { copy }: SelectedTopic): boolean {
-  return manifest.topics.some(({ name, number }) => name === copy.name && number < copy.number);
+function endsWithCopy({ partition, writer }: UsedPartition, manifest: Manifest, copy: TopicCopy): boolean {
+  const stored = copy.partitions[partition];
+  if (stored === undefined || typeof writer !== "number") return false;
+  return markInProducerId(writer, copyRestoreId(manifest, copy), endPositionOf(stored)) !== undefined;
+}
+
+/** Whether the cluster has the topic as it was before the source recreated it, and no application has written to it since. */
+export function holdsEarlierCopy({ manifest }: Selection, survey: Survey, { copy }: SelectedTopic): boolean {
+  const withRecords = (survey.topics.get(copy.name)?.used ?? []).filter(({ start, end }) => start < end);
+  return manifest.topics
+    .filter(({ name, number }) => name === copy.name && number < copy.number)
+    .some((earlier) => withRecords.every((used) => endsWithCopy(used, manifest, earlier)));
 }
 
 export function recreatedLine({ name }: SelectedTopic, conflict: string): string {
