@@ -145,3 +145,23 @@ test("without transactions, a later complete run is restored instead of the cut"
   await target.succeed(`restore ${WHOLE}`);
   expect(await target.values("t")).toBe("a");
 });
+
+test("without transactions, the records of an incomplete run are not dropped in favour of the cut", async () => {
+  const { source, target, world, operator } = await backupClusters();
+  await source.succeed("topics create t --partitions 1");
+  await source.succeed(`backup ${WHOLE}`);
+  for (let count = 0; count < 10; count++) await source.write("t", "x".repeat(2000));
+  void source.begin(`backup ${WHOLE} --throttle 1K`);
+  await world.run({ forMs: 10_000 });
+  operator.kill();
+  expect((await target.odradek(`restore ${WHOLE}`)).stderr).toContain("--allow-incomplete");
+  expect(await target.topics()).toEqual([]);
+});
+
+test("a cut whose run could not read the users is restored with those of an earlier run", async () => {
+  const { target, put, manifest } = await withWholeCut();
+  const stored = { ...(await manifest()), problems: ["The users were not copied."] };
+  put("/b/backup.json", encodeJson({ ...stored, wholeCut: presentCut(stored) }));
+  expect((await target.succeed(`restore ${WHOLE}`)).stderr).toContain("The users were not copied.");
+  expect(await target.values("t")).toBe("a b");
+});

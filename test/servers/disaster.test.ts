@@ -19,7 +19,7 @@ const section = (title: string): string => PAGE.split(/^## /m).find((text) => te
 const blocksOf = (title: string): string[] =>
   Array.from(section(title).matchAll(/```\w+\n(.*?)\n *```/gs), ([, code]) => code!);
 const [BACKUP_SECTION = "", DEPLOY = ""] = blocksOf("Schedule backups");
-const [RESCUE = "", CHECK = ""] = blocksOf("Bring the cluster back");
+const [DOWNLOAD_AND_DEPLOY = "", RESTORE = "", CHECK = ""] = blocksOf("Bring the cluster back");
 /** The short form's cluster is secure from its start, so it needs no servers.json. */
 const KEPT_FILES = section("What you must keep")
   .match(/(?<=^\| `)[^`]+/gm)!
@@ -200,13 +200,11 @@ describe.runIf(missing === undefined)("the drill of disaster.md", () => {
     const [folder] = await remoteFolders();
     lostBackup = { folder, files: await remoteFiles(folder) };
 
-    const commands = RESCUE.split("\n");
-    expect(commands).toHaveLength(3);
-    await shell(commands.slice(0, 2).join("\n"));
+    await shell(DOWNLOAD_AND_DEPLOY);
     // The timer copies the empty cluster, which must not count once the records are back.
     await awaitNextUpload();
     const restoreBeganMs = Date.now();
-    await shell(commands[2]!);
+    await shell(RESTORE);
     const { local, remote } = (await site.status()).backup;
     expect([local, remote].filter(({ lastComplete }) => Date.parse(lastComplete) < restoreBeganMs)).toEqual([]);
     await shell(CHECK);

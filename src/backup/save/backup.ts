@@ -175,7 +175,7 @@ async function copyCluster(
     if (doubt === undefined) {
       const reason = await compactedMeanwhile(transfer, withGaps);
       manifest.transactions = reason === undefined ? { whole: true } : { whole: false, reason };
-      manifest.wholeCut = presentCut(manifest) ?? manifest.wholeCut;
+      if (cut.groups.problems.length === 0) manifest.wholeCut = presentCut(manifest) ?? manifest.wholeCut;
       dropOversizedCut(transfer, manifest);
     }
   }

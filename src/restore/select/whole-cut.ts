@@ -1,4 +1,4 @@
-import { isComplete, requireTopics } from "../../backup/check.ts";
+import { requireTopics } from "../../backup/check.ts";
 import { requireManifest, type Manifest } from "../../backup/format/manifest.ts";
 import { atWholeCut } from "../../backup/format/whole-cut.ts";
 import { hasCopiedTransactions, summarizeWholeCut, transactionsOf, wholeCutLine } from "../../backup/transactions.ts";
@@ -16,7 +16,7 @@ export async function readSelectedManifest(reader: BackupReader, options: Restor
   if (options.wholeTransactions !== true) return manifest;
   // Releases up to 0.7.0 noted nothing about transactions.
   const hasNothingToSplit = manifest.transactions !== undefined && !hasCopiedTransactions(manifest);
-  if (hasNothingToSplit && isComplete(manifest)) return manifest;
+  if (hasNothingToSplit) return manifest;
   const whole = atWholeCut(manifest);
   if (whole === undefined)
     throw new OperationalError(
@@ -36,5 +36,8 @@ export async function readSelectedManifest(reader: BackupReader, options: Restor
   const newer = manifest.topics.slice(whole.topics.length).filter(({ name }) => !known.has(name));
   if (newer.length > 0 && options.topics === undefined)
     reader.notice(`These topics are newer than that cut, and are left out: ${someOf(newer.map(({ name }) => name))}.`);
-  return whole;
+  if (manifest.completeMs === undefined) return whole;
+  // A site that dies may lose ZooKeeper first. Configs and access are then those of an earlier run.
+  for (const problem of whole.problems) reader.notice(`In the run of that cut: ${problem}`);
+  return { ...whole, problems: [] };
 }
