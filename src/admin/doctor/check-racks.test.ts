@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { checkRacks, rackLayoutOf, spansRacks } from "./check-racks.ts";
+import { advisedFactor } from "../health/rack-advice.ts";
+import { checkRacks, rackLayoutOf, spansRacks, uncheckedQuorum } from "./check-racks.ts";
 
 /** Broker N and member N are on the Nth host. */
 function factsOf(hosts: string[], racks: string[], more = {}) {
@@ -33,4 +34,19 @@ test("an observer has no vote, and racks that stand for hosts are not checked", 
   ];
   expect(voterRacks(factsOf(["x", "y"], ["a", "b"], { ensemble }))).toEqual(["a"]);
   expect(spansRacks(factsOf(["x", "y"], ["host-1", "host-2"]))).toBe(false);
+});
+
+test("the quorum counts as unchecked if its members have other host names than the brokers", () => {
+  const ensemble = [1, 2, 3].map((id) => ({ id, host: `zk${id}` }));
+  expect(uncheckedQuorum(factsOf(["x", "y", "z"], ["a", "a", "b"], { ensemble }))).toContain("racks are unknown");
+  expect(uncheckedQuorum(factsOf(["x", "y", "z"], ["a", "b"]))).toBeUndefined();
+});
+
+test.each([
+  ["a a b b", 4],
+  ["a a b c", 3],
+  ["a a a b", 3],
+  ["a a a a", 3],
+])("brokers in the racks %s are advised %i replicas", (racks, factor) => {
+  expect(advisedFactor(rackLayoutOf(factsOf(["w", "x", "y", "z"], racks.split(" "))))).toBe(factor);
 });

@@ -16,6 +16,16 @@ export function checkRacks(facts: Facts): Finding[] {
   return rackFindings(rackLayoutOf(facts));
 }
 
+/** Why the quorum was not judged. One voter without a rack is the usual member in a third place. */
+export function uncheckedQuorum(facts: Facts): string | undefined {
+  const { voters } = rackLayoutOf(facts);
+  const unknown = voters.filter(({ rack }) => rack === undefined);
+  if (2 * unknown.length < voters.length) return undefined;
+  return voters.length === 0
+    ? "its voters are unknown or have weights"
+    : "its voters' host names are not those of brokers, so their racks are unknown. No rack may have half of them";
+}
+
 /** A partition that is being moved counts with the replicas that it will have. */
 export function rackLayoutOf(facts: Facts): RackLayout {
   const { cluster } = facts;

@@ -6,6 +6,8 @@ import { problem, warning, type Finding } from "../finding.ts";
 import type { ReplicationKey, ReplicationSettings, TopicFacts } from "../health/facts.ts";
 import { machineCount } from "../health/machines.ts";
 import { replicationFactor } from "../health/predicates.ts";
+import { advisedFactor } from "../health/rack-advice.ts";
+import { rackLayoutOf } from "./check-racks.ts";
 import { machinesIn } from "./check-shared-machines.ts";
 import type { Facts } from "./facts.ts";
 
@@ -17,6 +19,8 @@ interface Size {
   readonly known: number | undefined;
   /** At least one for each member that zookeeper.connect names, as on servers that run both. */
   readonly planned: number;
+  /** The replication factor to advise, given enough machines. */
+  readonly safeFactor: number;
 }
 
 /** Replication factors and min.insync.replicas, of the brokers' settings and of existing topics. */
@@ -34,7 +38,8 @@ export function checkReplication(facts: Facts): Finding[] {
   );
   // More replicas than machines protect against nothing.
   const machines = machineCount(ids, machinesIn(facts));
-  const size = { known, planned: known !== undefined && known > 1 ? machines : maxOf(members, 1) };
+  const safeFactor = advisedFactor(rackLayoutOf(facts));
+  const size = { known, safeFactor, planned: known !== undefined && known > 1 ? machines : maxOf(members, 1) };
   // Brokers with the same mistake share one finding.
   const merged = new Map<string, { finding: Finding; places: string[] }>();
   for (const [place, settings] of settingsByPlace(facts)) {
@@ -49,7 +54,7 @@ export function checkReplication(facts: Facts): Finding[] {
       ...finding,
       message: `${finding.message} Found in: ${someOf(places)}.`,
     })),
-    ...checkTopics(topics, machines),
+    ...checkTopics(topics, machines, safeFactor),
   ];
 }
 
@@ -78,11 +83,11 @@ function setEverywhere(key: ReplicationKey, value: number): string {
 
 function checkSettings(
   settings: ReplicationSettings,
-  { known, planned }: Size,
+  { known, planned, safeFactor }: Size,
   topics: readonly TopicFacts[],
 ): Finding[] {
   const findings: Finding[] = [];
-  const advised = Math.min(3, planned);
+  const advised = Math.min(safeFactor, planned);
   for (const { key, topic, holds } of FACTORS) {
     const factor = settings[key];
     // Once an internal topic exists, its own replicas count.
@@ -122,7 +127,7 @@ function checkSettings(
       warning(
         "min-isr-one",
         "min.insync.replicas is 1, so a write with acks=all may be acknowledged with a single copy.",
-        `${setEverywhere("min.insync.replicas", 2)} First make sure that default.replication.factor is 3, and that ` +
+        `${setEverywhere("min.insync.replicas", 2)} First make sure that default.replication.factor is ${advised}, and that ` +
           "each topic with fewer replicas has its own min.insync.replicas=1.",
       ),
     );
@@ -133,9 +138,9 @@ function factorOf({ partitions }: TopicFacts): number {
   return partitions.reduce((least, partition) => Math.min(least, replicationFactor(partition)), Infinity);
 }
 
-function checkTopics(topics: readonly TopicFacts[], machines: number): Finding[] {
+function checkTopics(topics: readonly TopicFacts[], machines: number, safeFactor: number): Finding[] {
   const findings: Finding[] = [];
-  const advised = Math.min(3, machines);
+  const advised = Math.min(safeFactor, machines);
   const single = machines > 1 ? topics.filter((topic) => factorOf(topic) === 1).map(({ name }) => name) : [];
   const ordinary = single.filter((name) => name !== OFFSETS_TOPIC && name !== TRANSACTIONS_TOPIC);
   const raise = (topic: string): string => `odradek topics alter ${shellWord(topic)} --replication-factor ${advised}`;

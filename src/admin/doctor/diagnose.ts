@@ -8,7 +8,7 @@ import { checkKerberos, usesKerberos } from "./check-kerberos.ts";
 import { checkLostPartitions } from "./check-lost-partitions.ts";
 import { checkDisks, checkFiles, checkLimits, checkUnits } from "./check-machine.ts";
 import { checkMemory } from "./check-memory.ts";
-import { checkRacks, spansRacks } from "./check-racks.ts";
+import { checkRacks, spansRacks, uncheckedQuorum } from "./check-racks.ts";
 import { checkReplication } from "./check-replication.ts";
 import { checkRetention } from "./check-retention.ts";
 import { checkSecurity } from "./check-security.ts";
@@ -111,6 +111,12 @@ const STANDBY_CHECK: Check = { name: "standby", title: "Standby", skip: () => un
 
 /** Nor does a cluster in fewer than two racks have this one. */
 const RACK_CHECK: Check = { name: "racks", title: "Loss of a rack", skip: needsBroker, run: checkRacks };
+const RACK_QUORUM_CHECK: Check = {
+  name: "rack-quorum",
+  title: "Racks of the quorum",
+  skip: uncheckedQuorum,
+  run: () => [],
+};
 const KERBEROS_CHECK: Check = { name: "kerberos", title: "Kerberos", skip: () => undefined, run: checkKerberos };
 
 /** Judges the facts, without any I/O. */
@@ -118,6 +124,7 @@ export function diagnose(facts: Facts): CheckResult[] {
   const checks = [
     ...CHECKS,
     ...(spansRacks(facts) ? [RACK_CHECK] : []),
+    ...(spansRacks(facts) && uncheckedQuorum(facts) !== undefined ? [RACK_QUORUM_CHECK] : []),
     ...(expectsBackups(facts) ? [BACKUP_CHECK] : []),
     ...(isStandby(facts) ? [STANDBY_CHECK] : []),
     ...(usesKerberos(facts) ? [KERBEROS_CHECK] : []),

@@ -186,3 +186,11 @@ function safeFactor(machines: readonly number[], { factor, minIsr }: Need): numb
   const others = machines.toSorted((a, b) => b - a).slice(1);
   return Math.max(factor, minIsr + evenShare(others, minIsr));
 }
+
+/** Three, or four where the brokers are in two racks that both have enough machines. */
+export function advisedFactor(layout: RackLayout): number {
+  const usual = { factor: 3, minIsr: 2 };
+  if (machinesByRack(layout).size < 2) return usual.factor;
+  const { machines, steps } = withEnoughMachines(layout, [usual]);
+  return steps.length === 0 ? safeFactor(machines, usual) : usual.factor;
+}
