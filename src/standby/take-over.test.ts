@@ -29,6 +29,8 @@ async function following(sizes = {}) {
 test("a planned move copies the rest, keeps all offsets, and ends every follower", async () => {
   const { source, target, world, logOf, ended } = await following();
   expect(await logOf(target, "t")).toBe(LOG);
+  expect((await target.succeed(`${TAKE_OVER} --dry-run`)).stderr).toContain("would wait for it");
+  expect((await target.succeed(`${TAKE_OVER} --dry-run --without-source`)).stderr).toContain("would use the last cut");
   await source.write("t", "d");
   expect((await target.succeed(TAKE_OVER)).stdout).toContain("Nothing was lost");
   await target.write("t", "e");

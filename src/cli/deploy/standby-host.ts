@@ -106,6 +106,7 @@ function hostOptions(
     "--timeout": options.timeout,
     "--offset-gap": options.offsetGap,
     "--without-source": withoutSource,
+    "--dry-run": options.dryRun,
     "--force": options.force,
     "--json": options.json,
   });

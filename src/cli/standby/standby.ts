@@ -23,6 +23,7 @@ export interface StandbyArguments extends TransferArguments, SourceArguments {
   readonly maxLag: number;
   readonly offsetGap: number;
   readonly withoutSource?: boolean;
+  readonly dryRun?: boolean;
   readonly force?: boolean;
   readonly service?: boolean;
 }
@@ -100,6 +101,15 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
       );
     });
   try {
+    if (options.dryRun === true) {
+      const responds = options.withoutSource !== true && (await reachSource()) !== undefined;
+      io.err(
+        responds
+          ? "The source responds, so a take-over would wait for it to stand still, and copy the rest."
+          : `A take-over would use the last cut, and skip ${options.offsetGap} offsets in each partition.`,
+      );
+      return await status(directory, options, io);
+    }
     const { record, changed, problems } = await takeOver({
       host,
       directory,

@@ -71,6 +71,8 @@ test.each(REAL.map((row) => [row[0], row[1].name, row] as const))(
           Object.entries(fields).map(([name, field]) => {
             const { type } = field;
             if (placeOf(api.request, field, version) === "absent") return [name, defaultOf(field)];
+            // Only a standby's follower sends it, for a limited number of partitions.
+            if (name === "standbyMark") return [name, defaultOf(field)];
             if (type.kind !== "array") return [name, type.kind === "string" ? valueOf(type) : defaultOf(field)];
             const length = name === path.at(-1) ? count : (lengths[name] ?? (isRoot && name !== path[0] ? 0 : 1));
             return [name, Array.from({ length }, () => valueOf(type.element))];

@@ -3,6 +3,7 @@ import { STANDBY_TIMES } from "../../../admin/standby-times.ts";
 import { ignoreOperational } from "../../../lib/error.ts";
 import { installationDirectory } from "../../../node/installed/files.ts";
 import { backupDirectory } from "../../backup/transfer.ts";
+import { dryRunOption } from "../../options/dry-run.ts";
 import { duration, durationWithUnit } from "../../options/quantities.ts";
 import { savedSourceName, sourceNameOf } from "../../standby/source.ts";
 import { runStandby, type StandbyArguments, type StandbyCommand } from "../../standby/standby.ts";
@@ -60,6 +61,7 @@ export function addStandby(program: Command, directory: string, run: RunAdmin): 
   command("status", "show how far the standby is behind, and what it lacks");
   addSourceOptions(command("take-over", "stop following, and let the standby take writes"))
     .addOption(withoutSource("use the last cut, even if the source responds"))
+    .addOption(dryRunOption())
     .option("--force", "take over although the standby differs from the cut, or the directory is lost")
     .option("--offset-gap <count>", "offsets that each partition skips if records may be lost", offsetGap, OFFSET_GAP);
   addSourceOptions(command("rescue", "after a take-over, save the records that never reached the standby")).addOption(
