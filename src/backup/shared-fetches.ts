@@ -70,8 +70,6 @@ async function fetchAndVisit<T>(
   if (response?.errorCode !== ErrorCode.NONE) return undefined;
   const results = readFetch(query, response);
   const frame = results.find((result) => result !== undefined && result.bytes.length > 0)?.bytes;
-  // A quota empties the response. The connection holds back the next request for long enough.
-  if (frame === undefined && response.throttleTimeMs > 0) return wanted;
 
   const rest: Wanted<T>[] = [];
   const visits: Promise<void>[] = [];
@@ -92,5 +90,6 @@ async function fetchAndVisit<T>(
   await Promise.allSettled(visits);
   await Promise.all(visits);
   if (frame !== undefined) client.host.buffers.release(frame);
+  // Under a quota, Apache 2.7.1 empties a large response every time, so the partitions are then read one by one.
   return visits.length > 0 ? rest : [];
 }
