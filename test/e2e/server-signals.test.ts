@@ -40,7 +40,7 @@ test("a broker and a member log a diagnosis on SIGQUIT, and survive it and other
 test("odradek up logs a diagnosis on SIGQUIT, and keeps its cluster", async () => {
   const up = new ServerProcess(join(packageRoot, "bin/odradek"), ["up", "--ephemeral", "--nodes", "1", "--json"]);
   onTestFinished(async () => void (await up.stop("SIGTERM")));
-  await eventually("the cluster starts", () => up.output.includes("bootstrap"));
+  await eventually("the cluster starts", () => up.output.includes("readyMs"));
   for (const signal of ["SIGUSR1", "SIGQUIT"] as const) up.child.kill(signal);
   await eventually("the diagnosis", () => up.output.includes("heapMiB") && up.output.includes("SIGUSR1"));
   expect(await up.stop("SIGTERM")).toBe(0);

@@ -3,7 +3,13 @@ import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
 import { isInOneRack, spannedRacks } from "../../lib/network/racks.ts";
 import { partitionName } from "../partitions.ts";
 import type { TopicFacts } from "./facts.ts";
-import { isOffline, refusesWrites, replicationFactor, type PartitionReplicas } from "./predicates.ts";
+import {
+  isOffline,
+  isUnderReplicated,
+  refusesWrites,
+  replicationFactor,
+  type PartitionReplicas,
+} from "./predicates.ts";
 
 export interface ObservedCluster {
   readonly partitions: readonly (TopicPartition & PartitionReplicas)[];
@@ -25,6 +31,8 @@ export interface Impact {
   readonly unavailable: readonly TopicPartition[];
   /** These can be read, but writes with acks=all fail. */
   readonly unwritable: readonly TopicPartition[];
+  /** Whether an under-replicated topic's min.insync.replicas could not be read, as while ZooKeeper is down. */
+  readonly mayRefuseWrites: boolean;
   /** Whether a leader has a full log directory, whose partitions refuse all writes. */
   readonly hasFullLeader: boolean;
   readonly affectsGroups: boolean;
@@ -47,6 +55,7 @@ export function impactOf({ partitions, brokers, members, minIsrs }: ObservedClus
   return {
     unavailable,
     unwritable,
+    mayRefuseWrites: led.some((one) => isUnderReplicated(one) && minIsrs?.has(one.topic) !== true),
     hasFullLeader: brokers.some(
       ({ id, hasFullDisk }) => hasFullDisk === true && led.some(({ leader }) => leader === id),
     ),
@@ -68,7 +77,8 @@ export function namedImpactOn(
     topic.partitions.map((one) => ({ ...one, topic: topic.name, partition: one.index })),
   );
   const { unavailable, unwritable, inOneRack, ...flags } = impactOf({ ...cluster, partitions });
-  if (unavailable.length + unwritable.length + inOneRack.length === 0 && !flags.hasFullLeader) return undefined;
+  if (unavailable.length + unwritable.length + inOneRack.length === 0 && !Object.values(flags).includes(true))
+    return undefined;
   return {
     unavailable: unavailable.map(partitionName),
     unwritable: unwritable.map(partitionName),

@@ -45,3 +45,9 @@ test.each([
   const impact = impactOn([topic("t", [1, 3], [1]), topic("single", [1], [1])], { racks });
   expect(partitionLines({ underReplicated: [], offline: [], impact }).slice(2)).toEqual(lines);
 });
+
+test("does not take a minimum that it could not read for met", () => {
+  const unread = { brokers: [], members: [false], minIsrs: undefined };
+  expect(impactLines(namedImpactOn([topic("t", [1, 3], [1])], unread))[0]).toContain("acks=all may fail");
+  expect(namedImpactOn([topic("t", [1, 3], [1, 3])], unread)).toBeUndefined();
+});

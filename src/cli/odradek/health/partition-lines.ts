@@ -13,6 +13,10 @@ export function impactLines(impact: NamedImpact | undefined): string[] {
   const lines = [
     ...failing("reads and writes", impact.unavailable),
     ...failing("writes with acks=all", impact.unwritable),
+    ...lineIf(
+      impact.mayRefuseWrites,
+      "writes with acks=all may fail on under-replicated partitions: min.insync.replicas could not be read",
+    ),
     ...lineIf(impact.hasFullLeader, "writes fail on partitions whose leader's disk is full"),
     ...lineIf(impact.affectsGroups, "consumer groups may be unable to rebalance or commit offsets"),
     ...lineIf(impact.affectsTransactions, "transactions may be unable to begin or end"),

@@ -24,6 +24,7 @@ export const useOverviewText = messages({
         `${plural(partitions, "partition", "partitions")} of ${topics.join(", ")}` +
         (moreTopics > 0 ? ` and ${plural(moreTopics, "more topic", "more topics")}` : ""),
       unavailable: (affected: string) => `Reads and writes fail on ${affected}.`,
+      mayRefuseWrites: "Writes with acks=all may fail on under-replicated partitions.",
       unwritable: (affected: string) => `Writes with acks=all fail on ${affected}.`,
       inOneRack: (affected: string) => `One rack has all in-sync replicas of ${affected}.`,
       fullLeader: "Writes fail on partitions whose leader's disk is full.",
@@ -146,6 +147,7 @@ export const useOverviewText = messages({
       affected: ({ partitions, topics, moreTopics }) =>
         `${topics.join("、")} ${moreTopics > 0 ? `及另外 ${moreTopics} 个主题` : ""}的 ${partitions} 个分区`,
       unavailable: (affected) => `${affected}无法读写。`,
+      mayRefuseWrites: "副本不足的分区可能无法以 acks=all 写入。",
       unwritable: (affected) => `${affected}无法以 acks=all 写入。`,
       inOneRack: (affected) => `${affected}，其同步副本都在同一个机架。`,
       fullLeader: "Leader 磁盘已满的分区无法写入。",

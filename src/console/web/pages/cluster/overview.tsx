@@ -85,6 +85,7 @@ function verdictSentences({ health, impact, causes }: Overview, t: ReturnType<ty
   const failures = [
     ...about("unavailable"),
     ...about("unwritable"),
+    ...(impact.mayRefuseWrites ? [t.impact.mayRefuseWrites] : []),
     ...(impact.hasFullLeader ? [t.impact.fullLeader] : []),
     ...(impact.affectsGroups ? [t.impact.groups] : []),
     ...(impact.affectsTransactions ? [t.impact.transactions] : []),
