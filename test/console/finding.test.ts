@@ -101,6 +101,7 @@ test("shows a group in ZooKeeper with its members and lag, beside the brokers' g
     "billing/ids/billing_app1-17-ab": "{}",
     "billing/owners/invoices/0": "billing_app1-17-ab-0",
     "billing/offsets/invoices/0": "3",
+    "billing/offsets/invoices/7": "2",
     "billing/offsets/deleted/0": "9",
     "audit/offsets/invoices/0": "1",
   });

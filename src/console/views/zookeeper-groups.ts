@@ -1,6 +1,10 @@
 import type { Admin } from "../../admin/admin.ts";
 import { ZooKeeperGroupReader } from "../../admin/zookeeper/group-reader.ts";
-import { describeZooKeeperGroups, listZooKeeperGroups } from "../../admin/zookeeper/groups.ts";
+import {
+  describeZooKeeperGroups,
+  listZooKeeperGroups,
+  type ListedZooKeeperGroup,
+} from "../../admin/zookeeper/groups.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { readZooKeeperOffsets, type ZooKeeperOffset } from "../../kafka/znodes/consumer-offsets.ts";
 import { must } from "../../lib/assert.ts";
@@ -27,13 +31,20 @@ function groupReader({ admin, target, closed }: ConsoleContext): ZooKeeperGroupR
   return reader;
 }
 
+/** For `context.shared`. Requests join a listing that is under way, because each keystroke of a search would start another. */
+function groupListing(context: ConsoleContext): () => Promise<ListedZooKeeperGroup[] | undefined> {
+  const reader = context.shared(groupReader);
+  let running: Promise<ListedZooKeeperGroup[] | undefined> | undefined;
+  return () => (running ??= reader.read(listZooKeeperGroups()).finally(() => (running = undefined)));
+}
+
 /** Groups with members come first. `search` also looks at their topics. With `topic`, only that topic's offsets count. */
 export async function zookeeperGroupPage(
   context: ConsoleContext,
   { search = "", offset = 0, limit = Infinity, topic }: GroupPageQuery & { readonly topic?: string | undefined },
 ): Promise<ZooKeeperGroupPage> {
   const reader = context.shared(groupReader);
-  const all = (await reader.read(listZooKeeperGroups())) ?? [];
+  const all = (await context.shared(groupListing)()) ?? [];
   const active = all.filter(({ state }) => state === "Stable");
   const wanted = search.trim().toLowerCase();
   const matching = [...active, ...all.filter(({ state }) => state !== "Stable")]
@@ -49,7 +60,7 @@ export async function zookeeperGroupPage(
     "offsets",
   );
   const complete = offsets.filter(({ group }) => !hidden.has(group));
-  const byGroup = grouped(await withoutDeletedTopics(context.admin, complete), ({ group }) => group);
+  const byGroup = grouped(await withoutDeletedPartitions(context.admin, complete), ({ group }) => group);
   const lags = await lagsOf(
     context.admin,
     ids.map((id) => ({ id, type: TYPE, positions: byGroup.get(id) ?? [] })),
@@ -76,7 +87,7 @@ export async function zookeeperGroupDetail(context: ConsoleContext, id: string):
     epoch: null,
     target: null,
   }));
-  const partitions = await partitionRows(admin, members, await withoutDeletedTopics(admin, group.offsets));
+  const partitions = await partitionRows(admin, members, await withoutDeletedPartitions(admin, group.offsets));
   return {
     id,
     state: group.state,
@@ -91,13 +102,16 @@ export async function zookeeperGroupDetail(context: ConsoleContext, id: string):
 }
 
 /** Nothing removes their offsets from ZooKeeper, and they would make a group's lag unknown for ever. */
-async function withoutDeletedTopics(
+async function withoutDeletedPartitions(
   { client }: Admin,
   offsets: readonly ZooKeeperOffset[],
 ): Promise<ZooKeeperOffset[]> {
   const { topics } = await client.metadata([...new Set(offsets.map(({ topic }) => topic))]);
-  const deleted = new Set(
-    topics.filter(({ errorCode }) => errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION).map(({ name }) => name),
+  const conclusive: readonly number[] = [ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION];
+  const counts = new Map(
+    topics
+      .filter(({ errorCode }) => conclusive.includes(errorCode))
+      .map(({ name, partitions }) => [name, partitions.length]),
   );
-  return offsets.filter(({ topic }) => !deleted.has(topic));
+  return offsets.filter(({ topic, partition }) => partition < (counts.get(topic) ?? Infinity));
 }
