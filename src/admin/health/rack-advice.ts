@@ -19,21 +19,34 @@ export function rackFindings(layout: RackLayout): Finding[] {
 }
 
 /** What an operator should know even about a safe layout. */
-export function rackNotes(layout: RackLayout): string[] {
+export interface RackCaveats {
+  /** The racks that can hold all copies of an acknowledged record. */
+  readonly alone: readonly string[];
+  readonly lacksVoters: boolean;
+  readonly votersWithoutRack: readonly number[];
+}
+
+export function rackCaveats(layout: RackLayout): RackCaveats | undefined {
   const losses = rackLosses(layout);
-  if (losses.length === 0) return [];
-  const alone = losses.filter(({ acknowledgesAlone }) => acknowledgesAlone);
-  const unknown = layout.voters.filter(({ rack }) => rack === undefined).map(({ id }) => id);
+  if (losses.length === 0) return undefined;
+  return {
+    alone: losses.filter(({ acknowledgesAlone }) => acknowledgesAlone).map(({ rack }) => rack),
+    lacksVoters: layout.voters.length === 0,
+    votersWithoutRack: layout.voters.filter(({ rack }) => rack === undefined).map(({ id }) => id),
+  };
+}
+
+export function rackNotes(layout: RackLayout): string[] {
+  const caveats = rackCaveats(layout);
+  if (caveats === undefined) return [];
+  const { alone, lacksVoters, votersWithoutRack: unknown } = caveats;
   return [
     ...lineIf(
       alone.length > 0,
-      `While the other replicas are out of sync, ${anyOf(alone)} can hold all copies of an acknowledged record. ` +
+      `While the other replicas are out of sync, ${anyRackOf(alone)} can hold all copies of an acknowledged record. ` +
         '"odradek status" shows when that is the case.',
     ),
-    ...lineIf(
-      layout.voters.length === 0,
-      "The quorum was not checked, because its voters are unknown or have weights.",
-    ),
+    ...lineIf(lacksVoters, "The quorum was not checked, because its voters are unknown or have weights."),
     ...lineIf(
       unknown.length > 0,
       `The rack of ${voterNoun(layout)} ${someOf(unknown)} is unknown. It is taken to be none of the brokers' racks.`,
@@ -46,7 +59,10 @@ function voterNoun({ isKraft }: RackLayout): string {
 }
 
 function anyOf(losses: readonly RackLoss[]): string {
-  const racks = losses.map(({ rack }) => rack);
+  return anyRackOf(losses.map(({ rack }) => rack));
+}
+
+function anyRackOf(racks: readonly string[]): string {
   return racks.length > 2 ? `any of the racks ${someOf(racks)}` : `rack ${racks.join(" or ")}`;
 }
 

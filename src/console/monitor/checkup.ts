@@ -3,7 +3,7 @@ import { diagnose } from "../../admin/doctor/diagnose.ts";
 import type { Finding } from "../../admin/finding.ts";
 import type { BackupAges } from "../../admin/health/backup-age.ts";
 import { isUp, type MemberFacts } from "../../admin/health/facts.ts";
-import { rackNotes } from "../../admin/health/rack-advice.ts";
+import { rackCaveats, type RackCaveats } from "../../admin/health/rack-advice.ts";
 import type { StandbyLag } from "../../admin/health/standby-lag.ts";
 import { BrokerProbes } from "../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../admin/health/survey.ts";
@@ -15,7 +15,7 @@ export interface CheckupResult {
   readonly atMs: number;
   /** Problems first. */
   readonly findings: readonly Finding[];
-  readonly rackNotes: readonly string[];
+  readonly rackCaveats: RackCaveats | undefined;
   /** Those of the target, or else those that the brokers name. */
   readonly members: readonly MemberFacts[];
   /** By broker id, also of brokers that went down before the console started. */
@@ -77,7 +77,7 @@ export class Checkup {
     const result = {
       atMs: this.#host.clock.wallMs(),
       findings,
-      rackNotes: rackNotes(rackLayoutOf(facts)),
+      rackCaveats: rackCaveats(rackLayoutOf(facts)),
       members: cluster.members,
       racks: new Map(cluster.brokers.map(({ id, rack }) => [id, rack])),
       backup: cluster.backup,

@@ -20,13 +20,13 @@ export const overviewRoutes = {
     input: NO_INPUT,
     handle: async (_input, context) => {
       const { monitor, checkup } = context.shared(services);
-      const { atMs, findings, rackNotes, members, racks, backup, standby } = await checkup.resultFor(
+      const { atMs, findings, rackCaveats, members, racks, backup, standby } = await checkup.resultFor(
         (await monitor.observe()).sample,
       );
       // The doctor finds the members that --zookeeper leaves out.
       monitor.useMembers(members.map(({ address }) => address));
       monitor.useRacks(racks);
-      return { atMs, findings, rackNotes: rackNotes.length === 0 ? undefined : rackNotes, backup, standby };
+      return { atMs, findings, rackCaveats, backup, standby };
     },
   }),
   "POST /nodes/:id/:action": route({

@@ -23,13 +23,18 @@ export function CertificateNotice(): ReactNode {
 
 export function RackNotes(): ReactNode {
   const t = useOverviewText();
-  const notes = useApi("GET /findings", {}, SLOW).data?.rackNotes;
-  if (notes === undefined) return null;
+  const caveats = useApi("GET /findings", {}, SLOW).data?.rackCaveats;
+  if (caveats === undefined) return null;
+  const { alone, lacksVoters, votersWithoutRack } = caveats;
+  const notes = [
+    ...(alone.length > 0 ? [t.rackAlone(alone)] : []),
+    ...(lacksVoters ? [t.quorumUnchecked] : []),
+    ...(votersWithoutRack.length > 0 ? [t.votersWithoutRack(votersWithoutRack)] : []),
+  ];
+  if (notes.length === 0) return null;
   return (
     <Card title={t.racks}>
-      <p className="quiet" lang="en">
-        {notes.join(" ")}
-      </p>
+      <p className="quiet">{notes.join(" ")}</p>
     </Card>
   );
 }

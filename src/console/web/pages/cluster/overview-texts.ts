@@ -32,6 +32,11 @@ export const useOverviewText = messages({
       transactions: "Transactions may be unable to begin or end.",
     },
     racks: "Racks",
+    rackAlone: (racks: readonly string[]) =>
+      `While the other replicas are out of sync, rack ${racks.join(" or ")} can hold all copies of an acknowledged record.`,
+    quorumUnchecked: "The quorum was not checked, because its voters are unknown or have weights.",
+    votersWithoutRack: (ids: readonly number[]) =>
+      `The rack of quorum member ${ids.join(", ")} is unknown. Make sure that no rack has half of the members.`,
     causes: {
       down: (ids: readonly number[]) => `${namedAre("Broker", ids)} down.`,
       unreachable: (ids: readonly number[]) => `${namedAre("Broker", ids)} not responding.`,
@@ -155,6 +160,9 @@ export const useOverviewText = messages({
       transactions: "事务可能无法开始或结束。",
     },
     racks: "机架",
+    rackAlone: (racks) => `其他副本未同步时，已确认记录的全部副本可能都在机架 ${racks.join(" 或 ")}。`,
+    quorumUnchecked: "投票成员未知或带有权重，因此没有检查法定人数。",
+    votersWithoutRack: (ids) => `投票成员 ${ids.join("、")} 的机架未知。请确保每个机架的成员都少于一半。`,
     causes: {
       down: (ids) => `Broker ${ids.join("、")} 已停止。`,
       unreachable: (ids) => `Broker ${ids.join("、")} 无响应。`,
