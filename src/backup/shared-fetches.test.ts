@@ -7,7 +7,11 @@ test("leaves the partitions to the caller when a quota empties the shared respon
     partition: () => ({ leader: 1, leaderEpoch: 0 }),
     send: async () => ({ response: { errorCode: 0, throttleTimeMs: ++requests < 5 ? 3000 : 0, responses: [] } }),
   };
-  const transfer = { admin: { client }, requestBytes: 4 << 20, inLanes: ([group], work) => work(group, "lane") };
+  const transfer = {
+    admin: { client },
+    requestBytes: 4 << 20,
+    inLanes: (groups, work) => Promise.all(groups.map(work)),
+  };
   const partitions = [0, 1].map((partition) => ({ topic: "t", partition }));
   const visited = [];
   await fetchShared(transfer, partitions, { offsetOf: () => 0, visit: (one) => void visited.push(one) });

@@ -7,8 +7,9 @@ import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { wholeBatchSize } from "../kafka/records/batch.ts";
 import { must } from "../lib/assert.ts";
 import { Slots } from "../lib/async/slots.ts";
+import { batchesOf } from "../lib/collections/lists.ts";
 import { ignoreOperational } from "../lib/error.ts";
-import type { Transfer } from "./transfer.ts";
+import { LANES, type Transfer } from "./transfer.ts";
 
 export interface SharedFetch<T> {
   readonly readCommitted: boolean;
@@ -42,17 +43,31 @@ export async function fetchShared<T extends TopicPartition>(
   const groups = groupByLeader(admin.client, items, { bytesOf, bytesMax: requestBytes });
   const unreachable = new Set([-1]);
   const worthSharing = groups.filter((group) => group.items.length > 1);
+  const fetchFrom = async (leader: number, wanted: Wanted<T>[], channel: string): Promise<Wanted<T>[]> => {
+    if (unreachable.has(leader)) return [];
+    const rest = await fetchAndVisit(transfer, { leader, items: wanted }, shared, channel);
+    if (rest === undefined) unreachable.add(leader);
+    return rest ?? [];
+  };
+  const underestimated: LeaderGroup<Wanted<T>>[] = [];
   await transfer.inLanes(worthSharing, async ({ leader, items: led }, channel) => {
-    let wanted = led.map((item): Wanted<T> => {
+    const wanted = led.map((item): Wanted<T> => {
       const bytesMax = stopsAtEstimate ? bytesOf(item) : requestBytes;
       return { item, topic: item.topic, partition: item.partition, offset: offsetOf(item), bytesMax };
     });
-    while (wanted.length > 0 && !unreachable.has(leader)) {
-      const rest = await fetchAndVisit(transfer, { leader, items: wanted }, shared, channel);
-      if (rest === undefined) unreachable.add(leader);
-      else wanted = rest;
-    }
+    const rest = await fetchFrom(leader, wanted, channel);
+    if (rest.length > 0) underestimated.push({ leader, items: rest });
   });
+  await transfer.inLanes(spreadOverLanes(underestimated), async ({ leader, items: rest }, channel) => {
+    for (let wanted = rest; wanted.length > 0;) wanted = await fetchFrom(leader, wanted, channel);
+  });
+}
+
+function spreadOverLanes<T>(groups: readonly LeaderGroup<T>[]): LeaderGroup<T>[] {
+  const lanesEach = Math.max(1, Math.floor(LANES / groups.length));
+  return groups.flatMap(({ leader, items }) =>
+    Array.from(batchesOf(items, Math.ceil(items.length / lanesEach)), (part) => ({ leader, items: part })),
+  );
 }
 
 /** Returns the partitions that found no room in the response, or undefined if the request failed. */

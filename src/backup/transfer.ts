@@ -51,7 +51,7 @@ export interface BackupReader {
 }
 
 /** Partitions that are copied at once. Each lane has its own connections and a few buffers. */
-const LANES = 6;
+export const LANES = 6;
 /** Admin requests that are sent at once. */
 export const REQUESTS_AT_ONCE = 8;
 /** After one request has timed out, the others get this long, so that a dead broker costs one timeout. */
