@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { IS_FULL } from "../test/support/harness/iterations.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { TransactionCluster } from "../test/support/simulated/transaction-cluster.ts";
 import { Scenario } from "./kafka/scenario.ts";
@@ -125,7 +126,7 @@ test("a leader with acks=1 records keeps them although it pauses while the other
     expect(await s.finish()).toEqual(acknowledged);
   }));
 
-test("a successor leads although the controller cannot tell it", () =>
+test.runIf(IS_FULL)("a successor leads although the controller cannot tell it", () =>
   Scenario.play({ shipped: true, controller: 3, topics: ["t"] }, async (s) => {
     await s.topic("t");
     cut(s, 1, [2, 3]);
@@ -136,7 +137,8 @@ test("a successor leads although the controller cannot tell it", () =>
     const { topics } = await s.world.settle(s.client.describe(2, ["t"]));
     expect(topics[0]?.partitions[0]?.leaderId).toBe(2);
     expect((await s.finish()).get("t-0")).toEqual(["a"]);
-  }));
+  }),
+);
 
 test("both ends of a cut link go on when the third broker dies", () =>
   Scenario.play({ shipped: true, topics: ["one", "two"] }, async (s) => {

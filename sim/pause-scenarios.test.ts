@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { everyNth } from "../test/support/harness/iterations.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { Scenario } from "./kafka/scenario.ts";
 
@@ -31,14 +32,18 @@ async function timed(s: Scenario, writing: Promise<number | undefined>) {
   return { code, seconds: Math.floor((clock.monotonicMs() - startMs) / 1000) };
 }
 
-test.for([
-  { pauseMs: 10_000, controller: 3 },
+const PAUSES = [
   { pauseMs: 25_000, controller: 1 },
-])("a leader that was replaced in a pause refuses its backlog: %o", ({ pauseMs, controller }) =>
-  play({ controller }, async (s) => {
-    expect((await writeDuringPause(s, pauseMs)).code).toBe(NOT_LEADER_OR_FOLLOWER);
-    expect((await s.finish()).get("t-0")).toEqual(["before"]);
-  }),
+  { pauseMs: 10_000, controller: 3 },
+];
+
+test.for(everyNth(2, PAUSES))(
+  "a leader that was replaced in a pause refuses its backlog: %o",
+  ({ pauseMs, controller }) =>
+    play({ controller }, async (s) => {
+      expect((await writeDuringPause(s, pauseMs)).code).toBe(NOT_LEADER_OR_FOLLOWER);
+      expect((await s.finish()).get("t-0")).toEqual(["before"]);
+    }),
 );
 
 test.for([5200, 5700, 6200])("a leader that wakes after %i ms, as its session ends, loses no record", (pauseMs) =>
