@@ -76,7 +76,7 @@ export function racksOf(layout: RackLayout): string[] {
   return ofBrokers.length === 0 || racks.size < 2 ? [] : [...racks].toSorted();
 }
 
-/** The number of machines with brokers in each rack that has any. */
+/** How many machines run brokers in each rack. Racks without a broker are left out. */
 export function machinesByRack({ brokers }: RackLayout): Map<string, number> {
   const machines = new Map<string, Set<string | number>>();
   for (const { id, rack, machine } of brokers) {
