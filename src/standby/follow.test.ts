@@ -222,3 +222,19 @@ test("a cycle reads only what is new, even after a restart, and changes no confi
   expect(await target.inZooKeeper(listChildren(paths.configChanges))).toEqual(changes);
   expect(await target.values("t")).toMatch(/small new$/);
 });
+
+test("the directory drops old versions of the metadata, and removals still follow", async () => {
+  const { source, target, world, operator, follow, caughtUp } = await withTopic();
+  const versionFiles = () => world.settle(operator.host.disk.readDirectory("/s/metadata"));
+  await follow("--keep 10s");
+  for (const rate of [1000, 2000]) {
+    await source.succeed(`quotas set --user shop producer_byte_rate=${rate}`);
+    await caughtUp();
+  }
+  expect(await versionFiles()).toHaveLength(2);
+  await world.run({ forMs: 15_000 });
+  expect(await versionFiles()).toEqual([]);
+  await source.succeed("quotas remove --user shop producer_byte_rate");
+  expect(await caughtUp()).toMatchObject({ ok: true });
+  expect(await world.settle(listQuotas(target.admin.client))).toEqual([]);
+});

@@ -11,6 +11,7 @@ import type { Position } from "./apply/stored-log.ts";
 import { cutOf, isWhole } from "./cuts.ts";
 import { enrol, hasFollowedTopics, isOtherDirectory, requireFitForStandby, requireFollowing } from "./enrol.ts";
 import { APPLY_LOCK, awaitLock, beginCut, FOLLOWER_LOCK, readCuts, type Cuts } from "./journal.ts";
+import { PruningSchedule } from "./pruning.ts";
 import { Reporter } from "./reporter.ts";
 import {
   clusterIdOf,
@@ -44,9 +45,6 @@ export interface FollowOptions {
   /** Called once, when the source has been found to be the right one. */
   readonly onSource?: (() => Promise<void>) | undefined;
 }
-
-/** A run that prunes may begin a new file in each partition, so few runs do. */
-const PRUNING_INTERVAL_MS_MAX = 3_600_000;
 
 /**
  * Backs the source up and applies the cut to the standby, again and again. Resolves when a take-over has begun. Once it
@@ -108,13 +106,13 @@ class Follower {
   readonly #standby: Link<Standby>;
   readonly #sourceId: string;
   readonly #reporter: Reporter;
+  readonly #pruning: PruningSchedule;
   readonly #positions = new Map<string, Position>();
   #onSource: FollowOptions["onSource"];
   /** When the first of the runs in a row began that have reached the source, and no whole cut. */
   #tornSinceMs: number | undefined;
   /** Pruning waits for this, because it may remove records that the standby has not got. */
   #hasNewestRun = false;
-  #prunedMs = -Infinity;
 
   constructor(options: FollowOptions, source: Link<Source>, standby: Link<Standby>, sourceId: string) {
     this.#options = options;
@@ -122,6 +120,7 @@ class Follower {
     this.#standby = standby;
     this.#sourceId = sourceId;
     this.#reporter = new Reporter(options, standby);
+    this.#pruning = new PruningSchedule(options.keepMs);
     this.#onSource = options.onSource;
   }
 
@@ -175,17 +174,16 @@ class Follower {
   }
 
   async #backUp(startMs: number): Promise<BackupResult> {
-    const { directory, timeoutMs, bytesPerSecond, keepMs } = this.#options;
-    const prunes = this.#hasNewestRun && startMs - this.#prunedMs >= Math.min(PRUNING_INTERVAL_MS_MAX, keepMs / 4);
+    const { directory, timeoutMs, bytesPerSecond } = this.#options;
     const run = await backUpSource(await this.#source.get(), this.#sourceId, {
       directory,
       timeoutMs,
       bytesPerSecond,
       wholeTransactions: true,
-      keepMs: prunes ? keepMs : undefined,
+      ...(this.#hasNewestRun && this.#pruning.upkeepAt(startMs)),
       onProgress: (progress: Progress) => this.#reporter.progress("Reading the source", progress),
     });
-    if (run.pruned !== undefined) this.#prunedMs = startMs;
+    if (run.pruned !== undefined) this.#pruning.pruned(startMs);
     await this.#onSource?.();
     this.#onSource = undefined;
     return run;

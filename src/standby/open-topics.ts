@@ -3,17 +3,17 @@ import { partitionName } from "../admin/partitions.ts";
 import { ignoreDamage, partitionDirectory, type TopicCopy } from "../backup/format/manifest.ts";
 import { readLastEpoch } from "../backup/format/record-files.ts";
 import { REQUESTS_AT_ONCE } from "../backup/transfer.ts";
+import { groupByLeader } from "../kafka/client/by-leader.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { STANDBY_CONFIG } from "../kafka/protocol/extensions.ts";
 import type { TopicPartition } from "../kafka/protocol/topic-partition.ts";
 import { LEADER_EPOCH_MARGIN, raiseLeaderEpochs } from "../kafka/znodes/generation.ts";
 import { must } from "../lib/assert.ts";
 import { forEach } from "../lib/async/for-each.ts";
-import { batchesOf } from "../lib/collections/lists.ts";
 import { lineIf, someOf } from "../lib/text/wording.ts";
 import { replaceConfigKeys } from "./apply/config-znodes.ts";
 import type { Applying, ApplyOptions, Outcome } from "./apply/context.ts";
-import { byLeader, PARTITIONS_PER_REQUEST, sendAppends, type Append } from "./apply/copy-requests.ts";
+import { sendAppends, type Append } from "./apply/copy-requests.ts";
 import { applyGroups } from "./apply/groups.ts";
 import { fillTopics } from "./apply/records.ts";
 import { partitionsOf, surveyTopics } from "./apply/survey.ts";
@@ -161,11 +161,9 @@ async function withOtherOutcome<T extends Append>(
 ): Promise<T[]> {
   const { client } = standby.admin;
   const others: T[] = [];
-  await forEach(byLeader(client, appends), REQUESTS_AT_ONCE, async ([leader, led]) => {
-    for (const some of batchesOf(led, PARTITIONS_PER_REQUEST)) {
-      const outcomeOf = await sendAppends(client, leader, some, timeoutMs);
-      for (const one of some) if (outcomeOf(one).code !== code) others.push(one);
-    }
+  await forEach(groupByLeader(client, appends), REQUESTS_AT_ONCE, async ({ leader, items }) => {
+    const outcomeOf = await sendAppends(client, leader, items, timeoutMs);
+    for (const one of items) if (outcomeOf(one).code !== code) others.push(one);
   });
   return others;
 }

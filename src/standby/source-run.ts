@@ -4,7 +4,7 @@ import type { TransferOptions } from "../backup/transfer.ts";
 import { requireSource, type Source } from "./site.ts";
 
 export type RunOptions = Omit<TransferOptions, "topics" | "zookeeper"> &
-  Pick<Upkeep, "keepMs"> & { readonly wholeTransactions?: boolean };
+  Upkeep & { readonly wholeTransactions?: boolean };
 
 /** Adds what is new at the source to the directory. */
 export async function backUpSource(source: Source, clusterId: string, options: RunOptions): Promise<BackupResult> {

@@ -223,6 +223,8 @@ const manifestSchema = z.object({
   readMs: z.optional(readTimes),
   /** When the last run of 0.6.0 or earlier began. Such a run overwrites the newest version. */
   overwrittenMs: z.optional(count),
+  /** A standby has dropped the versions before this one. */
+  prunedVersionsMs: z.optional(count),
   /** The wrong times that some `versions` had at first. A remote copy may still list one of them. */
   misdatedVersions: z.optional(z.array(count)),
   /** Whether the current copies are known to end between transactions, and otherwise why not. A run of 0.7.0 drops it. */

@@ -27,6 +27,7 @@ import { proveSnapshot } from "./prove-snapshot.ts";
 import { matureSnapshot, snapshotsToKeep } from "./snapshot-rules.ts";
 import { spareWholeCut } from "./spare-cut.ts";
 import { takeSnapshots } from "./take-snapshots.ts";
+import { pruneVersions } from "./versions.ts";
 
 export interface Pruned {
   readonly records: number;
@@ -48,8 +49,7 @@ export async function shrink(run: CompleteRun): Promise<Pruned | undefined> {
   const { transfer, store, plan, keepMs, remote } = run;
   const copies = plan.copies.map(({ copy }) => copy);
   const pruned = keepMs === undefined ? undefined : await prune(run, keepMs);
-  const hasSnapshots =
-    keepMs !== undefined && (await takeSnapshots(transfer, store, plan, run.configs, run.beforeSnapshots));
+  const hasSnapshots = keepMs !== undefined && (await takeSnapshots(transfer, store, plan, run.configs, run));
   const hasMerged = remote !== undefined && (await mergeFiles(transfer, store.manifest, copies, run.copiedBytes));
   if (hasSnapshots || hasMerged) {
     await store.checkpoint();
@@ -75,6 +75,7 @@ async function prune(run: CompleteRun, keepMs: number): Promise<Pruned> {
     }
     await replaceWithSnapshots(run, new Set(copies.map(({ copy }) => copy)), keepMs);
     dropExpired(manifest, copies, keepMs);
+    if (run.prunesVersions === true) await pruneVersions(transfer.host.disk, store, keepMs);
   }
   for (const partition of plan.copies.flatMap(({ copy }) => copy.partitions))
     partition.snapshots &&= snapshotsToKeep(partition, keepMs);

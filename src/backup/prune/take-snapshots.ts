@@ -51,7 +51,7 @@ export async function takeSnapshots(
   store: Store,
   { copies }: PruningPlan,
   { settings }: TopicConfigs,
-  before: Upkeep["beforeSnapshots"],
+  { beforeSnapshots, admitSnapshot = () => true }: Upkeep,
 ): Promise<boolean> {
   const compacted = copies.flatMap(({ kind, copy: topic }): Compacted[] => {
     const { effective = {} } = settings.get(topic.name) ?? {};
@@ -62,9 +62,11 @@ export async function takeSnapshots(
       return { topic: topic.name, partition, directory, copy, leaderEpoch: undefined, tombstonesMs };
     });
   });
-  const due = await findDue(transfer, compacted);
+  const due = (await findDue(transfer, compacted)).filter(({ directory, copy }) =>
+    admitSnapshot(directory, bytesIn(newestFiles(copy))),
+  );
   if (due.length === 0) return false;
-  await before?.();
+  await beforeSnapshots?.();
   const run = { transfer, store, keys: newKeyMap(transfer.host), turns: new Slots(1) };
   await transfer.inLanes(due, (source, channel) =>
     takeSnapshot(run, source, channel)

@@ -33,7 +33,8 @@ function hasVersionsOf(local: Manifest, { versions: theirs = [] }: Manifest): bo
   const { versions = [], misdatedVersions = [], overwrittenMs = 0 } = local;
   const ours = new Set([...versions, ...misdatedVersions]);
   const wasOverwritten = (sinceMs: number): boolean => sinceMs === theirs.at(-1) && sinceMs < overwrittenMs;
-  return theirs.every((sinceMs) => ours.has(sinceMs) || wasOverwritten(sinceMs));
+  const wasPruned = (sinceMs: number): boolean => sinceMs < (local.prunedVersionsMs ?? 0);
+  return theirs.every((sinceMs) => ours.has(sinceMs) || wasPruned(sinceMs) || wasOverwritten(sinceMs));
 }
 
 async function continues(

@@ -39,6 +39,10 @@ export interface Upkeep {
   readonly beforeSnapshots?: (() => Promise<void>) | undefined;
   /** For how long records stay after the source has deleted them. Default: for ever. */
   readonly keepMs?: number | undefined;
+  /** Whether `keepMs` also applies to the earlier versions of the metadata. */
+  readonly prunesVersions?: boolean;
+  /** Asked for each partition that needs a snapshot, with the bytes to read. One that it refuses waits for a later run. */
+  readonly admitSnapshot?: (directory: string, bytes: number) => boolean;
   /** Where the backup is uploaded after the run. */
   readonly remote?: Remote | undefined;
 }

@@ -48,9 +48,11 @@ export async function prepareApplying(options: ApplyOptions, { applied, newest }
 
 /** What only the versions before the applied cut had is already gone from the standby. */
 async function readSourceAccess({ host, directory, manifest, cut, applied }: Applying): Promise<SourceAccess> {
-  const versionsIn = (one: Cut | undefined): number => Math.max(1, one?.versions?.length ?? 0);
+  const { versions = [] } = manifest;
+  // A run may correct the time of the newest version, so a cut's version is found by the one before it.
+  const indexOf = (one: Cut | undefined): number => versions.indexOf(one?.versions?.at(-2) ?? -1) + 1;
   const history: MetadataVersion[] = [];
-  for (const sinceMs of manifest.versions?.slice(versionsIn(applied) - 1, versionsIn(cut)) ?? [])
+  for (const sinceMs of versions.slice(indexOf(applied), indexOf(cut) + 1))
     history.push(await readVersion(host.disk, directory, manifest, sinceMs));
   const wanted = newestVersion(cut, history.at(-1)?.credentials ?? []);
   return { wanted, history: [...history, wanted] };

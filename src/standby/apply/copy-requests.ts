@@ -6,7 +6,6 @@ import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { COPY_ACKS } from "../../kafka/protocol/extensions.ts";
 import { produce } from "../../kafka/protocol/messages/produce.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
-import { grouped } from "../../lib/collections/lists.ts";
 import { errorCode, isOperational, toError } from "../../lib/error.ts";
 
 /** Appends batches at their own offsets, if the topic has this mark and the partition this end. */
@@ -16,15 +15,8 @@ export interface Append extends TopicPartition {
   readonly batches: Buffer;
 }
 
-export const PARTITIONS_PER_REQUEST = 2000;
 /** The first version of Produce with tagged fields. */
 const TAGGED_FROM = 9;
-
-/** By the client's cached metadata. The leader is -1 for the partitions without one. */
-export function byLeader<T extends TopicPartition>(client: KafkaClient, partitions: readonly T[]): [number, T[]][] {
-  const groups = grouped(partitions, (one) => String(client.partition(one)?.leader ?? -1));
-  return [...groups].map(([leader, led]) => [Number(leader), led]);
-}
 
 /** Makes one attempt. Returns a lookup of each partition's outcome, which is NETWORK_EXCEPTION without a response. */
 export async function sendAppends(

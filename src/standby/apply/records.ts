@@ -4,6 +4,7 @@ import { DamagedFile, partitionDirectory, type PartitionCopy, type TopicCopy } f
 import { batchesIn } from "../../backup/format/record-files.ts";
 import { Meter, REQUESTS_AT_ONCE } from "../../backup/transfer.ts";
 import { outcomeText } from "../../kafka/client/admin/cluster-admin.ts";
+import { groupByLeader } from "../../kafka/client/by-leader.ts";
 import { fetchPartition } from "../../kafka/client/fetch/fetch-partition.ts";
 import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
@@ -22,7 +23,7 @@ import { isOperational, toError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import { markOf } from "../plan/topics.ts";
 import type { Applying } from "./context.ts";
-import { byLeader, PARTITIONS_PER_REQUEST, sendAppends, type Append } from "./copy-requests.ts";
+import { sendAppends, type Append } from "./copy-requests.ts";
 import { bytesAfter, positionAtEnd, readOn, seek, START, type Position, type StoredLog } from "./stored-log.ts";
 
 /** Gives the standby's partitions the records that the source's had at the cut. */
@@ -62,7 +63,9 @@ export async function fillTopics(
   const behind = fills.filter((fill) => isBehind(fill) && !diverged.has(fill.topic));
   const offsets = sumOf(behind, ({ atCut, position }) => atCut.next - position.offset);
   const meter = new Meter("copying", behind.length, offsets, applying.onProgress);
-  await forEach(byLeader(client, behind), BROKERS_AT_ONCE, ([leader, led]) => fillBroker(applying, leader, led, meter));
+  await forEach(groupByLeader(client, behind), BROKERS_AT_ONCE, ({ leader, items }) =>
+    fillBroker(applying, leader, items, meter),
+  );
 
   positions.clear();
   for (const { directory, position } of fills) positions.set(directory, position);
@@ -150,7 +153,7 @@ function forOneRequest(waiting: readonly Fill[]): Fill[] {
   for (const fill of waiting) {
     chosen.push(fill);
     bytes += bytesAfter(fill, fill.position);
-    if (bytes >= REQUEST_BYTES || chosen.length === PARTITIONS_PER_REQUEST) break;
+    if (bytes >= REQUEST_BYTES) break;
   }
   return chosen;
 }
