@@ -63,6 +63,15 @@ test.each<[Partial<ServerFacts>, string[]]>([
   expect(findings(THREE, { facts: { b: facts } }, offer).map(({ code }) => code)).toEqual(expected);
 });
 
+test.each([
+  ["0.9.0", "0.10.0", []],
+  ["0.10.0", "0.9.0", ["downgrade"]],
+])("going from %s to %s is reported with %j", (installed, version, expected) => {
+  const facts = { b: { release: { ...RELEASE, version: installed } } };
+  const offer = { ...OFFER, release: { ...RELEASE, version } };
+  expect(findings(THREE, { facts }, offer).map(({ code }) => code)).toEqual(expected);
+});
+
 test("CentOS 7 is sent to newer servers, and not to another Node.js", () => {
   const facts = { b: { libraries: { glibc: "2.17", glibcxx: "3.4.19" } } };
   const [{ fix }] = findings(THREE, { facts }, { ...OFFER, architecture: "both" });
