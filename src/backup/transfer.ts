@@ -32,6 +32,8 @@ export interface TransferOptions {
   readonly mayLackRights?: boolean;
   /** What to do about passwords that were not copied, for a command with other options than `backup`. */
   readonly passwordAdvice?: string;
+  /** The numbers of the copies that a backup retires, to copy their topics from the start. */
+  readonly abandonedCopies?: ReadonlySet<number>;
   readonly onProgress?: (progress: Progress) => void;
   /** A restore has dealt with `done` of its groups. */
   readonly onGroups?: (done: number, groups: number) => void;

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Manifest, TopicCopy } from "../backup/format/manifest.ts";
-import { tombstonesLine } from "../backup/losses.ts";
+import { deletedBefore, hasNoRetention } from "../backup/prune/holds.ts";
 import { configsText } from "../backup/rules/defaults.ts";
 import type { BackupResult } from "../backup/save/backup.ts";
 import { STANDBY_CONFIG } from "../kafka/protocol/extensions.ts";
@@ -12,10 +12,36 @@ export function cutOf(manifest: Manifest, run: BackupResult, previous: Cut | und
   const reason = doubtAbout(manifest, run);
   return {
     ...manifest,
+    topics: manifest.topics.map((copy) => withStartsAfter(previous?.topics[copy.number - 1], copy)),
     completeMs: run.reachedCut ? manifest.startedMs : previous?.completeMs,
     transactions: { whole: reason === undefined, reason },
     problems: [...run.problems],
   };
+}
+
+/**
+ * A new leader may begin earlier than the last one did, which does not bring records back. And without retention, a start
+ * that moves may be a loss of files, unless Kafka Streams trims the topic.
+ */
+function withStartsAfter(earlier: TopicCopy | undefined, copy: TopicCopy): TopicCopy {
+  if (earlier === undefined) return copy;
+  const holdsStart = hasNoRetention(earlier) && hasNoRetention(copy) && !copy.name.endsWith("-repartition");
+  const partitions = copy.partitions.map((partition, index) => {
+    const before = earlier.partitions[index];
+    if (before?.sourceStart === undefined) return partition;
+    const sourceStart = Math.max(before.sourceStart, partition.sourceStart ?? 0);
+    return { ...partition, sourceStart, ...(holdsStart && { heldFrom: deletedBefore(before) }) };
+  });
+  return { ...copy, partitions };
+}
+
+export function mayLackTombstones({ partitions }: TopicCopy): boolean {
+  return partitions.some((one) => one.mayLackTombstones);
+}
+
+/** Whether a topic that is filled from this copy may get records that the source no longer has. */
+export function hasSurplus(copy: TopicCopy): boolean {
+  return mayLackTombstones(copy) || copy.partitions.some((one) => deletedBefore(one) < (one.sourceStart ?? 0));
 }
 
 function doubtAbout(manifest: Manifest, { reachedCut, transactions }: BackupResult): string | undefined {
@@ -47,10 +73,8 @@ export function changedTopics(earlier: Cut, later: Cut): string[] {
 
 /** What the source has, and the cut cannot bring to a standby. */
 export function omissionsOf(cut: Cut): string[] {
-  const incomplete = currentCopies(cut).filter(({ partitions }) => partitions.some((one) => one.mayLackTombstones));
   return [
     ...(cut.reports ?? []).flatMap(({ warnings }) => warnings),
-    ...incomplete.map(({ name }) => tombstonesLine(name)),
     ...Object.entries(cut.brokerConfigs ?? {}).map(
       ([id, configs]) => `The dynamic configs of the source's broker ${id} are not copied: ${configsText(configs)}.`,
     ),

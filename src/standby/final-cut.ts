@@ -8,7 +8,7 @@ import { sleep } from "../host/wait.ts";
 import { ignoreCodes } from "../lib/error.ts";
 import { someOf } from "../lib/text/wording.ts";
 import { changedTopics, currentCopies, cutOf } from "./cuts.ts";
-import { awaitLock, type Cut } from "./journal.ts";
+import { awaitLock, readCuts, type Cut } from "./journal.ts";
 import { standbyError, type Source } from "./site.ts";
 import { backUpSource, type RunOptions } from "./source-run.ts";
 
@@ -22,6 +22,7 @@ const RUN_TIMEOUTS = 3;
 /** Throws ERR_STANDBY if the source does not stand still within the timeout. Needs APPLY_LOCK, at which a follower waits. */
 export async function takeFinalCut(host: Host, source: Source, clusterId: string, options: RunOptions): Promise<Cut> {
   const { directory, timeoutMs } = options;
+  const { newest: previous } = await readCuts(host.disk, directory);
   const run = async (): Promise<BackupResult> => {
     const lock = await awaitLock(host, `${directory}/${LOCK}`, RUN_TIMEOUTS * timeoutMs);
     if (lock === undefined)
@@ -32,7 +33,7 @@ export async function takeFinalCut(host: Host, source: Source, clusterId: string
   const takeCut = async (): Promise<Cut> => {
     // The follower may begin one more run, and get the directory first.
     const result = (await run().catch(ignoreCodes("ERR_BACKUP"))) ?? (await run());
-    return cutOf(await requireManifest(host.disk, directory), result, undefined);
+    return cutOf(await requireManifest(host.disk, directory), result, previous);
   };
   let earlier = await takeCut();
   for (const untilMs = host.clock.monotonicMs() + timeoutMs; ;) {

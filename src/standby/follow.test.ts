@@ -130,7 +130,7 @@ test("passwords, ACLs and quotas follow, and the standby keeps its own", async (
     await world.settle(alterScramUser(source.admin.client, user, { remove: ["SCRAM-SHA-256"] }));
   for (const user of ["broker", "leaver"]) await source.succeed(`acls remove --principal ${user} --yes`);
   await source.succeed("quotas remove --user shop producer_byte_rate");
-  await caughtUp();
+  expect((await caughtUp()).notices).toEqual([...naming("lacks, for User:drill"), ...naming("these users: admin")]);
   expect(await credentials(target, "shop")).toEqual(await credentials(source, "shop"));
   expect([await credentials(target, "admin"), await credentials(target, "leaver")]).toEqual([own, new Map()]);
   expect((await target.succeed("acls list")).stdout.match(/User:\w+/g)?.toSorted()).toEqual([

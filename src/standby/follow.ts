@@ -1,14 +1,15 @@
-import { readManifest, requireManifest } from "../backup/format/manifest.ts";
+import { readManifest, requireManifest, type TopicCopy } from "../backup/format/manifest.ts";
 import type { BackupResult } from "../backup/save/backup.ts";
 import { Store } from "../backup/save/store.ts";
+import { CANNOT_PAUSE } from "../backup/save/whole-cut.ts";
 import type { Progress } from "../backup/transfer.ts";
 import type { Host } from "../host/host.ts";
 import { sleep } from "../host/wait.ts";
 import { updateStandbyRecord, type StandbyRecord } from "../kafka/znodes/standby.ts";
-import { errorCode, isOperational, toError } from "../lib/error.ts";
+import { errorCode, isDiskFull, isOperational, toError } from "../lib/error.ts";
 import { applyCut, reportOf } from "./apply/apply.ts";
 import type { Position } from "./apply/stored-log.ts";
-import { cutOf, isWhole } from "./cuts.ts";
+import { cutOf, hasSurplus, isWhole } from "./cuts.ts";
 import { enrol, hasFollowedTopics, isOtherDirectory, requireFitForStandby, requireFollowing } from "./enrol.ts";
 import { APPLY_LOCK, awaitLock, beginCut, FOLLOWER_LOCK, readCuts, type Cuts } from "./journal.ts";
 import { PruningSchedule } from "./pruning.ts";
@@ -45,6 +46,9 @@ export interface FollowOptions {
   /** Called once, when the source has been found to be the right one. */
   readonly onSource?: (() => Promise<void>) | undefined;
 }
+
+/** A busy source now and then yields a cut that is not whole. */
+const UNREPORTED_WAIT_MS = 10_000;
 
 /**
  * Backs the source up and applies the cut to the standby, again and again. Resolves when a take-over has begun. Once it
@@ -86,7 +90,7 @@ async function checkStandby({ host, directory }: FollowOptions, standby: Standby
 function otherDirectory(directory: string): Error {
   return standbyError(
     `the standby follows through another directory than ${directory}. Name that one. If it is lost, delete the followed ` +
-      "topics on the standby, and they are copied again",
+      "topics and the copied users, ACLs and quotas on the standby, and they are copied again",
   );
 }
 
@@ -108,6 +112,9 @@ class Follower {
   readonly #reporter: Reporter;
   readonly #pruning: PruningSchedule;
   readonly #positions = new Map<string, Position>();
+  /** By the copies' numbers. */
+  readonly #damagedCopies = new Set<number>();
+  readonly #abandonedCopies = new Set<number>();
   #onSource: FollowOptions["onSource"];
   /** When the first of the runs in a row began that have reached the source, and no whole cut. */
   #tornSinceMs: number | undefined;
@@ -150,7 +157,11 @@ class Follower {
       (what: string) =>
       (error: unknown): undefined => {
         if (!isOperational(error) || errorCode(error) === "ERR_STANDBY") throw error;
-        problems.push(`Failed to ${what}: ${toError(error).message}.`);
+        problems.push(
+          isDiskFull(error)
+            ? `The disk of ${directory} is full, and pruning needs space too. Enlarge it, or move the directory to a larger one.`
+            : `Failed to ${what}: ${toError(error).message}.`,
+        );
       };
     const run = await this.#backUp(startMs).catch(failed("read the source"));
     // New connections also replace a broken tunnel, and metadata that a recreated topic has outdated.
@@ -180,6 +191,7 @@ class Follower {
       timeoutMs,
       bytesPerSecond,
       wholeTransactions: true,
+      abandonedCopies: this.#abandonedCopies,
       ...(this.#hasNewestRun && this.#pruning.upkeepAt(startMs)),
       onProgress: (progress: Progress) => this.#reporter.progress("Reading the source", progress),
     });
@@ -199,9 +211,11 @@ class Follower {
     if (wasOvertaken) return cuts;
     const cut = cutOf(manifest, run, cuts.newest);
     this.#tornSinceMs = isWhole(cut) ? undefined : (this.#tornSinceMs ?? startMs);
-    const isWaiting = this.#tornSinceMs !== undefined && startMs - this.#tornSinceMs < wholeTimeoutMs;
-    if (isWaiting && isWhole(cuts.newest)) {
-      problems.push(`The standby stays at its last whole cut for now, because ${cut.transactions?.reason}.`);
+    const tornMs = startMs - (this.#tornSinceMs ?? startMs);
+    const mayBecomeWhole = cut.transactions?.reason?.includes(CANNOT_PAUSE) === false;
+    if (mayBecomeWhole && tornMs < wholeTimeoutMs && isWhole(cuts.newest)) {
+      if (tornMs >= UNREPORTED_WAIT_MS)
+        problems.push(`The standby stays at its last whole cut for now, because ${cut.transactions?.reason}.`);
       return cuts;
     }
     if (!isWhole(cut)) await this.#announce(cut.transactions?.reason);
@@ -237,11 +251,27 @@ class Follower {
     if (record.backup !== newest.id) throw otherDirectory(directory);
     const onProgress = (progress: Progress): void => this.#reporter.progress("Filling the standby", progress);
     const outcome = await applyCut(
-      { host, directory, timeoutMs, standby, positions: this.#positions, onProgress },
+      {
+        host,
+        directory,
+        timeoutMs,
+        standby,
+        positions: this.#positions,
+        onProgress,
+        copiesAgain: (copy) => this.#abandonIfUnfit(copy),
+      },
       cuts,
       record,
     );
     this.#hasNewestRun = outcome.failures.length === 0 && newest.startedMs === run?.startedMs;
+    for (const { number } of outcome.damaged) this.#damagedCopies.add(number);
     return reportOf(newest, outcome);
+  }
+
+  /** The operator has deleted the topic on the standby to get what the source has, which this copy may not give. */
+  #abandonIfUnfit(copy: TopicCopy): boolean {
+    const isUnfit = this.#damagedCopies.has(copy.number) || hasSurplus(copy);
+    if (isUnfit) this.#abandonedCopies.add(copy.number);
+    return isUnfit;
   }
 }

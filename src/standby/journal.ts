@@ -1,4 +1,4 @@
-import { encodeJson, readManifestFile, writeJson, type Manifest } from "../backup/format/manifest.ts";
+import { encodeJson, findManifestFile, ignoreDamage, writeJson, type Manifest } from "../backup/format/manifest.ts";
 import type { Disk, FileLock } from "../host/disk.ts";
 import { replaceTextFile } from "../host/durable-file.ts";
 import type { Host } from "../host/host.ts";
@@ -28,12 +28,15 @@ export const APPLY_LOCK = "standby-apply.lock";
 export const FOLLOWER_LOCK = "standby-follower.lock";
 const POLL_MS = 50;
 
-/** Throws a DamagedFile. */
+/** A damaged cut counts as none, until the next one replaces it. */
 export async function readCuts(disk: Disk, root: string): Promise<Cuts> {
-  const read = async (path: string): Promise<Cut | undefined> =>
-    (await disk.stat(path)) === undefined ? undefined : readManifestFile(disk, path);
-  const applied = await read(`${root}/${APPLIED}`);
-  return { applied, newest: (await read(`${root}/${PENDING}`)) ?? applied };
+  const read = (name: string): Promise<Cut | "damaged" | undefined> =>
+    findManifestFile(disk, `${root}/${name}`).catch((error: unknown) => ignoreDamage(error) ?? "damaged");
+  const intact = (found: Cut | "damaged" | undefined): Cut | undefined => (found === "damaged" ? undefined : found);
+  // A follower may rename the first file to the second meanwhile.
+  const [pending, applied] = [await read(PENDING), await read(APPLIED)];
+  // The standby may have a part of a damaged pending cut, so the applied one cannot stand in for that.
+  return { applied: intact(applied), newest: intact(pending ?? applied) };
 }
 
 /** The cut is durable before any of it reaches the standby, so an interrupted cycle can always be finished. */

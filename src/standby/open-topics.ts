@@ -1,4 +1,3 @@
-import { closingMarker } from "../backup/closing-marker.ts";
 import { partitionName } from "../admin/partitions.ts";
 import { ignoreDamage, partitionDirectory, type TopicCopy } from "../backup/format/manifest.ts";
 import { readLastEpoch } from "../backup/format/record-files.ts";
@@ -12,11 +11,12 @@ import { must } from "../lib/assert.ts";
 import { forEach } from "../lib/async/for-each.ts";
 import { lineIf, someOf } from "../lib/text/wording.ts";
 import { replaceConfigKeys } from "./apply/config-znodes.ts";
-import type { Applying, ApplyOptions, Outcome } from "./apply/context.ts";
+import { emptyOutcome, type Applying, type ApplyOptions, type Outcome } from "./apply/context.ts";
 import { sendAppends, type Append } from "./apply/copy-requests.ts";
 import { applyGroups } from "./apply/groups.ts";
 import { fillTopics } from "./apply/records.ts";
 import { partitionsOf, surveyTopics } from "./apply/survey.ts";
+import { batchBehindGap } from "./gap.ts";
 import { markIn, markOf } from "./plan/topics.ts";
 
 /** The second half of a take-over. It touches only topics that still have their mark, so it is safe to repeat. */
@@ -65,7 +65,7 @@ export async function openTopics(
     const outcome = await options.standby.admin.client.retry<Outcome>(
       { again: ({ failures }) => failures.length > 0 },
       async () => {
-        const found: Outcome = { failures: [], problems: [], notices: [] };
+        const found = emptyOutcome();
         await applyGroups({ ...applying, outcome: found }, copiesOf(closed), offsetGap);
         return found;
       },
@@ -78,7 +78,7 @@ export async function openTopics(
   await complete((left) => stillRefusing(options, left));
   return lineIf(
     unavailable.size > 0,
-    `These topics may still refuse writes: ${someOf([...unavailable])}. Bring back the standby's brokers, and run this command again.`,
+    `These topics may still refuse writes: ${someOf([...unavailable])}. Check that all brokers run, with 0.10.0 or later, and try again.`,
   );
 }
 
@@ -93,10 +93,10 @@ async function skipOffsets(
   closed: readonly Closed[],
   offsetGap: number,
 ): Promise<Closed[]> {
-  const { host, standby } = options;
+  const { standby } = options;
   // After --force, the standby may not have the cut yet.
-  const { diverged = [], damaged = [] } = applying === undefined ? {} : await fillTopics(applying, copiesOf(closed));
-  const unfillable = new Set([...diverged, ...damaged]);
+  const diverged = applying === undefined ? [] : await fillTopics(applying, copiesOf(closed));
+  const unfillable = new Set([...diverged, ...(applying?.outcome.damaged.map(({ name }) => name) ?? [])]);
   const ends = await standby.admin.cluster.offsets(closed, "latest", { retryTimeoutMs: 0 });
   const unavailable: Closed[] = [];
   const appends: (Closed & Append)[] = [];
@@ -107,7 +107,7 @@ async function skipOffsets(
     const awaitsRecords = end < cutEnd && !unfillable.has(one.topic);
     if (code !== ErrorCode.NONE || awaitsRecords) unavailable.push(one);
     else if (end < target)
-      appends.push({ ...one, expectedEnd: end, batches: closingMarker(target - 1, host.clock.wallMs()) });
+      appends.push({ ...one, expectedEnd: end, batches: await batchBehindGap(standby.admin.client, one, end, target) });
   }
   return [...unavailable, ...(await withOtherOutcome(options, appends, ErrorCode.NONE))];
 }

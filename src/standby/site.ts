@@ -89,6 +89,6 @@ export async function requireSource(source: Source, expectedId: string): Promise
   if (id !== expectedId)
     throw standbyError(
       `the standby follows cluster ${expectedId}, but the source is now cluster ${id}. Nothing was changed. ` +
-        "Check the source's address. If it has lost its data, run odradek standby take-over --without-source",
+        "If it has a new address, name that with --from-bootstrap. If it has lost its data, take over with --without-source",
     );
 }

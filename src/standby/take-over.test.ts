@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { shortOrFull } from "../../test/support/harness/iterations.ts";
 import { queueOf } from "../../test/support/simulated/queue-jobs.ts";
-import { FOLLOW, standbySites, TAKE_OVER } from "../../test/support/simulated/standby-sites.ts";
+import { FOLLOW, standbySites, STATUS, TAKE_OVER } from "../../test/support/simulated/standby-sites.ts";
 import { initProducerId } from "../kafka/protocol/messages/init-producer-id.ts";
 
 const refusal = (text: string) => ({ code: "ERR_STANDBY", stderr: expect.stringContaining(text) });
@@ -102,4 +102,25 @@ test("without its directory, a standby takes over only with --force", async () =
   expect((await target.succeed(`${command} --force --offset-gap 10`)).stdout).toContain("may be split");
   await target.write("t", "new");
   expect(await logOf(target, "t")).toBe("0..17 0=a 1=b 4=c 16=new");
+});
+
+test.each(shortOrFull(["standby-pending.json"], ["standby-pending.json", "standby-applied.json", "backup.json"]))(
+  "a damaged %s shows in the status, and does not prevent a forced take-over",
+  async (name) => {
+    const { target, put, operator, logOf } = await following();
+    operator.kill();
+    put(`/s/${name}`, "{");
+    expect(await target.odradek(STATUS)).toMatchObject({ code: 1, stdout: expect.stringContaining("cannot use") });
+    expect(await target.odradek(TAKE_OVER)).toMatchObject(refusal("add --force"));
+    await target.succeed(`${TAKE_OVER} --force --offset-gap 10`);
+    expect(await logOf(target, "t")).toBe("0..16 0=a 1=b 4=c");
+  },
+);
+
+test("a follower replaces damaged cuts", async () => {
+  const { put, operator, follow, status } = await following();
+  operator.kill();
+  for (const name of ["standby-pending.json", "standby-applied.json"]) put(`/s/${name}`, "{");
+  await follow();
+  expect(await status()).toMatchObject({ ok: true });
 });

@@ -1,4 +1,4 @@
-import { readManifest } from "../backup/format/manifest.ts";
+import { requireManifest } from "../backup/format/manifest.ts";
 import { orFailure } from "../backup/save/attempts.ts";
 import type { Host } from "../host/host.ts";
 import { sleep } from "../host/wait.ts";
@@ -8,9 +8,10 @@ import { ignoreOperational, OperationalError } from "../lib/error.ts";
 import { joined } from "../lib/text/printable.ts";
 import { lineIf, someOf } from "../lib/text/wording.ts";
 import { applyCut, prepareApplying, reportOf } from "./apply/apply.ts";
-import type { ApplyOptions } from "./apply/context.ts";
+import type { ApplyOptions, Outcome } from "./apply/context.ts";
 import { surveyTopics } from "./apply/survey.ts";
 import { currentCopies } from "./cuts.ts";
+import { directoryProblem } from "./directory.ts";
 import { partitionsBeyond, takeFinalCut } from "./final-cut.ts";
 import { APPLY_LOCK, awaitLock, beginCut, readCuts, saveUnfollowed, type Cut } from "./journal.ts";
 import { openTopics } from "./open-topics.ts";
@@ -51,10 +52,10 @@ export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult
   if (record.state === "taken-over") return { record, changed: false, problems: [] };
   if (record.backup === undefined)
     throw standbyError("the standby has nothing yet, because the first copy has not finished");
-  const manifest = await readManifest(host.disk, directory);
-  if (manifest?.id !== record.backup) return takeOverAsItIs(taking);
+  const problem = await directoryProblem(host.disk, directory, record);
+  if (problem !== undefined) return takeOverAsItIs(taking, problem);
 
-  const source = record.state === "following" ? await findSource(taking, manifest.startedMs) : undefined;
+  const source = record.state === "following" ? await findSource(taking) : undefined;
   const lock = await awaitLock(host, `${directory}/${APPLY_LOCK}`, timeoutMs);
   if (lock === undefined)
     throw standbyError(
@@ -73,16 +74,14 @@ export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult
 }
 
 /** A source that this process cannot reach in time is not lost if the follower has reached it meanwhile. */
-async function findSource(
-  { host, directory, reachSource, log }: Taking,
-  lastRunMs: number,
-): Promise<Source | undefined> {
+async function findSource({ host, directory, reachSource, log }: Taking): Promise<Source | undefined> {
   if (reachSource === undefined) return undefined;
+  const { startedMs: lastRunMs } = await requireManifest(host.disk, directory);
   const askedMs = host.clock.wallMs();
   const source = await reachSource();
   if (source !== undefined) return source;
   await sleep(host.timers, Math.min(NEXT_RUN_MS, Math.max(0, lastRunMs + NEXT_RUN_MS - host.clock.wallMs())));
-  const runMs = (await readManifest(host.disk, directory))?.startedMs ?? lastRunMs;
+  const { startedMs: runMs } = await requireManifest(host.disk, directory);
   if (runMs !== lastRunMs && runMs > askedMs)
     throw standbyError(
       "the source has not responded to this command, but the follower still reaches it. " +
@@ -99,9 +98,7 @@ async function reachLastCut(taking: Taking, record: StandbyRecord, source: Sourc
     await beginCut(host.disk, directory, await takeFinalCut(host, source, record.source, { directory, timeoutMs }));
   }
   const cuts = await readCuts(host.disk, directory);
-  const { newest: cut } = cuts;
-  if (cut === undefined)
-    throw standbyError(`${directory} has the standby's backup, but none of its cuts. Name the follower's directory`);
+  const cut = must(cuts.newest, "the directory's last cut");
   const outcome = await standby.admin.client.retry(
     { again: ({ failures }) => failures.length > 0, retryTimeoutMs: timeoutMs },
     () => applyCut(taking, cuts, record),
@@ -115,7 +112,7 @@ async function reachLastCut(taking: Taking, record: StandbyRecord, source: Sourc
     const head = "the standby has not taken over, because it differs from the source. Resolve this, or add --force:";
     throw new OperationalError("ERR_STANDBY", joined([head, ...obstacles], "\n  "));
   }
-  await noteUnfollowed(taking, obstacles.length > 0 ? await unfollowedCopies(standby, cut) : []);
+  await noteUnfollowed(taking, obstacles.length > 0 ? await unfollowedCopies(standby, cut, outcome) : []);
   const report = reportOf(cut, outcome);
   const lacking = obstacles.length > 0 ? "the standby lacked a part of the cut when it took over" : undefined;
   return decide(
@@ -125,13 +122,13 @@ async function reachLastCut(taking: Taking, record: StandbyRecord, source: Sourc
   );
 }
 
-/** The marks of the cut's topics that have stopped following, or could not be created or grown. */
-async function unfollowedCopies(standby: Standby, cut: Cut): Promise<string[]> {
+/** The marks of the cut's topics that have stopped following, lack records, or could not be created or grown. */
+async function unfollowedCopies(standby: Standby, cut: Cut, { damaged, shortened }: Outcome): Promise<string[]> {
   const topics = await surveyTopics(standby);
   return currentCopies(cut).flatMap((copy) => {
     const [found, mark] = [topics.get(copy.name), markOf(cut, copy)];
     const follows = found !== undefined && markIn(found) === mark && found.partitions >= copy.partitions.length;
-    return follows ? [] : mark;
+    return follows && !damaged.includes(copy) && !shortened.has(copy.name) ? [] : mark;
   });
 }
 
@@ -142,12 +139,8 @@ async function noteUnfollowed({ host, directory, log }: Taking, marks: readonly 
     log(`odradek standby rescue will miss records of the topics that did not follow: ${failure.message}.`);
 }
 
-async function takeOverAsItIs(taking: Taking): Promise<TakeOverResult> {
-  if (!taking.force)
-    throw standbyError(
-      `${taking.directory} is not the directory through which the standby follows. Run this command where the follower ran. ` +
-        "If that directory is lost, add --force",
-    );
+async function takeOverAsItIs(taking: Taking, problem: string): Promise<TakeOverResult> {
+  if (!taking.force) throw standbyError(`${problem}. To take over with what the standby has now, add --force`);
   const decided = await decide(
     taking,
     { doubt: "the take-over did not have the follower's directory", problems: [] },

@@ -164,7 +164,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "restore/plan",
   ],
   restore: ["lib", "marks", "kafka", "backup"],
-  standby: ["lib", "host", "marks", "kafka", "admin", "backup", "restore"],
+  standby: ["lib", "host", "marks", "kafka", "admin", "backup", "restore", "registry", "schemas"],
   "node/security": ["lib", "host", "kafka/security"],
   "node/config": ["lib", "kafka/config", "zookeeper/config", "node/security"],
   "node/installed": ["lib", "host", "zookeeper", "kafka", "admin/health"],

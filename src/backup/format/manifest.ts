@@ -370,6 +370,11 @@ export function readManifestFile(disk: Disk, path: string): Promise<Manifest> {
   return requireJson(disk, path, manifestSchema);
 }
 
+/** Undefined if there is no such file. Throws a DamagedFile. */
+export function findManifestFile(disk: Disk, path: string): Promise<Manifest | undefined> {
+  return readJson(disk, path, manifestSchema);
+}
+
 /** The bytes of any of a backup's JSON files, if its checksum matches. Throws a DamagedFile. */
 export async function readVerifiedJson(disk: Disk, path: string): Promise<Buffer> {
   await requireJson(disk, path, z.unknown());

@@ -62,9 +62,12 @@ function hasLostItsEnd(copy: TopicCopy, successor: TopicCopy): boolean {
 }
 
 function keepsRecordsForEver(topic: TopicCopy): boolean {
+  return hasOwnConfigs(topic) && (hasNoRetention(topic) || doubtsLogStart(topic));
+}
+
+export function hasNoRetention(topic: TopicCopy): boolean {
   const configs = effectiveConfigs(topic);
-  const hasNoRetention = ["retention.ms", "retention.bytes"].every((key) => Number(configs[key]) < 0);
-  return hasOwnConfigs(topic) && (hasNoRetention || doubtsLogStart(topic));
+  return ["retention.ms", "retention.bytes"].every((key) => Number(configs[key]) < 0);
 }
 
 function isOnlyCompacted(topic: TopicCopy): boolean {

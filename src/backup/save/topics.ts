@@ -50,7 +50,8 @@ export async function surveyTopics(
     const { name, bounds } = topic;
     const earlier = latest.get(name);
     const evidence = must(allEvidence.get(name), "the topic's evidence");
-    const isSame = earlier !== undefined && isSameTopic(earlier, topic, evidence);
+    const isAbandoned = earlier !== undefined && options.abandonedCopies?.has(earlier.number) === true;
+    const isSame = earlier !== undefined && !isAbandoned && isSameTopic(earlier, topic, evidence);
     if (isSame === undefined || bounds.length === 0) {
       const reason = evidence.find((one) => typeof one === "object")?.message ?? "LEADER_NOT_AVAILABLE";
       problems.push(`Topic ${name} was not copied: ${reason}.`);
@@ -58,7 +59,10 @@ export async function surveyTopics(
     }
     for (const [index, partition] of earlier?.partitions.entries() ?? [])
       if (evidence[index] === "different") partition.wasTruncated = true;
-    const copy = isSame ? must(earlier, "the copy") : beginCopy(transfer, manifest, topic, earlier);
+    if (isAbandoned) earlier.retiredMs ??= startedMs;
+    const copy = isSame
+      ? must(earlier, "the copy")
+      : beginCopy(transfer, manifest, topic, isAbandoned ? undefined : earlier);
     copies.push(copy);
     // A partition that was created since an earlier run began at 0, and may have lost records already.
     const isRecent = isSame || (earlier === undefined && latest.size > 0 && options.topics === undefined);

@@ -33,8 +33,9 @@ const PAUSE_ID_MAX = 0x7fff_ffff;
 const ROUND_TRIPS_AFTER_DRAINING = 8;
 const CHANGED: Doubt = { doubt: "topics or leaders changed while transactions were paused" };
 
+export const CANNOT_PAUSE = "cannot pause transactions, because it runs Apache Kafka or an earlier release of Odradek";
 const REFUSALS: Record<Exclude<PauseReply["outcome"], "quiet">, string> = {
-  unsupported: "cannot pause transactions, because it runs Apache Kafka or an earlier release of Odradek",
+  unsupported: CANNOT_PAUSE,
   denied: "did not pause transactions, because this user lacks Alter on the cluster",
   busy: "had just paused transactions for another backup",
   moved: "was taking over or giving up transactions",

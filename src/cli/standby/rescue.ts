@@ -1,9 +1,10 @@
-import { requireManifest, type TopicCopy } from "../../backup/format/manifest.ts";
+import { DamagedFile, requireManifest, type TopicCopy } from "../../backup/format/manifest.ts";
 import type { File } from "../../host/disk.ts";
 import { makeDirectoryDurably } from "../../host/durable-directory.ts";
 import type { Host } from "../../host/host.ts";
 import { must } from "../../lib/assert.ts";
 import { counted, lineIf } from "../../lib/text/wording.ts";
+import { SCHEMAS_TOPIC } from "../../schemas/topic.ts";
 import { FOLLOWER_LOCK, readCuts, type Cut } from "../../standby/journal.ts";
 import { recordsBeyond } from "../../standby/rescue.ts";
 import { Link, standbyError } from "../../standby/site.ts";
@@ -34,11 +35,18 @@ export async function rescue(directory: string, options: Options, io: StandbyIo)
   if (lock === undefined)
     throw standbyError(`a follower still uses ${directory}. This command is for after a take-over`);
   try {
-    const problems = options.withoutSource === true ? [] : await copyRest(directory, cut, options, io);
+    const problems = options.withoutSource === true ? [] : [...(await copyRest(directory, cut, options, io))];
     const rescued: Rescued[] = [];
     for (const copy of (await requireManifest(host.disk, directory)).topics) {
-      const exported = await exportRecords(host, directory, copy, cut);
-      if (exported.records > 0) rescued.push(exported);
+      try {
+        const exported = await exportRecords(host, directory, copy, cut);
+        if (exported.records > 0) rescued.push(exported);
+      } catch (error) {
+        if (!(error instanceof DamagedFile)) throw error;
+        problems.push(
+          `Topic ${copy.name} was not rescued, so read it from the source with odradek consume: ${error.message}.`,
+        );
+      }
     }
     const result = { rescued, problems };
     return conclude(result, options, io, [
@@ -46,6 +54,10 @@ export async function rescue(directory: string, options: Options, io: StandbyIo)
       rescued.length === 0
         ? "Found no record that the standby had not got."
         : "The standby never got these records. To send a file's, run odradek produce TOPIC --json < FILE",
+      ...lineIf(
+        rescued.some(({ topic }) => topic === SCHEMAS_TOPIC),
+        `Do not send those of ${SCHEMAS_TOPIC}. Register their schemas with the same ids, in the mode IMPORT.`,
+      ),
       ...lineIf(problems.length > 0, "The source may have more. Keep it, and run this again when the above is fixed."),
     ]);
   } finally {

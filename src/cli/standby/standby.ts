@@ -1,9 +1,8 @@
 import { isStandbyHealthy, standbyLag, standbyLines, type StandbyLag } from "../../admin/health/standby-lag.ts";
 import { INTERVAL_MS_MAX } from "../../admin/standby-times.ts";
-import { readManifest } from "../../backup/format/manifest.ts";
 import { errorCode, isOperational, toError, UsageError } from "../../lib/error.ts";
 import { lineIf } from "../../lib/text/wording.ts";
-import { isOtherDirectory } from "../../standby/enrol.ts";
+import { directoryProblem } from "../../standby/directory.ts";
 import { follow } from "../../standby/follow.ts";
 import { Link, requireRecord, standbyError, type Source } from "../../standby/site.ts";
 import { takeOver } from "../../standby/take-over.ts";
@@ -75,9 +74,9 @@ async function runFollow(directory: string, options: StandbyArguments, io: Stand
 
 async function status(directory: string, options: StandbyArguments, io: StandbyIo): Promise<number> {
   const record = await new Link(connectStandby(options, io)).use(requireRecord);
-  const isElsewhere = isOtherDirectory(record, (await readManifest(io.host.disk, directory))?.id);
-  const misplaced = lineIf(isElsewhere, `${directory} is not the follower's directory, which a take-over needs.`);
-  const lag = standbyLag({ ...record, problems: [...record.problems, ...misplaced] }, io.host.clock.wallMs());
+  const problem = await directoryProblem(io.host.disk, directory, record);
+  const unusable = lineIf(problem !== undefined, `A take-over cannot use the directory: ${problem}.`);
+  const lag = standbyLag({ ...record, problems: [...record.problems, ...unusable] }, io.host.clock.wallMs());
   const ok = isStandbyHealthy(lag);
   const lines = [...standbyLines(lag), ...noteLines(lag)];
   for (const line of options.json === true ? [JSON.stringify({ ok, ...lag })] : lines) io.out(line);

@@ -2,6 +2,7 @@ import { STRING_BYTES_MAX } from "../protocol/request-limits.ts";
 import { refusalOf, type ConfigKey } from "../../lib/config/key.ts";
 import { repeated } from "../../lib/repeated.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
+import { STANDBY_CONFIG } from "../protocol/extensions.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 import { isLaterApiVersion } from "./api-version.ts";
 import { brokerKeys } from "./broker-keys.ts";
@@ -33,9 +34,10 @@ export function createTopicConfigs(entries: readonly NamedValue[]): AlterOutcome
   return withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_CONFIG));
 }
 
-/** AlterConfigs replaces all of the topic's configs. */
-export function alterTopicConfigs(entries: readonly NamedValue[]): AlterOutcome {
-  return withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_REQUEST));
+/** AlterConfigs replaces all of the topic's configs. But a client that does not know of a standby's mark must not remove it. */
+export function alterTopicConfigs(entries: readonly NamedValue[], current?: ReadonlyMap<string, string>): AlterOutcome {
+  const mark = [...(current ?? [])].filter(([key]) => key === STANDBY_CONFIG);
+  return withValues(entries, (settings) => checkTopic(new Map([...mark, ...settings]), ErrorCode.INVALID_REQUEST));
 }
 
 /** IncrementalAlterConfigs changes some of the topic's configs and keeps the others. */

@@ -109,15 +109,8 @@ export class RegistryPartition {
    */
   async append(records: readonly TextRecord[], { epoch, sequence }: Turn): Promise<void> {
     const { topic, partition } = this.#at;
-    const timestamp = Math.floor(this.#client.host.clock.wallMs());
-    const batch = buildBatch(
-      records.map(({ key, value }) => ({
-        key: Buffer.from(key),
-        value: value === null ? null : Buffer.from(value),
-        timestamp,
-      })),
-      { producerId: PRODUCER_ID, producerEpoch: epoch, baseSequence: sequence },
-    );
+    const producer = { producerId: PRODUCER_ID, producerEpoch: epoch, baseSequence: sequence };
+    const batch = batchOf(records, this.#client.host.clock.wallMs(), producer);
     const { response } = await this.#client.sendToLeader(
       this.#at,
       produce,
@@ -134,6 +127,19 @@ export class RegistryPartition {
     if (result?.errorCode === ErrorCode.NONE) return result;
     throw brokerError(`failed to ${action} topic ${this.#at.topic}`, codeOf(result));
   }
+}
+
+export function batchOf(
+  records: readonly TextRecord[],
+  nowMs: number,
+  options?: Parameters<typeof buildBatch>[1],
+): Buffer {
+  const encoded = records.map(({ key, value }) => ({
+    key: Buffer.from(key),
+    value: value === null ? null : Buffer.from(value),
+    timestamp: Math.floor(nowMs),
+  }));
+  return buildBatch(encoded, options);
 }
 
 const TURN_TAKEN = new Set<number>([

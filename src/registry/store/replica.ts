@@ -55,15 +55,18 @@ export class TopicReplay {
       const context = contextOf(change.subject);
       maxIds.set(context, Math.max(maxIds.get(context) ?? this.state.maxId(context), change.value?.id ?? 0));
     }
-    // The default context's is the seal, which must be last.
-    const marks = [...maxIds]
-      .toReversed()
-      .map(([context, maxId]): Change =>
-        context === DEFAULT_CONTEXT ? { kind: "seal", maxId, write } : { kind: "context", context, value: { maxId } },
-      );
-    return [...changes, ...marks].map(encodeRecord).flatMap((record) => {
+    return [...changes, ...highestIdChanges(maxIds, write)].map(encodeRecord).flatMap((record) => {
       const others = [...(this.#spellings.get(record.key) ?? [])];
       return [...others.map((key) => ({ key, value: null })), record];
     });
   }
+}
+
+/** `maxIds` begins with the default context. Its record is the seal, which must be the last of a batch. */
+export function highestIdChanges(maxIds: ReadonlyMap<string, number>, write: string): Change[] {
+  return [...maxIds]
+    .toReversed()
+    .map(([context, maxId]): Change =>
+      context === DEFAULT_CONTEXT ? { kind: "seal", maxId, write } : { kind: "context", context, value: { maxId } },
+    );
 }

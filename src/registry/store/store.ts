@@ -167,7 +167,7 @@ export class Store {
     const cause = plainMessage(toError(error));
     if (errorCode(error) === "MESSAGE_TOO_LARGE" || errorCode(error) === "RECORD_LIST_TOO_LARGE")
       throw new ApiError("schemaTooLarge", `The change is too large: raise max.message.bytes of topic ${this.#topic}.`);
-    if (errorCode(error) === "ERR_REGISTRY_TOPIC")
+    if (errorCode(error) === "ERR_REGISTRY_TOPIC" || errorCode(error) === "POLICY_VIOLATION")
       throw new ApiError("store", `The registry accepts no changes: ${cause}.`);
     if (!this.#client.isRetriable(error)) throw new ApiError("store", `The registry ${cause}.`);
     return cause;

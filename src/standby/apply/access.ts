@@ -50,7 +50,8 @@ async function applyAcls(
     return void outcome.notices.push(
       "The source has ACLs, but the standby has no authorizer, so it is open to everyone.",
     );
-  const { additions, removals } = planAcls(source, present, operators);
+  const { additions, removals, notices } = planAcls(source, present, operators);
+  pushAll(outcome.notices, notices);
   const acls = aclsThroughBrokers(standby.admin.client);
   for (const some of batchesOf(additions, ACLS_PER_REQUEST)) await acls.add(some);
   for (const some of batchesOf(removals, ACLS_PER_REQUEST)) await acls.remove(some);

@@ -1,13 +1,16 @@
-import { requireManifest, type MetadataVersion } from "../../backup/format/manifest.ts";
+import { DamagedFile, requireManifest, type MetadataVersion } from "../../backup/format/manifest.ts";
 import { newestVersion, readVersion } from "../../backup/format/metadata.ts";
 import type { StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { must } from "../../lib/assert.ts";
-import { omissionsOf } from "../cuts.ts";
+import { pushAll } from "../../lib/collections/lists.ts";
+import { mayLackTombstones, omissionsOf } from "../cuts.ts";
+import { missingRecordsProblem } from "../directory.ts";
 import { finishCut, type Cut, type Cuts } from "../journal.ts";
 import type { SourceAccess } from "../plan/access.ts";
+import { deletedKeysLine } from "../plan/topics.ts";
 import { standbyError } from "../site.ts";
 import { applyAccess } from "./access.ts";
-import { attempt, type Applying, type ApplyOptions, type Outcome } from "./context.ts";
+import { attempt, emptyOutcome, type Applying, type ApplyOptions, type Outcome } from "./context.ts";
 import { applyGroups } from "./groups.ts";
 import { fillTopics } from "./records.ts";
 import { applyTopics, stopDiverged } from "./topics.ts";
@@ -22,9 +25,10 @@ export async function applyCut(options: ApplyOptions, cuts: Cuts, record: Standb
   await applyAccess(applying, access, record.operators);
   await attempt(outcome, "apply the cut", async () => {
     const ready = await applyTopics(applying, access.history);
-    const { diverged } = await fillTopics(applying, ready);
+    const diverged = await fillTopics(applying, ready);
     for (const name of diverged) await stopDiverged(applying, name);
-    const copies = ready.filter(({ name }) => !diverged.has(name));
+    const copies = ready.filter((copy) => !diverged.has(copy.name) && !outcome.damaged.includes(copy));
+    pushAll(outcome.problems, copies.filter(mayLackTombstones).map(deletedKeysLine));
     // A group must not get ahead of what it has written, in case the directory is lost too.
     if (outcome.failures.length === 0) await applyGroups(applying, copies);
     await trimTopics(applying, copies);
@@ -36,24 +40,24 @@ export async function applyCut(options: ApplyOptions, cuts: Cuts, record: Standb
 export async function prepareApplying(options: ApplyOptions, { applied, newest }: Cuts): Promise<Applying> {
   const cut = must(newest, "a cut to apply");
   const manifest = await requireManifest(options.host.disk, options.directory);
-  const hasRecordsOfCut = cut.topics.every(({ partitions }, index) =>
-    partitions.every(({ next }, partition) => next <= (manifest.topics[index]?.partitions[partition]?.next ?? -1)),
-  );
-  if (manifest.id !== cut.id || !hasRecordsOfCut)
-    throw standbyError(
-      `the backup in ${options.directory} lacks the standby's last cut. Bring back its newest backup.json`,
-    );
-  return { ...options, cut, applied, manifest, outcome: { failures: [], problems: [], notices: omissionsOf(cut) } };
+  const problem = missingRecordsProblem(options.directory, manifest, cut);
+  if (problem !== undefined) throw standbyError(problem);
+  return { ...options, cut, applied, manifest, outcome: { ...emptyOutcome(), notices: omissionsOf(cut) } };
 }
 
 /** What only the versions before the applied cut had is already gone from the standby. */
-async function readSourceAccess({ host, directory, manifest, cut, applied }: Applying): Promise<SourceAccess> {
+async function readSourceAccess({ host, directory, manifest, cut, applied, outcome }: Applying): Promise<SourceAccess> {
   const { versions = [] } = manifest;
   // A run may correct the time of the newest version, so a cut's version is found by the one before it.
   const indexOf = (one: Cut | undefined): number => versions.indexOf(one?.versions?.at(-2) ?? -1) + 1;
   const history: MetadataVersion[] = [];
   for (const sinceMs of versions.slice(indexOf(applied), indexOf(cut) + 1))
-    history.push(await readVersion(host.disk, directory, manifest, sinceMs));
+    try {
+      history.push(await readVersion(host.disk, directory, manifest, sinceMs));
+    } catch (error) {
+      if (!(error instanceof DamagedFile)) throw error;
+      outcome.problems.push(`The standby may keep outdated passwords, ACLs or quotas: ${error.message}.`);
+    }
   const wanted = newestVersion(cut, history.at(-1)?.credentials ?? []);
   return { wanted, history: [...history, wanted] };
 }

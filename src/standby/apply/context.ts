@@ -1,4 +1,4 @@
-import type { Manifest } from "../../backup/format/manifest.ts";
+import type { Manifest, TopicCopy } from "../../backup/format/manifest.ts";
 import { REQUESTS_AT_ONCE, type Findings, type TransferOptions } from "../../backup/transfer.ts";
 import type { Host } from "../../host/host.ts";
 import { forEach } from "../../lib/async/for-each.ts";
@@ -12,11 +12,21 @@ export interface ApplyOptions extends Pick<TransferOptions, "directory" | "timeo
   readonly standby: Standby;
   /** How far this process has filled each partition, by its directory. It only saves searching the files. */
   readonly positions: Map<string, Position>;
+  /** Asked before a missing topic is filled from the directory. True if it is to be copied from the source instead. */
+  readonly copiesAgain?: (copy: TopicCopy) => boolean;
 }
 
 export interface Outcome extends Findings {
   /** What another attempt may achieve. With any of these, the standby does not have the cut yet. */
   readonly failures: string[];
+  /** The copies whose files cannot fill their topics. */
+  readonly damaged: TopicCopy[];
+  /** The topics of which the standby has deleted more than the source. */
+  readonly shortened: Set<string>;
+}
+
+export function emptyOutcome(): Outcome {
+  return { failures: [], problems: [], notices: [], damaged: [], shortened: new Set() };
 }
 
 /** What each part of applying a cut reads, and the outcome that it adds to. */

@@ -21,8 +21,8 @@ import { forEach } from "../../lib/async/for-each.ts";
 import { grouped, sumOf } from "../../lib/collections/lists.ts";
 import { isOperational, toError } from "../../lib/error.ts";
 import { someOf } from "../../lib/text/wording.ts";
-import { markOf } from "../plan/topics.ts";
-import type { Applying } from "./context.ts";
+import { markOf, stoppedLine } from "../plan/topics.ts";
+import type { Applying, Outcome } from "./context.ts";
 import { sendAppends, type Append } from "./copy-requests.ts";
 import { bytesAfter, positionAtEnd, readOn, seek, START, type Position, type StoredLog } from "./stored-log.ts";
 
@@ -44,11 +44,8 @@ const READS_AT_ONCE = 8;
 /** Enough for an election. A partition that takes longer must not hold up the others' next cut. */
 const LEADER_WAIT_MS = 1000;
 
-/** Returns the topics that no further attempt can fill: those with other records than the source's, and those with damaged files. */
-export async function fillTopics(
-  applying: Applying,
-  copies: readonly TopicCopy[],
-): Promise<Record<"diverged" | "damaged", Set<string>>> {
+/** Returns the topics that have other records than the source's. */
+export async function fillTopics(applying: Applying, copies: readonly TopicCopy[]): Promise<Set<string>> {
   const { standby, outcome, positions } = applying;
   const { client, cluster } = standby.admin;
   const fills = copies.flatMap((copy) => fillsOf(applying, copy));
@@ -69,10 +66,20 @@ export async function fillTopics(
 
   positions.clear();
   for (const { directory, position } of fills) positions.set(directory, position);
-  for (const [reason, failed] of grouped(fills, ({ failure = "" }) => failure))
-    if (reason !== "")
-      outcome.failures.push(`Failed to fill ${someOf(failed.map(partitionName))} on the standby: ${reason}.`);
-  return { diverged, damaged: new Set(fills.filter(({ isDamaged }) => isDamaged).map(({ topic }) => topic)) };
+  reportFailures(outcome, copies, fills);
+  return diverged;
+}
+
+/** No further attempt mends a damaged file, so it must not hold up the other topics. */
+function reportFailures(outcome: Outcome, copies: readonly TopicCopy[], fills: readonly Fill[]): void {
+  const damage = new Map(fills.filter(({ isDamaged }) => isDamaged).map(({ topic, failure }) => [topic, failure]));
+  for (const copy of copies.filter(({ name }) => damage.has(name))) {
+    outcome.damaged.push(copy);
+    outcome.problems.push(stoppedLine(copy.name, `a file is damaged (${damage.get(copy.name)})`));
+  }
+  const others = fills.filter(({ topic, failure }) => failure !== undefined && !damage.has(topic));
+  for (const [reason, failed] of grouped(others, ({ failure = "" }) => failure))
+    outcome.failures.push(`Failed to fill ${someOf(failed.map(partitionName))} on the standby: ${reason}.`);
 }
 
 function fillsOf({ cut, applied, manifest, positions, directory: root }: Applying, copy: TopicCopy): Fill[] {

@@ -52,6 +52,8 @@ export async function applyTopics(applying: Applying, history: readonly Metadata
     ({ copy }) => `set up topic ${copy.name}`,
     async (topic) => {
       if (topic.found !== undefined) await alterTopic(applying, topic.copy, topic.found, defaults);
+      else if (awaitsNewCopy(applying, topic.copy))
+        return void outcome.problems.push(`Topic ${topic.copy.name} is being copied again.`);
       ready.set(
         topic.copy,
         topic.found?.replicas.length ?? (await createTopic(applying, topic, brokers, found, defaults)),
@@ -60,6 +62,11 @@ export async function applyTopics(applying: Applying, history: readonly Metadata
   );
   pushAll(outcome.notices, differences(ready));
   return followed.map(({ copy }) => copy).filter((copy) => ready.has(copy));
+}
+
+function awaitsNewCopy({ applied, copiesAgain }: Applying, copy: TopicCopy): boolean {
+  const isNew = copy.number > (applied?.topics.length ?? 0);
+  return !isNew && copiesAgain?.(copy) === true;
 }
 
 /** The mark keeps this finding, because a later cut may reach the same end. The topic stays read-only. */

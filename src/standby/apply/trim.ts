@@ -6,6 +6,7 @@ import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { someOf } from "../../lib/text/wording.ts";
+import { REMEDY } from "../plan/topics.ts";
 import type { Applying } from "./context.ts";
 import { START } from "./stored-log.ts";
 
@@ -23,6 +24,7 @@ export async function trimTopics(
         topic: copy.name,
         partition,
         offset: Math.min(deletedBefore(one), filled.offset),
+        heldFrom: deletedBefore(one),
         sourceStart: one.sourceStart ?? 0,
       };
     }),
@@ -32,10 +34,18 @@ export async function trimTopics(
     const { code, offset: start } = must(starts[index], "the partition's start");
     return code === ErrorCode.NONE ? { ...one, start } : [];
   });
-  const shortened = known.filter(({ start, sourceStart }) => start > sourceStart).map(partitionName);
+  const shortened = known.filter(({ start, sourceStart }) => start > sourceStart);
+  for (const { topic } of shortened) outcome.shortened.add(topic);
   if (shortened.length > 0)
+    outcome.problems.push(
+      `The standby has deleted records of ${someOf(shortened.map(partitionName))} that the source has. ${REMEDY}`,
+    );
+  const held = known
+    .filter(({ start, heldFrom, sourceStart }) => Math.max(start, heldFrom) < sourceStart)
+    .map(partitionName);
+  if (held.length > 0)
     outcome.notices.push(
-      `The standby has deleted records of ${someOf(shortened)} that the source has. To copy them again, delete the topic on the standby.`,
+      `The standby keeps the first records of ${someOf(held)}, which the source may have lost. ${REMEDY}`,
     );
   const deletions = known.filter(({ start, offset }) => start < offset);
   if (deletions.length === 0) return;

@@ -39,11 +39,13 @@ export function planUsers(
   for (const { name, credentials } of wanted.credentials)
     if (!isOwn(name) && !isDeepStrictEqual(present.get(name), credentials)) changes.set(name, credentials);
   const own = [...names].filter(isOwn);
+  const surplus = [...present.keys()].filter((name) => !names.has(name) && isOwn(name));
   const missing = [...names].filter((name) => !present.has(name) && !changes.has(name));
   return {
     changes,
     notices: [
-      ...lineIf(own.length > 0, `These users keep the passwords that were set on the standby: ${someOf(own)}.`),
+      ...lineIf(own.length > 0, `These users keep the passwords that they already had on the standby: ${someOf(own)}.`),
+      ...lineIf(surplus.length > 0, `Only the standby has these users: ${someOf(surplus)}.`),
       ...lineIf(
         missing.length > 0,
         `The standby lacks these users. Add --from-zookeeper, or create them with odradek users create: ${someOf(missing)}.`,
@@ -64,13 +66,16 @@ export function planAcls(
   { wanted, history }: SourceAccess,
   present: readonly Acl[],
   operators: readonly string[],
-): { additions: Acl[]; removals: Acl[] } {
+): { additions: Acl[]; removals: Acl[]; notices: string[] } {
   const copied = new Set(history.flatMap(({ acls }) => acls.map(aclKey)));
   const isOfOperator = (acl: Acl, permission: Acl["permission"]): boolean =>
     acl.permission === permission && operators.includes(acl.principal);
+  const surplus = without(present, wanted.acls).filter((acl) => !isOfOperator(acl, "Allow"));
+  const owners = new Set(surplus.filter((acl) => !copied.has(aclKey(acl))).map(({ principal }) => principal));
   return {
     additions: without(wanted.acls, present).filter((acl) => !isOfOperator(acl, "Deny")),
-    removals: without(present, wanted.acls).filter((acl) => copied.has(aclKey(acl)) && !isOfOperator(acl, "Allow")),
+    removals: surplus.filter((acl) => copied.has(aclKey(acl))),
+    notices: lineIf(owners.size > 0, `The standby has ACLs that the source lacks, for ${someOf([...owners])}.`),
   };
 }
 

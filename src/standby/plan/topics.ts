@@ -32,6 +32,8 @@ interface TopicsPlan {
 
 export const OTHER_RECORDS = "it has records on the standby that the follower cannot account for";
 
+export const REMEDY = "To get what the source has now, delete the topic on the standby.";
+
 export function markOf(cut: Pick<Cut, "id">, copy: Pick<TopicCopy, "number">): string {
   return `${cut.id}-${copy.number}`;
 }
@@ -62,7 +64,8 @@ export function planTopics(cut: Cut, standby: ReadonlyMap<string, FoundTopic>): 
       }
     } else if (current !== undefined) {
       const isOwn = found !== undefined && held === undefined && found.isEmpty !== true;
-      if (isOwn) stop(OTHER_RECORDS);
+      if (isOwn)
+        stop(markIn(found) === undefined ? `it has records, but not the config ${STANDBY_CONFIG}` : OTHER_RECORDS);
       else if ((found?.partitions ?? 0) > current.partitions.length) stop("it has more partitions on the standby");
       else plan.followed.push({ copy: current, found });
     }
@@ -93,7 +96,11 @@ export function borrowedAssignment(
 }
 
 export function stoppedLine(topic: string, reason: string): string {
-  return `Topic ${topic} has stopped following, because ${reason}. To get what the source has now, delete the topic on the standby.`;
+  return `Topic ${topic} has stopped following, because ${reason}. Save what only the standby has. ${REMEDY}`;
+}
+
+export function deletedKeysLine({ name }: TopicCopy): string {
+  return `Topic ${name} may still have deleted keys, because the follower was behind for longer than delete.retention.ms. ${REMEDY}`;
 }
 
 /** Undefined if the source has provably deleted the retired copy's topic, and the directory still has its records. */

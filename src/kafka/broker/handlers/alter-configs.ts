@@ -24,7 +24,7 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
       const alter = async ({ resourceType, resourceName, configs }: (typeof resources)[number]): Promise<Result> => {
         const rules: ConfigRules = {
           replaces: true,
-          topic: () => alterTopicConfigs(configs),
+          topic: (current) => alterTopicConfigs(configs, current),
           group: (_, broker) => alterGroupConfigs(configs, broker),
           broker: (target: Parameters<typeof alterBrokerConfigs>[1]) => alterBrokerConfigs(configs, target),
         };

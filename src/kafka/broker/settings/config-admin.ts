@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
+import { errorCode, isOperational, OperationalError, toError } from "../../../lib/error.ts";
 import type { AlterOutcome, BrokerTarget } from "../../config/alter.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { acceptDynamic } from "../../config/dynamic.ts";
@@ -71,7 +71,9 @@ export class ConfigAdmin {
           errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
           errorMessage: `topic ${resourceName} does not exist`,
         };
-      return write({ type: "topics", name: resourceName }, (current) => rules.topic(current));
+      return this.#write({ type: "topics", name: resourceName }, validateOnly, (current) =>
+        rules.topic(rules.replaces ? emptyIfUnreadable(current) : current()),
+      );
     }
     if (resourceType === ResourceType.group)
       return (
@@ -145,5 +147,14 @@ export class ConfigAdmin {
       return { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage: toError(error).message };
     }
     return problem;
+  }
+}
+
+function emptyIfUnreadable(read: () => EntityConfig): EntityConfig {
+  try {
+    return read();
+  } catch (error) {
+    if (!isOperational(error)) throw error;
+    return new Map();
   }
 }

@@ -17,6 +17,7 @@ export function Standby(): ReactNode {
         <span>{t.title}</span>
         <strong>{lagMs === null ? t.firstCopy : t.behind(Math.round(lagMs / 1000))}</strong>
         {followerGone && <Badge tone="warn">{t.followerGone}</Badge>}
+        {problems.length > 0 && <Badge tone="warn">{t.problems}</Badge>}
         {doubt !== null && <Badge tone="warn">{t.split}</Badge>}
       </div>
       <span className="quiet">{t.follows(source)}</span>
