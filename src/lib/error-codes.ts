@@ -156,7 +156,7 @@ export const ERROR_CODES = {
   },
   "The console": {
     ERR_TOKEN: "The request lacks the console's token.",
-    ERR_HOST: "The console does not know the host name. Use its IP address, or [allow the name](../operate/console.md#options).",
+    ERR_HOST: "The console does not know the host name. Use its IP address, or [allow the name](../operate/console.md#behind-a-proxy).",
     ERR_ORIGIN: "The request came from another site's page.",
     ERR_READ_ONLY: "The console is read-only.",
     ERR_FAULTS_DISABLED: "The cluster runs without faults. Start it with [`odradek up --faults`](../develop/test-kit.md#faults).",
