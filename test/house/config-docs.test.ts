@@ -22,31 +22,69 @@ function fallback(key: ConfigKey<unknown>): string {
   return text === "" ? "empty" : `\`${text}\``;
 }
 
-function effect(key: ConfigKey<unknown>): string {
-  if (key.effect === "honoured") return "";
-  return `**${key.effect}**: ${key.reason}`;
+function since(key: ConfigKey<unknown>): string {
+  return key.since === undefined ? "" : ` (Kafka ${key.since})`;
 }
 
 function meaning(key: ConfigKey<unknown>): string {
-  return `${key.doc}${key.since === undefined ? "" : ` (Kafka ${key.since})`}. ${effect(key)}`.trim();
+  return `${key.doc}${since(key)}.${key.effect === "refused" ? ` **refused**: ${key.reason}` : ""}`;
 }
 
-function rows(table: ConfigTable, column: (key: ConfigKey<unknown>, name: string) => string): string {
-  return Object.entries(table)
-    .map(([name, key]) => {
-      const cells = [`\`${name}\``, key.type, fallback(key), column(key, name), meaning(key)];
-      return `| ${cells.map(cell).join(" | ")} |`;
-    })
-    .join("\n");
+const WHOLE_TYPE = new Set([
+  "any text",
+  "true or false",
+  "a number",
+  "a comma-separated list",
+  "a whole number from -2147483648 to 2147483647",
+  "a whole number from -9223372036854775808 to 9223372036854775807",
+]);
+
+/** The type, and its allowed values if those are fewer. */
+function values({ type, allowed }: ConfigKey<unknown>): string {
+  return WHOLE_TYPE.has(allowed) ? type : `${type}, ${allowed.replace("a whole number from ", "")}`;
 }
 
-function heading(column: string): string {
-  return `| Key | Type | Default | ${column} | Meaning |\n|---|---|---|---|---|`;
+type Columns = Record<string, (key: ConfigKey<unknown>, name: string) => string>;
+
+const BASIC: Columns = { Type: (key) => key.type, Default: fallback };
+const BROKER: Columns = { ...BASIC, Change: (key) => key.update };
+const TOPIC: Columns = {
+  ...BASIC,
+  "Broker's key": (_key, name) => topicKeys[name as keyof typeof topicKeys].brokerKey ?? "",
+};
+const MEMBER: Columns = { Type: values, Default: fallback };
+
+function table(headings: string[], rows: string[][]): string {
+  const line = (cells: string[]): string => `| ${cells.map(cell).join(" | ")} |`;
+  return [line(headings), `|${"---|".repeat(headings.length)}`, ...rows.map(line)].join("\n");
+}
+
+function keysWithEffect(keys: ConfigTable, columns: Columns): string {
+  const all: Columns = { Key: (_key, name) => `\`${name}\``, ...columns, Meaning: meaning };
+  const rows = Object.entries(keys)
+    .filter(([, key]) => key.effect !== "no effect")
+    .map(([name, key]) => Object.values(all).map((column) => column(key, name)));
+  return table(Object.keys(all), rows);
+}
+
+function keysWithoutEffect(keys: ConfigTable): string {
+  const unused = Object.entries(keys).filter(([, key]) => key.effect === "no effect");
+  const rows = Array.from(new Set(unused.map(([, key]) => key.reason)), (reason) => {
+    const names = unused.filter(([, key]) => key.reason === reason).map(([name, key]) => `\`${name}\`${since(key)}`);
+    return [names.join(", "), reason];
+  });
+  return table(["Keys without effect", "Why"], rows);
+}
+
+/** Whether the row of a topic's key already says all that there is to say about this broker key. */
+function repeatsTopicKey([name, key]: [string, ConfigKey<unknown>]): boolean {
+  const topicKey = Object.values(topicKeys).find(({ brokerKey }) => brokerKey === name);
+  if (topicKey === undefined || key.update !== "cluster-wide" || key.effect !== "honoured") return false;
+  return [...Object.values(BASIC), meaning].every((column) => column(key, name) === column(topicKey, name));
 }
 
 function render(): string {
-  const brokers = Object.values(brokerKeys);
-  const counted = (kind: string): number => brokers.filter((key) => key.effect === kind).length;
+  const listedForBrokers = Object.fromEntries(Object.entries(brokerKeys).filter((entry) => !repeatsTopicKey(entry)));
   return `# Configuration
 
 Generated from the tables in src/kafka/config and src/zookeeper/config by \`npm run docs\`; do not edit.
@@ -56,7 +94,8 @@ defaults are theirs too, with these exceptions:
 
 | Key | Odradek | Apache |
 |---|---|---|
-| \`zookeeper.session.timeout.ms\` | 6 s | 18 s |
+| \`zookeeper.session.timeout.ms\` | [6 s](../operate/failures.md#server-timeouts) | 18 s |
+| \`zookeeper.max.in.flight.requests\` | 256 | 10 |
 | \`admin.enableServer\` | Off, unless \`admin.serverPort\` is set | On |
 | \`queued.max.request.bytes\` | 256 MiB | No limit |
 | \`sasl.server.max.receive.size\` | 64 KiB | 512 KiB, in the releases that have the key |
@@ -66,13 +105,10 @@ defaults are theirs too, with these exceptions:
 | The replication factors and minimum ISR sizes | With \`odradek.replication.auto=true\`, as in the shipped \
 \`config/server.properties\`, they follow the cluster's size | As in the table below |
 
-The shorter session timeout lets the cluster replace a failed broker sooner. If your machines can pause for more than 4 s,
-[raise it](../operate/failures.md#server-timeouts).
-
 All errors in a file are reported together, each with file, line, key, value and the allowed values. An unknown key is
 named in a warning and otherwise ignored. [Input files](input-files.md) covers encodings, likely mistakes and variables.
 
-- **no effect**: the key is read, checked and described, but nothing acts on it; a warning says so when it is set to something
+- **without effect**: the key is read, checked and described, but nothing acts on it; a warning says so when it is set to something
   other than its default.
 - **refused**: the server does not start with a value other than the default, because ignoring it would be unsafe.
   A refused SASL or delegation token key only causes a warning unless a listener uses SASL.
@@ -87,28 +123,27 @@ keys before it changes the engine.
 
 ## Brokers: server.properties
 
-${brokers.length} keys, ${counted("honoured")} of them honoured, ${counted("no effect")} without effect, \
-${counted("refused")} refused. "Change" says whether the key can be changed at run time,
+"Change" says whether the key can be changed at run time,
 for one broker or for the whole cluster. \`listener.name.<name>.<key>\` sets a key for one listener; that works for
 \`ssl.*\`, \`sasl.*\`, \`connections.max.reauth.ms\`, \`max.connections\` and \`max.connection.creation.rate\`.
 
-${heading("Change")}
-${rows(brokerKeys, (key) => key.update)}
+Further keys, all cluster-wide, set the defaults of topics. They are listed [with the topics' keys](#topics).
+
+${keysWithEffect(listedForBrokers, BROKER)}
 
 The keys of the ACL authorizer:
 
-${heading("Change")}
-${rows(authorizerKeys, (key) => key.update)}
+${keysWithEffect(authorizerKeys, BROKER)}
 
 Odradek's own keys, which Apache's broker ignores with a warning:
 
-${heading("Change")}
-${rows(ownKeys, (key) => key.update)}
+${keysWithEffect(ownKeys, BROKER)}
 
 Keys that can only be set at run time, not in the file:
 
-${heading("Change")}
-${rows(dynamicOnlyKeys, (key) => key.update)}
+${keysWithEffect(dynamicOnlyKeys, BROKER)}
+
+${keysWithoutEffect({ ...brokerKeys, ...authorizerKeys, ...ownKeys, ...dynamicOnlyKeys })}
 
 Keys of later releases that are accepted with any value and a warning, and are not described:
 
@@ -120,21 +155,29 @@ ${IGNORED_KEYS.map(({ names, reason }) => `| ${names.map((name) => `\`${name}\``
 
 A key that a topic does not set takes the value of the broker's key.
 
-${heading("Broker's key")}
-${rows(topicKeys, (_key, name) => topicKeys[name as keyof typeof topicKeys].brokerKey ?? "")}
+${keysWithEffect(topicKeys, TOPIC)}
+
+${keysWithoutEffect(topicKeys)}
 
 ## ZooKeeper members: zookeeper.properties
 
 These are also accepted: \`server.N=host:port:port[:participant|observer][;[host:]port]\`, \`group.N=N:N:…\` and \`weight.N=n\`.
 
-${heading("Allowed")}
-${rows(memberKeys, (key) => key.allowed)}
+${keysWithEffect(memberKeys, MEMBER)}
+
+${keysWithoutEffect(memberKeys)}
 `;
 }
 
 test("docs/reference/config.md matches the config tables (npm run docs rewrites it)", () => {
   if (process.env["UPDATE_DOCS"] === "1") writeFileSync(page, render());
   expect(readFileSync(page, "utf8")).toBe(render());
+});
+
+test("the page names every key", () => {
+  const words = new Set(render().split(/[`\s]/));
+  const tables = [brokerKeys, topicKeys, dynamicOnlyKeys, authorizerKeys, ownKeys, memberKeys];
+  expect(tables.flatMap(Object.keys).filter((name) => !words.has(name))).toEqual([]);
 });
 
 test("every key's documentation is one sentence without a final stop, and every key without effect says why", () => {
