@@ -1,8 +1,11 @@
 import { isDeepStrictEqual } from "node:util";
+import type { Admin } from "../src/admin/admin.ts";
 import { partitionName } from "../src/admin/partitions.ts";
 import { orFailure } from "../src/backup/save/attempts.ts";
 import { withTripwires } from "../src/host/sim/tripwires.ts";
 import { World } from "../src/host/sim/world.ts";
+import { isFollowed } from "../src/kafka/log/append/followed.ts";
+import { LOST_RECORDS_MARK } from "../src/kafka/protocol/extensions.ts";
 import type { StandbyRecord } from "../src/kafka/znodes/standby.ts";
 import { must } from "../src/lib/assert.ts";
 import { partOf, type Fault } from "./fault-plan.ts";
@@ -36,6 +39,7 @@ type Plan = readonly Fault<StandbyKind>[];
 const CYCLE_STEPS = 400;
 const APPLY_STEPS = 120;
 const TAKE_OVER_STEPS = { planned: 1000, other: 300 };
+const LOST_RECORDS = "brokers have lost some of its records";
 const WAIT_MS_MAX = 120_000;
 /** A planned move refuses until the last transactions have timed out. */
 const HEALTHY_ATTEMPTS_MAX = 3;
@@ -168,17 +172,37 @@ class StandbyRun implements Machines {
     const admin = this.standby.newAdmin(this.operator.node);
     const isHealthy = (): boolean => this.standby.brokerIds.every((id) => this.standby.running(id));
     const view = isHealthy() ? await orUndefined(readView(admin)) : undefined;
+    const isIntact = !status.problems.join().includes(LOST_RECORDS) && this.#topicsWithHoles().length === 0;
+    await this.#deleteTopicsWithHoles(admin);
     await admin.client.close();
     this.#cutMs = cutMs;
     // A power loss may take records, until the next cycle. A broker that has just started may list no topics.
-    const isReliable = cutMs > (this.#powerLossMs ?? 0) && this.#attempts === 0;
+    const isReliable = cutMs > (this.#powerLossMs ?? 0) && this.#attempts === 0 && isIntact;
     if (view !== undefined && view.logs.size > 0 && isReliable) this.#sight(view, status);
+  }
+
+  /** Only a power loss may cause one. */
+  #topicsWithHoles(): string[] {
+    const marked = this.standby.replicas.filter(({ log }) => log.config.odradekStandby === LOST_RECORDS_MARK);
+    return this.#powerLossMs === undefined ? [] : [...new Set(marked.map(({ topic }) => topic))];
+  }
+
+  /** As the status advises. */
+  async #deleteTopicsWithHoles({ cluster }: Admin): Promise<void> {
+    for (const topic of this.#topicsWithHoles()) await orUndefined(cluster.deleteTopics([topic]));
+  }
+
+  /** After a take-over, the standby applies retention.bytes itself. */
+  #startByOwnRetention(): number {
+    const logs = this.standby.replicas.filter(({ topic }) => topic === EVENTS.topic).map(({ log }) => log);
+    const retained = logs.filter(({ config, sizeBytes }) => !isFollowed(config) && sizeBytes >= config.retentionBytes);
+    return Math.max(0, ...retained.map(({ startOffset }) => startOffset));
   }
 
   #sight(view: View, status: StandbyRecord): Sighting {
     this.#applications.observe();
     const { nowMs: atMs, eventsStart } = this.#applications;
-    const sighting = { view, status, atMs, eventsStart };
+    const sighting = { view, status, atMs, eventsStart: Math.max(eventsStart, this.#startByOwnRetention()) };
     this.#sightings.push(sighting);
     return sighting;
   }
@@ -221,6 +245,8 @@ class StandbyRun implements Machines {
       if (!(result instanceof Error) && result.record.state === "taken-over") return result.record;
       if (outcome.includes(`Topic ${CHURN} has stopped`) && (await this.#world.settle(operator.lacksConfigsOf(CHURN))))
         await this.#world.settle(this.standby.newAdmin().cluster.deleteTopics([CHURN]));
+      if (outcome.includes(LOST_RECORDS))
+        await this.#world.settle(this.#deleteTopicsWithHoles(this.standby.newAdmin()));
       if (this.#attempts >= plan.length + HEALTHY_ATTEMPTS_MAX)
         throw new Violation("a healthy standby takes over", outcome);
     }

@@ -195,17 +195,21 @@ test("refuses a cluster with records, itself, a second follower, and another sou
 test("stays at the last whole cut for --whole-timeout, and then goes on and says so", async () => {
   const { source, target, world, follow, statusWhen, caughtUp } = await withTopic();
   await source.succeed("topics create u --partitions 1");
-  await follow("--timeout 2s --whole-timeout 15s");
+  await follow("--timeout 5s --whole-timeout 15s");
   const producer = await source.openTransaction("t", "open");
   await world.settle(producer.flush());
   for (const topic of ["t", "u"]) await source.write(topic, "x");
   const waiting = await statusWhen(({ problems }) => problems.join().includes("stays at its last whole cut"));
   expect([waiting.doubt, await target.values("u")]).toEqual([null, ""]);
-  expect(await statusWhen(({ doubt }) => doubt !== null)).toMatchObject({
+  expect(await statusWhen(({ problems }) => problems.length === 1)).toMatchObject({
+    doubt: expect.any(String),
     cut: waiting.cut,
     problems: naming("open transaction"),
   });
   expect(await target.values("u")).toBe("x");
+  await source.write("u", "y");
+  await world.run({ forMs: 3000 });
+  expect(await target.values("u"), "no cycle waits for the transaction again").toBe("x y");
   await world.settle(producer.commit());
   expect(await caughtUp()).toMatchObject({ ok: true, doubt: null });
 });

@@ -112,6 +112,7 @@ class Follower {
   readonly #reporter: Reporter;
   readonly #pruning: PruningSchedule;
   readonly #positions = new Map<string, Position>();
+  readonly #blockedAt = new Map<string, number>();
   /** By the copies' numbers. */
   readonly #damagedCopies = new Set<number>();
   readonly #abandonedCopies = new Set<number>();
@@ -191,6 +192,7 @@ class Follower {
       timeoutMs,
       bytesPerSecond,
       wholeTransactions: true,
+      blockedAt: this.#blockedAt,
       abandonedCopies: this.#abandonedCopies,
       ...(this.#hasNewestRun && this.#pruning.upkeepAt(startMs)),
       onProgress: (progress: Progress) => this.#reporter.progress("Reading the source", progress),

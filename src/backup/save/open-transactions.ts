@@ -1,3 +1,4 @@
+import { partitionName } from "../../admin/partitions.ts";
 import { fetchPartition, type PartitionFetchResult } from "../../kafka/client/fetch/fetch-partition.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import type { TopicPartition } from "../../kafka/protocol/topic-partition.ts";
@@ -32,6 +33,7 @@ const FIRST_WAIT_MS = 500;
  */
 export async function awaitStable(transfer: Transfer, partitions: readonly Unstable[]): Promise<Unstable[]> {
   const { client, cluster } = transfer.admin;
+  const { blockedAt } = transfer.options;
   let blocked = partitions.filter(({ end, highWatermark }) => end < highWatermark);
   let hasFreshLeaders = true;
   const poll = async (): Promise<void> => {
@@ -52,6 +54,8 @@ export async function awaitStable(transfer: Transfer, partitions: readonly Unsta
     const readable = blocked.filter(({ code }) => code === ErrorCode.NONE);
     const harmless = await findAllOpen(transfer, readable, isOpen);
     blocked = blocked.filter((one) => !harmless.has(one));
+    if (blocked.some((one) => blockedAt?.get(partitionName(one)) === one.end)) break;
+    if (isLast) for (const one of blocked) blockedAt?.set(partitionName(one), one.end);
   }
   return blocked.filter(({ code }) => code === ErrorCode.NONE);
 }

@@ -108,6 +108,8 @@ export const UNCLEAN_ELECTIONS_CONFIG = "odradek.unclean.elections";
 
 /** A topic config that names the copy which the topic follows, as a standby. */
 export const STANDBY_CONFIG = "odradek.standby";
+/** Its value once a repair has given up records of the topic. */
+export const LOST_RECORDS_MARK = "lost-records";
 
 /**
  * Produce request, `acks`: like -1, but the batches keep their offsets. Other brokers would skip the tagged fields and

@@ -127,6 +127,7 @@ class Bench {
         assignmentOf: () => undefined,
         linkTo: () => undefined,
         closeLinks: () => undefined,
+        stopFollowing: () => Promise.resolve(true),
         notifyController: () => undefined,
       },
       repairs: { bytesPerSecond: 1e8, recoveryWaitMs: 5000 },

@@ -1,7 +1,7 @@
 import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { hasReliableConfigs } from "../../backup/prune/plan.ts";
 import { wasDescribed, type Configs } from "../../backup/topic-configs.ts";
-import { STANDBY_CONFIG } from "../../kafka/protocol/extensions.ts";
+import { LOST_RECORDS_MARK, STANDBY_CONFIG } from "../../kafka/protocol/extensions.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import type { Cut } from "../journal.ts";
 
@@ -64,11 +64,10 @@ export function planTopics(cut: Cut, standby: ReadonlyMap<string, FoundTopic>): 
       }
     } else if (current !== undefined) {
       const isOwn = found !== undefined && held === undefined && found.isEmpty !== true;
-      if (isOwn)
-        stop(markIn(found) === undefined ? `it has records, but not the config ${STANDBY_CONFIG}` : OTHER_RECORDS);
+      if (isOwn) stop(reasonForMark(markIn(found)));
       else if ((found?.partitions ?? 0) > current.partitions.length) stop("it has more partitions on the standby");
       else plan.followed.push({ copy: current, found });
-    }
+    } else if (found !== undefined && markIn(found) !== undefined) stop(reasonForMark(markIn(found)));
   }
   return plan;
 }
@@ -93,6 +92,12 @@ export function borrowedAssignment(
     ...brokers.slice(index % brokers.length),
     ...brokers.slice(0, index % brokers.length),
   ]);
+}
+
+/** For a topic with records, whose mark names no copy. */
+function reasonForMark(mark: string | undefined): string {
+  if (mark === undefined) return `it has records, but not the config ${STANDBY_CONFIG}`;
+  return mark === LOST_RECORDS_MARK ? "the standby's brokers have lost some of its records" : OTHER_RECORDS;
 }
 
 export function stoppedLine(topic: string, reason: string): string {

@@ -1,8 +1,9 @@
 import type { Address } from "../../../lib/network/address.ts";
 import { isOperational } from "../../../lib/error.ts";
 import type { Link } from "../../client/connection/peer-link.ts";
+import { LOST_RECORDS_MARK, STANDBY_CONFIG } from "../../protocol/extensions.ts";
 import type { RepairCluster } from "../../replication/repair/context.ts";
-import { announceLogDirFailure } from "../../znodes/operations.ts";
+import { announceLogDirFailure, changeConfig } from "../../znodes/operations.ts";
 import { addressOf } from "../metadata/endpoints.ts";
 import type { StartupContext } from "./context.ts";
 import { openControlLink } from "./links.ts";
@@ -40,6 +41,18 @@ export function createRepairCluster(context: StartupContext): RepairCluster {
       wanted = true;
       if (!notifying) zookeeperTasks.run(notify);
       notifying = true;
+    },
+    stopFollowing: async (name) => {
+      const marking = changeConfig({ type: "topics", name }, (current) =>
+        current().has(STANDBY_CONFIG) ? new Map(current()).set(STANDBY_CONFIG, LOST_RECORDS_MARK) : undefined,
+      );
+      try {
+        await zookeeper.run(marking, { unlessStalled: true });
+        return true;
+      } catch (error) {
+        if (!isOperational(error)) throw error;
+        return false;
+      }
     },
   };
 }

@@ -17,6 +17,8 @@ export interface RepairCluster {
   closeLinks(): void;
   /** Makes the controller send LeaderAndIsr for this broker's replicas again. */
   notifyController(): void;
+  /** Tells a standby's follower that the topic lacks records. Resolves with false if ZooKeeper has not confirmed that. */
+  stopFollowing(topic: string): Promise<boolean>;
 }
 
 export interface RepairConfig {

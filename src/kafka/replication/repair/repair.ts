@@ -58,7 +58,7 @@ export class Repair {
     };
     const peer = (broker: number): Peer => this.#peer(broker, pace);
     const onLoss = (ranges: readonly OffsetRange[]): void => this.#tell({ kind: "lost", ranges });
-    this.#steps = new RepairSteps({ disk: host.disk, logger, pace, peer, onLoss }, log);
+    this.#steps = new RepairSteps({ disk: host.disk, logger, pace, peer, onLoss, cluster: context.cluster }, log);
   }
 
   async run(): Promise<void> {

@@ -1,6 +1,7 @@
 import type { Disk } from "../../../host/disk.ts";
 import type { Logger } from "../../../host/log.ts";
 import { assert, must } from "../../../lib/assert.ts";
+import { isFollowed } from "../../log/append/followed.ts";
 import {
   formatRanges,
   includesRange,
@@ -19,6 +20,7 @@ import { SegmentFiles } from "../../log/recovery/segment-files.ts";
 import { StagedSegments } from "../../log/recovery/staged-segments.ts";
 import { surveyLog, type Survey } from "../../log/recovery/survey.ts";
 import { truncateReplica } from "../../log/truncation-rules.ts";
+import type { RepairCluster } from "./context.ts";
 import { copyFromLeader, startOffsetWith } from "./copy.ts";
 import { fillHole } from "./fill-hole.ts";
 import { endsLog, settleFill, type FilledHole } from "./fill.ts";
@@ -34,6 +36,7 @@ export interface StepContext {
   /** Counts and throttles reads. Rejects once the repair is cancelled. */
   readonly pace: (bytes: number) => Promise<void>;
   onLoss(lost: readonly Hole[]): void;
+  readonly cluster: Pick<RepairCluster, "stopFollowing">;
 }
 
 /** Does the reading and staging for each step of one repair, and truncates the log where a hole requires that. */
@@ -162,6 +165,10 @@ export class RepairSteps {
     if (!isInScope) this.#dropScope();
     // The load that ends a repair trusts the headers of all segments that it recovers.
     if (this.#scope === undefined && this.#isSurveyPartial) return { kind: "check", from: damage.from };
+    // A standby's follower sends a lost end again, but cannot see a hole.
+    const leavesHoleInStandby = plan.leads && isFollowed(log.config) && !lost.every(isOpenEnded);
+    if (leavesHoleInStandby && !(await this.#context.cluster.stopFollowing(log.topic)))
+      return { kind: "wait", for: "controller" };
     if (plan.leads) this.#context.onLoss(lost);
     if (suspects.length > 0) await log.sideFiles.update({ suspects: [...log.sideFiles.suspects, ...suspects] });
     const addsNothing = staged.bytes === 0 && undecided.length === 0;
