@@ -12,6 +12,7 @@ export function cutOf(manifest: Manifest, run: BackupResult, previous: Cut | und
   const reason = doubtAbout(manifest, run);
   return {
     ...manifest,
+    wholeCut: undefined,
     topics: manifest.topics.map((copy) => withStartsAfter(previous?.topics[copy.number - 1], copy)),
     completeMs: run.reachedCut ? manifest.startedMs : previous?.completeMs,
     transactions: { whole: reason === undefined, reason },

@@ -88,10 +88,11 @@ test("replacing all configs of a followed topic leaves it followed, and a full d
 });
 
 test("a record that the standby's brokers lose inside a log stops its topic", async () => {
-  const { target, brokers, statusWhen, copyAgain } = await following();
+  const { target, brokers, launch, caughtUp, statusWhen, copyAgain } = await following();
   await brokers.stop(2);
   brokers.node(2).disk.corrupt(`/kafka/t-0/${"0".repeat(20)}.log`, 62);
-  await brokers.start(2);
+  launch(2);
+  await caughtUp();
   expect(await target.values("t")).toBe("b");
   await statusWhen(({ problems }) => problems.join().includes("brokers have lost some of its records"));
   await copyAgain();

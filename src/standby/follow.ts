@@ -222,7 +222,7 @@ class Follower {
     }
     if (!isWhole(cut)) await this.#announce(cut.transactions?.reason);
     await beginCut(host.disk, directory, cut);
-    return { ...cuts, newest: cut };
+    return { ...cuts, newest: cut, manifest };
   }
 
   /** A take-over uses any cut in the journal, so the status must admit the doubt first. */

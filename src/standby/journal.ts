@@ -18,6 +18,8 @@ export interface Cuts {
   readonly applied: Cut | undefined;
   /** The one that the standby has, or is getting. */
   readonly newest: Cut | undefined;
+  /** The directory's, if the caller has just read it. */
+  readonly manifest?: Manifest;
 }
 
 const APPLIED = "standby-applied.json";

@@ -98,8 +98,10 @@ test("without its directory, a standby takes over only with --force", async () =
   operator.kill();
   const command = TAKE_OVER.replace("/s", "/lost");
   expect(await target.odradek(FOLLOW.replace("/s", "/lost"))).toMatchObject(refusal("another directory"));
-  expect(await target.odradek(command)).toMatchObject(refusal("add --force"));
-  expect((await target.succeed(`${command} --force --offset-gap 10`)).stdout).toContain("may be split");
+  expect(await target.odradek(`${command} --force`)).toMatchObject(refusal("add --force --without-source"));
+  expect((await target.succeed(`${command} --force --without-source --offset-gap 10`)).stdout).toContain(
+    "may be split",
+  );
   await target.write("t", "new");
   expect(await logOf(target, "t")).toBe("0..17 0=a 1=b 4=c 16=new");
 });
@@ -112,7 +114,7 @@ test.each(shortOrFull(["standby-pending.json"], ["standby-pending.json", "standb
     put(`/s/${name}`, "{");
     expect(await target.odradek(STATUS)).toMatchObject({ code: 1, stdout: expect.stringContaining("cannot use") });
     expect(await target.odradek(TAKE_OVER)).toMatchObject(refusal("add --force"));
-    await target.succeed(`${TAKE_OVER} --force --offset-gap 10`);
+    await target.succeed(`${TAKE_OVER} --force --without-source --offset-gap 10`);
     expect(await logOf(target, "t")).toBe("0..16 0=a 1=b 4=c");
   },
 );

@@ -42,6 +42,9 @@ export interface TakeOverResult {
 /** With the default interval, a follower has stored its next run this long after the start of the last. */
 const NEXT_RUN_MS = 6500;
 
+const NO_RESCUE =
+  "A rescue needs the directory. If the source returns, save it with odradek backup before you empty it.";
+
 type Taking = TakeOverOptions & ApplyOptions;
 
 /** Ends the following, and opens the topics. It is safe to interrupt and to repeat. If it refuses, the standby goes on following. */
@@ -140,10 +143,12 @@ async function noteUnfollowed({ host, directory, log }: Taking, marks: readonly 
 }
 
 async function takeOverAsItIs(taking: Taking, problem: string): Promise<TakeOverResult> {
-  if (!taking.force) throw standbyError(`${problem}. To take over with what the standby has now, add --force`);
+  // A mistyped directory must not give up the newest records of a source that still runs.
+  if (!taking.force || taking.reachSource !== undefined)
+    throw standbyError(`${problem}. To take over with what the standby has now, add --force --without-source`);
   const decided = await decide(
     taking,
-    { doubt: "the take-over did not have the follower's directory", problems: [] },
+    { doubt: "the take-over did not have the follower's directory", problems: [], notices: [NO_RESCUE] },
     false,
   );
   return finish(taking, await openTopics(taking, undefined, gapOf(decided)));

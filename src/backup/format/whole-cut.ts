@@ -29,7 +29,7 @@ function endOf({ next, last, sourceStart, files, prunedRecords = 0 }: PartitionC
   return { next, last, sourceStart, position: prunedRecords + recordsIn(files), file: file && { ...file } };
 }
 
-/** Releases up to 0.9.0 store none, but their last run may have been whole. */
+/** None is stored if the last run was whole. */
 export function lastWholeCut(manifest: Manifest): StoredCut | undefined {
   return manifest.wholeCut ?? presentCut(manifest);
 }

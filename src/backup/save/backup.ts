@@ -175,8 +175,8 @@ async function copyCluster(
     if (doubt === undefined) {
       const reason = await compactedMeanwhile(transfer, withGaps);
       manifest.transactions = reason === undefined ? { whole: true } : { whole: false, reason };
-      if (cut.groups.problems.length === 0) manifest.wholeCut = presentCut(manifest) ?? manifest.wholeCut;
-      dropOversizedCut(transfer, manifest);
+      // The manifest itself is then the last whole cut, until the next run begins.
+      if (cut.groups.problems.length === 0 && presentCut(manifest) !== undefined) manifest.wholeCut = undefined;
     }
   }
   const fragments = currentFragments(manifest).filter((fragment) => copies.includes(fragment));

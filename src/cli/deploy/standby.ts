@@ -38,7 +38,7 @@ export async function standby(
       (site) => onFollowerHost(site, command, path, options, io),
       onInterrupt,
     );
-    if (code !== undefined) return code;
+    return code ?? runStandby(command, path, { ...options, withoutSource: true }, { ...io, tunnels });
   }
   return runStandby(command, path, options, { ...io, tunnels });
 }

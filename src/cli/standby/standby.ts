@@ -138,11 +138,11 @@ function noteLines({ notices }: StandbyLag): string[] {
   return notices.map((line) => `note: ${line}`);
 }
 
-function outcomeLines({ takeOver: decision }: StandbyLag): string[] {
+function outcomeLines({ takeOver: decision, notices }: StandbyLag): string[] {
   const { nothingLost = false, offsetGap = 0 } = decision ?? {};
   return [
     nothingLost
-      ? "Nothing was lost: the source stood still, and every partition ended at the same offset on both sides."
+      ? `Nothing was lost${notices.length > 0 ? ", apart from what the notes above name" : ""}: the source stood still, and every copied partition ended at the same offset on both sides.`
       : "What the source took after the cut is not here. If it returns, save that with odradek standby rescue.",
     ...lineIf(
       offsetGap > 0,

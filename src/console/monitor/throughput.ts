@@ -8,6 +8,9 @@ export interface Rate {
   readonly bytesPerSecond: number;
 }
 
+/** A partition that grows faster has skipped offsets, as when a standby takes over. */
+const PARTITION_RECORDS_PER_SECOND_MAX = 30_000_000;
+
 /** Derives rates from the growth of offsets and log sizes, because the wire protocol has no metrics. */
 export class ThroughputMeter {
   #last: ReadonlyMap<number, StorageReading> = new Map();
@@ -25,7 +28,8 @@ export class ThroughputMeter {
       let [recordsPerSecond, bytesPerSecond] = [0, 0];
       for (const [name, offset] of now.offsets) {
         const old = previous.find(({ offsets }) => offsets.has(name));
-        if (old !== undefined) recordsPerSecond += growth(old.offsets.get(name), offset, now.atMs - old.atMs);
+        const offsetsPerSecond = old === undefined ? 0 : growth(old.offsets.get(name), offset, now.atMs - old.atMs);
+        if (offsetsPerSecond <= PARTITION_RECORDS_PER_SECOND_MAX) recordsPerSecond += offsetsPerSecond;
         bytesPerSecond += growth(oldSizes.get(name), sizes.get(name), now.atMs - before.atMs);
       }
       return [{ broker, recordsPerSecond, bytesPerSecond }];

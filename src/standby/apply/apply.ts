@@ -37,9 +37,12 @@ export async function applyCut(options: ApplyOptions, cuts: Cuts, record: Standb
   return outcome;
 }
 
-export async function prepareApplying(options: ApplyOptions, { applied, newest }: Cuts): Promise<Applying> {
+export async function prepareApplying(
+  options: ApplyOptions,
+  { applied, newest, manifest: known }: Cuts,
+): Promise<Applying> {
   const cut = must(newest, "a cut to apply");
-  const manifest = await requireManifest(options.host.disk, options.directory);
+  const manifest = known ?? (await requireManifest(options.host.disk, options.directory));
   const problem = missingRecordsProblem(options.directory, manifest, cut);
   if (problem !== undefined) throw standbyError(problem);
   return { ...options, cut, applied, manifest, outcome: { ...emptyOutcome(), notices: omissionsOf(cut) } };

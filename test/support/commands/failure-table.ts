@@ -102,6 +102,15 @@ function profile(args: string, missing: Cell): Row {
   return { missing, unreachable: LOCAL, denied: alone(args, FILE_DENIED), full: alone(args, OUTPUT_FULL) };
 }
 
+function standby(args: string): Row {
+  return {
+    missing: alone(`${args} --dir none`, NO_CLUSTER),
+    unreachable: simulated(`${args} --zookeeper zookeeper:2181`, NO_BROKER),
+    denied: alone(`${args} --dir locked`, FILE_DENIED),
+    full: "It needs a second cluster. It prints as backup does.",
+  };
+}
+
 function inspects(): Row {
   return {
     missing: alone("--dir none", NO_CLUSTER),
@@ -209,6 +218,15 @@ export const FAILURES: Readonly<Record<string, Row>> = {
     simulated("/none", NO_BACKUP),
     simulated("BACKUP --topic none", /--topic none: \S+backup has no such topic/),
   ]),
+  "standby follow": standby("sb --from-bootstrap 127.0.0.1:9"),
+  "standby status": standby("sb"),
+  "standby take-over": standby("sb"),
+  "standby rescue": {
+    ...standby("sb"),
+    missing: alone("none", /none has no cut of a standby. Name the follower's directory/),
+    unreachable: "It needs a follower's directory, and then reaches the source as standby follow does.",
+    denied: alone("locked", FILE_DENIED),
+  },
   "retention confirm": client(
     "t --yes --json",
     /topic t .*this user may not describe it/,
