@@ -105,7 +105,10 @@ function profile(args: string, missing: Cell): Row {
 function standby(args: string): Row {
   return {
     missing: alone(`${args} --dir none`, NO_CLUSTER),
-    unreachable: simulated(`${args} --zookeeper zookeeper:2181`, NO_BROKER),
+    unreachable: alone(
+      `${args} --bootstrap 127.0.0.1:9 --zookeeper 127.0.0.1:9 --timeout 200ms`,
+      /127.0.0.1:9.*Check the address/s,
+    ),
     denied: alone(`${args} --dir locked`, FILE_DENIED),
     full: "It needs a second cluster. It prints as backup does.",
   };
