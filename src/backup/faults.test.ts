@@ -294,3 +294,24 @@ test("a restore leaves out the configs that the cluster refuses, and names defau
   expect(stderr).toContain("retention.ms is -1 by this cluster's default, and was 604800000 by the source's");
   expect(await target.configs("t")).toEqual({ "flush.ms": "5", "cleanup.policy": "compact" });
 });
+
+test("a topic that is recreated while a run waits for a transaction is left to the next run", async () => {
+  const { source, target, world } = await backupClusters();
+  for (const name of ["t", "u"]) await source.succeed(`topics create ${name} --partitions 1`);
+  await source.write("t", "old");
+  await source.succeed("backup /b");
+  await source.write("t", "lost");
+  const producer = await source.openTransaction("u", "open");
+  await source.write("u", "behind");
+  const run = source.begin("backup /b --timeout 3s");
+  await world.run({ forMs: 1000 });
+  await world.settle(source.admin.cluster.deleteTopics(["t"]));
+  await source.succeed("topics create t --partitions 1");
+  await world.run({ forMs: 3500 });
+  for (const value of "ab") await source.write("t", value);
+  expect((await world.settle(run)).stderr).toContain("recreated during this run");
+  await world.settle(producer.commit());
+  await source.succeed("backup /b");
+  await target.succeed("restore /b");
+  expect(await target.values("t")).toBe("a b");
+});

@@ -10,11 +10,14 @@ import { orFailure } from "./attempts.ts";
 import { compareLastBatches, compareLastRecord, type Continuity } from "./compare-records.ts";
 import type { SourcePartition } from "./copy-partition.ts";
 import type { Cut, CutTopic } from "./cut.ts";
+import { readTopology } from "./topology.ts";
 
 /** Whether a topic is still the one that was copied. Kafka 2.7.1 has no topic IDs, and no version reports a truncation. */
 
 /** What one partition shows, or why it could not be compared. Nothing is appended to its copy then. */
 export type Evidence = Continuity | "idle" | { readonly message: string };
+
+const RECREATED: Evidence = { message: "it was recreated during this run" };
 
 /** A cluster that is restored from its disks can repeat an epoch and an end, so an idle partition is still compared this often. */
 const COMPARISON_VALID_MS = 600_000;
@@ -75,7 +78,22 @@ export async function compareCopies(
     if (client.isRetriable(found)) retryTimeoutMs = Math.min(retryTimeoutMs, SHORT_TIMEOUT_MS);
     must(evidence.get(topic.name), "the topic's evidence")[source.partition] = found;
   });
+  const doubtful = topics.filter(({ name }) => isDoubtful(evidence.get(name) ?? []));
+  for (const { name } of await recreatedSinceCut(transfer, doubtful)) evidence.set(name, [RECREATED]);
   return evidence;
+}
+
+/** Whether these answers could also have come from a newer topic of the same name. */
+function isDoubtful(evidence: readonly Evidence[]): boolean {
+  return evidence.includes("different") || (evidence.includes("unknown") && !evidence.includes("same"));
+}
+
+/** A cut can take seconds. Its IDs would then make a new topic pass for the old one, or for a truncation of it. */
+async function recreatedSinceCut(transfer: Transfer, topics: readonly CutTopic[]): Promise<CutTopic[]> {
+  const identified = topics.filter(({ id }) => id !== ZERO_UUID);
+  if (identified.length === 0) return [];
+  const { topics: present } = await readTopology(transfer);
+  return identified.filter(({ name, id }) => ![id, ZERO_UUID].includes(present.get(name)?.id ?? id));
 }
 
 /** Within one epoch, a leader never replaces a record. */
@@ -89,6 +107,7 @@ function wasJustCompared({ copy: { compared }, leaderEpoch = -1 }: SourcePartiti
  * partition that could not be compared may have them.
  */
 export function isSameTopic(copy: TopicCopy, { id }: CutTopic, evidence: readonly Evidence[]): boolean | undefined {
+  if (evidence.includes(RECREATED)) return undefined;
   if (copy.prunedMs !== undefined) return false;
   if (evidence.includes("different")) return false;
   if (evidence.includes("same")) return true;
