@@ -44,6 +44,8 @@ export function portFix({ host, port }: Address, code: string, ifRefused: string
   if (code === "ECONNREFUSED") return ifRefused;
   if (code === "ENOTFOUND" || code === "EAI_AGAIN")
     return `Correct the name ${host}, or add it to DNS or to /etc/hosts on every server and client.`;
+  if (code.startsWith("ERR_KERBEROS"))
+    return "Check the KDC, and the ticket or keytab of this command. If the server names its krb5.conf in KAFKA_OPTS, set that here too.";
   if (/^ERR_TLS_|AUTHENTICATION|SASL/.test(code))
     return "Check the client's properties in --command-config, and the server's certificate and log.";
   if (code.startsWith("ERR_"))

@@ -4,6 +4,8 @@ export interface KerberosClient {
   readonly principal: string | undefined;
   /** Without a path, it is the system's default. */
   readonly source: { readonly kind: "keytab" | "cache"; readonly path: string | undefined };
+  /** The ticket cache to use while the keytab gives no login. */
+  readonly fallbackCache?: { readonly path: string | undefined };
   readonly renewal: TicketRenewal;
 }
 
@@ -19,6 +21,8 @@ export interface TicketRenewal {
 export interface KerberosService {
   readonly principal: string;
   readonly keytab: string | undefined;
+  /** With `isInitiator=false`, the principal need not be able to log in itself. */
+  readonly onlyAccepts?: boolean;
 }
 
 /** The principal `service/host` of a server. krb5.conf gives the host's realm. */

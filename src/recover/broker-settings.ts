@@ -14,6 +14,8 @@ import {
 import { OperationalError } from "../lib/error.ts";
 import { parseConnectString } from "../zookeeper/client/connect-string.ts";
 import type { ZooKeeperSecurity } from "../zookeeper/client/security.ts";
+import type { MemberConfig } from "../zookeeper/config/member-config.ts";
+import { clientNames } from "../zookeeper/security/principals.ts";
 import type { SaslLogin } from "../zookeeper/security/sasl.ts";
 import type { BrokerSettings } from "./report.ts";
 
@@ -25,7 +27,7 @@ export interface BrokerSetup {
   readonly login?: { readonly mechanism: string; readonly user: string; readonly password: string } | undefined;
 }
 
-export async function settingsOf(host: Host, setup: BrokerSetup): Promise<BrokerSettings> {
+export async function settingsOf(host: Host, setup: BrokerSetup, member?: MemberConfig): Promise<BrokerSettings> {
   const { config } = setup;
   const { cleanupPolicy, retentionMs, retentionBytes } = config.topicDefaults;
   return {
@@ -39,22 +41,22 @@ export async function settingsOf(host: Host, setup: BrokerSetup): Promise<Broker
     internalTopics: [offsetsTopicSpec(config), transactionTopicSpec(config)].map(
       ({ name, numPartitions, replicationFactor, configs }) => ({ name, numPartitions, replicationFactor, configs }),
     ),
-    znodeOwners: config.zookeeperSetAcl ? identitiesOf(setup.zookeeperSecurity) : undefined,
+    znodeOwners: config.zookeeperSetAcl ? identitiesOf(setup.zookeeperSecurity, member) : undefined,
     authorizer: authorizerOf(setup),
     scram: await scramOf(host, setup),
   };
 }
 
-function identitiesOf({ tls, sasl }: ZooKeeperSecurity = {}): BrokerSettings["znodeOwners"] {
+function identitiesOf({ tls, sasl }: ZooKeeperSecurity = {}, member?: MemberConfig): BrokerSettings["znodeOwners"] {
   const certificate = tls?.credentials.identity?.chain[0];
   return [
     ...(certificate === undefined ? [] : [{ scheme: "x509", id: subjectOf(new X509Certificate(certificate)) }]),
-    ...(sasl === undefined ? [] : saslNamesOf(sasl).map((id) => ({ scheme: "sasl", id }))),
+    ...(sasl === undefined ? [] : saslNamesOf(sasl, member).map((id) => ({ scheme: "sasl", id }))),
   ];
 }
 
 /** The members' settings decide whether a principal keeps its host and its realm, so each form becomes an owner. */
-function saslNamesOf(login: SaslLogin): string[] {
+function saslNamesOf(login: SaslLogin, member: MemberConfig | undefined): string[] {
   if (!("kerberos" in login)) return [login.user];
   const { principal = "" } = login.kerberos;
   if (!principal.includes("@"))
@@ -63,7 +65,8 @@ function saslNamesOf(login: SaslLogin): string[] {
       "zookeeper.set.acl needs the znodes' owner: give the JAAS section Client a principal with its realm",
     );
   const withRealm = [principal, principal.replace(/\/[^@]*/, "")];
-  return [...new Set(withRealm.flatMap((name) => [name, name.replace(/@.*/, "")]))];
+  const mapped = member === undefined ? [] : [clientNames(member, principal.replace(/.*@/, ""))(principal)];
+  return [...new Set([...withRealm.flatMap((name) => [name, name.replace(/@.*/, "")]), ...mapped])];
 }
 
 /** The principal of a certificate or a token is not worked out, so any super user is taken for the broker's. */

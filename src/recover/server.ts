@@ -32,7 +32,7 @@ export async function surveyDisks(host: Host, { broker, member }: Server): Promi
     report.broker = {
       isRunning: await isInUse(disk, broker.config.logDirs),
       ...(await readBrokerDisks(disk, broker.config)),
-      settings: await settingsOf(host, broker),
+      settings: await settingsOf(host, broker, member),
     };
   if (member !== undefined) {
     const id = member.myId ?? report.broker?.id ?? 0;

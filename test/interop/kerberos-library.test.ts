@@ -93,6 +93,33 @@ describe.runIf(hasKdc)("the system's Kerberos library", () => {
     expect(await Promise.all(clients.map((client) => logIn(client)))).toEqual([`renewed@${REALM}`, `brief@${REALM}`]);
   });
 
+  test("uses a key under another version number, but not another principal's", async () => {
+    const keytab = kdc.keytab("numbered/localhost");
+    for (const name of ["numbered", "neighbour"]) {
+      await kdc.admin(`addprinc -pw secret -kvno 5 ${name}/localhost`);
+      const script = kdc.write(
+        "ktutil",
+        `addent -password -p ${name}/localhost -k 1 -e aes256-cts\nsecret\nwkt ${keytab}\n`,
+      );
+      await kdc.run("sh", "-c", 'ktutil < "$0"', script);
+    }
+    const ticketFor = async (name) => (await kerberos.initiate(clientOf("alice"), target(name))).token;
+    const [service, token] = [serviceOf("numbered/localhost"), await ticketFor("numbered")];
+    expect(await kerberos.accept(service, token)).toMatchObject({ principal: `alice@${REALM}` });
+    await expect(kerberos.accept(service, token)).rejects.toThrow("replay");
+    await expect(kerberos.accept(service, await ticketFor("neighbour"))).rejects.toThrow("cannot accept");
+  });
+
+  test("follows a ticket cache that another program refreshes, also in place of a missing keytab", async () => {
+    const path = kdc.path("refreshed.cache");
+    await kdc.add(["refreshed"], 4);
+    while (kdc.loginsOf("refreshed") < 7) {
+      await kdc.run("kinit", "-c", path, "-kt", kdc.keytab("refreshed"), "refreshed");
+      for (const client of [cached(path), { ...clientOf("refreshed", "/missing"), fallbackCache: { path } }])
+        expect(await logIn(client)).toBe(`refreshed@${REALM}`);
+    }
+  });
+
   test("a silent KDC holds up neither files nor logins with a ticket", async () => {
     await logIn(clientOf("alice"));
     kdc.signal("SIGSTOP");

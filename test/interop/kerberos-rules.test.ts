@@ -30,7 +30,10 @@ const substitutions = joined(
 const rule = joined(
   oneOf("RULE:[1: RULE:[1: RULE:[2: RULE:[2: RULE:[3:"),
   oneOf("$1] $1] $1@$0] $1@$0] $1-$2] $1/$2@$0] $0$01] fixed] $] ]"),
-  oneOf(String.raw`_ _ _ (.*) (.*@A.TEST) (.*@A\.TEST) (kafka|Alice) (^[a-z]+.*$) (a) ()`),
+  fc.oneof(
+    oneOf(String.raw`_ _ _ (.*) (.*@A.TEST) (.*@A\.TEST) (kafka|Alice) (^[a-z]+.*$) (a) ()`),
+    oneOf(String.raw`_ _ (.*@\QA.TEST\E$) (\QHOST$) (\A\p{Lower}+\z) ([\p{Alnum}\-]+@.*)`),
+  ),
   fc.oneof(oneOf("_"), substitutions, substitutions),
   oneOf("_ _ _ _ _ _ _ _ /L /U L / x"),
 );

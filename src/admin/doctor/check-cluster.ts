@@ -72,7 +72,7 @@ function notRunning(facts: Facts, { bootstrap, members }: ClusterFacts): Finding
       ...bootstrap.map(({ error }) => error),
       ...members.map(({ state }) => "code" in state && state.code),
     ];
-    const fix = codes.some((code) => /^ERR_TLS_|AUTHENTICATION|SASL/.test(code || ""))
+    const fix = codes.some((code) => /^ERR_TLS_|AUTHENTICATION|SASL|KERBEROS/.test(code || ""))
       ? "Check the protocol, the certificates and the login in the file of --command-config."
       : "Check the address, that the cluster runs, and that no firewall blocks the port.";
     return [

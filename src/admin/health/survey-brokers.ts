@@ -1,4 +1,5 @@
 import type { Host } from "../../host/host.ts";
+import { isKerberosUnavailable } from "../../host/kerberos/errors.ts";
 import { PRESSURE_CONFIG } from "../../host/memory-pressure.ts";
 import { NoResponse } from "../../host/no-response.ts";
 import { SATURATION_CONFIG } from "../../host/saturation.ts";
@@ -251,7 +252,7 @@ export class BrokerProbes {
     let isHung = false;
     const metadata = await this.#with(at, (client) =>
       client.metadata([]).catch((thrown: unknown) => {
-        if (isSecurityError(thrown)) error = errorCode(thrown) ?? error;
+        if (isSecurityError(thrown) || isKerberosUnavailable(thrown)) error = errorCode(thrown) ?? error;
         else isHung = thrown instanceof NoResponse;
         return undefined;
       }),

@@ -21,6 +21,7 @@ import {
   type Property,
 } from "../../lib/java/properties.ts";
 import { FAILOVER_SETTINGS } from "../../lib/network/client-settings.ts";
+import { JAAS_SECTION_KEY } from "../../zookeeper/client/security.ts";
 import { zookeeperTlsKeys } from "../../zookeeper/client/tls-keys.ts";
 import { readUserFile } from "../options/user-file.ts";
 import { isProfileFile } from "../profiles/store.ts";
@@ -119,8 +120,9 @@ export class ClientConfig {
       ...ALWAYS_KNOWN,
       // One file serves the commands that connect to brokers and those that connect to ZooKeeper.
       ...Object.keys(zookeeperTlsKeys),
+      JAAS_SECTION_KEY,
       ...(usesTls(protocol) ? clientTlsKeys : []),
-      ...(usesSasl(protocol) ? clientLoginKeys : []),
+      ...(usesSasl(protocol) ? clientLoginKeys(this.text("sasl.mechanism") ?? this.text("sasl.mechanisms")) : []),
     ]);
     const jaas = usesSasl(protocol) ? properties.get("sasl.jaas.config") : undefined;
     const hasKey = [...properties.keys()].some((key) => /^ssl\.key(?:store)?\.(?:location|key|pem)$/.test(key));

@@ -7,9 +7,11 @@ import {
   type LoginFiles,
 } from "../../deploy/standby-service/source.ts";
 import type { Host } from "../../host/host.ts";
+import { KERBEROS_MODULE, keytabOf } from "../../host/kerberos/login-module.ts";
 import { must } from "../../lib/assert.ts";
 import { isProviderKey } from "../../lib/config/providers.ts";
 import { UsageError } from "../../lib/error.ts";
+import { formatLoginModule, parseLoginModule } from "../../lib/java/jaas.ts";
 import { formatProperties, type Properties } from "../../lib/java/properties.ts";
 import { formatAddress } from "../../lib/network/address.ts";
 import { DEFAULT_PORT, parseBootstrap } from "../connection/bootstrap.ts";
@@ -19,7 +21,8 @@ import { connectOf } from "../odradek/subject.ts";
 import { readUserFile } from "../options/user-file.ts";
 import { existingProfile } from "../profiles/store.ts";
 
-const STORE_KEY = /^(?:zookeeper\.)?ssl\.\w+\.location$/;
+const STORE_KEY = /^(?:(?:zookeeper\.)?ssl\.\w+\.location|sasl\.kerberos\.keytab)$/;
+const JAAS_KEY = "sasl.jaas.config";
 
 /** Reads what the section `standby` names on the operator's machine. */
 export async function readFollowedSource(
@@ -58,6 +61,14 @@ async function loginFiles({ disk }: Host, properties: Properties, directory: str
     const namesStore = STORE_KEY.test(key) && path !== "" && path !== "probe";
     if (namesStore) files.set(key, await readUserFile(disk, { option: key, path }, FILE_BYTES_MAX));
     settings.set(key, namesStore ? `${directory}/${key}` : value);
+  }
+  const jaas = settings.get(JAAS_KEY);
+  const module = jaas?.includes(KERBEROS_MODULE) === true ? parseLoginModule(jaas, JAAS_KEY) : undefined;
+  const keytab = module && keytabOf(module.options);
+  if (module !== undefined && keytab !== undefined) {
+    files.set("keytab", await readUserFile(disk, { option: JAAS_KEY, path: keytab }, FILE_BYTES_MAX));
+    const options = new Map(module.options).set("keyTab", `${directory}/keytab`);
+    settings.set(JAAS_KEY, formatLoginModule({ ...module, options }));
   }
   // With a blank before "=", no line is read by kcat's rules for backslashes.
   const text = formatProperties(settings).replace(/^([\w.]+)=/gm, "$1 = ");

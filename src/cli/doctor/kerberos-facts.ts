@@ -41,7 +41,8 @@ export async function useKerberosConfig(environment: Environment): Promise<boole
 }
 
 async function tryLogin({ kerberos }: Host, unit: Unit | undefined, use: KerberosUse): Promise<KerberosFacts> {
-  const { where, client, target, service } = use;
+  const { where, client, target, service, mistake } = use;
+  if (mistake !== undefined) return { where, failure: mistake };
   const isServersUser = unit === undefined || (unit.user?.uid ?? 0) === process.getuid?.();
   if (client.source.kind === "cache" && !isServersUser) return { where, unchecked: "it uses its own ticket cache" };
   for (const path of [client.source.path, service?.keytab].filter((one) => one !== undefined)) {
@@ -50,6 +51,7 @@ async function tryLogin({ kerberos }: Host, unit: Unit | undefined, use: Kerbero
     if (code === "EACCES") return { where, unchecked: `this user can't read ${path}` };
   }
   try {
+    if (service?.onlyAccepts === true) return await kerberos.checkService(service).then(() => ({ where }));
     const { token } = await kerberos.initiate(client, target);
     if (service !== undefined) await kerberos.accept(service, token);
     return { where };

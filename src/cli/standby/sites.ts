@@ -1,7 +1,9 @@
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Host } from "../../host/host.ts";
 import { anyWithin } from "../../host/wait.ts";
+import type { ClientSasl } from "../../kafka/client/connection/security.ts";
 import { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
 import type { Connect, Source, Standby } from "../../standby/site.ts";
@@ -118,18 +120,27 @@ function withSite(
   });
 }
 
-/** Asks all at once, so that one silent broker does not use up the time. A refused login is a response. */
+/** A login may wait for a KDC or an identity provider, whose silence says nothing about the brokers. */
+const WITHOUT_LOGIN: ClientSasl = {
+  async authenticate(send) {
+    await send(apiVersions, 0, {});
+    throw new OperationalError("ERR_AUTHENTICATION", "the broker has responded");
+  },
+};
+
+/** Asks all at once, so that one silent broker does not use up the time. */
 async function anyBrokerResponds(
   host: Host,
   { bootstrap, security }: ClusterTarget,
   withinMs: number,
 ): Promise<boolean> {
+  const probing = security && { ...security, sasl: security.sasl && WITHOUT_LOGIN };
   const clients = bootstrap.map(
     (address) =>
       new KafkaClient({
         host,
         bootstrap: [address],
-        security,
+        security: probing,
         clientId: CLIENT_ID,
         requestTimeoutMs: withinMs,
         random: host.random,

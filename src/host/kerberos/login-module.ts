@@ -15,10 +15,15 @@ type Options = LoginModule["options"];
 
 export function kerberosClientOf(options: Options, origin: string, renewal = DEFAULT_RENEWAL): KerberosClient {
   const principal = options.get("principal");
+  const cache = isSet(options, "useTicketCache") && { path: options.get("ticketCache") };
   if (isSet(options, "useKeyTab") && principal !== undefined)
-    return { principal, source: { kind: "keytab", path: keytabOf(options) }, renewal };
-  if (isSet(options, "useTicketCache"))
-    return { principal, source: { kind: "cache", path: options.get("ticketCache") }, renewal };
+    return {
+      principal,
+      source: { kind: "keytab", path: keytabOf(options) },
+      renewal,
+      ...(cache && { fallbackCache: cache }),
+    };
+  if (cache) return { principal, source: { kind: "cache", ...cache }, renewal };
   throw new OperationalError(
     "ERR_JAAS",
     `${origin}: a Kerberos login needs useKeyTab=true with keyTab and principal, or useTicketCache=true`,
@@ -27,7 +32,9 @@ export function kerberosClientOf(options: Options, origin: string, renewal = DEF
 
 export function kerberosServiceOf(options: Options, origin: string): KerberosService {
   const principal = options.get("principal");
-  if (isSet(options, "useKeyTab") && principal !== undefined) return { principal, keytab: keytabOf(options) };
+  const onlyAccepts = options.has("isInitiator") && !isSet(options, "isInitiator");
+  if (isSet(options, "useKeyTab") && principal !== undefined)
+    return { principal, keytab: keytabOf(options), ...(onlyAccepts && { onlyAccepts }) };
   throw new OperationalError("ERR_JAAS", `${origin}: a Kerberos server needs useKeyTab=true, keyTab and principal`);
 }
 

@@ -41,6 +41,7 @@ test.each([
   ["sasl.kerberos.service.name=kafka", "no listener uses Kerberos"],
   [`${OWN}.sasl.kerberos.principal.to.local.rules=RULE:[1:$1]`, "no listener uses Kerberos"],
   [`${OWN}.gssapi.sasl.kerberos.service.name=kafka`, "unknown key"],
+  [`${OWN}.gssapi.sasl.jaas.config=hunter2`, "does not enable GSSAPI"],
   [`${OWN}.scram-sha-256.sasl.server.callback.handler.class=a.B`, "does not enable SCRAM-SHA-256"],
   [`${OWN}.scram_sha_256.sasl.jaas.config=hunter2`, "expected one of plain, scram-sha-256"],
   ["sasl.mechanism.controller.protocol=PLAIN", "it configures KRaft"],

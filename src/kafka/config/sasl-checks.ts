@@ -105,7 +105,9 @@ function checkProperty(
   if (reason !== undefined) {
     const wasRefused = withdraw(reading.problems, key);
     // Valid configs for a supported mechanism may be kept for the day when it is enabled.
-    if (!wasRefused && concerned.length > 0 && isMechanism(listener?.mechanism?.toUpperCase() ?? "")) return;
+    const mechanism = listener?.mechanism?.toUpperCase() ?? "";
+    // Kerberos is enabled by default, so it is easily forgotten in a listener's own list.
+    if (!wasRefused && concerned.length > 0 && isMechanism(mechanism) && mechanism !== "GSSAPI") return;
     withdraw(reading.warnings, key, "has no effect");
     const spec = Object.hasOwn(saslKeys, name) ? saslKeys[name as keyof typeof saslKeys] : undefined;
     if (listener !== undefined || property.value.trim() !== spec?.default?.text)

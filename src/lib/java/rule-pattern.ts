@@ -8,7 +8,7 @@ export function rulePattern(pattern: string, place: string): Readonly<Record<"wh
   const flags = pattern.startsWith("(?i)") ? "i" : "";
   let source: string;
   try {
-    ({ source } = javaPattern(pattern.slice(flags === "" ? 0 : "(?i)".length), place));
+    ({ source } = javaPattern(translated(pattern.slice(flags === "" ? 0 : "(?i)".length)), place));
   } catch (error) {
     throw new OperationalError("ERR_CONFIG", toError(error).message);
   }
@@ -17,6 +17,27 @@ export function rulePattern(pattern: string, place: string): Readonly<Record<"wh
     first: new RegExp(source, flags),
     each: new RegExp(source, `g${flags}`),
   };
+}
+
+const POSIX_CLASSES = new Map(
+  Object.entries({ Lower: "a-z", Upper: "A-Z", Alpha: "a-zA-Z", Digit: "0-9", Alnum: "a-zA-Z0-9" }),
+);
+const ANCHORS = new Map([
+  ["\\A", "^"],
+  ["\\z", "$"],
+]);
+
+/** Rewrites Java's quoting, anchors and usual POSIX classes. */
+function translated(pattern: string): string {
+  let isInClass = false;
+  return pattern.replace(/\\Q(.*?)(?:\\E|$)|\\p\{(\w+)\}|\\.|[[\]]/gs, (token, quoted?: string, className?: string) => {
+    if (quoted !== undefined)
+      return quoted.replace(/./gs, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
+    const ranges = POSIX_CLASSES.get(className ?? "");
+    if (ranges !== undefined) return isInClass ? ranges : `[${ranges}]`;
+    if (token === "[" || token === "]") isInClass = token === "[";
+    return isInClass ? token : (ANCHORS.get(token) ?? token);
+  });
 }
 
 /**

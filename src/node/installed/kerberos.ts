@@ -27,6 +27,8 @@ export interface KerberosUse {
   readonly target: KerberosTarget;
   /** Set if this node is the target, and must accept the ticket. */
   readonly service?: KerberosService;
+  /** What the files alone show to be wrong. */
+  readonly mistake?: string | undefined;
 }
 
 export async function brokerKerberos(
@@ -69,7 +71,13 @@ export async function memberKerberos(
   if (service === undefined || client === undefined) return uses;
   const use = ownLogin("ZooKeeper's quorum", service);
   const ownHost = isWildcardAddress(config.self.host) ? use.target.host : config.self.host;
-  return [...uses, { ...use, client, target: peerTargets(config)(ownHost) }];
+  const hasOwnPrincipal =
+    client.principal === service.principal && config.quorumAuthKerberosServicePrincipal.includes("_HOST");
+  const isUnlisted = hasOwnPrincipal && ownHost.toLowerCase() !== use.target.host.toLowerCase();
+  const mistake = isUnlisted
+    ? `the other members refuse ${service.principal}, because its server line names ${ownHost}. Use the principal's host there`
+    : undefined;
+  return [...uses, { ...use, client, target: peerTargets(config)(ownHost), mistake }];
 }
 
 function ownLogin(where: string, service: KerberosService): KerberosUse {

@@ -99,7 +99,7 @@ function withUnusedBackup(plan: Plan, backup: Backup | undefined): Plan {
   return { ...plan, advice: [...plan.advice, line, earlierVersionsAdvice(backup)] };
 }
 
-function planStart({ logs }: Inventory, target: Source): Plan {
+function planStart({ logs, brokers }: Inventory, target: Source): Plan {
   const unlisted = listing(
     "ZooKeeper does not list some logs, so the brokers will not serve them. Unless their topics were deleted, restore " +
       "them with odradek set-aside after the start",
@@ -111,7 +111,12 @@ function planStart({ logs }: Inventory, target: Source): Plan {
     summary: "Nothing to recover: the brokers and a majority of ZooKeeper's members have their data.",
     steps: [],
     losses: [],
-    advice: [...unlisted, "The cluster is not running. Start it, or run odradek doctor."],
+    advice: [
+      ...unlisted,
+      brokers.every(({ isRunning }) => isRunning)
+        ? "The brokers run, but could not be asked. odradek doctor shows why."
+        : "The cluster is not running. Start it, or run odradek doctor.",
+    ],
     orders: [],
   };
 }

@@ -22,6 +22,9 @@ export interface ZooKeeperSecurity {
   readonly sasl?: SaslLogin | undefined;
 }
 
+/** Lets a command log in differently at two ensembles, although its JVM options are the same. */
+export const JAAS_SECTION_KEY = "odradek.zookeeper.jaas.section";
+
 const clientKeys = { ...zookeeperTlsKeys, ...weakCertificateKeys };
 
 type Key = keyof typeof zookeeperTlsKeys;
@@ -67,7 +70,7 @@ export async function loadZooKeeperSecurity(
     option("zookeeper.sasl.client")?.toLowerCase() === "false"
       ? undefined
       : await loadJaasFile(environment, (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX));
-  const section = option("zookeeper.sasl.clientconfig") ?? "Client";
+  const section = properties.get(JAAS_SECTION_KEY)?.value.trim() ?? option("zookeeper.sasl.clientconfig") ?? "Client";
   for (const slip of slipsIn(jaas, [section])) host.log.warn(slip);
   const kerberos = kerberosClientIn(jaas, section);
   return {

@@ -201,8 +201,10 @@ function buildCell(build: string | null | undefined): string {
   return build === undefined ? MISSING : (build ?? "not reported");
 }
 
-function brokerError({ registered, advertised }: BrokerFacts, { kraft }: ClusterFacts): string | null {
+function brokerError({ registered, advertised }: BrokerFacts, { kraft, bootstrap }: ClusterFacts): string | null {
   if (advertised?.error !== undefined) return portText(advertised);
+  const withoutTicket = bootstrap.find(({ error }) => error?.startsWith("ERR_KERBEROS"));
+  if (!registered && withoutTicket !== undefined) return portText(withoutTicket);
   return registered ? null : `not registered ${kraft ? "with the controllers" : "in ZooKeeper"}`;
 }
 

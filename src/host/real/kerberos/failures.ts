@@ -20,12 +20,14 @@ const Code = {
   skew: 37,
   badKeyVersion: 44,
   noKey: 45,
+  badConfig: 136,
   ticketNotCached: 141,
   replySkew: 148,
   unknownRealm: 154,
   kdcUnreachable: 156,
   keyNotInKeytab: 181,
   noCache: 195,
+  badKeytab: 213,
   kdcUnresolved: 220,
   noDefaultRealm: 224,
   /** KG_KEYTAB_NOMATCH, which is in another table. */
@@ -34,6 +36,8 @@ const Code = {
 
 const TEMPORARY = [Code.serviceUnavailable, Code.kdcUnreachable, Code.kdcUnresolved];
 export const KDC_ADVICE = "check that the KDC in krb5.conf is running and can be reached";
+
+const CONFIG_FILE = "the file that -Djava.security.krb5.conf or KRB5_CONFIG names, or else /etc/krb5.conf";
 
 const ADVICE: readonly (readonly [codes: readonly number[], advice: string])[] = [
   [TEMPORARY, KDC_ADVICE],
@@ -52,11 +56,10 @@ const ADVICE: readonly (readonly [codes: readonly number[], advice: string])[] =
     'the keytab or the ticket is outdated: compare the key versions of "klist -k KEYTAB" and "kvno PRINCIPAL"',
   ],
   [[Code.keyNotInKeytab, Code.serviceNotInKeytab], '"klist -k KEYTAB" lists the principals that the keytab has'],
+  [[Code.badKeytab], "the file is empty, or is no keytab: copy it again, as binary data"],
+  [[Code.badConfig], `correct ${CONFIG_FILE}`],
   [[Code.noCache, Code.ticketNotCached], "run kinit, or log in with a keytab"],
-  [
-    [Code.unknownRealm, Code.noDefaultRealm],
-    "add the realm to /etc/krb5.conf, or name another file with -Djava.security.krb5.conf in KAFKA_OPTS",
-  ],
+  [[Code.unknownRealm, Code.noDefaultRealm], `add the realm to ${CONFIG_FILE}`],
 ];
 
 export class LibraryError extends Error {
@@ -66,6 +69,14 @@ export class LibraryError extends Error {
     super(message);
     this.status = status;
   }
+}
+
+/** Whether no key of the keytab was found for a ticket, or none fitted it. */
+export function lacksKey(error: unknown): boolean {
+  return (
+    error instanceof LibraryError &&
+    [Code.badKeyVersion, Code.noKey, Code.badIntegrity].includes(error.status - CODE_BASE)
+  );
 }
 
 /** Runs `work`, and reports a LibraryError as "cannot `action`". */

@@ -6,7 +6,7 @@ import type { KerberosContext, KerberosService, KerberosTarget } from "../../ker
 import { isKerberosUnavailable, kerberosError } from "../../kerberos/errors.ts";
 import type { ThreadProgram } from "../../threads.ts";
 import { koffi } from "../system-calls.ts";
-import { explaining, LibraryError } from "./failures.ts";
+import { explaining, lacksKey, LibraryError } from "./failures.ts";
 import { principalHost } from "./host-name.ts";
 import { bufferOf, Calls, stringAt, type Handle, type Pointer } from "./library.ts";
 
@@ -45,11 +45,19 @@ const jobs = {
   accept(calls: Calls, input: Acceptor & { readonly token: Buffer }): KerberosContext {
     const credentials = acceptorCredentials(calls, input);
     return explaining(`accept a ticket as ${input.principal}`, () => {
-      const [context, client] = [calls.gssHandle("deleteContext"), calls.gssHandle("releaseName")];
-      const token = calls.output((reply) =>
-        calls.gss("accept", context, credentials, bufferOf(input.token), null, client, null, reply, null, null, null),
-      );
-      return { token, principal: textOf(calls, client), state: exported(calls, context) };
+      try {
+        return acceptTicket(calls, credentials, input.token).context;
+      } catch (error) {
+        if (!lacksKey(error)) throw error;
+        // Java uses a key whose version number is wrong, as ktutil often writes it. The library does only without a name.
+        const { context, server } = acceptTicket(
+          calls,
+          acquire(calls, undefined, Usage.accept, storeOf(input)),
+          input.token,
+        );
+        if (server !== describe(calls, credentials).principal) throw error;
+        return context;
+      }
     });
   },
 
@@ -142,20 +150,46 @@ export const program: ThreadProgram<{ readonly job: JobName }, JobOutput<JobName
   },
 };
 
-function acceptorCredentials(calls: Calls, { principal, keytab, replayFile }: Acceptor): Pointer {
-  const store = { keytab: checkedKeytab(keytab), rcache: `file2:${replayFile}` };
-  return explaining(`serve as ${principal} with ${keytab ?? "the default keytab"}`, () =>
-    acquire(calls, principal, Usage.accept, store),
+/** `server` is the principal whose key has decrypted the ticket. */
+function acceptTicket(
+  calls: Calls,
+  credentials: Pointer,
+  ticket: Buffer,
+): { context: KerberosContext; server: string } {
+  const context = calls.gssHandle("deleteContext");
+  const [client, server] = [calls.gssHandle("releaseName"), calls.gssHandle("releaseName")];
+  const token = calls.output((reply) =>
+    calls.gss("accept", context, credentials, bufferOf(ticket), null, client, null, reply, null, null, null),
   );
+  calls.gss("inquireContext", context[0], null, server, null, null, null, null, null);
+  return {
+    server: textOf(calls, server),
+    context: { token, principal: textOf(calls, client), state: exported(calls, context) },
+  };
+}
+
+function acceptorCredentials(calls: Calls, acceptor: Acceptor): Pointer {
+  const { principal, keytab = "the default keytab" } = acceptor;
+  return explaining(`serve as ${principal} with ${keytab}`, () =>
+    acquire(calls, principal, Usage.accept, storeOf(acceptor)),
+  );
+}
+
+function storeOf({ keytab, replayFile }: Acceptor): Record<string, string | undefined> {
+  return { keytab: checkedKeytab(keytab), rcache: `file2:${replayFile}` };
 }
 
 function clientCredentials(calls: Calls, input: TicketCache): Lifetime & { credentials: Pointer; principal: string } {
   return explaining("use the ticket cache", () => {
     const credentials = acquire(calls, input.principal, Usage.initiate, { ccache: input.cache });
-    const [name, seconds] = [calls.gssHandle("releaseName"), [0]];
-    calls.gss("inquire", credentials, name, seconds, null, null);
-    return { credentials, principal: textOf(calls, name), remainingMs: Number(seconds[0]) * 1000 };
+    return { credentials, ...describe(calls, credentials) };
   });
+}
+
+function describe(calls: Calls, credentials: Pointer): Lifetime & { principal: string } {
+  const [name, seconds] = [calls.gssHandle("releaseName"), [0]];
+  calls.gss("inquire", credentials, name, seconds, null, null);
+  return { principal: textOf(calls, name), remainingMs: Number(seconds[0]) * 1000 };
 }
 
 function acquire(

@@ -1,15 +1,12 @@
-import { accessSync, constants } from "node:fs";
 import process from "node:process";
-import { plainMessage, toError } from "../../../lib/error.ts";
-import { systemProperty } from "../../../lib/java/java-options.ts";
 import type { Timers } from "../../clock.ts";
 import type { Kerberos, KerberosClient, KerberosContext, KerberosService, KerberosTarget } from "../../kerberos.ts";
 import { isKerberosUnavailable, kerberosError, kerberosUnavailable } from "../../kerberos/errors.ts";
-import { KRB5_CONF_PROPERTY } from "../../kerberos/login-module.ts";
 import type { Logger } from "../../log.ts";
 import type { Threads } from "../../threads.ts";
 import { within } from "../../wait.ts";
 import { hasSystemCalls, memoryFile } from "../system-calls.ts";
+import { chooseConfigFile } from "./config-file.ts";
 import { KDC_ADVICE } from "./failures.ts";
 import { JobQueue } from "./job-queue.ts";
 import { Tickets, type TicketQueues } from "./tickets.ts";
@@ -25,6 +22,7 @@ export class RealKerberos implements Kerberos {
   readonly #queues: TicketQueues & { readonly local: JobQueue };
   readonly #tickets = new Map<string, Tickets>();
   #replayFile: string | undefined;
+  #configFile: string | undefined;
 
   constructor(threads: Threads, timers: Timers, log: Logger) {
     this.#timers = timers;
@@ -81,26 +79,12 @@ export class RealKerberos implements Kerberos {
   }
 
   #prepare(): { readonly replayFile: string } {
-    if (this.#replayFile === undefined) {
-      if (!hasSystemCalls) throw kerberosError("Kerberos is supported only on Linux, on x64 and arm64");
-      applyConfigOption();
-      // In memory, as in Java. The library's file in /var/tmp would stop all logins on a full or read-only disk.
-      this.#replayFile = memoryFile(Buffer.alloc(0));
-    }
+    if (!hasSystemCalls) throw kerberosError("Kerberos is supported only on Linux, on x64 and arm64");
+    // The doctor names the file of each service in turn.
+    if (this.#replayFile === undefined || process.env["KRB5_CONFIG"] !== this.#configFile) chooseConfigFile();
+    this.#configFile = process.env["KRB5_CONFIG"];
+    // In memory, as in Java. The library's file in /var/tmp would stop all logins on a full or read-only disk.
+    this.#replayFile ??= memoryFile(Buffer.alloc(0));
     return { replayFile: this.#replayFile };
   }
-}
-
-/** The library takes the path of krb5.conf only from the environment, and ignores a file that is missing. */
-function applyConfigOption(): void {
-  const option = systemProperty(process.env, KRB5_CONF_PROPERTY);
-  if (option === undefined) return;
-  try {
-    accessSync(option.value, constants.R_OK);
-  } catch (error) {
-    throw kerberosError(
-      `cannot read ${option.value}: ${plainMessage(toError(error))}; correct -D${option.name} in ${option.origin}`,
-    );
-  }
-  process.env["KRB5_CONFIG"] = option.value;
 }

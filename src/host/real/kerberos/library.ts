@@ -21,6 +21,8 @@ const DECLARATIONS = {
     uint flags, uint seconds, void *bindings, void *input, void *actualMech, _Out_ GssBuffer *, void *, void *)`,
   accept: `uint gss_accept_sec_context(_Out_ uint *, _Inout_ void **context, void *credentials, GssBuffer *,
     void *bindings, _Out_ void **client, void *mech, _Out_ GssBuffer *, void *flags, void *seconds, void *delegated)`,
+  inquireContext: `uint gss_inquire_context(_Out_ uint *, void *context, void *client, _Out_ void **server, void *seconds,
+    void *mech, void *flags, void *isInitiator, void *isOpen)`,
   exportContext: "uint gss_export_sec_context(_Out_ uint *, _Inout_ void **, _Out_ GssBuffer *)",
   importContext: "uint gss_import_sec_context(_Out_ uint *, GssBuffer *, _Out_ void **)",
   wrap: "uint gss_wrap(_Out_ uint *, void *context, int encrypts, uint qop, GssBuffer *, void *, _Out_ GssBuffer *)",

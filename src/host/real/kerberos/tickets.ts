@@ -12,6 +12,8 @@ const PAUSE_MS_MIN = 1000;
 const PAUSE_MS_MAX = 86_400_000;
 /** A ticket must still be valid when it reaches the KDC. */
 const EXPIRY_MARGIN_MS = 1000;
+/** The library counts in seconds. */
+const LIFETIME_PRECISION_MS = 1000;
 
 export interface TicketQueues {
   /** For jobs that wait for the KDC or a name server. */
@@ -25,7 +27,8 @@ export class Tickets {
   readonly #client: KerberosClient;
   readonly #queues: TicketQueues;
   readonly #log: Logger;
-  readonly #cache: TicketCache;
+  readonly #memoryCache = `MEMORY:${randomUUID()}`;
+  #cache: TicketCache;
   /** The principals of the targets that have a ticket in the cache. */
   readonly #servers = new Map<string, string>();
   #expiresWallMs = 0;
@@ -39,11 +42,11 @@ export class Tickets {
     this.#queues = queues;
     this.#log = log;
     const { principal, source } = client;
-    this.#cache = { principal, cache: source.kind === "keytab" ? `MEMORY:${randomUUID()}` : source.path };
+    this.#cache = { principal, cache: source.kind === "keytab" ? this.#memoryCache : source.path };
   }
 
   async initiate(target: KerberosTarget, signal: AbortSignal): Promise<KerberosContext> {
-    if (this.#remainingMs <= EXPIRY_MARGIN_MS) await this.#logIn("readCache");
+    if (this.#remainingMs <= EXPIRY_MARGIN_MS) await this.#logIn();
     const { kdc, cached } = this.#queues;
     const key = JSON.stringify(target);
     const known = this.#servers.get(key);
@@ -69,9 +72,8 @@ export class Tickets {
     return this.#expiresWallMs - Date.now();
   }
 
-  /** `cacheJob` is for a client without a keytab. */
-  #logIn(cacheJob: "readCache" | "renewCache"): Promise<void> {
-    this.#login ??= this.#obtain(cacheJob).then(
+  #logIn(): Promise<void> {
+    this.#login ??= this.#obtain().then(
       () => (this.#login = undefined),
       (error: unknown) => {
         setTimeout(() => (this.#login = undefined), PAUSE_MS_MIN).unref();
@@ -81,12 +83,35 @@ export class Tickets {
     return this.#login;
   }
 
-  async #obtain(cacheJob: "readCache" | "renewCache"): Promise<void> {
-    const { principal, source, renewal } = this.#client;
-    const { kdc } = this.#queues;
-    const { remainingMs } = await (source.kind === "keytab"
-      ? kdc.run("logIn", { ...this.#cache, principal: must(principal, "a keytab's principal"), keytab: source.path })
-      : kdc.run(cacheJob, this.#cache));
+  async #obtain(): Promise<void> {
+    const { principal, source, fallbackCache } = this.#client;
+    if (source.kind === "cache") return this.#readCache(source.path);
+    const cache = { principal: must(principal, "a keytab's principal"), cache: this.#memoryCache };
+    try {
+      this.#use(cache, await this.#queues.kdc.run("logIn", { ...cache, keytab: source.path }));
+    } catch (error) {
+      if (fallbackCache === undefined) throw error;
+      await this.#readCache(fallbackCache.path).catch(() => Promise.reject(toError(error)));
+    }
+  }
+
+  async #readCache(path: string | undefined): Promise<void> {
+    const cache = { principal: this.#client.principal, cache: path };
+    this.#use(cache, await this.#queues.kdc.run("readCache", cache));
+  }
+
+  /** Another program may keep a ticket cache fresh. Logins do not wait for its renewal, which may be impossible. */
+  async #extend(): Promise<void> {
+    const expiredWallMs = this.#expiresWallMs;
+    await this.#logIn();
+    const isRefreshed = this.#expiresWallMs > expiredWallMs + LIFETIME_PRECISION_MS;
+    if (this.#cache.cache === this.#memoryCache || isRefreshed) return;
+    this.#use(this.#cache, await this.#queues.kdc.run("renewCache", this.#cache));
+  }
+
+  #use(cache: TicketCache, { remainingMs }: { readonly remainingMs: number }): void {
+    const { renewal } = this.#client;
+    this.#cache = cache;
     this.#servers.clear();
     this.#expiresWallMs = Date.now() + remainingMs;
     this.#renewAfter(remainingMs * (renewal.windowFactor + renewal.jitter * Math.random()));
@@ -99,7 +124,7 @@ export class Tickets {
 
   #renew(): void {
     const { principal, renewal } = this.#client;
-    this.#logIn("renewCache").catch((error: unknown) => {
+    this.#extend().catch((error: unknown) => {
       const validForMs = Math.max(0, this.#remainingMs);
       this.#log.warn("Failed to renew the Kerberos ticket", { principal, validForMs, reason: toError(error).message });
       // Once the ticket has expired, the next connection logs in.

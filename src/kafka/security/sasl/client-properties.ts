@@ -25,8 +25,7 @@ const OPTION_KEYS: ReadonlyMap<string, string> = new Map([
 
 const LIBRDKAFKA_ORIGIN = "sasl.kerberos.keytab and sasl.kerberos.principal";
 
-/** The properties that `clientLoginOf` reads. As in Java, other SASL properties are ignored. */
-export const clientLoginKeys: readonly string[] = [
+const CLIENT_LOGIN_KEYS: readonly string[] = [
   ...Object.keys(loginKeys),
   ...OPTION_KEYS.keys(),
   "sasl.mechanism",
@@ -34,6 +33,15 @@ export const clientLoginKeys: readonly string[] = [
   "sasl.jaas.config",
   "sasl.oauthbearer.method",
 ];
+
+/** The properties that `clientLoginOf` reads. As in Java, other SASL properties are ignored. */
+export function clientLoginKeys(mechanism = "GSSAPI"): string[] {
+  return CLIENT_LOGIN_KEYS.filter((key) => appliesTo(mechanism, key));
+}
+
+function appliesTo(mechanism: string, key: string): boolean {
+  return mechanism === "GSSAPI" || !key.startsWith("sasl.kerberos.");
+}
 
 /** Builds a client's login from its properties, by Java's or librdkafka's names. Throws ERR_CONFIG or ERR_JAAS. */
 export async function clientLoginOf(
@@ -45,7 +53,7 @@ export async function clientLoginOf(
   if (!isMechanism(mechanism))
     throw new OperationalError("ERR_CONFIG", `sasl.mechanism: ${mechanismProblem(mechanism)}`);
   const origin = "the client's configuration";
-  const own = [...properties].filter(([key]) => key.startsWith("sasl."));
+  const own = [...properties].filter(([key]) => key.startsWith("sasl.") && appliesTo(mechanism, key));
   const given = new Map(own.map(([key, value]) => [key, { key, value, origin, line: undefined }]));
   const reading = new ConfigReading(loginKeys, given, { origin, accepts: () => true });
   reading.throwIfInvalid();
@@ -73,8 +81,7 @@ async function jaasOf(host: ClientHost, properties: ReadonlyMap<string, string>,
   const options = new Map<string, string>();
   for (const [key, option] of OPTION_KEYS) {
     const value = properties.get(key);
-    const applies = mechanism === "GSSAPI" || !key.startsWith("sasl.kerberos.");
-    if (value !== undefined && applies) options.set(option, value);
+    if (value !== undefined && appliesTo(mechanism, key)) options.set(option, value);
   }
   if (mechanism !== "OAUTHBEARER" && options.has("username") !== options.has("password")) {
     const [given, missing] = options.has("username") ? ["username", "password"] : ["password", "username"];
