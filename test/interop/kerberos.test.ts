@@ -7,6 +7,7 @@ import { clientSasl } from "../../src/kafka/client/connection/sasl-login.ts";
 import { loadZooKeeperSecurity } from "../../src/zookeeper/client/security.ts";
 import { apacheKafkaClassPath, mavenClassPath } from "../support/apache/apache-kafka.ts";
 import { jvm } from "../support/apache/jvm.ts";
+import { startCluster } from "../support/clusters/odradek-cluster.ts";
 import { IS_FULL } from "../support/harness/iterations.ts";
 import { packageRoot } from "../support/harness/package-root.ts";
 import { freePort, run, ServerProcess } from "../support/harness/processes.ts";
@@ -221,6 +222,41 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
     },
     900_000,
   );
+
+  test("a standby follows with the source's logins, and does not take a dead KDC for a lost source", async () => {
+    const second = await startCluster({ nodes: 1 });
+    onTestFinished(() => second.close());
+    const jaas = kdc.write("standby.jaas", `Source { ${kdc.module(BROKER)} };`);
+    const env = { KAFKA_OPTS: `-Djava.security.auth.login.config=${jaas}` };
+    const login = linesOf({ ...javaLogin(kdc, "admin"), "odradek.zookeeper.jaas.section": "Source" });
+    const own = [
+      kdc.path("standby"),
+      "--bootstrap",
+      second.bootstrapServers,
+      "--zookeeper",
+      second.zookeeperConnect,
+      "--timeout",
+      "3s",
+    ];
+    await odradek(`users create copied --password-file ${kdc.write("password", "a-long-password")}`);
+    const from = [
+      "--from-bootstrap",
+      `localhost:${broker.port}`,
+      "--from-zookeeper",
+      cluster.zookeeper,
+      "--from-command-config",
+      kdc.write("source.properties", login.join("\n")),
+    ];
+    const follower = new ServerProcess(ODRADEK, ["standby", "follow", ...own, ...from], { env });
+    onTestFinished(() => follower.stop("SIGKILL"));
+    await expect.poll(() => follower.output, { timeout: 60_000 }).toContain("The standby is up to date");
+    expect((await run(ODRADEK, ["users", "list", "--bootstrap", second.bootstrapServers])).stdout).toContain("copied");
+    await follower.stop("SIGKILL");
+    await kdc.stop();
+    const refused = await run(ODRADEK, ["standby", "take-over", ...own], { env });
+    await kdc.start();
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining("KDC") });
+  });
 
   test("a broker serves while the KDC is silent, and its start waits for the KDC but its stop does not", async () => {
     kdc.signal("SIGSTOP");

@@ -13,7 +13,7 @@ import {
   type TopicFacts,
 } from "../health/facts.ts";
 import { neededBrokers, isOffline, isUnderReplicated, partitionsWhere, refusesWrites } from "../health/predicates.ts";
-import { HUNG_TEXT, memberText, portErrorText, portText } from "../health/wording.ts";
+import { HUNG_TEXT, memberText, portErrorText, portText, portWithoutTicket } from "../health/wording.ts";
 import { usersFirst } from "../own-topics.ts";
 import { checkHealthReports, checkUnregistered, isDemoted } from "./check-broker-faults.ts";
 import { checkProtocol, checkQuorum } from "./check-apache.ts";
@@ -189,6 +189,15 @@ function checkBroker(
   { nodes, cluster }: Facts,
 ): Finding[] {
   const own = nodes.find(({ broker }) => broker?.settings?.id === id)?.broker;
+  const unasked = cluster && portWithoutTicket(cluster);
+  if (!registered && unasked !== undefined)
+    return [
+      problem(
+        "broker-down",
+        `Broker ${id} could not be asked: ${portText(unasked)}.`,
+        "Check the KDC, and this command's login.",
+      ),
+    ];
   if (!registered) {
     const { name: unit, activeState } = own?.units?.[0] ?? {};
     if (unit !== undefined && activeState === "active") {

@@ -1,5 +1,5 @@
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
-import type { PortFacts } from "./facts.ts";
+import type { ClusterFacts, PortFacts } from "./facts.ts";
 
 export const HUNG_TEXT = "it accepts connections but does not respond, so it probably hangs";
 
@@ -31,6 +31,11 @@ export function portErrorText(code: string): string {
 
 export function portText({ error = "", isHung }: PortFacts): string {
   return isHung === true ? HUNG_TEXT : portErrorText(error);
+}
+
+/** Without a Kerberos ticket, a survey cannot see which brokers are registered. */
+export function portWithoutTicket({ bootstrap, registry }: ClusterFacts): PortFacts | undefined {
+  return registry === undefined ? bootstrap.find(({ error }) => error?.startsWith("ERR_KERBEROS")) : undefined;
 }
 
 export function memberText(state: MemberState): string {

@@ -54,23 +54,28 @@ export function connectStandby(options: TransferArguments, io: StandbyIo): Conne
     );
 }
 
-/** With `probeMs`, rejects with ERR_UNREACHABLE unless a server and a broker each respond in that time. */
+export class SilentSource extends OperationalError {
+  constructor() {
+    super("ERR_UNREACHABLE", "the source does not respond");
+  }
+}
+
+/** With `probeMs`, rejects with a SilentSource unless a server and a broker each respond in that time. */
 export function connectSource(name: SourceName, timeoutMs: number, io: StandbyIo, probeMs?: number): Connect<Source> {
   const { file, sshOption = [] } = name;
-  const silent = (): Error => new OperationalError("ERR_UNREACHABLE", "the source does not respond");
   return async (work) => {
     if (
       probeMs !== undefined &&
       file !== undefined &&
       !(await tunnelsOf(io).anyServerResponds({ file, sshOption }, io, probeMs))
     )
-      throw silent();
+      throw new SilentSource();
     await withTarget(
       { file, sshOption },
       io,
       () => sourceTarget(name, io),
       async (target, host) => {
-        if (probeMs !== undefined && !(await anyBrokerResponds(host, target, probeMs))) throw silent();
+        if (probeMs !== undefined && !(await anyBrokerResponds(host, target, probeMs))) throw new SilentSource();
         await withSite(target, { ...io, host }, timeoutMs, work);
       },
     );

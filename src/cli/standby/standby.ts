@@ -1,6 +1,6 @@
 import { isStandbyHealthy, standbyLag, standbyLines, type StandbyLag } from "../../admin/health/standby-lag.ts";
 import { INTERVAL_MS_MAX } from "../../admin/standby-times.ts";
-import { errorCode, isOperational, toError, UsageError } from "../../lib/error.ts";
+import { isOperational, toError, UsageError } from "../../lib/error.ts";
 import { lineIf } from "../../lib/text/wording.ts";
 import { directoryProblem } from "../../standby/directory.ts";
 import { follow } from "../../standby/follow.ts";
@@ -10,7 +10,7 @@ import { backupDirectory, conclude, type TransferArguments } from "../backup/tra
 import { ExitCode } from "../io/command-io.ts";
 import { rescue } from "./rescue.ts";
 import { hasTakenOver } from "./service.ts";
-import { connectSource, connectStandby, type StandbyIo } from "./sites.ts";
+import { connectSource, connectStandby, SilentSource, type StandbyIo } from "./sites.ts";
 import { missingSource, savedSourceName, saveSourceName, sourceNameOf, type SourceArguments } from "./source.ts";
 
 /** The subcommands of `odradek standby`. Each has only its own of these options. */
@@ -93,7 +93,7 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
   });
   const reachSource = (): Promise<Source | undefined> =>
     source.get().catch((error: unknown) => {
-      if (named === undefined && errorCode(error) === "ERR_UNREACHABLE") return undefined;
+      if (error instanceof SilentSource) return undefined;
       if (!isOperational(error)) throw error;
       throw standbyError(
         `failed to reach the source: ${toError(error).message}. If it is lost, take over with --without-source`,

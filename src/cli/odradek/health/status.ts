@@ -14,7 +14,7 @@ import { standbyLines } from "../../../admin/health/standby-lag.ts";
 import { BrokerProbes } from "../../../admin/health/survey-brokers.ts";
 import { surveyCluster } from "../../../admin/health/survey.ts";
 import type { ClusterTarget } from "../../../admin/health/target.ts";
-import { memberText, portErrorText, portText } from "../../../admin/health/wording.ts";
+import { memberText, portErrorText, portText, portWithoutTicket } from "../../../admin/health/wording.ts";
 import { existingCluster } from "../../../cluster/cluster-directory.ts";
 import { runningCluster, UNIDENTIFIED_REASON } from "../../../cluster/cluster-lock.ts";
 import { adminAccess } from "../../../cluster/security.ts";
@@ -201,11 +201,11 @@ function buildCell(build: string | null | undefined): string {
   return build === undefined ? MISSING : (build ?? "not reported");
 }
 
-function brokerError({ registered, advertised }: BrokerFacts, { kraft, bootstrap }: ClusterFacts): string | null {
+function brokerError({ registered, advertised }: BrokerFacts, cluster: ClusterFacts): string | null {
   if (advertised?.error !== undefined) return portText(advertised);
-  const withoutTicket = bootstrap.find(({ error }) => error?.startsWith("ERR_KERBEROS"));
+  const withoutTicket = portWithoutTicket(cluster);
   if (!registered && withoutTicket !== undefined) return portText(withoutTicket);
-  return registered ? null : `not registered ${kraft ? "with the controllers" : "in ZooKeeper"}`;
+  return registered ? null : `not registered ${cluster.kraft ? "with the controllers" : "in ZooKeeper"}`;
 }
 
 function hints({ bootstrap, topics, controllerId }: ClusterFacts): string[] {
