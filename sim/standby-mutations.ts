@@ -4,8 +4,8 @@ export const STANDBY_MUTATIONS = [
   {
     name: "a standby's take-over does not finish an interrupted cycle",
     file: "standby/journal.ts",
-    find: "newest: (await read(`${root}/${PENDING}`)) ?? applied",
-    replace: "newest: applied",
+    find: "newest: intact(pending ?? applied)",
+    replace: "newest: intact(applied)",
     by: { file: "standby-scenarios", title: "with --force" },
   },
   {

@@ -140,9 +140,10 @@ function noteLines({ notices }: StandbyLag): string[] {
 
 function outcomeLines({ takeOver: decision, notices }: StandbyLag): string[] {
   const { nothingLost = false, offsetGap = 0 } = decision ?? {};
+  const exception = notices.length > 0 ? ", apart from what the notes above name" : "";
   return [
     nothingLost
-      ? `Nothing was lost${notices.length > 0 ? ", apart from what the notes above name" : ""}: the source stood still, and every copied partition ended at the same offset on both sides.`
+      ? `Nothing was lost${exception}: the source stood still, and every copied partition ended at the same offset on both sides.`
       : "What the source took after the cut is not here. If it returns, save that with odradek standby rescue.",
     ...lineIf(
       offsetGap > 0,

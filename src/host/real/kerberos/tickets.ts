@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { must } from "../../../lib/assert.ts";
 import { toError } from "../../../lib/error.ts";
 import type { KerberosClient, KerberosContext, KerberosTarget } from "../../kerberos.ts";
+import { isKerberosError } from "../../kerberos/errors.ts";
 import type { Logger } from "../../log.ts";
 import type { JobQueue } from "./job-queue.ts";
 import type { TicketCache } from "./kerberos-jobs.ts";
@@ -91,7 +92,9 @@ export class Tickets {
       this.#use(cache, await this.#queues.kdc.run("logIn", { ...cache, keytab: source.path }));
     } catch (error) {
       if (fallbackCache === undefined) throw error;
-      await this.#readCache(fallbackCache.path).catch(() => Promise.reject(toError(error)));
+      await this.#readCache(fallbackCache.path).catch((second: unknown) => {
+        throw isKerberosError(second) ? error : second;
+      });
     }
   }
 
