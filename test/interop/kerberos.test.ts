@@ -224,7 +224,7 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
   );
 
   test("a standby follows with the source's logins, and does not take a dead KDC for a lost source", async () => {
-    const second = await startCluster({ nodes: 1 });
+    const second = await startCluster();
     onTestFinished(() => second.close());
     const jaas = kdc.write("standby.jaas", `Source { ${kdc.module(BROKER)} };`);
     const env = { KAFKA_OPTS: `-Djava.security.auth.login.config=${jaas}` };
@@ -232,9 +232,9 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
     const own = [
       kdc.path("standby"),
       "--bootstrap",
-      second.bootstrapServers,
+      second.bootstrap,
       "--zookeeper",
-      second.zookeeperConnect,
+      second.zookeeper,
       "--timeout",
       "3s",
     ];
@@ -250,7 +250,7 @@ describe.runIf(hasKdc && classPath !== undefined && clientClassPath !== undefine
     const follower = new ServerProcess(ODRADEK, ["standby", "follow", ...own, ...from], { env });
     onTestFinished(() => follower.stop("SIGKILL"));
     await expect.poll(() => follower.output, { timeout: 60_000 }).toContain("The standby is up to date");
-    expect((await run(ODRADEK, ["users", "list", "--bootstrap", second.bootstrapServers])).stdout).toContain("copied");
+    expect((await run(ODRADEK, ["users", "list", "--bootstrap", second.bootstrap])).stdout).toContain("copied");
     await follower.stop("SIGKILL");
     await kdc.stop();
     const refused = await run(ODRADEK, ["standby", "take-over", ...own], { env });
