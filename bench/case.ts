@@ -90,6 +90,13 @@ export function cpuPerGigabyte(goal?: number): Figure {
   return { key: "cpu", title: "CPU", unit: "s/GB", better: "less", ...(goal === undefined ? {} : { goal }) };
 }
 
+export function cpuPerRecord(goal?: number): Figure {
+  return { ...cpuPerGigabyte(goal), unit: "µs/record" };
+}
+
+/** Of all servers together, when a run's load ends. */
+export const MEMORY: Figure = { key: "memory", title: "memory", unit: "MB", better: "less" };
+
 export function perSecond(key: string, goal?: number): Figure {
   return { ...throughput(goal), key, unit: "/s" };
 }

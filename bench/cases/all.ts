@@ -18,6 +18,7 @@ import { restartCase } from "./restart.ts";
 import { securityCases } from "./security.ts";
 import { sessionCase } from "./sessions.ts";
 import { startCase } from "./start.ts";
+import { steadyCases } from "./steady.ts";
 import { sustainedCase } from "./sustained.ts";
 import { transactionsCase } from "./transactions.ts";
 import { twoBrokersCases } from "./two-brokers.ts";
@@ -33,6 +34,7 @@ export const allCases: readonly Case[] = [
   sustainedCase,
   ...securityCases,
   transactionsCase,
+  ...steadyCases,
   ...queueCases,
   ...twoBrokersCases,
   ...zookeeperCases,

@@ -64,7 +64,7 @@ const cached: readonly Case[] = [
     id: "consume-rdkafka",
     title: "Consume from the page cache, librdkafka",
     core: true,
-    figures: [throughput(1.05)],
+    figures: [throughput(), cpuPerGigabyte(1)],
   },
   {
     ...fromPageCache(({ bootstrap }) =>
@@ -73,7 +73,7 @@ const cached: readonly Case[] = [
     id: "consume-replay",
     title: "Consume from the page cache, replay",
     core: true,
-    figures: [throughput(1), cpuPerGigabyte(1)],
+    figures: [throughput(), cpuPerGigabyte(1)],
   },
 ];
 

@@ -93,24 +93,27 @@ function compressedByClient(codec: "snappy" | "gzip"): Case {
   };
 }
 
-export const produceCases: readonly Case[] = [
-  { ...replayed(1024, "none", [throughput(2.5), cpuPerGigabyte(0.4)]), core: true },
-  replayed(100, "none", [throughput(2.5), cpuPerGigabyte(0.4)]),
-  ...(["lz4", "zstd"] as const).map((codec) => ({
-    ...replayed(1024, codec, [throughput(1.6), cpuPerGigabyte(0.6)]),
-    core: true,
-  })),
-  compressedByClient("snappy"),
-  compressedByClient("gzip"),
-  {
+function uncompressed(size: number): Case {
+  return {
     ...PRODUCING,
-    id: "produce-rdkafka-100-none",
-    title: titleOf(100, "none", "librdkafka"),
+    id: `produce-rdkafka-${size}-none`,
+    title: titleOf(size, "none", "librdkafka"),
     core: true,
     warmWith: [shortRound, smallRequests.none, smallBatches],
-    figures: [throughput(1)],
-    run: (contestant, meter) => withTopic(contestant, 12, (topic) => meter(() => produce(contestant, topic, 100))),
-  },
+    figures: [throughput(), cpuPerGigabyte(1)],
+    run: (contestant, meter) => withTopic(contestant, 12, (topic) => meter(() => produce(contestant, topic, size))),
+  };
+}
+
+export const produceCases: readonly Case[] = [
+  { ...replayed(1024, "none", [throughput(), cpuPerGigabyte(0.4)]), core: true },
+  replayed(100, "none", [throughput(), cpuPerGigabyte(0.4)]),
+  { ...replayed(1024, "lz4", [throughput(), cpuPerGigabyte(0.45)]), core: true },
+  { ...replayed(1024, "zstd", [throughput(), cpuPerGigabyte(0.6)]), core: true },
+  compressedByClient("snappy"),
+  compressedByClient("gzip"),
+  uncompressed(1024),
+  uncompressed(100),
   // Shows what the main thread costs, which limits a broker on any number of cores.
   {
     ...replayed(1024, "none", [

@@ -1,6 +1,6 @@
-import { perSecond, type Case, type Load, type Measured, type Meter } from "../case.ts";
+import { cpuPerRecord, perSecond, type Case, type Load, type Measured, type Meter } from "../case.ts";
 import type { Contestant } from "../contestants/contestant.ts";
-import { withQueueWorkers } from "../drivers/queue-workers.ts";
+import { withJavaClients } from "../drivers/java-driver.ts";
 import { drive, type Arguments } from "../drivers/run.ts";
 import { readIntoCache } from "../page-cache.ts";
 import { roundSeconds, scaled } from "../scale.ts";
@@ -61,7 +61,9 @@ function caseOf({ id: topic, title, partitions, batchRecords, workers, ...queue 
     await readIntoCache(contestant, topic);
     const stopOffset = Math.floor((USED_SHARE_MAX * records()) / partitions);
     const place = { bootstrap: contestant.bootstrap, group: `workers-${++groups}`, topic, partitions, stopOffset };
-    return withQueueWorkers({ ...place, workers: WORKERS, ...workers }, (run) => meter(() => run(roundSeconds())));
+    return withJavaClients("QueueWorkers", { ...place, workers: WORKERS, ...workers }, (run) =>
+      meter(() => run({ seconds: roundSeconds() })),
+    );
   };
 
   const warming: Load = async (contestant) => {
@@ -77,10 +79,7 @@ function caseOf({ id: topic, title, partitions, batchRecords, workers, ...queue 
     core: PUBLISHED.has(topic),
     timed: true,
     warmWith: [warming],
-    figures: [
-      perSecond("recordsPerSecond", 1.5),
-      { key: "cpu", title: "CPU", unit: "µs/record", better: "less", goal: 1 },
-    ],
+    figures: [perSecond("recordsPerSecond"), cpuPerRecord(0.8)],
     prepare: fill,
     run: pass,
   };

@@ -23,7 +23,7 @@ const tlsProduceCase: Case = {
   title: "Produce 1 KB over TLS, librdkafka",
   core: true,
   warmWith: [smallBatchesOverTls],
-  figures: [throughput(1.2), cpuPerGigabyte(1)],
+  figures: [throughput(), cpuPerGigabyte(0.6)],
   run: (contestant, meter) =>
     withTopic(contestant, 12, (topic) => meter(() => produce(contestant, topic, 1024, contestant.overTls))),
 };
@@ -35,6 +35,7 @@ const tlsReplicationCase: Case = {
   title: "Produce 1 KB with TLS between brokers too, librdkafka",
   core: false,
   topology: "tls",
+  figures: [throughput(), cpuPerGigabyte(1)],
 };
 
 const tlsConsumeCase: Case = {
@@ -45,7 +46,7 @@ const tlsConsumeCase: Case = {
   title: "Consume over TLS, librdkafka",
   core: true,
   warmWith: [smallBatchesOverTls],
-  figures: [throughput(1.2), cpuPerGigabyte(1)],
+  figures: [throughput(), cpuPerGigabyte(1)],
 };
 
 const ACLS = 10_000;

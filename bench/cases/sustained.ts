@@ -1,5 +1,6 @@
-import { cpuPerGigabyte, throughput, type Case } from "../case.ts";
+import { cpuPerGigabyte, MEMORY, throughput, type Case } from "../case.ts";
 import { PerfTools, toolsClassPath } from "../drivers/java.ts";
+import { memoryMegabytes } from "../processes.ts";
 import { scaledSeconds } from "../scale.ts";
 import { withTopic } from "../topics.ts";
 import { smallFetches } from "./consume.ts";
@@ -23,7 +24,7 @@ export const sustainedCase: Case = {
   once: true,
   stepSecondsMax: 60 * SUSTAINED_MINUTES + 180,
   warmWith: [smallRequests.none, smallFetches],
-  figures: [throughput(1), cpuPerGigabyte(1)],
+  figures: [throughput(1), cpuPerGigabyte(1), MEMORY],
   prepare: async () => void (await toolsClassPath()),
   run: (contestant, meter, note) =>
     withTopic(
@@ -44,9 +45,10 @@ export const sustainedCase: Case = {
             const bytes = records * SIZE;
             const backlogShare = Math.max(0, last.produced - last.consumed) / records;
             const megabytesPerSecond = bytes / 1e6 / seconds();
+            const memory = memoryMegabytes(contestant.roots);
             // The meter sees a client's CPU time only once it has exited.
             await tools.stop();
-            return { bytes, megabytesPerSecond, backlogShare };
+            return { bytes, megabytesPerSecond, backlogShare, memory };
           });
         } finally {
           await tools.stop();

@@ -8,20 +8,22 @@ import { versions } from "../settings.ts";
 import { JVM } from "./java.ts";
 import type { Arguments, Printed } from "./run.ts";
 
-const SOURCE = join(packageRoot, "bench/drivers/QueueWorkers.java");
+/** A Java source file in this folder. */
+type Program = "QueueWorkers" | "SteadyClients";
+
 const IDLE_MS_MAX = 90_000;
 const OUTPUT_CHARS_MAX = 4000;
 
 /** One JVM serves all sides and rounds, because a new one would spend a round compiling. It ends when it is idle for long. */
-class QueueWorkers {
+class JavaDriver {
   isStopped = false;
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #lines: AsyncIterator<string, undefined>;
   readonly #idleTimer = setTimeout(() => this.stop(), IDLE_MS_MAX).unref();
   #output = "";
 
-  constructor(classPath: string) {
-    this.#child = spawn("java", [...JVM, "-cp", classPath, SOURCE]);
+  constructor(program: Program, classPath: string) {
+    this.#child = spawn("java", [...JVM, "-cp", classPath, join(packageRoot, `bench/drivers/${program}.java`)]);
     this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
     const keep = (text: unknown): void => void (this.#output = (this.#output + String(text)).slice(-OUTPUT_CHARS_MAX));
     this.#child.stderr.on("data", keep);
@@ -33,7 +35,7 @@ class QueueWorkers {
     this.#idleTimer.refresh();
     this.#child.stdin.write(`${[name, ...Object.entries(given).map((entry) => entry.join("="))].join(" ")}\n`);
     const { value: line } = await this.#lines.next();
-    if (line === undefined) throw new Error(`the workers failed or hung in "${name}":\n${this.#output}`);
+    if (line === undefined) throw new Error(`the Java clients failed or hung in "${name}":\n${this.#output}`);
     return JSON.parse(line) as Printed;
   }
 
@@ -43,22 +45,23 @@ class QueueWorkers {
   }
 }
 
-let current: QueueWorkers | undefined;
+const running = new Map<Program, JavaDriver>();
 
-/** Calls `use` when the workers of a new share group have their partitions. Its `run` lets them work at full speed, once. */
-export async function withQueueWorkers(
+/** Calls `use` when the program's new clients have their partitions, and closes them afterwards. */
+export async function withJavaClients(
+  program: Program,
   given: Arguments,
-  use: (run: (secondsMax: number) => Promise<Printed>) => Promise<Printed>,
+  use: (run: (load: Arguments) => Promise<Printed>) => Promise<Printed>,
 ): Promise<Printed> {
-  if (current?.isStopped !== false) current = new QueueWorkers(await clientClassPath());
-  const workers = current;
+  let driver = running.get(program);
+  if (driver?.isStopped !== false) running.set(program, (driver = new JavaDriver(program, await clientClassPath())));
   try {
-    await workers.command("join", given);
-    const result = await use((seconds) => workers.command("run", { seconds }));
-    await workers.command("leave");
+    await driver.command("join", given);
+    const result = await use((load) => driver.command("run", load));
+    await driver.command("leave");
     return result;
   } catch (error) {
-    workers.stop();
+    driver.stop();
     throw error;
   }
 }
