@@ -107,7 +107,7 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
   /** Whether the next fetch must process an entry that returned neither data nor an error, even if nothing changes. */
   protected abstract staysDirty(entry: E, options: FetchOptions): boolean;
   /** Whether the change may end a wait. */
-  protected abstract wakesOn(change: PartitionChange): boolean;
+  protected abstract wakesOn(change: PartitionChange, partition: Partition): boolean;
   /** How long a fetch may wait after a first read with too little data. */
   protected abstract waitMsOf(options: FetchOptions): number;
 
@@ -183,7 +183,7 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
   #onChange(entry: E, partition: Partition, change: PartitionChange): void {
     if (change === "followerStart") return;
     this.dirty.add(entry);
-    if (this.wakesOn(change)) this.#wait?.changed(entry);
+    if (this.wakesOn(change, partition)) this.#wait?.changed(entry);
     // A session can outlive its client, and must not keep a deleted partition's log in memory.
     if (!partition.isRunning) detach(entry, partition.check({ currentLeaderEpoch: -1, leaderOnly: false }));
     else if (this.isIdle && ++entry.unreadChanges >= UNREAD_CHANGES_MAX)
@@ -205,7 +205,8 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
     const minBytes = minBytesOf(options);
     const bytes = first.reduce((sum, { fetched }) => sum + fetched.bytes, 0);
     if (options.maxWaitMs <= 0 || bytes >= minBytes || first.some(({ fetched }) => isUrgent(fetched))) return first;
-    for (const { entry } of first) this.dirty.add(entry);
+    // The others have nothing to send, and any change makes them dirty again.
+    for (const { entry, fetched } of first) if (entry.isNew(fetched)) this.dirty.add(entry);
     this.#wait = new DataWait([...this.dirty], {
       timers: this.#timers,
       minBytes,

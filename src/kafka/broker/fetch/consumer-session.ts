@@ -1,6 +1,8 @@
 import type { Timers } from "../../../host/clock.ts";
 import { FetchSession, SessionEntry, toSend } from "../../replication/fetch-session.ts";
 import { availableBytes, isFailure, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
+import type { Partition } from "../../replication/partition.ts";
+import type { PartitionChange } from "../../replication/ports.ts";
 import { SessionTraffic, type BrokerTraffic, type PartitionTraffic } from "../../replication/traffic.ts";
 import type { ConsumerView, FetchPartition, PartitionKey } from "./consumer-view.ts";
 
@@ -32,6 +34,7 @@ export class ConsumerSession extends FetchSession<PartitionKey, Entry> {
   lastUsedMs: number;
   readonly #traffic: SessionTraffic;
   #nextRank = 0;
+  #readsToLogEnd = false;
   /** The `ConsumerView.inputs` under which the entries that are not dirty were looked up. */
   #inputs: readonly unknown[] | undefined;
 
@@ -50,12 +53,13 @@ export class ConsumerSession extends FetchSession<PartitionKey, Entry> {
 
   /** Returns the results of an incremental fetch, or none if the session was closed or evicted meanwhile. */
   async fetch(view: ConsumerView, options: FetchOptions): Promise<PartitionResult[]> {
-    if (this.byTopicId) {
-      this.#adopt(view);
+    this.#readsToLogEnd = options.bound === "end";
+    this.#adopt(view);
+    if (this.byTopicId && this.#hasUnknownTopicId(view)) {
       await view.learnTopicIds(Array.from(this.dirty, (entry) => entry.requested));
       if (this.isClosed) return [];
+      this.#adopt(view);
     }
-    this.#adopt(view);
     for (const entry of this.dirty) this.#lookUp(entry, view);
     const results = await this.readOrWait(options);
     if (results === undefined || this.isClosed) return [];
@@ -78,6 +82,11 @@ export class ConsumerSession extends FetchSession<PartitionKey, Entry> {
     this.#inputs = view.inputs();
     if (before !== undefined && this.#inputs?.every((input, index) => input === before[index]) === true) return;
     for (const entry of this.entries.values()) this.dirty.add(entry);
+  }
+
+  #hasUnknownTopicId(view: ConsumerView): boolean {
+    for (const { requested } of this.dirty) if (view.topicOf(requested) === undefined) return true;
+    return false;
   }
 
   #lookUp(entry: Entry, view: ConsumerView): void {
@@ -110,7 +119,8 @@ export class ConsumerSession extends FetchSession<PartitionKey, Entry> {
   }
 
   protected override inReadOrder(): Entry[] {
-    return super.inReadOrder().toSorted((a, b) => a.rank - b.rank);
+    const entries = super.inReadOrder();
+    return entries.length < 2 ? entries : entries.toSorted((a, b) => a.rank - b.rank);
   }
 
   protected allowanceOf({ preferredReplica }: Entry): number {
@@ -125,8 +135,9 @@ export class ConsumerSession extends FetchSession<PartitionKey, Entry> {
     return mayRedirect || typeof found === "number" || requested.fetchOffset < found.boundOf(bound);
   }
 
-  protected wakesOn(): boolean {
-    return true;
+  /** A leader's new records matter only once the high watermark passes them. A follower's end may also move back. */
+  protected wakesOn(change: PartitionChange, partition: Partition): boolean {
+    return change !== "end" || !partition.isLeader || this.#readsToLogEnd;
   }
 
   protected waitMsOf({ maxWaitMs }: FetchOptions): number {

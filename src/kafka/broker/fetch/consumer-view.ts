@@ -111,9 +111,15 @@ export class ConsumerView {
     return this.#services.metadata.partition(topic, partition)?.replicas.some((id) => this.#isInRack(id)) === true;
   }
 
-  #find({ topic: name, topicId, partition }: PartitionKey): Partition | ErrorCode {
-    const { topicIds, metadata, replicas } = this.#services;
-    const topic = topicId === ZERO_UUID ? name : topicIds.nameOf(topicId);
+  /** Undefined for an id that has not been learned. */
+  topicOf({ topic, topicId }: PartitionKey): string | undefined {
+    return topicId === ZERO_UUID ? topic : this.#services.topicIds.nameOf(topicId);
+  }
+
+  #find(key: PartitionKey): Partition | ErrorCode {
+    const { metadata, replicas } = this.#services;
+    const { partition } = key;
+    const topic = this.topicOf(key);
     if (topic === undefined) return ErrorCode.UNKNOWN_TOPIC_ID;
     if (!this.#isSuperUser && !this.#mayRead(topic)) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
     if (metadata.partition(topic, partition) === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
