@@ -1,6 +1,7 @@
 import { int32At, readInt64 } from "../lib/bytes/int64.ts";
 import type { Long } from "../lib/bytes/long.ts";
 import { decodeString } from "./short-strings.ts";
+import { decodeUuid } from "./uuid-text.ts";
 
 /**
  * The default limit on the items of one frame: millions of empty array elements take few bytes but much memory and time.
@@ -148,7 +149,7 @@ export class Reader {
 
   uuid(): string {
     const at = this.#take(16);
-    return at < 0 ? "" : this.buffer.toString("base64url", at, at + 16);
+    return at < 0 ? "" : decodeUuid(this.buffer, at);
   }
 
   /** Unsigned LEB128 of at most 32 bits. */

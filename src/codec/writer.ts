@@ -2,6 +2,7 @@ import { assert } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
 import { setInt32At } from "../lib/bytes/int64.ts";
 import type { Long } from "../lib/bytes/long.ts";
+import { encodeUuid } from "./uuid-text.ts";
 
 /** Buffers of at least this size are referenced instead of copied. */
 const REFERENCE_BYTES_MIN = 1024;
@@ -176,8 +177,7 @@ export class Writer {
 
   uuid(value: string): void {
     const at = this.#reserve(16);
-    const written = this.#buffer.write(value, at, 16, "base64url");
-    assert(written === 16, `"${value}" is not a 16-byte id`);
+    encodeUuid(value, this.#buffer, at);
   }
 
   uvarint(value: number): void {

@@ -10,6 +10,7 @@ import {
   type FetchOptions,
   type PartitionFetch,
 } from "./fetch.ts";
+import { PartitionMap } from "./partition-map.ts";
 import type { Partition } from "./partition.ts";
 import type { PartitionChange } from "./ports.ts";
 import { ResponseReads } from "./response-reads.ts";
@@ -76,10 +77,10 @@ type Results<E> = EntryResult<E>[] | undefined;
  * changed. Subclasses hold what differs between followers and consumers. `K` identifies a partition.
  * Source: kafka/server/FetchSession.scala, ReplicaManager.fetchMessages.
  */
-export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>> {
+export abstract class FetchSession<K extends { readonly partition: number }, E extends SessionEntry<K & PartitionFetch>> {
   /** NO_SESSION if the session lasts for one request. */
   readonly id: number;
-  protected readonly entries = new Map<string, E>();
+  protected readonly entries = new PartitionMap<E>();
   /**
    * The entries that the next fetch must process: those listed in the request, changed since their last read, in error,
    * or kept by `staysDirty`.
@@ -97,7 +98,7 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
     this.#timers = timers;
   }
 
-  protected abstract keyOf(partition: K): string;
+  protected abstract topicOf(partition: K): string;
   protected abstract newEntry(requested: E["requested"]): E;
   protected abstract onForgotten(entry: E): void;
   /** How many bytes of the entry may be read, after `limitedBytes` of other entries with a finite allowance. */
@@ -152,20 +153,20 @@ export abstract class FetchSession<K, E extends SessionEntry<K & PartitionFetch>
   update(listed: readonly E["requested"][], forgotten: readonly K[]): void {
     for (const requested of listed) this.list(requested);
     for (const partition of forgotten) {
-      const key = this.keyOf(partition);
-      const entry = this.entries.get(key);
+      const topic = this.topicOf(partition);
+      const entry = this.entries.get(topic, partition.partition);
       if (entry === undefined) continue;
       this.onForgotten(entry);
       entry.unwatch?.();
-      this.entries.delete(key);
+      this.entries.delete(topic, partition.partition);
       this.dirty.delete(entry);
     }
   }
 
   protected list(requested: E["requested"]): E {
-    const key = this.keyOf(requested);
-    let entry = this.entries.get(key);
-    if (entry === undefined) this.entries.set(key, (entry = this.newEntry(requested)));
+    const topic = this.topicOf(requested);
+    let entry = this.entries.get(topic, requested.partition);
+    if (entry === undefined) this.entries.set(topic, requested.partition, (entry = this.newEntry(requested)));
     entry.requested = requested;
     this.dirty.add(entry);
     return entry;

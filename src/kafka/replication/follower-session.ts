@@ -1,6 +1,5 @@
 import type { Clock, Timers } from "../../host/clock.ts";
 import { SLICE_ITEMS, type Pace } from "../../host/scheduler/pace.ts";
-import { partitionName } from "../log/files/names.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { TopicPartition } from "../protocol/topic-partition.ts";
 import { FetchSession, SessionEntry, type EntryResult } from "./fetch-session.ts";
@@ -195,14 +194,14 @@ export class FollowerSession extends FetchSession<TopicPartition, Entry> {
   }
 
   /** A throttled follower is meant to be slow. */
-  #catchesUpIn(partition: TopicPartition): boolean {
-    const entry = this.entries.get(this.keyOf(partition));
+  #catchesUpIn({ topic, partition }: TopicPartition): boolean {
+    const entry = this.entries.get(topic, partition);
     if (entry === undefined || !entry.isAcknowledged || entry.isNonReplica) return false;
     return this.#isLagging(entry) && !this.#isThrottled(entry);
   }
 
-  protected keyOf({ topic, partition }: TopicPartition): string {
-    return partitionName(topic, partition);
+  protected topicOf({ topic }: TopicPartition): string {
+    return topic;
   }
 
   protected newEntry(requested: FollowerPartition): Entry {

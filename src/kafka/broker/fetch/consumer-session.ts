@@ -104,8 +104,8 @@ export class ConsumerSession extends FetchSession<PartitionKey, Entry> {
     entry.traffic = traffic;
   }
 
-  protected keyOf({ topic, topicId, partition }: PartitionKey): string {
-    return `${topic}${topicId}-${partition}`;
+  protected topicOf({ topic, topicId }: PartitionKey): string {
+    return this.byTopicId ? topicId : topic;
   }
 
   protected newEntry(requested: FetchPartition): Entry {
