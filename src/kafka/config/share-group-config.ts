@@ -69,3 +69,15 @@ export function shareGroupSettings(broker: GroupDefaults, overrides: GroupOverri
     copiesDeadRecords: textOf(DeadLetterConfig.copyRecord).toLowerCase() === "true",
   };
 }
+
+/** Each request needs the settings several times. A change to a group's config replaces its overrides. */
+export function cachedShareGroupSettings(broker: GroupDefaults): (overrides: GroupOverrides | undefined) => ShareGroupSettings {
+  const defaults = shareGroupSettings(broker, undefined);
+  const parsed = new WeakMap<GroupOverrides, ShareGroupSettings>();
+  return (overrides) => {
+    if (overrides === undefined) return defaults;
+    let settings = parsed.get(overrides);
+    if (settings === undefined) parsed.set(overrides, (settings = shareGroupSettings(broker, overrides)));
+    return settings;
+  };
+}

@@ -1,5 +1,5 @@
 import type { StateLimit } from "../../../host/state-limits.ts";
-import { shareGroupSettings, type ShareGroupSettings } from "../../config/share-group-config.ts";
+import { cachedShareGroupSettings, type ShareGroupSettings } from "../../config/share-group-config.ts";
 import { SharePartitions } from "../../share/share-partitions.ts";
 import type { Faults } from "../../znodes/demotion-policy.ts";
 import { sanitizeName } from "../../znodes/names.ts";
@@ -20,8 +20,8 @@ export function createShareServices(
 ): ShareServices & { close(): void } {
   const { host, brokerId, config, metadata, topicIds, groupConfigs } = context;
   const log = host.log.child("share");
-  const settingsOf = (groupId: string): ShareGroupSettings =>
-    shareGroupSettings(config, groupConfigs.get(sanitizeName(groupId)));
+  const parse = cachedShareGroupSettings(config);
+  const settingsOf = (groupId: string): ShareGroupSettings => parse(groupConfigs.get(sanitizeName(groupId)));
   const peers = peersOf(context);
   const faults = (): Faults => context.membership.faults;
   const letters = new DeadLetterWriter({ ...context, peers, faults, log, settingsOf });
