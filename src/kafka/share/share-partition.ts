@@ -20,6 +20,7 @@ import { ReadBatches } from "./read-batches.ts";
 import { SavedWindow, type Sequence } from "./saved-window.ts";
 import type { Demand } from "./selection.ts";
 import type { AcquiredRecords, RecordEvent } from "./share-window.ts";
+import { SharedRead } from "./shared-read.ts";
 import type { OffsetRange } from "./spans.ts";
 import { readBoundOf, WindowReader, type ReadDemand } from "./window-reader.ts";
 
@@ -68,6 +69,7 @@ export class SharePartition {
   readonly partition: Partition;
   readonly saved: SavedWindow;
   readonly #environment: ShareEnvironment;
+  readonly #sharedRead: SharedRead;
   readonly #reader: WindowReader;
   /** Fetches at the same time would all read the same records. */
   readonly #readSlot = new Slots(1);
@@ -87,7 +89,8 @@ export class SharePartition {
     this.key = key;
     this.partition = partition;
     this.#environment = environment;
-    this.#reader = new WindowReader(partition);
+    this.#sharedRead = new SharedRead(partition, host.buffers);
+    this.#reader = new WindowReader(partition, this.#sharedRead);
     this.#writer = writerOf(partition);
     this.#unwatch = partition.watch((change) => this.#onPartitionChange(change));
     this.saved = new SavedWindow({
@@ -140,12 +143,16 @@ export class SharePartition {
 
   /** Resolves with NONE if there was nothing to read. A delivery is empty if all that was read had to be skipped. */
   deliver(request: DeliveryRequest): Promise<Delivery | ErrorCode> {
+    this.#sharedRead.addDelivery();
     return this.#readSlot.run(async () => {
+      // Lets the other fetches that waited for the same write arrive, so that they share the read.
+      await Promise.resolve();
       const batches = new ReadBatches(this.#environment.host.buffers);
       try {
         return await this.#readAndAcquire(request, batches);
       } finally {
         batches.release();
+        this.#sharedRead.removeDelivery();
       }
     });
   }

@@ -1,9 +1,9 @@
 import type { ShareGroupSettings } from "../config/share-group-config.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import { readPartition } from "../replication/fetch.ts";
 import type { Partition, ReadBound } from "../replication/partition.ts";
 import type { ReadBatches } from "./read-batches.ts";
 import type { ShareWindow } from "./share-window.ts";
+import type { SharedRead } from "./shared-read.ts";
 
 /** The first read knows nothing about the records' size. */
 const FIRST_READ_BYTES = 64 * 1024;
@@ -24,10 +24,12 @@ export function readBoundOf({ readsCommitted }: ShareGroupSettings): ReadBound {
 /** Reads the batches of a window's available offsets. A fetch allows 50 MB but wants few records, so their size is estimated. */
 export class WindowReader {
   readonly #partition: Partition;
+  readonly #log: SharedRead;
   #bytesPerOffset = 0;
   #batchBytes = FIRST_READ_BYTES;
 
-  constructor(partition: Partition) {
+  constructor(partition: Partition, log: SharedRead) {
+    this.#log = log;
     this.#partition = partition;
   }
 
@@ -48,11 +50,8 @@ export class WindowReader {
       const roomBytes = demand.bytesMax - batches.bytes;
       const maxBytes = Math.min(roomBytes, Math.ceil((wanted - 1) * this.#bytesPerOffset) + this.#batchBytes);
       const mayExceedRoom = demand.minOneMessage && batches.bytes === 0;
-      const fetched = await readPartition(
-        partition,
-        { fetchOffset, currentLeaderEpoch: -1, lastFetchedEpoch: -1, maxBytes },
-        { bound, leaderOnly: true, maxBytes, minOneMessage: mayExceedRoom || maxBytes < roomBytes },
-      );
+      const minOneMessage = mayExceedRoom || maxBytes < roomBytes;
+      const fetched = await this.#log.read({ offset: fetchOffset, bound, maxBytes, minOneMessage });
       // Retention has overtaken the read, and the window follows it.
       if (fetched.error === ErrorCode.OFFSET_OUT_OF_RANGE) break;
       if (fetched.error !== ErrorCode.NONE) return fetched.error;

@@ -1,4 +1,4 @@
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, expect, test, vi } from "vitest";
 import { transactionalProducer } from "../../../../sim/kafka/transaction-clients.ts";
 import { aclOf } from "../../../../test/support/requests/authorization-table.ts";
 import { Queue, summaryOf } from "../../../../test/support/simulated/share-queue.ts";
@@ -8,7 +8,7 @@ import { renderMetrics } from "../../../lib/metrics.ts";
 import { TransactionalProducer } from "../../client/producer/transactional-producer.ts";
 import { apis } from "../../protocol/apis.ts";
 import { AcknowledgeType, AcquireMode } from "../../protocol/messages/share-fetch.ts";
-import { Codec } from "../../records/batch.ts";
+import { batchBaseOffset, Codec } from "../../records/batch.ts";
 
 const { accept, release } = AcknowledgeType;
 
@@ -38,6 +38,24 @@ test("a session has an epoch, and closing it releases what the member has not ac
   expect(await a.fetch({ shareSessionEpoch: -1, topics })).toBe("");
   expect(await b.fetch()).toBe("0:1-2#2");
   expect(await a.fetch()).toBe("SHARE_SESSION_NOT_FOUND");
+});
+
+test("workers that fetch a backlog together share reads, and each gets its own batch", async () => {
+  const own = await SimulatedBrokers.start(1);
+  const queue = await new Queue(own, "backlog").create();
+  for (let count = 0; count < 9; count++) await queue.produce(1, { bytes: 1000 });
+  own.kill(1);
+  await own.start(1);
+  await queue.pass(2000);
+  expect(await (await queue.worker("first")).fetch({ maxRecords: 1, maxWaitMs: 5000 })).toBe("0:0-0#1");
+  const workers = [];
+  for (let id = 0; id < 8; id++) workers.push(await queue.worker(`w${id}`));
+  const reads = vi.spyOn(own.broker(1).partitions.find(({ topic }) => topic === "backlog")!.log, "read");
+  const fetched = await own.world.settle(Promise.all(workers.map((one) => one.beginFetch({ maxRecords: 1 }))));
+  const offsets = fetched.map(({ responses }) => batchBaseOffset(responses[0]!.partitions[0]!.records[0]!, 0));
+  expect(fetched.map(summaryOf)).toEqual(offsets.map((offset) => `0:${offset}-${offset}#1`));
+  expect(new Set(offsets).size).toBe(workers.length);
+  expect(reads.mock.calls.length).toBeLessThan(workers.length);
 });
 
 test("a disconnect releases the records, unless the member has a newer session", async () => {
