@@ -18,5 +18,6 @@ export function decodeUuid(bytes: Buffer, start: number): string {
 
 export function encodeUuid(text: string, into: Buffer, start: number): void {
   if (text === last.text) for (let at = 0; at < UUID_BYTES; at++) into[start + at] = last.bytes[at] as number;
-  else if (into.write(text, start, UUID_BYTES, "base64url") !== UUID_BYTES) assert(false, `"${text}" is not a 16-byte id`);
+  else if (into.write(text, start, UUID_BYTES, "base64url") !== UUID_BYTES)
+    assert(false, `"${text}" is not a 16-byte id`);
 }

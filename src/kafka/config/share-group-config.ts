@@ -71,7 +71,9 @@ export function shareGroupSettings(broker: GroupDefaults, overrides: GroupOverri
 }
 
 /** Each request needs the settings several times. A change to a group's config replaces its overrides. */
-export function cachedShareGroupSettings(broker: GroupDefaults): (overrides: GroupOverrides | undefined) => ShareGroupSettings {
+export function cachedShareGroupSettings(
+  broker: GroupDefaults,
+): (overrides: GroupOverrides | undefined) => ShareGroupSettings {
   const defaults = shareGroupSettings(broker, undefined);
   const parsed = new WeakMap<GroupOverrides, ShareGroupSettings>();
   return (overrides) => {

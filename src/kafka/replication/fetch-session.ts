@@ -77,7 +77,10 @@ type Results<E> = EntryResult<E>[] | undefined;
  * changed. Subclasses hold what differs between followers and consumers. `K` identifies a partition.
  * Source: kafka/server/FetchSession.scala, ReplicaManager.fetchMessages.
  */
-export abstract class FetchSession<K extends { readonly partition: number }, E extends SessionEntry<K & PartitionFetch>> {
+export abstract class FetchSession<
+  K extends { readonly partition: number },
+  E extends SessionEntry<K & PartitionFetch>,
+> {
   /** NO_SESSION if the session lasts for one request. */
   readonly id: number;
   protected readonly entries = new PartitionMap<E>();
