@@ -87,9 +87,10 @@ test("writes the figures into the manual and both READMEs", () => {
   writeGenerated(pages, root);
   const page = (path: string): string => readFileSync(join(root, path), "utf8");
   expect(page("docs/reference/benchmarks.md")).toContain("| New cluster: idle memory | MB | 4 | 2.7.1: 8 | 0.5× |");
+  expect(page("docs/operate/sizing.md")).toContain("4 MB, and Apache Kafka's took 8 MB");
   for (const path of ["README.md", "README.zh.md"]) {
     expect(page(path)).toContain("| Odradek 1.2.3 |");
-    expect(page(path).match(/\| 4 (\S+) \| 8 \1 \| 2\.7\.1 \|/g)).toHaveLength(6);
+    expect(page(path).match(/\| 4 (\S+) \| 8 \1 \| 2\.7\.1 \|/g)).toHaveLength(9);
   }
 });
 

@@ -1,4 +1,5 @@
 import type { Case } from "../case.ts";
+import { STEADY_RATES } from "../cases/steady.ts";
 import { SUSTAINED_MINUTES } from "../cases/sustained.ts";
 import { invalid } from "../options.ts";
 import { digits, markdownTable, peerName, table } from "../report.ts";
@@ -11,27 +12,35 @@ import { METHOD } from "./method.ts";
 
 export const CHART = "images/benchmarks.svg";
 
+const STEADY = [
+  `Four groups at ${digits(STEADY_RATES.low)} records/s, Java`,
+  `四个消费组，每秒 ${digits(STEADY_RATES.low)} 条消息（Java 客户端）`,
+] as const;
+
 /** The rows of the READMEs: a case, a figure, and the title in each language. */
 const HEADLINES = [
   ["start", "seconds", "Cluster start to first acknowledged record", "从启动集群到第一条消息得到确认"],
   ["start", "idle", "Cluster memory, idle", "集群内存占用（空闲）"],
+  ["sustained", "memory", "Cluster memory, at full load", "集群内存占用（满负载）"],
+  ["steady-low", "cpu", `${STEADY[0]}: CPU time`, `${STEADY[1]}：CPU 时间`],
+  ["steady-low", "p99Ms", `${STEADY[0]}: end-to-end p99`, `${STEADY[1]}：端到端延迟 p99`],
   [
-    "produce-replay-1024-none",
+    "produce-rdkafka-1024-none",
     "megabytesPerSecond",
-    "Produce, `acks=all`, 1 KB records, replayed requests",
-    "生产吞吐量（`acks=all`，每条消息 1 KB，重放请求）",
-  ],
-  [
-    "sustained",
-    "megabytesPerSecond",
-    `Produce and consume for ${SUSTAINED_MINUTES} minutes, Apache's perf tools`,
-    `持续生产并消费 ${SUSTAINED_MINUTES} 分钟（Apache 的性能测试工具）`,
+    "Produce, `acks=all`, 1 KB records, librdkafka",
+    "生产吞吐量（`acks=all`，每条消息 1 KB，librdkafka）",
   ],
   [
     "consume-rdkafka",
     "megabytesPerSecond",
     "Consume from the page cache, librdkafka",
     "消费吞吐量（从页缓存读取，librdkafka）",
+  ],
+  [
+    "sustained",
+    "megabytesPerSecond",
+    `Produce and consume for ${SUSTAINED_MINUTES} minutes, Apache's perf tools`,
+    `持续生产并消费 ${SUSTAINED_MINUTES} 分钟（Apache 的性能测试工具）`,
   ],
   ["latency-100", "p50Ms", "End-to-end latency at 100 records/s, p50", "端到端延迟 p50（每秒 100 条消息）"],
 ] as const;
@@ -64,8 +73,12 @@ export function pagesOf(run: Run): Generated {
     );
   if (compared("start", "seconds") === undefined || compared("start", "idle") === undefined)
     throw invalid("the run does not compare start and memory");
+  const memory = compared("sustained", "memory");
+  if (memory === undefined)
+    throw invalid("the run does not compare memory under load; run npm run bench -- --continue");
   const { apache, kraft } = versions;
   return {
+    "docs/operate/sizing.md": { memory: `${memory.ours}, and Apache Kafka's took ${memory.theirs}` },
     "docs/reference/benchmarks.md": {
       method: METHOD,
       results: `${table(run, { goals: false })}\n![Odradek against the best peer in each case](../${CHART})\n`,
