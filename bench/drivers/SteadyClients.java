@@ -101,9 +101,8 @@ public class SteadyClients {
       long due = rate == 0 ? System.nanoTime() : began + (long) (1e9 * count / rate);
       if (due >= end) return count;
       for (long early; (early = due - System.nanoTime()) > 0; ) LockSupport.parkNanos(early);
-      byte[] key = given.containsKey("keyed") ? ByteBuffer.allocate(8).putLong(count).array() : null;
       byte[] value = ByteBuffer.allocate(size).putLong(due).array();
-      producer.send(new ProducerRecord<>(topic, key, value), (metadata, error) -> failOn(error));
+      producer.send(new ProducerRecord<>(topic, value), (metadata, error) -> failOn(error));
     }
   }
 
