@@ -68,7 +68,7 @@ function atRate(name: string, rate: number): Case {
   };
 }
 
-/** As most clusters run: far below saturation, with several groups at the end of a topic, and clients with their defaults. */
+/** As most clusters run: far below their maximum rate, with several groups at the end of a topic, and clients with their defaults. */
 export const steadyCases: readonly Case[] = [
   ...Object.entries(STEADY_RATES).map(([name, rate]) => atRate(name, rate)),
   {

@@ -24,15 +24,17 @@ new processes on every side,
   and memory is read 10 s after the first record.
 - **The ratio** is Odradek ÷ the peer that did better in that row, Kafka ${versions.apache} or ${versions.kraft}: higher is better for MB/s
   and /s, lower for everything else. A row has no ratio if, in half of the rounds, that peer was compiling, or if it or
-  Odradek was overloaded: ${100 * BACKLOG_SHARE_MAX} % of the records had not reached the consumer when the last one was sent, or the latency
-  of single records was measured with the machine ${100 * PACED_SHARE_MAX} % busy or more. The ZooKeeper rows have three members and no brokers,
-  and their peer is ZooKeeper ${versions.zookeeper}.
+  Odradek was overloaded: ${100 * BACKLOG_SHARE_MAX} % of the records had not reached the consumer when the last one was sent, or
+  the latency of single records was measured with the machine ${100 * PACED_SHARE_MAX} % busy or more.
+  The ZooKeeper rows have three members and no brokers, and their peer is ZooKeeper ${versions.zookeeper}.
 - **The sustained run** is one round of ${SUSTAINED_MINUTES} minutes. \`kafka-producer-perf-test\` of \
 ${versions.apache} sends 1 KB records at full speed
   (\`${PRODUCER_PROPS}\`), \`kafka-consumer-perf-test\` reads them, and retention keeps 200 MB
   of each partition. Every segment is written to the disk, which all three replicas share. Memory is read at its end.
-- **Four groups** of one consumer each follow a producer of 1 KB records without keys, in 100 partitions. The clients are Java's, with their
-  defaults. The rates are about 10 and 50 % of Apache's maximum. Latency counts from when a record was due.
+- **Four groups** of one consumer each follow a producer of 1 KB records without keys, in 100 partitions. The clients
+  are Java's, with their defaults. The rates are about 10 and 50 % of Apache's maximum.
+  Even so, Apache and the clients nearly fill two cores. Latency counts from when a record was due, and includes
+  the wait for a core.
 - **Queues.** One JVM runs 16 share consumers of Java's client ${versions.kraft}, which accept a backlog of 100 B records from
   the page cache. Only acknowledgements that a broker has confirmed count. By default, a poll takes about 500
   records. In the other rows, it takes 10 and is followed by \`commitSync\`. Kafka ${versions.apache} has no share groups.

@@ -12,18 +12,17 @@ import { METHOD } from "./method.ts";
 
 export const CHART = "images/benchmarks.svg";
 
-const STEADY = [
-  `Four groups at ${digits(STEADY_RATES.low)} records/s, Java`,
-  `四个消费组，每秒 ${digits(STEADY_RATES.low)} 条消息（Java 客户端）`,
-] as const;
-
 /** The rows of the READMEs: a case, a figure, and the title in each language. */
 const HEADLINES = [
   ["start", "seconds", "Cluster start to first acknowledged record", "从启动集群到第一条消息得到确认"],
   ["start", "idle", "Cluster memory, idle", "集群内存占用（空闲）"],
   ["sustained", "memory", "Cluster memory, at full load", "集群内存占用（满负载）"],
-  ["steady-low", "cpu", `${STEADY[0]}: CPU time`, `${STEADY[1]}：CPU 时间`],
-  ["steady-low", "p99Ms", `${STEADY[0]}: end-to-end p99`, `${STEADY[1]}：端到端延迟 p99`],
+  [
+    "steady-low",
+    "cpu",
+    `CPU time at ${digits(STEADY_RATES.low)} records/s, four groups, Java's clients`,
+    `CPU 时间（每秒 ${digits(STEADY_RATES.low)} 条消息，四个消费组，Java 客户端）`,
+  ],
   [
     "produce-rdkafka-1024-none",
     "megabytesPerSecond",
@@ -74,11 +73,10 @@ export function pagesOf(run: Run): Generated {
   if (compared("start", "seconds") === undefined || compared("start", "idle") === undefined)
     throw invalid("the run does not compare start and memory");
   const memory = compared("sustained", "memory");
-  if (memory === undefined)
-    throw invalid("the run does not compare memory under load; run npm run bench -- --continue");
   const { apache, kraft } = versions;
   return {
-    "docs/operate/sizing.md": { memory: `${memory.ours}, and Apache Kafka's took ${memory.theirs}` },
+    "docs/operate/sizing.md":
+      memory === undefined ? {} : { memory: `${memory.ours}, and Apache Kafka's took ${memory.theirs}` },
     "docs/reference/benchmarks.md": {
       method: METHOD,
       results: `${table(run, { goals: false })}\n![Odradek against the best peer in each case](../${CHART})\n`,
