@@ -1,4 +1,4 @@
-import { z } from "zod";
+import * as z from "zod/mini";
 import { COMPATIBILITY_LEVELS, COMPATIBILITY_POLICIES, SCHEMA_TYPES } from "../../schemas/types.ts";
 import { plainSubject } from "./contexts.ts";
 import { md5Of } from "./guid.ts";
@@ -67,36 +67,36 @@ function versionJson({ subject, version, id, content, deleted }: Version): objec
   return { subject, version, id, md5: content.md5, ...contentJson(content), deleted };
 }
 
-const subjectSchema = z.string().transform(plainSubject);
-const keySchema = z.object({ keytype: z.string(), subject: subjectSchema.nullish(), version: z.int().nullish() });
-const opaque = z.record(z.string(), z.unknown()).nullish();
+const subjectSchema = z.pipe(z.string(), z.transform(plainSubject));
+const keySchema = z.object({ keytype: z.string(), subject: z.nullish(subjectSchema), version: z.nullish(z.int()) });
+const opaque = z.nullish(z.record(z.string(), z.unknown()));
 const versionSchema = z.object({
-  id: z.int().min(0),
-  schemaType: z.enum(SCHEMA_TYPES).nullish(),
-  references: z.array(z.object({ name: z.string(), subject: z.string(), version: z.int() })).nullish(),
-  md5: z.string().nullish(),
+  id: z.int().check(z.gte(0)),
+  schemaType: z.nullish(z.enum(SCHEMA_TYPES)),
+  references: z.nullish(z.array(z.object({ name: z.string(), subject: z.string(), version: z.int() }))),
+  md5: z.nullish(z.string()),
   metadata: opaque,
   ruleSet: opaque,
   schema: z.string(),
-  deleted: z.boolean().nullish(),
+  deleted: z.nullish(z.boolean()),
 });
 const configSchema = z.looseObject({
-  compatibilityLevel: z.enum(COMPATIBILITY_LEVELS).nullish(),
-  compatibilityPolicy: z.enum(COMPATIBILITY_POLICIES).nullish().catch(null),
-  compatibilityGroup: z.string().nullish(),
-  normalize: z.boolean().nullish(),
-  alias: z.string().nullish(),
+  compatibilityLevel: z.nullish(z.enum(COMPATIBILITY_LEVELS)),
+  compatibilityPolicy: z.catch(z.nullish(z.enum(COMPATIBILITY_POLICIES)), null),
+  compatibilityGroup: z.nullish(z.string()),
+  normalize: z.nullish(z.boolean()),
+  alias: z.nullish(z.string()),
   defaultMetadata: opaque,
   overrideMetadata: opaque,
   defaultRuleSet: opaque,
   overrideRuleSet: opaque,
 });
-const contextKeySchema = z.object({ context: z.string().regex(/^\.[^:]+$/) });
-const contextSchema = z.object({ maxId: z.int().default(0) });
+const contextKeySchema = z.object({ context: z.string().check(z.regex(/^\.[^:]+$/)) });
+const contextSchema = z.object({ maxId: z.prefault(z.int(), 0) });
 const modeSchema = z.object({ mode: z.enum(MODES) });
 const deletionSchema = z.object({ version: z.int() });
 const reservedKeySchema = z.object({ keytype: z.literal("SCHEMA"), subject: subjectSchema, version: z.int() });
-const reservedSchema = z.object({ id: z.int().max(NUMBER_MAX) });
+const reservedSchema = z.object({ id: z.int().check(z.lte(NUMBER_MAX)) });
 const sealSchema = z.object({ maxId: z.int(), write: z.string() });
 
 /** Undefined for a record without an effect, and a string that says why if it can't be used. */
@@ -105,7 +105,7 @@ export function decodeRecord(record: TextRecord): Change | string | undefined {
     return decode(record);
   } catch (error) {
     if (error instanceof SyntaxError) return "it is not JSON";
-    if (!(error instanceof z.ZodError)) throw error;
+    if (!(error instanceof z.core.$ZodError)) throw error;
     return error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`).join("; ");
   }
 }
@@ -116,7 +116,7 @@ export function reservationOf({ key, value }: TextRecord): Reservation | undefin
     const { subject, version } = reservedKeySchema.parse(JSON.parse(key));
     return { subject, version, ...reservedSchema.parse(JSON.parse(value ?? "")) };
   } catch (error) {
-    if (error instanceof SyntaxError || error instanceof z.ZodError) return undefined;
+    if (error instanceof SyntaxError || error instanceof z.core.$ZodError) return undefined;
     throw error;
   }
 }
