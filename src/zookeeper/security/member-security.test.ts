@@ -313,10 +313,7 @@ describe("brokers", () => {
 
   test.each([
     [undefined, "this broker does not authenticate to ZooKeeper"],
-    [
-      "/wrong.jaas",
-      "This broker cannot log in at ZooKeeper: m1:2181: SASL authentication failed: wrong user name or password",
-    ],
+    ["/wrong.jaas", "ZooKeeper refused this broker: m1:2181: SASL authentication failed: wrong user name or password"],
   ])("the JAAS file %s stops the start", async (file, message) => {
     const site = new Site();
     await site.start(1, JAAS);

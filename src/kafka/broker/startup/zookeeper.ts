@@ -72,7 +72,7 @@ export async function openSession(config: BrokerConfig, client: ZooKeeperClient)
     return await prepareSession(config, client);
   } catch (cause) {
     if (client.state !== "authFailed") throw cause;
-    throw new OperationalError("ERR_AUTHENTICATION", `This broker cannot log in at ZooKeeper: ${client.failures}`, {
+    throw new OperationalError("ERR_AUTHENTICATION", `ZooKeeper refused this broker: ${client.failures}`, {
       cause,
     });
   }
