@@ -34,7 +34,7 @@ export interface TransferOptions {
   readonly passwordAdvice?: string;
   /** The numbers of the copies that a backup retires, to copy their topics from the start. */
   readonly abandonedCopies?: ReadonlySet<number>;
-  /** Shared by the runs of a loop, so that only one waits for an open transaction: its offset, by the partition's name. */
+  /** By partition name, the offset of an open transaction that outlasted a run's wait. Later runs do not wait for it. */
   readonly blockedAt?: Map<string, number>;
   readonly onProgress?: (progress: Progress) => void;
   /** A restore has dealt with `done` of its groups. */

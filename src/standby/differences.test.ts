@@ -38,6 +38,8 @@ test("the standby keeps the first records that a topic without retention loses",
   await caughtUp();
   expect(await caughtUp()).toMatchObject({ ok: true, notices: naming("keeps the first records of t-0") });
   expect(await target.values("t")).toBe("a b");
+  await target.succeed("topics trim t --before-offset 1");
+  expect(await caughtUp()).toMatchObject({ ok: true, notices: [] });
   await copyAgain();
 });
 

@@ -16,7 +16,7 @@ import {
 import { newestVersion, versionTimes } from "../format/metadata.ts";
 import type { Store } from "./store.ts";
 
-/** Only a standby drops versions, because any of them may be the last from before a disaster. */
+/** An ordinary backup drops no version, because any of them may be the last from before a disaster. */
 const VERSIONS_MAX = 100_000;
 
 /** The metadata that the last run left. Also gives the manifest of an earlier release the fields that it lacks. */

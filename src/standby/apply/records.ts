@@ -70,7 +70,7 @@ export async function fillTopics(applying: Applying, copies: readonly TopicCopy[
   return diverged;
 }
 
-/** No further attempt mends a damaged file, so it must not hold up the other topics. */
+/** No retry repairs a damaged file, so it must not hold up the other topics. */
 function reportFailures(outcome: Outcome, copies: readonly TopicCopy[], fills: readonly Fill[]): void {
   const damage = new Map(fills.filter(({ isDamaged }) => isDamaged).map(({ topic, failure }) => [topic, failure]));
   for (const copy of copies.filter(({ name }) => damage.has(name))) {

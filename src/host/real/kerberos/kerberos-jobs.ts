@@ -49,7 +49,8 @@ const jobs = {
         return acceptTicket(calls, credentials, input.token).context;
       } catch (error) {
         if (!lacksKey(error)) throw error;
-        // Java uses a key whose version number is wrong, as ktutil often writes it. The library does only without a name.
+        // Keytabs from ktutil often have a wrong key version, which Java ignores. The library ignores it only if the
+        // acceptor has no name, so the principal is checked here.
         const { context, server } = acceptTicket(
           calls,
           acquire(calls, undefined, Usage.accept, storeOf(input)),

@@ -105,9 +105,9 @@ export class Tickets {
 
   /** Another program may keep a ticket cache fresh. Logins do not wait for its renewal, which may be impossible. */
   async #extend(): Promise<void> {
-    const expiredWallMs = this.#expiresWallMs;
+    const previousExpiryMs = this.#expiresWallMs;
     await this.#logIn();
-    const isRefreshed = this.#expiresWallMs > expiredWallMs + LIFETIME_PRECISION_MS;
+    const isRefreshed = this.#expiresWallMs > previousExpiryMs + LIFETIME_PRECISION_MS;
     if (this.#cache.cache === this.#memoryCache || isRefreshed) return;
     this.#use(this.#cache, await this.#queues.kdc.run("renewCache", this.#cache));
   }
