@@ -47,3 +47,13 @@ test("a regular expression keeps its characters outside ASCII", () => {
   const args = [join(dist, "bundle/odradek.js"), "topics", "list", "--bootstrap-server", "127.0.0.1:1，127.0.0.1:x"];
   expect(spawnSync(process.execPath, args, { encoding: "utf8" }).stderr).toContain('got "127.0.0.1:x"');
 });
+
+test.each(["odradek", "library", "node-process"])(
+  "%s lacks the whole of zod, which would slow its start",
+  (program) => {
+    const name = readdirSync(join(dist, "bundle")).find((each) =>
+      new RegExp(`^${program}-[A-Z0-9]{8}\\.js$`).test(each),
+    );
+    expect(readFileSync(join(dist, "bundle", name!), "latin1").includes("zod/v4/classic")).toBe(false);
+  },
+);

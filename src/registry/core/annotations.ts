@@ -1,5 +1,6 @@
+// oxlint-disable promise/valid-params -- zod's catch, not that of a promise
 import { isDeepStrictEqual } from "node:util";
-import { z } from "zod";
+import * as z from "zod/mini";
 import type { Annotations, Config, Content, Opaque, Version } from "./model.ts";
 
 /** A schema's metadata and rules. They are stored and returned as they were given, and clients act on them. */
@@ -8,38 +9,35 @@ const VERSION_PROPERTY = "confluent:version";
 export const RULE_LISTS = ["migrationRules", "domainRules", "encodingRules"] as const;
 
 /** These read what any registry has stored, and give each value one form: sorted, and with its defaults. */
-const text = z.string().optional().catch(undefined);
-const sortedSet = z
-  .array(z.string())
-  .catch([])
-  .transform((all) => [...new Set(all)].toSorted());
-const sortedEntries = <T>(value: z.ZodType<T>) =>
-  z
-    .record(z.string(), value)
-    .catch({})
-    .transform((all) => Object.entries(all).toSorted(([a], [b]) => (a < b ? -1 : 1)));
+const text = z.catch(z.optional(z.string()), undefined);
+const sortedSet = z.pipe(
+  z.catch(z.array(z.string()), []),
+  z.transform((all) => [...new Set(all)].toSorted()),
+);
+const sortedEntries = <T>(value: z.ZodMiniType<T>) =>
+  z.pipe(
+    z.catch(z.record(z.string(), value), {}),
+    z.transform((all) => Object.entries(all).toSorted(([a], [b]) => (a < b ? -1 : 1))),
+  );
 const metadataSchema = z.object({
   tags: sortedEntries(sortedSet),
   properties: sortedEntries(z.coerce.string()),
   sensitive: sortedSet,
 });
-const rules = z
-  .array(
-    z.object({
-      name: text,
-      doc: text,
-      kind: z.string().catch("TRANSFORM"),
-      mode: z.string().catch("WRITEREAD"),
-      type: text,
-      tags: sortedSet,
-      params: sortedEntries(z.coerce.string()),
-      expr: text,
-      onSuccess: text,
-      onFailure: text,
-      disabled: z.boolean().catch(false),
-    }),
-  )
-  .catch([]);
+const rule = z.object({
+  name: text,
+  doc: text,
+  kind: z.catch(z.string(), "TRANSFORM"),
+  mode: z.catch(z.string(), "WRITEREAD"),
+  type: text,
+  tags: sortedSet,
+  params: sortedEntries(z.coerce.string()),
+  expr: text,
+  onSuccess: text,
+  onFailure: text,
+  disabled: z.catch(z.boolean(), false),
+});
+const rules = z.catch(z.array(rule), []);
 const ruleSetSchema = z.object({ migrationRules: rules, domainRules: rules, encodingRules: rules, enableAt: text });
 
 export function metadataValue(metadata: Opaque = {}): z.infer<typeof metadataSchema> {

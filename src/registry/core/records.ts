@@ -82,6 +82,7 @@ const versionSchema = z.object({
 });
 const configSchema = z.looseObject({
   compatibilityLevel: z.nullish(z.enum(COMPATIBILITY_LEVELS)),
+  // oxlint-disable-next-line promise/valid-params -- zod's catch, not that of a promise
   compatibilityPolicy: z.catch(z.nullish(z.enum(COMPATIBILITY_POLICIES)), null),
   compatibilityGroup: z.nullish(z.string()),
   normalize: z.nullish(z.boolean()),
