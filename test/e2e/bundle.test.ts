@@ -54,6 +54,6 @@ test.each(["odradek", "library", "node-process"])(
     const name = readdirSync(join(dist, "bundle")).find((each) =>
       new RegExp(`^${program}-[A-Z0-9]{8}\\.js$`).test(each),
     );
-    expect(readFileSync(join(dist, "bundle", name!), "latin1").includes("zod/v4/classic")).toBe(false);
+    expect(readFileSync(join(dist, "bundle", name!), "latin1").match(/zod\/v4\/(classic|locales\/fr)/g)).toBeNull();
   },
 );

@@ -24,7 +24,7 @@ const metadataSchema = z.object({
   properties: sortedEntries(z.coerce.string()),
   sensitive: sortedSet,
 });
-const rule = z.object({
+const ruleSchema = z.object({
   name: text,
   doc: text,
   kind: z.catch(z.string(), "TRANSFORM"),
@@ -37,7 +37,7 @@ const rule = z.object({
   onFailure: text,
   disabled: z.catch(z.boolean(), false),
 });
-const rules = z.catch(z.array(rule), []);
+const rules = z.catch(z.array(ruleSchema), []);
 const ruleSetSchema = z.object({ migrationRules: rules, domainRules: rules, encodingRules: rules, enableAt: text });
 
 export function metadataValue(metadata: Opaque = {}): z.infer<typeof metadataSchema> {

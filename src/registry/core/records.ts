@@ -1,4 +1,5 @@
 import * as z from "zod/mini";
+import { $ZodError } from "zod/v4/core";
 import { COMPATIBILITY_LEVELS, COMPATIBILITY_POLICIES, SCHEMA_TYPES } from "../../schemas/types.ts";
 import { plainSubject } from "./contexts.ts";
 import { md5Of } from "./guid.ts";
@@ -106,7 +107,7 @@ export function decodeRecord(record: TextRecord): Change | string | undefined {
     return decode(record);
   } catch (error) {
     if (error instanceof SyntaxError) return "it is not JSON";
-    if (!(error instanceof z.core.$ZodError)) throw error;
+    if (!(error instanceof $ZodError)) throw error;
     return error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`).join("; ");
   }
 }
@@ -117,7 +118,7 @@ export function reservationOf({ key, value }: TextRecord): Reservation | undefin
     const { subject, version } = reservedKeySchema.parse(JSON.parse(key));
     return { subject, version, ...reservedSchema.parse(JSON.parse(value ?? "")) };
   } catch (error) {
-    if (error instanceof SyntaxError || error instanceof z.core.$ZodError) return undefined;
+    if (error instanceof SyntaxError || error instanceof $ZodError) return undefined;
     throw error;
   }
 }
