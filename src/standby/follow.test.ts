@@ -140,6 +140,16 @@ test("passwords, ACLs and quotas follow, and the standby keeps its own", async (
   expect(await world.settle(listQuotas(target.admin.client))).toEqual([]);
 });
 
+test("the source's default quota for producers does not throttle the copy", async () => {
+  const { source, target, world, brokers, follow } = await withTopic();
+  await source.write("t", "x".repeat(500_000));
+  await source.succeed("quotas set --default-client-id producer_byte_rate=1000");
+  await follow();
+  expect(await world.settle(listQuotas(target.admin.client))).toHaveLength(1);
+  const metrics = [...renderMetrics(brokers.broker(2).families)].join("");
+  expect(metrics).toMatch(/^odradek_quota_throttled_requests_total\{quota="producer_byte_rate".* 0$/m);
+});
+
 test("a topic that has lost records at the source stops alone, until it is deleted on the standby", async () => {
   const sizes = { source: 2, settings: ["unclean.leader.election.enable=true"] };
   const { source, target, world, brokers, follow, caughtUp } = await withTopic(sizes, "--replica-assignment 2");

@@ -7,6 +7,7 @@ import type { RequestMeter } from "../../network/request-meter.ts";
 import type { RequestMeters, RequestContext } from "../../network/request.ts";
 import type { Api } from "../../protocol/api.ts";
 import { apis } from "../../protocol/apis.ts";
+import { COPY_ACKS } from "../../protocol/extensions.ts";
 import { isControlClientId, isPeerClientId } from "../../protocol/peer-client-ids.ts";
 import { CLIENT_QUOTA_KEYS, type ClientQuotaKey, type QuotaEntity, type QuotaValues } from "../../protocol/quotas.ts";
 import { QuotaTable, type Account } from "./quota-table.ts";
@@ -106,6 +107,9 @@ function isInterBroker(api: Api, request: unknown, { apiVersion, clientId }: Req
     case apis.readShareGroupState.key:
     case apis.writeShareGroupState.key:
       return true;
+    // A standby has the source's quotas, and its follower writes for all of the source's producers.
+    case apis.produce.key:
+      return (request as Decoded<typeof apis.produce.request>).acks === COPY_ACKS;
     case apis.addPartitionsToTxn.key:
       return apiVersion >= VERIFICATION_FROM;
     // Followers send their id and repairs a negative one; consumers send -1.
