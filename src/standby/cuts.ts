@@ -5,15 +5,17 @@ import { configsText } from "../backup/rules/defaults.ts";
 import type { BackupResult } from "../backup/save/backup.ts";
 import { STANDBY_CONFIG } from "../kafka/protocol/extensions.ts";
 import type { Cut } from "./journal.ts";
+import type { SourceRun } from "./source-run.ts";
 
 /** Judges the cut that a backup run has reached, without I/O. */
 
-export function cutOf(manifest: Manifest, run: BackupResult, previous: Cut | undefined): Cut {
+export function cutOf(manifest: Manifest, run: SourceRun, previous: Cut | undefined): Cut {
   const reason = doubtAbout(manifest, run);
   return {
     ...manifest,
     wholeCut: undefined,
     topics: manifest.topics.map((copy) => withStartsAfter(previous?.topics[copy.number - 1], copy)),
+    offsetsTopicEnds: run.offsetsTopicEnds.map((end, index) => end ?? previous?.offsetsTopicEnds?.[index] ?? 0),
     completeMs: run.reachedCut ? manifest.startedMs : previous?.completeMs,
     transactions: { whole: reason === undefined, reason },
     problems: [...run.problems],

@@ -1,7 +1,6 @@
 import { partitionName } from "../admin/partitions.ts";
 import { locate } from "../backup/cluster-reads.ts";
 import { requireManifest } from "../backup/format/manifest.ts";
-import type { BackupResult } from "../backup/save/backup.ts";
 import { LOCK } from "../backup/save/store.ts";
 import type { Host } from "../host/host.ts";
 import { sleep } from "../host/wait.ts";
@@ -10,7 +9,7 @@ import { someOf } from "../lib/text/wording.ts";
 import { changedTopics, currentCopies, cutOf } from "./cuts.ts";
 import { awaitLock, readCuts, type Cut } from "./journal.ts";
 import { standbyError, type Source } from "./site.ts";
-import { backUpSource, type RunOptions } from "./source-run.ts";
+import { backUpSource, type RunOptions, type SourceRun } from "./source-run.ts";
 
 /** The last cut of a planned move, which has everything that the source has. */
 
@@ -23,7 +22,7 @@ const RUN_TIMEOUTS = 3;
 export async function takeFinalCut(host: Host, source: Source, clusterId: string, options: RunOptions): Promise<Cut> {
   const { directory, timeoutMs } = options;
   const { newest: previous } = await readCuts(host.disk, directory);
-  const run = async (): Promise<BackupResult> => {
+  const run = async (): Promise<SourceRun> => {
     const lock = await awaitLock(host, `${directory}/${LOCK}`, RUN_TIMEOUTS * timeoutMs);
     if (lock === undefined)
       throw refusal("the follower is still reading it. Wait until odradek standby status shows little lag");

@@ -1,5 +1,4 @@
 import { readManifest, requireManifest, type TopicCopy } from "../backup/format/manifest.ts";
-import type { BackupResult } from "../backup/save/backup.ts";
 import { Store } from "../backup/save/store.ts";
 import { CANNOT_PAUSE } from "../backup/save/whole-cut.ts";
 import type { Progress } from "../backup/transfer.ts";
@@ -24,7 +23,7 @@ import {
   type Source,
   type Standby,
 } from "./site.ts";
-import { backUpSource } from "./source-run.ts";
+import { backUpSource, type SourceRun } from "./source-run.ts";
 
 export interface FollowOptions {
   readonly host: Host;
@@ -185,7 +184,7 @@ class Follower {
     }
   }
 
-  async #backUp(startMs: number): Promise<BackupResult> {
+  async #backUp(startMs: number): Promise<SourceRun> {
     const { directory, timeoutMs, bytesPerSecond } = this.#options;
     const run = await backUpSource(await this.#source.get(), this.#sourceId, {
       directory,
@@ -204,7 +203,7 @@ class Follower {
   }
 
   /** Makes the run's cut the newest, unless that would give up a whole cut too early. */
-  async #journal(run: BackupResult | undefined, startMs: number, problems: string[]): Promise<Cuts> {
+  async #journal(run: SourceRun | undefined, startMs: number, problems: string[]): Promise<Cuts> {
     const { host, directory, wholeTimeoutMs } = this.#options;
     const cuts = await readCuts(host.disk, directory);
     if (run === undefined) return cuts;
@@ -233,7 +232,7 @@ class Follower {
   }
 
   async #apply(
-    run: BackupResult | undefined,
+    run: SourceRun | undefined,
     startMs: number,
     problems: string[],
   ): Promise<Partial<StandbyRecord> | "taken-over"> {

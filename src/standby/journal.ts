@@ -3,6 +3,7 @@ import type { Disk, FileLock } from "../host/disk.ts";
 import { replaceTextFile } from "../host/durable-file.ts";
 import type { Host } from "../host/host.ts";
 import { sleep } from "../host/wait.ts";
+import { desanitizeName, sanitizeName } from "../kafka/znodes/names.ts";
 import { ignoreCodes } from "../lib/error.ts";
 
 /** The files that make a backup's directory the journal of a standby. */
@@ -25,6 +26,7 @@ export interface Cuts {
 const APPLIED = "standby-applied.json";
 const PENDING = "standby-pending.json";
 const UNFOLLOWED = "standby-unfollowed.txt";
+const KEPT_USERS = "standby-kept-users.txt";
 /** Held while the journal or the standby changes. A follower does not hold it while it waits for the source. */
 export const APPLY_LOCK = "standby-apply.lock";
 export const FOLLOWER_LOCK = "standby-follower.lock";
@@ -53,12 +55,29 @@ export async function finishCut(disk: Disk, root: string, { applied, newest }: C
 
 /** Stores the marks of the copies that a forced take-over goes without, although they are in its cut. */
 export function saveUnfollowed(disk: Disk, root: string, marks: readonly string[]): Promise<void> {
-  if (marks.length === 0) return disk.remove(`${root}/${UNFOLLOWED}`);
-  return replaceTextFile(disk, root, UNFOLLOWED, marks.join("\n"));
+  return saveLines(disk, root, UNFOLLOWED, marks);
 }
 
-export async function readUnfollowed(disk: Disk, root: string): Promise<string[]> {
-  const bytes = await disk.readFile(`${root}/${UNFOLLOWED}`).catch(ignoreCodes("ENOENT"));
+export function readUnfollowed(disk: Disk, root: string): Promise<string[]> {
+  return readLines(disk, root, UNFOLLOWED);
+}
+
+/** Stores which copied users the source has lost, so that they do not pass for the standby's own. */
+export function saveKeptUsers(disk: Disk, root: string, names: ReadonlySet<string>): Promise<void> {
+  return saveLines(disk, root, KEPT_USERS, [...names].map(sanitizeName));
+}
+
+export async function readKeptUsers(disk: Disk, root: string): Promise<Set<string>> {
+  return new Set((await readLines(disk, root, KEPT_USERS)).map(desanitizeName));
+}
+
+function saveLines(disk: Disk, root: string, name: string, lines: readonly string[]): Promise<void> {
+  if (lines.length === 0) return disk.remove(`${root}/${name}`);
+  return replaceTextFile(disk, root, name, lines.join("\n"));
+}
+
+async function readLines(disk: Disk, root: string, name: string): Promise<string[]> {
+  const bytes = await disk.readFile(`${root}/${name}`).catch(ignoreCodes("ENOENT"));
   return bytes?.toString().split("\n") ?? [];
 }
 

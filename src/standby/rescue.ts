@@ -27,6 +27,16 @@ export async function* recordsBeyond(host: Host, root: string, copy: TopicCopy, 
   }
 }
 
+/** A line for each partition in which the source has deleted offsets beyond the cut before they could be read. */
+export function deletedBeyond(copy: TopicCopy, cut: Cut): string[] {
+  return copy.partitions.flatMap(({ missed }, partition) => {
+    const { next = 0 } = cut.topics[copy.number - 1]?.partitions[partition] ?? {};
+    if (missed === undefined || missed.last < next) return [];
+    const offsets = `${Math.max(missed.first, next)} to ${missed.last}`;
+    return `Offsets ${offsets} of ${copy.name}-${partition} never reached the standby, and the source has deleted them.`;
+  });
+}
+
 async function* recordsFrom(host: Host, root: string, copy: TopicCopy, partition: number, from: Position): Records {
   const { files = [], next = 0 } = copy.partitions[partition] ?? {};
   const log = { directory: partitionDirectory(root, copy, partition), files };

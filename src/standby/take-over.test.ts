@@ -2,7 +2,10 @@ import { expect, test } from "vitest";
 import { shortOrFull } from "../../test/support/harness/iterations.ts";
 import { queueOf } from "../../test/support/simulated/queue-jobs.ts";
 import { FOLLOW, standbySites, STATUS, TAKE_OVER } from "../../test/support/simulated/standby-sites.ts";
+import { alterScramUser } from "../kafka/client/admin/scram-users.ts";
 import { initProducerId } from "../kafka/protocol/messages/init-producer-id.ts";
+import { readConfig } from "../kafka/znodes/operations.ts";
+import { userEntity } from "../kafka/znodes/users.ts";
 
 const refusal = (text: string) => ({ code: "ERR_STANDBY", stderr: expect.stringContaining(text) });
 const LOG = "0..6 0=a 1=b 4=c";
@@ -75,6 +78,30 @@ test("after a disaster, no offset, epoch or producer ID is used again, and the l
   expect((await target.succeed("standby rescue /s")).stdout).toContain("1 record of t");
   const line = await world.settle(operator.host.disk.readFile("/s/rescued/1-t.jsonl", 1000));
   expect(JSON.parse(line.toString())).toMatchObject({ offset: 6, value: "lost" });
+});
+
+test("a rescue names the records that the source has deleted meanwhile", async () => {
+  const { source, target, operator } = await following();
+  operator.kill();
+  await source.write("t", "d e f");
+  await target.succeed(`${TAKE_OVER} --without-source`);
+  await source.succeed("topics trim t --before-offset 8");
+  for (let run = 0; run < 2; run++)
+    expect(await target.odradek("standby rescue /s")).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining("1 record of t"),
+      stderr: expect.stringContaining("Offsets 6 to 7 of t-0 never reached the standby"),
+    });
+});
+
+test("a take-over that names only the source's brokers still copies the last passwords", async () => {
+  const { source, target, world, operator } = await following();
+  operator.kill();
+  const set = [{ mechanism: "SCRAM-SHA-256", password: "new", iterations: 4096 }];
+  await world.settle(alterScramUser(source.admin.client, "shop", { set }));
+  await target.succeed(`${TAKE_OVER} --from-bootstrap kafka1:9092`);
+  const credentialsAt = (site) => site.inZooKeeper(readConfig(userEntity("shop")));
+  expect(await credentialsAt(target)).toEqual(await credentialsAt(source));
 });
 
 test("a take-over that is killed again and again ends in the same state", async () => {

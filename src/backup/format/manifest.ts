@@ -229,6 +229,8 @@ const manifestSchema = z.object({
   misdatedVersions: z.optional(z.array(count)),
   /** Whether the current copies are known to end between transactions, and otherwise why not. A run of 0.7.0 drops it. */
   transactions: z.optional(z.object({ whole: z.boolean(), reason: z.optional(z.string()) })),
+  /** Only in a standby's cut: the end of each partition of the source's `__consumer_offsets`. */
+  offsetsTopicEnds: z.optional(z.array(count)),
   /** Where the last run with whole transactions ended. A run of 0.9.0 or earlier, which might prune its files, drops it. */
   wholeCut: z.optional(storedCut),
   topics: z.array(topicCopy),

@@ -6,7 +6,7 @@ import { must } from "../../lib/assert.ts";
 import { counted, lineIf } from "../../lib/text/wording.ts";
 import { SCHEMAS_TOPIC } from "../../schemas/topic.ts";
 import { FOLLOWER_LOCK, readCuts, type Cut } from "../../standby/journal.ts";
-import { recordsBeyond } from "../../standby/rescue.ts";
+import { deletedBeyond, recordsBeyond } from "../../standby/rescue.ts";
 import { Link, standbyError } from "../../standby/site.ts";
 import { backUpSource } from "../../standby/source-run.ts";
 import { conclude, withProgress, type TransferArguments } from "../backup/transfer.ts";
@@ -37,7 +37,8 @@ export async function rescue(directory: string, options: Options, io: StandbyIo)
   try {
     const problems = options.withoutSource === true ? [] : [...(await copyRest(directory, cut, options, io))];
     const rescued: Rescued[] = [];
-    for (const copy of (await requireManifest(host.disk, directory)).topics) {
+    const { topics } = await requireManifest(host.disk, directory);
+    for (const copy of topics) {
       try {
         const exported = await exportRecords(host, directory, copy, cut);
         if (exported.records > 0) rescued.push(exported);
@@ -48,11 +49,11 @@ export async function rescue(directory: string, options: Options, io: StandbyIo)
         );
       }
     }
-    const result = { rescued, problems };
+    const result = { rescued, problems: [...problems, ...topics.flatMap((copy) => deletedBeyond(copy, cut))] };
     return conclude(result, options, io, [
       ...rescued.map(({ topic, records, file }) => `${counted(records, "record")} of ${topic}: ${file}`),
       rescued.length === 0
-        ? "Found no record that the standby had not got."
+        ? "Found no record to rescue."
         : "The standby never got these records. To send a file's, run odradek produce TOPIC --json < FILE",
       ...lineIf(
         rescued.some(({ topic }) => topic === SCHEMAS_TOPIC),

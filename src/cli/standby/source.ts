@@ -72,6 +72,18 @@ export async function savedSourceName(disk: Disk, directory: string): Promise<So
   }
 }
 
+/** Brokers that are named anew keep the follower's ZooKeeper, without which the last changes of passwords would be missed. */
+export async function takeOverSourceName(
+  disk: Disk,
+  directory: string,
+  named: SourceName | undefined,
+): Promise<SourceName> {
+  if (named === undefined) return savedSourceName(disk, directory);
+  if (named.file !== undefined || named.zookeeper !== undefined) return named;
+  const saved = await savedSourceName(disk, directory).catch(ignoreCodes("ERR_STANDBY"));
+  return { ...named, zookeeper: saved?.zookeeper };
+}
+
 /** For a source without a cluster file. */
 export async function sourceTarget(
   { bootstrap, zookeeper, commandConfig }: SourceName,

@@ -11,7 +11,7 @@ import { ExitCode } from "../io/command-io.ts";
 import { rescue } from "./rescue.ts";
 import { hasTakenOver } from "./service.ts";
 import { connectSource, connectStandby, SilentSource, type StandbyIo } from "./sites.ts";
-import { missingSource, savedSourceName, saveSourceName, sourceNameOf, type SourceArguments } from "./source.ts";
+import { missingSource, saveSourceName, sourceNameOf, takeOverSourceName, type SourceArguments } from "./source.ts";
 
 /** The subcommands of `odradek standby`. Each has only its own of these options. */
 
@@ -88,7 +88,7 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
   const named = sourceNameOf(options);
   const standby = new Link(connectStandby(options, io));
   const source = new Link<Source>(async (work) => {
-    const name = named ?? (await savedSourceName(host.disk, directory));
+    const name = await takeOverSourceName(host.disk, directory, named);
     await connectSource(name, options.timeout, io, named === undefined ? PROBE_MS : undefined)(work);
   });
   const reachSource = (): Promise<Source | undefined> =>

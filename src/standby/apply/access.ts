@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { aclsThroughBrokers, listAcls } from "../../admin/acls.ts";
 import { throwIfFailed } from "../../admin/admin.ts";
 import { alterQuotas, listQuotas } from "../../admin/quotas.ts";
@@ -14,6 +15,7 @@ import { userEntity } from "../../kafka/znodes/users.ts";
 import { batchesOf, grouped, pushAll } from "../../lib/collections/lists.ts";
 import { errorCode, ignoreCodes, toError } from "../../lib/error.ts";
 import { changesBetween } from "../../restore/plan/configs.ts";
+import { readKeptUsers, saveKeptUsers } from "../journal.ts";
 import { followValues, planAcls, planQuotas, planUsers, type SourceAccess } from "../plan/access.ts";
 import type { Standby } from "../site.ts";
 import { replaceConfigKeys } from "./config-znodes.ts";
@@ -57,17 +59,22 @@ async function applyAcls(
   for (const some of batchesOf(removals, ACLS_PER_REQUEST)) await acls.remove(some);
 }
 
-async function applyUsers({ standby: { zookeeper }, outcome }: Applying, source: SourceAccess): Promise<void> {
-  if (source.history.every(({ users }) => users.length === 0)) return;
+async function applyUsers(
+  { host, directory, standby: { zookeeper }, outcome }: Applying,
+  source: SourceAccess,
+): Promise<void> {
+  const keptBefore = await readKeptUsers(host.disk, directory);
+  if (keptBefore.size === 0 && source.history.every(({ users }) => users.length === 0)) return;
   const present = new Map<string, Values>();
   for (const [name, config] of (await zookeeper.run(readAllConfigs("users"))).configs) {
     const credentials = [...config].filter(([key]) => isScram(key));
     if (credentials.length > 0) present.set(desanitizeName(name), Object.fromEntries(credentials));
   }
-  const { changes, notices } = planUsers(source, present);
+  const { changes, kept, notices } = planUsers(source, present, keptBefore);
   pushAll(outcome.notices, notices);
   for (const [name, credentials] of changes)
     await zookeeper.run(replaceConfigKeys(userEntity(name), isScram, credentials));
+  if (!isDeepStrictEqual(kept, keptBefore)) await saveKeptUsers(host.disk, directory, kept);
 }
 
 async function applyQuotas({ standby, outcome }: Applying, source: SourceAccess): Promise<void> {
@@ -82,7 +89,7 @@ async function applyQuotas({ standby, outcome }: Applying, source: SourceAccess)
 
 async function applyGroupConfigs({ standby: { admin }, outcome }: Applying, source: SourceAccess): Promise<void> {
   const versions = grouped(
-    source.history.flatMap(({ groupConfigs = [] }) => groupConfigs),
+    source.removable.flatMap(({ groupConfigs = [] }) => groupConfigs),
     ({ group }) => group,
   );
   const wanted = new Map(source.wanted.groupConfigs?.map(({ group, configs }) => [group, configs]));

@@ -3,17 +3,19 @@ import { newestVersion, readVersion } from "../../backup/format/metadata.ts";
 import type { StandbyRecord } from "../../kafka/znodes/standby.ts";
 import { must } from "../../lib/assert.ts";
 import { pushAll } from "../../lib/collections/lists.ts";
+import { lineIf } from "../../lib/text/wording.ts";
 import { mayLackTombstones, omissionsOf } from "../cuts.ts";
 import { missingRecordsProblem } from "../directory.ts";
 import { finishCut, type Cut, type Cuts } from "../journal.ts";
 import type { SourceAccess } from "../plan/access.ts";
+import { LOSS_NOTICE, showsLoss } from "../plan/loss.ts";
 import { deletedKeysLine } from "../plan/topics.ts";
 import { standbyError } from "../site.ts";
 import { applyAccess } from "./access.ts";
 import { attempt, emptyOutcome, type Applying, type ApplyOptions, type Outcome } from "./context.ts";
 import { applyGroups } from "./groups.ts";
 import { fillTopics } from "./records.ts";
-import { applyTopics, stopDiverged } from "./topics.ts";
+import { applyTopics, stopTopic } from "./topics.ts";
 import { trimTopics } from "./trim.ts";
 
 /** Makes the standby what the source was at the newest cut. It is safe to interrupt and to repeat. Needs APPLY_LOCK. */
@@ -24,9 +26,9 @@ export async function applyCut(options: ApplyOptions, cuts: Cuts, record: Standb
   // First, so that no record is ever open to more users than at the source.
   await applyAccess(applying, access, record.operators);
   await attempt(outcome, "apply the cut", async () => {
-    const ready = await applyTopics(applying, access.history);
+    const ready = await applyTopics(applying, access.removable);
     const diverged = await fillTopics(applying, ready);
-    for (const name of diverged) await stopDiverged(applying, name);
+    for (const name of diverged) await stopTopic(applying, name, "diverged");
     const copies = ready.filter((copy) => !diverged.has(copy.name) && !outcome.damaged.includes(copy));
     pushAll(outcome.problems, copies.filter(mayLackTombstones).map(deletedKeysLine));
     // A group must not get ahead of what it has written, in case the directory is lost too.
@@ -45,11 +47,14 @@ export async function prepareApplying(
   const manifest = known ?? (await requireManifest(options.host.disk, options.directory));
   const problem = missingRecordsProblem(options.directory, manifest, cut);
   if (problem !== undefined) throw standbyError(problem);
-  return { ...options, cut, applied, manifest, outcome: { ...emptyOutcome(), notices: omissionsOf(cut) } };
+  const hasLoss = showsLoss(applied, cut);
+  const notices = [...lineIf(hasLoss, LOSS_NOTICE), ...omissionsOf(cut)];
+  return { ...options, cut, applied, hasLoss, manifest, outcome: { ...emptyOutcome(), notices } };
 }
 
 /** What only the versions before the applied cut had is already gone from the standby. */
-async function readSourceAccess({ host, directory, manifest, cut, applied, outcome }: Applying): Promise<SourceAccess> {
+async function readSourceAccess(applying: Applying): Promise<SourceAccess> {
+  const { host, directory, manifest, cut, applied, hasLoss, outcome } = applying;
   const { versions = [] } = manifest;
   // A run may correct the time of the newest version, so a cut's version is found by the one before it.
   const indexOf = (one: Cut | undefined): number => versions.indexOf(one?.versions?.at(-2) ?? -1) + 1;
@@ -62,7 +67,8 @@ async function readSourceAccess({ host, directory, manifest, cut, applied, outco
       outcome.problems.push(`The standby may keep outdated passwords, ACLs or quotas: ${error.message}.`);
     }
   const wanted = newestVersion(cut, history.at(-1)?.credentials ?? []);
-  return { wanted, history: [...history, wanted] };
+  history.push(wanted);
+  return { wanted, history, removable: hasLoss ? [wanted] : history };
 }
 
 /** What the znode says once `applyCut` has ended. */

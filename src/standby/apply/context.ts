@@ -33,6 +33,8 @@ export function emptyOutcome(): Outcome {
 export interface Applying extends ApplyOptions {
   readonly cut: Cut;
   readonly applied: Cut | undefined;
+  /** Whether the source has lost data since the applied cut. Nothing is removed from the standby then. */
+  readonly hasLoss: boolean;
   /** The newest one, which lists the record files. */
   readonly manifest: Manifest;
   readonly outcome: Outcome;

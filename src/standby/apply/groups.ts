@@ -15,10 +15,11 @@ import { attempt, attemptEach, type Applying } from "./context.ts";
 
 /** Compares with the standby's own offsets each time, because they can expire, and a drill can move them. */
 export async function applyGroups(applying: Applying, copies: readonly TopicCopy[], offsetGap = 0): Promise<void> {
-  const { host, applied, outcome } = applying;
+  const { host, applied, hasLoss, outcome } = applying;
   const reader = { host, notice: (line: string): void => void outcome.notices.push(line) };
   const wanted = wantedGroups(withRestorableGroups(reader, copies), offsetGap);
-  const followed = new Set(copies.map(({ name }) => name));
+  // Offsets are removed only in these topics.
+  const followed = new Set(hasLoss ? [] : copies.map(({ name }) => name));
   const earlier = applied === undefined ? [] : currentCopies(applied).filter(({ name }) => followed.has(name));
   for (const groups of [formerGroups(earlier, wanted), [...wanted.values()]])
     await attemptEach(

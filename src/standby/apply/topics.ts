@@ -10,15 +10,16 @@ import { someOf } from "../../lib/text/wording.ts";
 import { CLUSTER_DEFAULTS, surveyDefaults } from "../../restore/client/survey-defaults.ts";
 import { changesBetween } from "../../restore/plan/configs.ts";
 import { currentCopies } from "../cuts.ts";
-import { planDefaults, topicConfigsOf, unsupportedConfigs } from "../plan/configs.ts";
+import { keepsConfigs, planDefaults, topicConfigsOf, unsupportedConfigs } from "../plan/configs.ts";
 import {
   borrowedAssignment,
   markIn,
-  OTHER_RECORDS,
   planTopics,
+  reasonForMark,
   stoppedLine,
   type FollowedTopic,
   type FoundTopic,
+  type StopMark,
 } from "../plan/topics.ts";
 import { replaceConfigKeys } from "./config-znodes.ts";
 import { attempt, attemptEach, type Applying } from "./context.ts";
@@ -26,7 +27,7 @@ import { surveyTopics } from "./survey.ts";
 
 /** Gives the standby the cut's topics and their configs. Returns the copies whose topics are ready for records. */
 export async function applyTopics(applying: Applying, history: readonly MetadataVersion[]): Promise<TopicCopy[]> {
-  const { standby, cut, outcome } = applying;
+  const { standby, cut, hasLoss, outcome } = applying;
   const { cluster } = standby.admin;
   const found = await surveyTopics(
     standby,
@@ -34,8 +35,9 @@ export async function applyTopics(applying: Applying, history: readonly Metadata
   );
   const brokers = (await cluster.cluster()).brokers.map(({ id }) => id);
   const defaults = await applyDefaults(applying, history, brokers, found);
-  const { deletions, followed, stopped } = planTopics(cut, found);
+  const { deletions, vanished, followed, stopped } = planTopics(cut, found, hasLoss);
   pushAll(outcome.problems, stopped);
+  for (const name of vanished) await stopTopic(applying, name, "vanished");
 
   await attemptEach(
     outcome,
@@ -61,6 +63,9 @@ export async function applyTopics(applying: Applying, history: readonly Metadata
     },
   );
   pushAll(outcome.notices, differences(ready));
+  const unchanged = followed.filter((topic) => keepsConfigs(cut, topic)).map(({ copy }) => copy.name);
+  if (unchanged.length > 0)
+    outcome.notices.push(`The standby keeps the configs of ${someOf(unchanged)}, which the source has lost.`);
   return followed.map(({ copy }) => copy).filter((copy) => ready.has(copy));
 }
 
@@ -69,12 +74,10 @@ function awaitsNewCopy({ applied, copiesAgain }: Applying, copy: TopicCopy): boo
   return !isNew && copiesAgain?.(copy) === true;
 }
 
-/** The mark keeps this finding, because a later cut may reach the same end. The topic stays read-only. */
-export async function stopDiverged({ standby, outcome }: Applying, name: string): Promise<void> {
-  await standby.zookeeper.run(
-    replaceConfigKeys({ type: "topics", name }, () => false, { [STANDBY_CONFIG]: "diverged" }),
-  );
-  outcome.problems.push(stoppedLine(name, OTHER_RECORDS));
+/** The mark keeps the finding, which a later cut may no longer show. */
+export async function stopTopic({ standby, outcome }: Applying, name: string, mark: StopMark): Promise<void> {
+  await standby.zookeeper.run(replaceConfigKeys({ type: "topics", name }, () => false, { [STANDBY_CONFIG]: mark }));
+  outcome.problems.push(stoppedLine(name, reasonForMark(mark)));
 }
 
 /** Returns the defaults on which topics can rely. */
@@ -132,7 +135,8 @@ async function alterTopic(
   const { cluster } = standby.admin;
   const { name, partitions } = copy;
   const changes = changesBetween(found.configs, topicConfigsOf(cut, { copy, found }, found.replicas.length, defaults));
-  if (changes.length > 0) throwIfFailed(await cluster.alterConfigs({ type: "topic", name }, changes));
+  if (changes.length > 0 && !keepsConfigs(cut, { copy, found }))
+    throwIfFailed(await cluster.alterConfigs({ type: "topic", name }, changes));
   if (found.partitions < partitions.length)
     throwIfFailed(await cluster.createPartitions({ topic: name, count: partitions.length }));
 }

@@ -6,6 +6,7 @@ import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
 import { must } from "../../lib/assert.ts";
 import { grouped } from "../../lib/collections/lists.ts";
 import { someOf } from "../../lib/text/wording.ts";
+import { hasLostConfigs } from "../../marks/suspended-retention.ts";
 import { REMEDY } from "../plan/topics.ts";
 import type { Applying } from "./context.ts";
 import { START } from "./stored-log.ts";
@@ -16,7 +17,9 @@ export async function trimTopics(
   copies: readonly TopicCopy[],
 ): Promise<void> {
   const { client, cluster } = standby.admin;
-  const deleting = copies.filter((copy) => effectiveConfigs(copy)["cleanup.policy"]?.includes("delete"));
+  const deleting = copies.filter(
+    (copy) => !hasLostConfigs(copy.configs) && effectiveConfigs(copy)["cleanup.policy"]?.includes("delete"),
+  );
   const wanted = deleting.flatMap((copy) =>
     copy.partitions.map((one, partition) => {
       const filled = positions.get(partitionDirectory(directory, copy, partition)) ?? START;

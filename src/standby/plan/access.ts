@@ -16,6 +16,8 @@ export interface SourceAccess {
   readonly wanted: MetadataVersion;
   /** The versions of which the standby may have got something, including the wanted one. */
   readonly history: readonly MetadataVersion[];
+  /** Those whose contents may be removed from the standby. After a loss at the source, that is only the wanted one. */
+  readonly removable: readonly MetadataVersion[];
 }
 
 export function followValues<T>(present: Values<T>, wanted: Values<T>, earlier: readonly Values<T>[]): Values<T> {
@@ -26,23 +28,32 @@ export function followValues<T>(present: Values<T>, wanted: Values<T>, earlier: 
 /**
  * Returns the new credentials by user, which are empty for a removal. Credentials are salted, so only copied ones equal
  * the source's. The standby's administrator and brokers thus keep their passwords, although the source has their names.
+ * `kept` are the users that vanished in a loss at the source. They follow again once the source has them.
  */
 export function planUsers(
-  { wanted, history }: SourceAccess,
+  { wanted, history, removable }: SourceAccess,
   present: ReadonlyMap<string, Values>,
-): { changes: Map<string, Values>; notices: string[] } {
+  keptBefore: ReadonlySet<string>,
+): { changes: Map<string, Values>; kept: Set<string>; notices: string[] } {
   const copied = new Set(history.flatMap((one) => one.credentials.flatMap((user) => Object.values(user.credentials))));
-  const isOwn = (name: string): boolean => Object.values(present.get(name) ?? {}).some((one) => !copied.has(one));
+  const isOwn = (name: string): boolean =>
+    !keptBefore.has(name) && Object.values(present.get(name) ?? {}).some((one) => !copied.has(one));
   const names = new Set(wanted.users.map(({ name }) => name));
   const changes = new Map<string, Values>();
-  for (const name of present.keys()) if (!names.has(name) && !isOwn(name)) changes.set(name, {});
+  const kept = new Set<string>();
+  const removableNames = new Set(removable.flatMap(({ users }) => users.map(({ name }) => name)));
+  const absent = [...present.keys()].filter((name) => !names.has(name));
+  for (const name of absent.filter((one) => !isOwn(one)))
+    if (removableNames.has(name)) changes.set(name, {});
+    else kept.add(name);
   for (const { name, credentials } of wanted.credentials)
     if (!isOwn(name) && !isDeepStrictEqual(present.get(name), credentials)) changes.set(name, credentials);
   const own = [...names].filter(isOwn);
-  const surplus = [...present.keys()].filter((name) => !names.has(name) && isOwn(name));
+  const surplus = absent.filter((name) => !changes.has(name));
   const missing = [...names].filter((name) => !present.has(name) && !changes.has(name));
   return {
     changes,
+    kept,
     notices: [
       ...lineIf(own.length > 0, `These users keep the passwords that they already had on the standby: ${someOf(own)}.`),
       ...lineIf(surplus.length > 0, `Only the standby has these users: ${someOf(surplus)}.`),
@@ -63,11 +74,11 @@ export function operatorsIn(acls: readonly Acl[]): string[] {
 
 /** The `operators` lose no right. */
 export function planAcls(
-  { wanted, history }: SourceAccess,
+  { wanted, removable }: SourceAccess,
   present: readonly Acl[],
   operators: readonly string[],
 ): { additions: Acl[]; removals: Acl[]; notices: string[] } {
-  const copied = new Set(history.flatMap(({ acls }) => acls.map(aclKey)));
+  const copied = new Set(removable.flatMap(({ acls }) => acls.map(aclKey)));
   const isOfOperator = (acl: Acl, permission: Acl["permission"]): boolean =>
     acl.permission === permission && operators.includes(acl.principal);
   const surplus = without(present, wanted.acls).filter((acl) => !isOfOperator(acl, "Allow"));
@@ -81,12 +92,12 @@ export function planAcls(
 
 /** A value of null removes that quota. */
 export function planQuotas(
-  { wanted, history }: SourceAccess,
+  { wanted, removable }: SourceAccess,
   present: Manifest["quotas"],
 ): { entity: QuotaEntity; changes: Map<string, number | null> }[] {
   const byEntity = (quotas: Manifest["quotas"]) => grouped(quotas, ({ entity }) => quotaEntityText(entity));
   const [ofStandby, ofSource] = [byEntity(present), byEntity(wanted.quotas)];
-  return [...byEntity(history.flatMap(({ quotas }) => quotas))].flatMap(([name, versions]) => {
+  return [...byEntity(removable.flatMap(({ quotas }) => quotas))].flatMap(([name, versions]) => {
     const before: Values<number> = ofStandby.get(name)?.[0]?.values ?? {};
     const earlier = versions.map(({ values }) => values);
     const after = followValues<number>(before, ofSource.get(name)?.[0]?.values ?? {}, earlier);

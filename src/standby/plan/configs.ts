@@ -6,12 +6,13 @@ import { isTopicKey, topicKeys } from "../../kafka/config/topic-config.ts";
 import { STANDBY_CONFIG } from "../../kafka/protocol/extensions.ts";
 import { refusalOf } from "../../lib/config/key.ts";
 import { lineIf } from "../../lib/text/wording.ts";
+import { hasLostConfigs } from "../../marks/suspended-retention.ts";
 import { NO_LIMITS } from "../../restore/plan/configs.ts";
 import { fitsCluster } from "../../restore/plan/defaults.ts";
 import type { Survey } from "../../restore/plan/survey.ts";
 import type { Cut } from "../journal.ts";
 import { followValues } from "./access.ts";
-import { markOf, type FollowedTopic } from "./topics.ts";
+import { markIn, markOf, type FollowedTopic } from "./topics.ts";
 
 /** Decides which defaults the standby has, and which configs its followed topics. */
 
@@ -49,6 +50,12 @@ export function planDefaults(cut: Cut, history: readonly MetadataVersion[], foun
     lasting: withKeys(defaults, (key) => !(key in changing)),
     notices: lineIf(leftOut !== "", `These defaults of the source are not set for the whole standby: ${leftOut}.`),
   };
+}
+
+/** Whether the standby still has the topic's configs, which the source lost in a recovery. */
+export function keepsConfigs(cut: Cut, { copy, found }: FollowedTopic): boolean {
+  if (found === undefined || markIn(found) !== markOf(cut, copy)) return false;
+  return hasLostConfigs(copy.configs) && !hasLostConfigs(found.configs);
 }
 
 /** A default of the source becomes the topic's own config where the standby has another one. */

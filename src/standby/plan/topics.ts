@@ -25,12 +25,15 @@ export interface FollowedTopic {
 interface TopicsPlan {
   /** These come first, because a followed topic may take the name. */
   readonly deletions: string[];
+  /** What would have been deleted, had the source not lost data. */
+  readonly vanished: string[];
   readonly followed: FollowedTopic[];
   /** A line for each topic that is not the source's, and waits for the operator. */
   readonly stopped: string[];
 }
 
-export const OTHER_RECORDS = "it has records on the standby that the follower cannot account for";
+/** The marks with which the follower stops a topic. They name no copy, and the topic stays read-only. */
+export type StopMark = "diverged" | "vanished";
 
 export const REMEDY = "To get what the source has now, delete the topic on the standby.";
 
@@ -42,8 +45,8 @@ export function markIn({ configs }: FoundTopic): string | undefined {
   return configs[STANDBY_CONFIG] || undefined;
 }
 
-export function planTopics(cut: Cut, standby: ReadonlyMap<string, FoundTopic>): TopicsPlan {
-  const plan: TopicsPlan = { deletions: [], followed: [], stopped: [] };
+export function planTopics(cut: Cut, standby: ReadonlyMap<string, FoundTopic>, hasLoss = false): TopicsPlan {
+  const plan: TopicsPlan = { deletions: [], vanished: [], followed: [], stopped: [] };
   for (const [name, copies] of grouped(cut.topics, (copy) => copy.name)) {
     const found = standby.get(name);
     const current = copies.find(({ retiredMs }) => retiredMs === undefined);
@@ -55,7 +58,8 @@ export function planTopics(cut: Cut, standby: ReadonlyMap<string, FoundTopic>): 
       // A topic that was deleted again before a run could read its configs shows nothing about a recovery.
       const successor = later.find((copy) => copy === current || wasDescribed(copy));
       const reason = reasonToKeep(held, successor);
-      if (reason === undefined) {
+      if (reason === undefined && hasLoss) plan.vanished.push(name);
+      else if (reason === undefined) {
         plan.deletions.push(name);
         if (current !== undefined) plan.followed.push({ copy: current, found: undefined });
       } else {
@@ -95,9 +99,11 @@ export function borrowedAssignment(
 }
 
 /** For a topic with records, whose mark names no copy. */
-function reasonForMark(mark: string | undefined): string {
+export function reasonForMark(mark: string | undefined): string {
   if (mark === undefined) return `it has records, but not the config ${STANDBY_CONFIG}`;
-  return mark === LOST_RECORDS_MARK ? "the standby's brokers have lost some of its records" : OTHER_RECORDS;
+  if (mark === LOST_RECORDS_MARK) return "the standby's brokers have lost some of its records";
+  if (mark === "vanished") return "it vanished from the source when the source lost other data";
+  return "it has records on the standby that the follower cannot account for";
 }
 
 export function stoppedLine(topic: string, reason: string): string {
@@ -116,10 +122,16 @@ function reasonToKeep(retired: TopicCopy, successor: TopicCopy | undefined): str
 }
 
 function wasRecreated(retired: TopicCopy, successor: TopicCopy): boolean {
-  const hasIds = retired.topicId !== null && successor.topicId !== null;
-  // A run that finds the topic absent releases its copy.
-  if (!hasIds) return retired.released === true;
   // A recovery also gives a topic a new ID.
-  const wasRecovered = !hasReliableConfigs(successor);
-  return retired.topicId !== successor.topicId && !wasRecovered;
+  const mayBeRecovered = haveIds(retired, successor) && !hasReliableConfigs(successor);
+  return isAnotherTopic(retired, successor) && !mayBeRecovered;
+}
+
+export function isAnotherTopic(retired: TopicCopy, successor: TopicCopy): boolean {
+  // A run that finds the topic absent releases its copy.
+  return haveIds(retired, successor) ? retired.topicId !== successor.topicId : retired.released === true;
+}
+
+function haveIds(retired: TopicCopy, successor: TopicCopy): boolean {
+  return retired.topicId !== null && successor.topicId !== null;
 }
