@@ -61,6 +61,16 @@ test("a damaged file stops only its topic, which can be copied again, and fails 
   expect(await rescueAfterForce()).toMatchObject({ code: 1, stderr: expect.stringContaining("t was not rescued") });
 });
 
+test("a missing file does not stall the runs: its topic stops, and has a new copy", async () => {
+  const { source, target, world, operator, caughtUp, copyAgain } = await following();
+  await source.succeed("topics create u --partitions 1");
+  await world.settle(operator.host.disk.remove(`/s/topics/1-t/0/${"0".repeat(20)}.log`));
+  for (const topic of ["t", "u"]) await source.write(topic, "x");
+  expect(await caughtUp()).toMatchObject({ problems: naming("a file of it in the directory is damaged") });
+  expect([await target.values("t"), await target.values("u")]).toEqual(["a b", "x"]);
+  await copyAgain();
+});
+
 test("a missed tombstone is a problem, until the topic is copied again", async () => {
   const { source, world, operator, follow, status, copyAgain } = await following(
     ["cleanup.policy=compact", "segment.bytes=100", "delete.retention.ms=2000", "min.cleanable.dirty.ratio=0"],

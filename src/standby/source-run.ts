@@ -1,3 +1,4 @@
+import { copyNumberOf, DamagedFile } from "../backup/format/manifest.ts";
 import { backUp, type BackupResult } from "../backup/save/backup.ts";
 import type { Upkeep } from "../backup/save/store.ts";
 import type { TransferOptions } from "../backup/transfer.ts";
@@ -16,15 +17,26 @@ export interface SourceRun extends BackupResult {
 /** Adds what is new at the source to the directory. */
 export async function backUpSource(source: Source, clusterId: string, options: RunOptions): Promise<SourceRun> {
   await requireSource(source, clusterId);
-  const passwordAdvice = "add --from-zookeeper, or set them on the standby.";
-  const run = await backUp(source.admin, {
-    ...options,
-    zookeeper: source.zookeeper,
-    mayLackRights: true,
-    passwordAdvice,
-  });
+  const run = await backUpPastDamage(source, options);
   // After the groups were read, so that a loss shows no later than the absence of its groups.
   return { ...run, offsetsTopicEnds: await readOffsetsTopicEnds(source) };
+}
+
+/** A damaged file fails a backup's whole run. Here its topic gets a new copy instead, so that the others go on. */
+async function backUpPastDamage({ admin, zookeeper }: Source, options: RunOptions): Promise<BackupResult> {
+  const passwordAdvice =
+    zookeeper === undefined
+      ? "add --from-zookeeper, or set them on the standby."
+      : "check that the follower reaches one of its members.";
+  const abandonedCopies = new Set(options.abandonedCopies);
+  for (;;)
+    try {
+      return await backUp(admin, { ...options, zookeeper, abandonedCopies, mayLackRights: true, passwordAdvice });
+    } catch (error) {
+      const number = error instanceof DamagedFile ? copyNumberOf(options.directory, error.file) : undefined;
+      if (number === undefined || abandonedCopies.has(number)) throw error;
+      abandonedCopies.add(number);
+    }
 }
 
 /** Uses the run's metadata, because Apache's brokers create this topic when they are asked for it by name. */

@@ -321,6 +321,12 @@ export function partitionDirectory(root: string, { number, name }: TopicCopy, pa
   return `${root}/topics/${number}-${name.slice(0, NAME_LENGTH_MAX).replace(/\.$/, "_")}/${partition}`;
 }
 
+/** The number of the copy that this file belongs to, if any. */
+export function copyNumberOf(root: string, path: string): number | undefined {
+  const number = /^\/topics\/(\d+)-/.exec(path.slice(root.length))?.[1];
+  return number === undefined ? undefined : Number(number);
+}
+
 export function recordFilePath(
   directory: string,
   { offset, generation }: Pick<RecordFile, "offset" | "generation">,

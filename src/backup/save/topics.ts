@@ -42,7 +42,9 @@ export async function surveyTopics(
   for (const { name } of beingRestored)
     transfer.notice(`Topic ${name} is left out until its restore has finished. The backup already has its records.`);
   const topics = cut.topics.filter((topic) => !beingRestored.has(topic));
-  const allEvidence = await compareCopies(transfer, { ...cut, topics }, latest);
+  const isAbandonedCopy = ({ number }: TopicCopy): boolean => options.abandonedCopies?.has(number) === true;
+  const continued = new Map([...latest].filter(([, copy]) => !isAbandonedCopy(copy)));
+  const allEvidence = await compareCopies(transfer, { ...cut, topics }, continued);
   if (options.topics === undefined) await retireDeleted(transfer, manifest, cut.topology);
   const copies: TopicCopy[] = [];
   const work: Work[] = [];
@@ -50,7 +52,7 @@ export async function surveyTopics(
     const { name, bounds } = topic;
     const earlier = latest.get(name);
     const evidence = must(allEvidence.get(name), "the topic's evidence");
-    const isAbandoned = earlier !== undefined && options.abandonedCopies?.has(earlier.number) === true;
+    const isAbandoned = earlier !== undefined && isAbandonedCopy(earlier);
     const isSame = earlier !== undefined && !isAbandoned && isSameTopic(earlier, topic, evidence);
     if (isSame === undefined || bounds.length === 0) {
       const reason = evidence.find((one) => typeof one === "object")?.message ?? "LEADER_NOT_AVAILABLE";

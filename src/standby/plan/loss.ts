@@ -2,7 +2,7 @@ import type { TopicCopy } from "../../backup/format/manifest.ts";
 import { isRetentionSuspended } from "../../marks/suspended-retention.ts";
 import { currentCopies } from "../cuts.ts";
 import type { Cut } from "../journal.ts";
-import { isAnotherTopic } from "./topics.ts";
+import { isAnotherTopic, wasTruncated } from "./topics.ts";
 
 export const LOSS_NOTICE =
   "The source has lost data, so the standby keeps the topics, groups, users, ACLs and quotas that have vanished with it.";
@@ -18,7 +18,7 @@ export function showsLoss(applied: Cut | undefined, cut: Cut): boolean {
   const present = new Map(currentCopies(cut).map((copy) => [copy.name, copy]));
   return currentCopies(applied).some((before) => {
     const now = present.get(before.name);
-    return now !== undefined && (wasRecovered(before, now) || wasTruncated(cut.topics[before.number - 1], now));
+    return now !== undefined && (wasRecovered(before, now) || lostRecords(cut.topics[before.number - 1], now));
   });
 }
 
@@ -26,7 +26,7 @@ function wasRecovered(before: TopicCopy, now: TopicCopy): boolean {
   return isRetentionSuspended(now.configs) && !isRetentionSuspended(before.configs);
 }
 
-function wasTruncated(earlier: TopicCopy | undefined, now: TopicCopy): boolean {
-  if (earlier === undefined || earlier === now || isAnotherTopic(earlier, now)) return false;
-  return earlier.partitions.some((partition) => partition.wasTruncated);
+function lostRecords(earlier: TopicCopy | undefined, now: TopicCopy): boolean {
+  if (earlier === undefined || earlier === now) return false;
+  return wasTruncated(earlier) && !isAnotherTopic(earlier, now);
 }

@@ -116,8 +116,12 @@ export function deletedKeysLine({ name }: TopicCopy): string {
 
 /** Undefined if the source has provably deleted the retired copy's topic, and the directory still has its records. */
 function reasonToKeep(retired: TopicCopy, successor: TopicCopy | undefined): string | undefined {
-  if (successor !== undefined && !wasRecreated(retired, successor))
-    return "the source has lost records that the standby has, or was not seen to delete them";
+  if (successor !== undefined && !wasRecreated(retired, successor)) {
+    const wasAbandoned = !isAnotherTopic(retired, successor) && !wasTruncated(retired);
+    return wasAbandoned
+      ? "a file of it in the directory is damaged"
+      : "the source has lost records that the standby has, or was not seen to delete them";
+  }
   return retired.prunedMs === undefined ? undefined : "the source has deleted it, and the directory no longer has it";
 }
 
@@ -125,6 +129,10 @@ function wasRecreated(retired: TopicCopy, successor: TopicCopy): boolean {
   // A recovery also gives a topic a new ID.
   const mayBeRecovered = haveIds(retired, successor) && !hasReliableConfigs(successor);
   return isAnotherTopic(retired, successor) && !mayBeRecovered;
+}
+
+export function wasTruncated({ partitions }: TopicCopy): boolean {
+  return partitions.some((partition) => partition.wasTruncated);
 }
 
 export function isAnotherTopic(retired: TopicCopy, successor: TopicCopy): boolean {
