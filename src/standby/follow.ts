@@ -42,8 +42,8 @@ export interface FollowOptions {
   readonly signal?: AbortSignal | undefined;
   /** Gets each change of state, and the progress of a long copy. */
   readonly log: (line: string) => void;
-  /** Called once, when the source has been found to be the right one. */
-  readonly onSource?: (() => Promise<void>) | undefined;
+  /** Called after each run, which has found the source to be the right one. */
+  readonly onSource?: ((source: Source) => Promise<void>) | undefined;
 }
 
 /** A busy source now and then yields a cut that is not whole. */
@@ -115,7 +115,6 @@ class Follower {
   /** By the copies' numbers. */
   readonly #damagedCopies = new Set<number>();
   readonly #abandonedCopies = new Set<number>();
-  #onSource: FollowOptions["onSource"];
   /** When the first of the runs in a row began that have reached the source, and no whole cut. */
   #tornSinceMs: number | undefined;
   /** Pruning waits for this, because it may remove records that the standby has not got. */
@@ -128,7 +127,6 @@ class Follower {
     this.#sourceId = sourceId;
     this.#reporter = new Reporter(options, standby);
     this.#pruning = new PruningSchedule(options.keepMs);
-    this.#onSource = options.onSource;
   }
 
   async run(): Promise<void> {
@@ -186,7 +184,8 @@ class Follower {
 
   async #backUp(startMs: number): Promise<SourceRun> {
     const { directory, timeoutMs, bytesPerSecond } = this.#options;
-    const run = await backUpSource(await this.#source.get(), this.#sourceId, {
+    const source = await this.#source.get();
+    const run = await backUpSource(source, this.#sourceId, {
       directory,
       timeoutMs,
       bytesPerSecond,
@@ -197,8 +196,7 @@ class Follower {
       onProgress: (progress: Progress) => this.#reporter.progress("Reading the source", progress),
     });
     if (run.pruned !== undefined) this.#pruning.pruned(startMs);
-    await this.#onSource?.();
-    this.#onSource = undefined;
+    await this.#options.onSource?.(source);
     return run;
   }
 

@@ -21,6 +21,7 @@ export class LastingZooKeeper implements ZooKeeperAccess {
   readonly #security: ZooKeeperSecurity;
   readonly #timeoutMs: number;
   #session: ZooKeeperSession | undefined;
+  #isUnreachable = false;
   #isClosed = false;
 
   constructor(host: Host, { servers, chroot }: ConnectString, security: ZooKeeperSecurity, timeoutMs: number) {
@@ -34,6 +35,7 @@ export class LastingZooKeeper implements ZooKeeperAccess {
   async run<T>(step: Step<T>): Promise<T> {
     if (this.#isClosed) throw new OperationalError("ECONNABORTED", "the ZooKeeper client was closed locally");
     const session = (this.#session ??= this.#open());
+    await this.#awaitMember(session);
     let next = step.next();
     while (next.done !== true) {
       const requests = next.value;
@@ -42,13 +44,7 @@ export class LastingZooKeeper implements ZooKeeperAccess {
       if (replies === undefined || replies instanceof Error) {
         if (this.#session === session) this.#session = undefined;
         await session.client.abandon();
-        throw (
-          replies ??
-          new OperationalError(
-            "ERR_UNREACHABLE",
-            `no ZooKeeper member at ${this.#connect} responded within ${this.#timeoutMs / 1000} s`,
-          )
-        );
+        throw replies ?? this.#unreachable();
       }
       next = step.next(replies);
     }
@@ -61,6 +57,21 @@ export class LastingZooKeeper implements ZooKeeperAccess {
     if (client === undefined) return;
     await within(this.#host.timers, CLOSE_MS_MAX, client.close());
     await client.abandon();
+  }
+
+  /** Only the first step of an outage waits, so that records go on being copied. The session keeps connecting. */
+  async #awaitMember({ client }: ZooKeeperSession): Promise<void> {
+    if (client.state === "connecting" && !this.#isUnreachable)
+      await within(this.#host.timers, this.#timeoutMs, client.whenConnected());
+    this.#isUnreachable = client.state === "connecting";
+    if (this.#isUnreachable) throw this.#unreachable();
+  }
+
+  #unreachable(): OperationalError {
+    return new OperationalError(
+      "ERR_UNREACHABLE",
+      `no ZooKeeper member at ${this.#connect} responded within ${this.#timeoutMs / 1000} s`,
+    );
   }
 
   #open(): ZooKeeperSession {

@@ -6,13 +6,14 @@ import { KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { apiVersions } from "../../kafka/protocol/messages/api-versions.ts";
 import { must } from "../../lib/assert.ts";
 import { OperationalError, UsageError } from "../../lib/error.ts";
+import type { Address } from "../../lib/network/address.ts";
 import type { Connect, Source, Standby } from "../../standby/site.ts";
 import type { TransferArguments } from "../backup/transfer.ts";
 import { withAdmin, type AdminIo } from "../connection/admin-session.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { clusterOf } from "../odradek/maintenance/transfer-cluster.ts";
 import { LastingZooKeeper } from "./lasting-zookeeper.ts";
-import { sourceTarget, type SourceName } from "./source.ts";
+import { sourceTarget, withOthers, type SourceName } from "./source.ts";
 
 /** Connects `odradek standby` to its two clusters. */
 
@@ -38,18 +39,29 @@ export interface StandbyIo extends AdminIo {
 
 const CLIENT_ID = "odradek-standby";
 
+/** The brokers in the last metadata, by ID. */
+export function brokersOf({ admin: { client } }: Source): Address[] {
+  return client.brokerIds.toSorted((a, b) => a - b).flatMap((id) => client.endpointOf(id) ?? []);
+}
+
 export function connectStandby(options: TransferArguments, io: StandbyIo): Connect<Standby> {
+  // The named brokers may be down when a follower connects again.
+  let seen: readonly Address[] = [];
   return (work) =>
     withTarget(
       options,
       io,
-      () => clusterOf(options, io),
+      async () => {
+        const target = await clusterOf(options, io);
+        return { ...target, bootstrap: withOthers(target.bootstrap, seen) };
+      },
       (target, host) => {
         if (target.zookeeper === undefined)
           throw new UsageError("a standby keeps its state in ZooKeeper: add --zookeeper");
-        return withSite(target, { ...io, host }, options.timeout, ({ admin, zookeeper }) =>
-          work({ admin, zookeeper: must(zookeeper, "ZooKeeper") }),
-        );
+        return withSite(target, { ...io, host }, options.timeout, async (site) => {
+          await work({ admin: site.admin, zookeeper: must(site.zookeeper, "ZooKeeper") });
+          if (brokersOf(site).length > 0) seen = brokersOf(site);
+        });
       },
     );
 }

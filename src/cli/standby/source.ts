@@ -1,9 +1,11 @@
+import { isDeepStrictEqual } from "node:util";
 import * as z from "zod/mini";
 import type { ClusterTarget } from "../../admin/health/target.ts";
 import type { Disk } from "../../host/disk.ts";
 import { replaceTextFile } from "../../host/durable-file.ts";
 import { absolutePath } from "../../host/real/system.ts";
-import { ignoreCodes, UsageError } from "../../lib/error.ts";
+import { ignoreCodes, ignoreOperational, UsageError } from "../../lib/error.ts";
+import { sameAddress, type Address } from "../../lib/network/address.ts";
 import { decodeText } from "../../lib/text/text-file.ts";
 import { standbyError } from "../../standby/site.ts";
 import type { AdminIo } from "../connection/admin-session.ts";
@@ -31,6 +33,8 @@ const nameSchema = z.object({
   bootstrap: text,
   zookeeper: text,
   commandConfig: text,
+  /** The brokers that the follower saw last. They stand in for the named ones, which may be down. */
+  brokers: z.optional(z.array(z.object({ host: z.string(), port: z.int() }))),
 });
 
 /** It has addresses and absolute paths, and no secret. */
@@ -59,8 +63,40 @@ export function missingSource(): UsageError {
   return new UsageError("name the source with --from, --from-bootstrap or --from-profile");
 }
 
-export function saveSourceName(disk: Disk, directory: string, name: SourceName): Promise<void> {
-  return replaceTextFile(disk, directory, FILE, `${JSON.stringify(name)}\n`);
+/** The name under which a follower finds its source. */
+export class FollowedSource {
+  readonly #disk: Disk;
+  readonly #directory: string;
+  #name: SourceName;
+  #isSaved = false;
+
+  private constructor(disk: Disk, directory: string, name: SourceName) {
+    this.#disk = disk;
+    this.#directory = directory;
+    this.#name = name;
+  }
+
+  static async open(disk: Disk, directory: string, named: SourceName): Promise<FollowedSource> {
+    const saved = await findSourceName(disk, directory);
+    const isSame = saved?.bootstrap === named.bootstrap && saved?.commandConfig === named.commandConfig;
+    return new FollowedSource(disk, directory, isSame ? { ...named, brokers: saved?.brokers } : named);
+  }
+
+  get name(): SourceName {
+    return this.#name;
+  }
+
+  async save(brokers: readonly Address[]): Promise<void> {
+    if (this.#isSaved && isDeepStrictEqual(brokers, this.#name.brokers)) return;
+    const name = { ...this.#name, brokers: [...brokers] };
+    await replaceTextFile(this.#disk, this.#directory, FILE, `${JSON.stringify(name)}\n`);
+    this.#name = name;
+    this.#isSaved = true;
+  }
+}
+
+function findSourceName(disk: Disk, directory: string): Promise<SourceName | undefined> {
+  return savedSourceName(disk, directory).catch(ignoreOperational);
 }
 
 export async function savedSourceName(disk: Disk, directory: string): Promise<SourceName> {
@@ -80,23 +116,28 @@ export async function takeOverSourceName(
 ): Promise<SourceName> {
   if (named === undefined) return savedSourceName(disk, directory);
   if (named.file !== undefined || named.zookeeper !== undefined) return named;
-  const saved = await savedSourceName(disk, directory).catch(ignoreCodes("ERR_STANDBY"));
+  const saved = await findSourceName(disk, directory);
   return { ...named, zookeeper: saved?.zookeeper };
+}
+
+export function withOthers(named: readonly Address[], seen: readonly Address[]): Address[] {
+  return [...named, ...seen.filter((address) => !named.some((one) => sameAddress(one, address)))];
 }
 
 /** For a source without a cluster file. */
 export async function sourceTarget(
-  { bootstrap, zookeeper, commandConfig }: SourceName,
+  { bootstrap, zookeeper, commandConfig, brokers: seen = [] }: SourceName,
   io: AdminIo,
 ): Promise<ClusterTarget> {
   const configured =
     commandConfig === undefined ? undefined : (await readCommandConfig(io.host, commandConfig)).text(BROKERS_KEY);
   const brokers = bootstrap ?? configured;
   if (brokers === undefined) throw missingSource();
+  const named = parseBootstrap(brokers, bootstrap === undefined ? BROKERS_KEY : "--from-bootstrap", {
+    defaultPort: DEFAULT_PORT,
+  });
   return {
-    bootstrap: parseBootstrap(brokers, bootstrap === undefined ? BROKERS_KEY : "--from-bootstrap", {
-      defaultPort: DEFAULT_PORT,
-    }),
+    bootstrap: withOthers(named, seen),
     security: await securityOf({ commandConfig }, io),
     zookeeper: zookeeper === undefined ? undefined : connectOf(zookeeper, "--from-zookeeper"),
     zookeeperSecurity: zookeeper === undefined ? undefined : await ensembleSecurityOf({ commandConfig }, io.host),

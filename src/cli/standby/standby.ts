@@ -10,8 +10,8 @@ import { backupDirectory, conclude, type TransferArguments } from "../backup/tra
 import { ExitCode } from "../io/command-io.ts";
 import { rescue } from "./rescue.ts";
 import { hasTakenOver } from "./service.ts";
-import { connectSource, connectStandby, SilentSource, type StandbyIo } from "./sites.ts";
-import { missingSource, saveSourceName, sourceNameOf, takeOverSourceName, type SourceArguments } from "./source.ts";
+import { brokersOf, connectSource, connectStandby, SilentSource, type StandbyIo } from "./sites.ts";
+import { FollowedSource, missingSource, sourceNameOf, takeOverSourceName, type SourceArguments } from "./source.ts";
 
 /** The subcommands of `odradek standby`. Each has only its own of these options. */
 
@@ -52,10 +52,11 @@ async function runFollow(directory: string, options: StandbyArguments, io: Stand
     io.err("This cluster has been told to take over, so it no longer follows.");
     return ExitCode.ok;
   }
+  const source = await FollowedSource.open(host.disk, directory, name);
   await follow({
     host,
     directory,
-    source: connectSource(name, options.timeout, io),
+    source: (work) => connectSource(source.name, options.timeout, io)(work),
     standby: connectStandby(options, io),
     intervalMs: options.interval,
     wholeTimeoutMs: options.wholeTimeout,
@@ -63,7 +64,7 @@ async function runFollow(directory: string, options: StandbyArguments, io: Stand
     maxLagMs: options.maxLag,
     timeoutMs: options.timeout,
     bytesPerSecond: options.throttle,
-    onSource: () => saveSourceName(host.disk, directory, name),
+    onSource: (site) => source.save(brokersOf(site)),
     log: (message) => {
       const time = new Date(host.clock.wallMs()).toISOString();
       io.out(options.json === true ? JSON.stringify({ time, message }) : `${time} ${message}`);
