@@ -58,7 +58,10 @@ export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult
   const problem = await directoryProblem(host.disk, directory, record);
   if (problem !== undefined) return takeOverAsItIs(taking, problem);
 
-  const source = record.state === "following" ? await findSource(taking) : undefined;
+  const asksSource = record.state === "following" && options.reachSource !== undefined;
+  const source = asksSource ? await findSource(taking) : undefined;
+  if (asksSource && source === undefined)
+    options.log("The source does not respond, so the standby takes over at its last cut.");
   const lock = await awaitLock(host, `${directory}/${APPLY_LOCK}`, timeoutMs);
   if (lock === undefined)
     throw standbyError(
@@ -77,7 +80,10 @@ export async function takeOver(options: TakeOverOptions): Promise<TakeOverResult
 }
 
 /** A source that this process cannot reach in time is not lost if the follower has reached it meanwhile. */
-async function findSource({ host, directory, reachSource, log }: Taking): Promise<Source | undefined> {
+export async function findSource(
+  options: Pick<TakeOverOptions, "host" | "directory" | "reachSource">,
+): Promise<Source | undefined> {
+  const { host, directory, reachSource } = options;
   if (reachSource === undefined) return undefined;
   const { startedMs: lastRunMs } = await requireManifest(host.disk, directory);
   const askedMs = host.clock.wallMs();
@@ -90,7 +96,6 @@ async function findSource({ host, directory, reachSource, log }: Taking): Promis
       "the source has not responded to this command, but the follower still reaches it. " +
         "Name it with --from or --from-bootstrap to lose nothing, or add --without-source",
     );
-  log("The source does not respond, so the standby takes over at its last cut.");
   return undefined;
 }
 

@@ -21,7 +21,8 @@ export class LastingZooKeeper implements ZooKeeperAccess {
   readonly #security: ZooKeeperSecurity;
   readonly #timeoutMs: number;
   #session: ZooKeeperSession | undefined;
-  #isUnreachable = false;
+  /** The session that was opened after a timeout. */
+  #replacement: ZooKeeperSession | undefined;
   #isClosed = false;
 
   constructor(host: Host, { servers, chroot }: ConnectString, security: ZooKeeperSecurity, timeoutMs: number) {
@@ -35,7 +36,9 @@ export class LastingZooKeeper implements ZooKeeperAccess {
   async run<T>(step: Step<T>): Promise<T> {
     if (this.#isClosed) throw new OperationalError("ECONNABORTED", "the ZooKeeper client was closed locally");
     const session = (this.#session ??= this.#open());
-    await this.#awaitMember(session);
+    // Only the first step of an outage waits, so that records go on being copied.
+    const { state, session: established } = session.client;
+    if (session === this.#replacement && state === "connecting" && established === undefined) throw this.#unreachable();
     let next = step.next();
     while (next.done !== true) {
       const requests = next.value;
@@ -43,6 +46,7 @@ export class LastingZooKeeper implements ZooKeeperAccess {
       const replies = await orFailure(within(this.#host.timers, this.#timeoutMs, exchange));
       if (replies === undefined || replies instanceof Error) {
         if (this.#session === session) this.#session = undefined;
+        if (replies === undefined && !this.#isClosed) this.#session ??= this.#replacement = this.#open();
         await session.client.abandon();
         throw replies ?? this.#unreachable();
       }
@@ -57,14 +61,6 @@ export class LastingZooKeeper implements ZooKeeperAccess {
     if (client === undefined) return;
     await within(this.#host.timers, CLOSE_MS_MAX, client.close());
     await client.abandon();
-  }
-
-  /** Only the first step of an outage waits, so that records go on being copied. The session keeps connecting. */
-  async #awaitMember({ client }: ZooKeeperSession): Promise<void> {
-    if (client.state === "connecting" && !this.#isUnreachable)
-      await within(this.#host.timers, this.#timeoutMs, client.whenConnected());
-    this.#isUnreachable = client.state === "connecting";
-    if (this.#isUnreachable) throw this.#unreachable();
   }
 
   #unreachable(): OperationalError {

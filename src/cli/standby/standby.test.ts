@@ -37,3 +37,11 @@ test("records keep their pace while the source's ZooKeeper is out of reach", asy
   await world.run({ forMs: 2500 });
   expect(await target.values("t")).toBe("a");
 });
+
+test("neither a take-over nor its dry run takes a source for lost that the follower still reaches", async () => {
+  const { target, put, follow } = await standbySites();
+  await follow();
+  put("/s/standby-source.json", JSON.stringify({ bootstrap: "kafka1:9099" }));
+  for (const command of [`${TAKE_OVER} --dry-run`, TAKE_OVER])
+    expect((await target.odradek(command)).stderr).toContain("the follower still reaches it");
+});

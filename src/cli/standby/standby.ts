@@ -5,7 +5,7 @@ import { lineIf } from "../../lib/text/wording.ts";
 import { directoryProblem } from "../../standby/directory.ts";
 import { follow } from "../../standby/follow.ts";
 import { Link, requireRecord, standbyError, type Source } from "../../standby/site.ts";
-import { takeOver } from "../../standby/take-over.ts";
+import { findSource, takeOver } from "../../standby/take-over.ts";
 import { backupDirectory, conclude, type TransferArguments } from "../backup/transfer.ts";
 import { ExitCode } from "../io/command-io.ts";
 import { rescue } from "./rescue.ts";
@@ -102,7 +102,8 @@ async function runTakeOver(directory: string, options: StandbyArguments, io: Sta
     });
   try {
     if (options.dryRun === true) {
-      const responds = options.withoutSource !== true && (await reachSource()) !== undefined;
+      const responds =
+        options.withoutSource !== true && (await findSource({ host, directory, reachSource })) !== undefined;
       io.err(
         responds
           ? "The source responds, so a take-over would wait for it to stand still, and copy the rest."

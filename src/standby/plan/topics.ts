@@ -116,13 +116,13 @@ export function deletedKeysLine({ name }: TopicCopy): string {
 
 /** Undefined if the source has provably deleted the retired copy's topic, and the directory still has its records. */
 function reasonToKeep(retired: TopicCopy, successor: TopicCopy | undefined): string | undefined {
-  if (successor !== undefined && !wasRecreated(retired, successor)) {
-    const wasAbandoned = !isAnotherTopic(retired, successor) && !wasTruncated(retired);
-    return wasAbandoned
-      ? "a file of it in the directory is damaged"
-      : "the source has lost records that the standby has, or was not seen to delete them";
-  }
-  return retired.prunedMs === undefined ? undefined : "the source has deleted it, and the directory no longer has it";
+  const isPruned = retired.prunedMs !== undefined;
+  if (successor === undefined || wasRecreated(retired, successor))
+    return isPruned ? "the source has deleted it, and the directory no longer has it" : undefined;
+  if (isPruned) return "the directory no longer has the copy that it followed";
+  const wasAbandoned = !isAnotherTopic(retired, successor) && !wasTruncated(retired);
+  if (wasAbandoned) return "a file of it in the directory is damaged";
+  return "the source has lost records that the standby has, or was not seen to delete them";
 }
 
 function wasRecreated(retired: TopicCopy, successor: TopicCopy): boolean {
