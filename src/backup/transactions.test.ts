@@ -59,3 +59,13 @@ test("compaction casts doubt on transactions only if it may have used records be
   await replace();
   expect((await world.settle(running)).stdout).toContain("compaction may have removed records of t-0");
 });
+
+test("a cluster that has never had a transaction is cut at once, and gets no topic for them", async () => {
+  const { source, world } = await backupClusters();
+  await source.succeed("topics create t --partitions 1");
+  const startMs = world.nowMs;
+  await source.succeed("backup /b --whole-transactions");
+  expect(world.nowMs - startMs).toBeLessThan(2000);
+  const topics = await world.settle(source.admin.cluster.topics({ internal: true }));
+  expect(topics.map(({ name }) => name)).not.toContain("__transaction_state");
+});

@@ -1,8 +1,10 @@
 import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
 import { sendPause, type PauseReply } from "../../kafka/client/admin/transaction-pause.ts";
+import { SPECIAL_TIMESTAMPS } from "../../kafka/client/partition-offsets.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
 import { PAUSE_MS_MAX, PAUSE_REST_FACTOR } from "../../kafka/protocol/extensions.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../kafka/protocol/internal-topics.ts";
+import { listOffsets } from "../../kafka/protocol/messages/list-offsets.ts";
 import { must } from "../../lib/assert.ts";
 import { someOf } from "../../lib/text/wording.ts";
 import type { Manifest } from "../format/manifest.ts";
@@ -160,7 +162,7 @@ function leadersOf({ admin: { client }, options }: Transfer, { topics }: Topolog
 
 async function coversAllIds(
   client: KafkaClient,
-  { topics }: Topology,
+  topology: Topology,
   replies: readonly PauseReply[],
 ): Promise<boolean> {
   const topic = TRANSACTION_STATE_TOPIC;
@@ -168,10 +170,12 @@ async function coversAllIds(
     const leader = client.partition({ topic, partition })?.leader;
     return replies.some(({ broker, partitions }) => broker === leader && partitions.includes(partition));
   };
-  const listed = topics.get(topic);
+  const listed = topology.topics.get(topic);
   if (listed !== undefined) return listed.partitions.every(({ index }) => isPaused(index));
-  // Either the cluster has never had a transaction, or the user may not see the topic.
-  const code = (await client.metadata([topic])).topics[0]?.errorCode;
+  // Either the cluster has never had a transaction, or the user may not see the topic. Metadata would create it.
+  const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp: SPECIAL_TIMESTAMPS.latest }] }];
+  const { response } = await client.send("any", listOffsets, () => ({ replicaId: -1, topics }));
+  const code = response.topics[0]?.partitions[0]?.errorCode;
   if (code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) throw brokerError(`failed to describe ${topic}`, code);
   return code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
 }

@@ -29,7 +29,7 @@ export interface OffsetOptions {
   readonly hasFreshLeaders?: boolean;
 }
 
-const SPECIAL_TIMESTAMPS = { latest: -1, earliest: -2, "max-timestamp": -3 } as const;
+export const SPECIAL_TIMESTAMPS = { latest: -1, earliest: -2, "max-timestamp": -3 } as const;
 /** The first ListOffsets version that returns a single offset with its timestamp. */
 const ONE_OFFSET = 1;
 /** The first version that knows "max-timestamp" (KIP-734). Earlier ones would take its value for a time. */
