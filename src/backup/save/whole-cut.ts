@@ -160,11 +160,7 @@ function leadersOf({ admin: { client }, options }: Transfer, { topics }: Topolog
   return lines.toSorted().join("\n");
 }
 
-async function coversAllIds(
-  client: KafkaClient,
-  topology: Topology,
-  replies: readonly PauseReply[],
-): Promise<boolean> {
+async function coversAllIds(client: KafkaClient, topology: Topology, replies: readonly PauseReply[]): Promise<boolean> {
   const topic = TRANSACTION_STATE_TOPIC;
   const isPaused = (partition: number): boolean => {
     const leader = client.partition({ topic, partition })?.leader;
@@ -174,7 +170,7 @@ async function coversAllIds(
   if (listed !== undefined) return listed.partitions.every(({ index }) => isPaused(index));
   // Either the cluster has never had a transaction, or the user may not see the topic. Metadata would create it.
   const topics = [{ name: topic, partitions: [{ partitionIndex: 0, timestamp: SPECIAL_TIMESTAMPS.latest }] }];
-  const { response } = await client.send("any", listOffsets, () => ({ replicaId: -1, topics }));
+  const { response } = await client.send("any", listOffsets, () => ({ replicaId: -1, isolationLevel: 0, topics }));
   const code = response.topics[0]?.partitions[0]?.errorCode;
   if (code === ErrorCode.TOPIC_AUTHORIZATION_FAILED) throw brokerError(`failed to describe ${topic}`, code);
   return code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
